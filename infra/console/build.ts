@@ -1,11 +1,11 @@
-/** The console as files that an edge serves, made anew when its sources are newer. */
+/** The console as files that an edge serves. A clone builds them again when their sources are newer. */
 import { copyFile, cp, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
+import { BUILT, IS_BUILT, ROOT } from "../package/layout.ts";
 
-const ROOT = join(import.meta.dirname, "../..");
 const SOURCES = join(ROOT, "workers/console");
-export const CONSOLE_FILES = join(SOURCES, "dist");
+export const CONSOLE_FILES = IS_BUILT ? BUILT.console : join(SOURCES, "dist");
 const PAGE = join(CONSOLE_FILES, "index.html");
 
 export interface BuiltConsole {
@@ -16,7 +16,7 @@ export interface BuiltConsole {
 }
 
 export async function buildConsole(): Promise<BuiltConsole> {
-  const isNew = !(await isFresh());
+  const isNew = !IS_BUILT && !(await isFresh());
   if (isNew) await build();
   return { isNew, page: await readFile(PAGE, "utf8") };
 }
@@ -42,7 +42,7 @@ async function build(): Promise<void> {
 
 /** A runtime holds on to the directory that it was given: it is filled anew, and never replaced. */
 export async function makeConsoleDirectory(): Promise<void> {
-  await mkdir(CONSOLE_FILES, { recursive: true });
+  if (!IS_BUILT) await mkdir(CONSOLE_FILES, { recursive: true });
 }
 
 async function isFresh(): Promise<boolean> {

@@ -1,10 +1,10 @@
 /** The worker, bundled as the platform would bundle it. */
 import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { build } from "esbuild";
+import type { BuildOptions } from "esbuild";
+import { BUILT, IS_BUILT, ROOT, WORKER_ENTRY } from "../package/layout.ts";
 import { makeDirectory, UnusablePath, writeWhole } from "./files.ts";
-
-const ROOT = join(import.meta.dirname, "../..");
 
 export interface Bundle {
   readonly file: string;
@@ -12,8 +12,24 @@ export interface Bundle {
   readonly hash: string;
 }
 
-export async function bundleWorker(directory: string, entry = join(ROOT, "workers/index.ts")): Promise<Bundle> {
+/** The prebuilt worker is copied too, so that a runtime restarts with the same code after the package was updated. */
+export async function bundleWorker(directory: string, entry = WORKER_ENTRY): Promise<Bundle> {
+  const code = IS_BUILT && entry === WORKER_ENTRY ? await readFile(BUILT.worker) : await compileWorker(entry);
+  const hash = createHash("sha256").update(code).digest("hex").slice(0, 12);
+  await makeDirectory(directory);
+  const file = join(directory, `worker-${hash}.mjs`);
+  // A runtime that starts meanwhile reads the old bundle or the new one, never half of one.
+  await writeWhole(file, code);
+  return { file, bytes: code.length, hash };
+}
+
+export async function compileWorker(
+  entry: string,
+  { external = [], ...options }: Pick<BuildOptions, "external" | "minify" | "plugins"> = {},
+): Promise<Uint8Array> {
+  const { build } = await import("esbuild");
   const result = await build({
+    ...options,
     entryPoints: [entry],
     absWorkingDir: ROOT,
     bundle: true,
@@ -23,7 +39,7 @@ export async function bundleWorker(directory: string, entry = join(ROOT, "worker
     target: "es2024",
     mainFields: ["module", "main"],
     conditions: ["workerd", "worker", "browser"],
-    external: ["cloudflare:*", "node:*"],
+    external: ["cloudflare:*", "node:*", ...external],
     loader: { ".sql": "text" },
     logLevel: "silent",
   }).catch((error: Error) => {
@@ -31,10 +47,5 @@ export async function bundleWorker(directory: string, entry = join(ROOT, "worker
   });
   const output = result.outputFiles[0];
   if (!output) throw new Error(`${entry} bundled to nothing`);
-  const hash = createHash("sha256").update(output.contents).digest("hex").slice(0, 12);
-  await makeDirectory(directory);
-  const file = join(directory, `worker-${hash}.mjs`);
-  // A runtime that starts meanwhile reads the old bundle or the new one, never half of one.
-  await writeWhole(file, output.contents);
-  return { file, bytes: output.contents.length, hash };
+  return output.contents;
 }

@@ -4,7 +4,8 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
-import { flushCompileCache } from "node:module";
+import nodeModule from "node:module";
+import { type Program, programFile } from "../package/layout.ts";
 import { endingOf } from "./kept-process.ts";
 
 export interface Child<Ready> {
@@ -21,21 +22,25 @@ type FromChild<Ready> =
 
 const READY_WITHIN_MS = 30_000;
 
-export async function startChild<Config, Ready>(module: URL, config: Config, logFile: string): Promise<Child<Ready>> {
+export async function startChild<Config, Ready>(
+  program: Program,
+  config: Config,
+  logFile: string,
+): Promise<Child<Ready>> {
   const log = openSync(logFile, "a", 0o600);
-  const child = spawn(process.execPath, [module.pathname], { stdio: ["ignore", log, log, "ipc"] });
+  const child = spawn(process.execPath, [programFile(program)], { stdio: ["ignore", log, log, "ipc"] });
   closeSync(log);
   const exited = new Promise<string>((resolve) => {
     child.once("exit", (code, signal) => resolve(endingOf(code, signal)));
   });
   const ready = new Promise<Ready>((resolve, reject) => {
     const late = setTimeout(
-      () => reject(new Error(`${module.pathname} was not ready in time, see ${logFile}`)),
+      () => reject(new Error(`the ${program} process was not ready in time, see ${logFile}`)),
       READY_WITHIN_MS,
     );
     // Also later, when a signal or a message does not reach it: without a listener, that would end this process.
     child.on("error", reject);
-    child.once("exit", (code) => reject(new Error(`${module.pathname} ended with ${code}, see ${logFile}`)));
+    child.once("exit", (code) => reject(new Error(`the ${program} process ended with ${code}, see ${logFile}`)));
     child.once("message", (message) => {
       clearTimeout(late);
       const said = message as FromChild<Ready>;
@@ -46,7 +51,7 @@ export async function startChild<Config, Ready>(module: URL, config: Config, log
   child.send(config as object);
   try {
     const settled = await ready;
-    if (child.pid === undefined) throw new Error(`${module.pathname} has no process id`);
+    if (child.pid === undefined) throw new Error(`the ${program} process has no process id`);
     return { process: child, pid: child.pid, ready: settled, exited };
   } catch (error) {
     child.kill("SIGKILL");
@@ -63,8 +68,8 @@ export function runAsChild<Config, Ready>(main: (config: Config) => Promise<Read
     main(config as Config).then(
       (ready) => {
         process.send?.({ kind: "ready", ready });
-        // Kept now: a child that is killed would not.
-        flushCompileCache();
+        // Kept now: a child that is killed would not. Node 20 has no such cache.
+        nodeModule.flushCompileCache?.();
       },
       (error: unknown) => {
         process.send?.({ kind: "failed", message: error instanceof Error ? error.message : String(error) });

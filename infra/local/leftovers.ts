@@ -92,7 +92,7 @@ export async function endLeftovers(stateDir: string): Promise<number> {
   const pids = [...state.regions.flatMap((region) => [region.pid, region.backend_pid]), state.wan.pid];
   let ended = 0;
   for (const pid of pids) {
-    if (pid > 0 && isAlive(pid) && /workerd|infra\/(local|wan)\//.test((await commandOf(pid)) ?? "")) {
+    if (pid > 0 && isAlive(pid) && /workerd|infra\/(local|wan)\/|dist\/programs\//.test((await commandOf(pid)) ?? "")) {
       process.kill(pid, "SIGKILL");
       ended += 1;
     }

@@ -328,7 +328,7 @@ class Launch {
         targetPort: portOf(ports, `edge ${road.to}`),
       })),
     };
-    return startChild(new URL("../wan/main.ts", import.meta.url), config, join(this.#options.stateDir, "logs/wan.log"));
+    return startChild("wan", config, join(this.#options.stateDir, "logs/wan.log"));
   }
 
   #startFront(ports: PortMap): Promise<Child<{ url: string }>> {
@@ -337,11 +337,7 @@ class Launch {
       return { region: id, port: portOf(ports, `edge ${id}`), isWithdrawn: withdrawn.has(id) };
     });
     const config: FrontDoorConfig = { port: portOf(ports, "front"), edges };
-    return startChild(
-      new URL("./front-door.ts", import.meta.url),
-      config,
-      join(this.#options.stateDir, "logs/front-door.log"),
-    );
+    return startChild("front-door", config, join(this.#options.stateDir, "logs/front-door.log"));
   }
 
   async #withRegion(id: string, act: (region: Region) => Promise<void>): Promise<boolean> {

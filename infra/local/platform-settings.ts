@@ -1,13 +1,14 @@
 /** What the worker is written for, from the same file that deploys it, so that local and deployed runtimes agree. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { ROOT } from "../package/layout.ts";
 
 export interface PlatformSettings {
   readonly compatibilityDate: string;
   readonly compatibilityFlags: readonly string[];
 }
 
-const WRANGLER = join(import.meta.dirname, "../../wrangler.toml");
+const WRANGLER = join(ROOT, "wrangler.toml");
 
 export async function loadPlatformSettings(file = WRANGLER): Promise<PlatformSettings> {
   return platformSettings(await readFile(file, "utf8"), file);

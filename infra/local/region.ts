@@ -187,9 +187,8 @@ export class Region {
       signing,
       clusters: federation.clusters.filter((cluster) => cluster.region === region),
     };
-    const module = new URL("./backend.ts", import.meta.url);
     const backend = await startChild<BackendConfig, BackendReady>(
-      module,
+      "backend",
       config,
       join(stateDir, "logs", `${region}-clusters.log`),
     );

@@ -2,9 +2,10 @@
 import { join } from "node:path";
 import { type ConfigError, type Federation, formatError, parseFederationFile } from "../../hub-core/config/index.ts";
 import { roundTripMs } from "../../hub-core/config/round-trips.ts";
+import { ROOT } from "../package/layout.ts";
 import { readText, UnusablePath } from "./files.ts";
 
-export const DEFAULT_TOPOLOGY = join(import.meta.dirname, "../topologies/planet.yaml");
+export const DEFAULT_TOPOLOGY = join(ROOT, "infra/topologies/planet.yaml");
 
 /** Ordered pairs of regions with the round trip between them. */
 export interface Road {

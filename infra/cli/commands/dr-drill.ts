@@ -12,6 +12,7 @@ import { planetFor } from "../../backup/drill-planet.ts";
 import type { Secret } from "../../backup/seal.ts";
 import type { FederationState } from "../../local/federation-state.ts";
 import { portIsFree } from "../../local/ports.ts";
+import { programFile } from "../../package/layout.ts";
 import { CommandError, EXIT } from "../errors.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
@@ -43,7 +44,7 @@ interface Drill {
   readonly differences: Comparison["differences"];
 }
 
-const MPREG = join(import.meta.dirname, "../main.ts");
+const MPREG = programFile("cli");
 /** A planet's ports follow its first one. */
 const PORTS_APART = 100;
 const PORTS_TRIED = 20;

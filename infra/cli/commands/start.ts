@@ -11,6 +11,7 @@ import { AlreadyRunning, supervisorPid } from "../../local/leftovers.ts";
 import type { Planet } from "../../local/planet.ts";
 import { HIGHEST_PORT, refuseUnusable, UnusablePort } from "../../local/ports.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology, loadTopology } from "../../local/topology.ts";
+import { programFile } from "../../package/layout.ts";
 import { RegionNotWell } from "../../rollout/region-health.ts";
 import { CommandError, EXIT } from "../errors.ts";
 import { endSteps, print, progress, step } from "../output.ts";
@@ -138,7 +139,7 @@ async function startDetached(
   const logFile = join(stateDir, "logs/supervisor.log");
   const log = openSync(logFile, "w", 0o600);
   const args = [
-    join(import.meta.dirname, "../main.ts"),
+    programFile("cli"),
     "start",
     "--topology",
     topologyFile,

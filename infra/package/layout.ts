@@ -1,0 +1,36 @@
+/**
+ * Where the product's own files are. A clone runs the TypeScript sources. An installed package runs what was built into `dist/`,
+ * because Node does not run TypeScript below `node_modules`. Code that is part of the package asks here and never uses its own path.
+ */
+import { join } from "node:path";
+
+export const IS_BUILT = import.meta.filename.endsWith(".js");
+
+/** The folder with package.json. This code is two levels below it in both cases: in `infra/package/` or in `dist/programs/`. */
+export const ROOT = join(import.meta.dirname, "../..");
+
+/** The source of each program that runs as a process of its own. The package contains every program that is listed here. */
+export const PROGRAMS = {
+  cli: "infra/cli/main.ts",
+  backend: "infra/local/backend.ts",
+  "front-door": "infra/local/front-door.ts",
+  wan: "infra/wan/main.ts",
+} as const;
+
+export type Program = keyof typeof PROGRAMS;
+
+export const BUILT = {
+  programs: join(ROOT, "dist/programs"),
+  console: join(ROOT, "dist/console"),
+  /** Runs in workerd without a bundler. */
+  worker: join(ROOT, "dist/worker/complete.js"),
+  /** Still imports `./federation.json`, which each deployment supplies. */
+  workerEntry: join(ROOT, "dist/worker/index.js"),
+} as const;
+
+export const WORKER_ENTRY = IS_BUILT ? BUILT.workerEntry : join(ROOT, "workers/index.ts");
+
+/** The file to give to `node`. */
+export function programFile(program: Program): string {
+  return IS_BUILT ? join(BUILT.programs, `${program}.js`) : join(ROOT, PROGRAMS[program]);
+}
