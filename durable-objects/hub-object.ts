@@ -8,7 +8,7 @@ import type { Question } from "../hub-core/hub/index.ts";
 import { received, type Sent, sent } from "./clones.ts";
 import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
 import { HubProcess } from "./hub-process.ts";
-import { consoleLog, type Log, logLevelOf } from "./logs/index.ts";
+import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 
 export class HubObject extends DurableObject<Env> {
   /** Null when the object's name is no hub of this deployment: it then keeps nothing and answers nothing. */
@@ -86,5 +86,5 @@ export class HubObject extends DurableObject<Env> {
 /** Before the deployment is read, the tier is not known. */
 function logFor(hubId = "(unnamed)", env: Env, tier: Tier | "unknown" = "unknown", level?: LogLevel): Log {
   const context = { node_id: hubId, region: env.MPREG_REGION, hub_tier: tier };
-  return consoleLog(logLevelOf(env.MPREG_LOG_LEVEL, level), context);
+  return consoleLog(logLevelOf(env.MPREG_LOG_LEVEL, level), context, recentLinesOf(hubId));
 }

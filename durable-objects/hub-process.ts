@@ -2,7 +2,7 @@
 import { connect } from "cloudflare:sockets";
 import type { Counts } from "../hub-core/common/metrics.ts";
 import type { StoredWrite } from "../hub-core/common/outbox.ts";
-import type { Reply } from "../hub-core/common/problem.ts";
+import { answered, type Reply } from "../hub-core/common/problem.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/common/types.ts";
 import { type HubConfig, hubIdentity } from "../hub-core/config/index.ts";
 import { Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
@@ -12,7 +12,7 @@ import { CheckQueue, httpCheck } from "./checks/index.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf } from "./deployment/index.ts";
 import { leaveLastWords, takeLastWords } from "./last-words.ts";
 import { MAX_POST_BYTES, PeerLinks, PeerTokens, peerUrl, ReplayGuard, type Way } from "./links/index.ts";
-import type { Log } from "./logs/index.ts";
+import { type Log, recentLinesOf } from "./logs/index.ts";
 import { Runner, type World } from "./runner.ts";
 import { Room, Store } from "./storage/index.ts";
 import { HubTimers } from "./timers/index.ts";
@@ -104,7 +104,13 @@ export class HubProcess {
     });
     // Whoever asks may ask for that.
     this.#awake.settle();
-    const replies = asked.map(({ id }) => new Promise<Reply>((resolve) => this.#pending.set(id, resolve)));
+    const replies = asked.map(({ id, request }) => {
+      const reply = new Promise<Reply>((resolve) => this.#pending.set(id, resolve));
+      if (request.kind !== "log-read") return reply;
+      return reply.then((allowed) =>
+        allowed.ok ? answered(recentLinesOf(this.#hub.self.hubId).read(request)) : allowed,
+      );
+    });
     // Whoever waits for an answer keeps the object awake.
     const all = this.#awake.during(Promise.all(replies));
     this.#runner.feed({ kind: "requests", asked });

@@ -29,6 +29,7 @@ import {
 } from "./http/index.ts";
 import { introduceRoutes } from "./introduce/index.ts";
 import { leaseRoutes } from "./leases/index.ts";
+import { logRoutes } from "./logs/index.ts";
 import { metricsRoutes } from "./metrics/index.ts";
 import { peerRoutes } from "./peer/index.ts";
 import { proxyRoutes } from "./proxy/index.ts";
@@ -85,6 +86,7 @@ const routes = base
   .route("/", drainRoutes)
   .route("/", shutdownRoutes)
   .route("/", auditRoutes)
+  .route("/", logRoutes)
   .route("/", backupRoutes)
   .route("/", peerRoutes)
   .route("/", doubtRoutes);

@@ -6,6 +6,7 @@ import {
   type LogFields,
   type LogLevel,
 } from "../../hub-core/common/log-events.ts";
+import type { RecentLines } from "./recent-lines.ts";
 import { redacted } from "./redacted.ts";
 import { Throttle } from "./throttle.ts";
 
@@ -48,8 +49,13 @@ const CONSOLE: Sink = {
   throttle: new Throttle(),
 };
 
-export function consoleLog(minimum: LogLevel, context: LogContext): Log {
-  return jsonLog(minimum, context, CONSOLE);
+export function consoleLog(minimum: LogLevel, context: LogContext, recent?: RecentLines): Log {
+  if (!recent) return jsonLog(minimum, context, CONSOLE);
+  const write: Sink["write"] = (level, line) => {
+    CONSOLE.write(level, line);
+    recent.add(level, line);
+  };
+  return jsonLog(minimum, context, { ...CONSOLE, write });
 }
 
 /** `MPREG_LOG_LEVEL` of the deployment, in any letter case, wins over the federation file; a word that is no level is ignored. */

@@ -124,3 +124,24 @@ export type LogEvent = keyof typeof LOG_EVENTS;
 export type LevelOf<E extends LogEvent> = (typeof LOG_EVENTS)[E]["level"];
 export type LogFields = Readonly<Record<string, string | number | boolean | null>>;
 export type Log = <E extends LogEvent>(level: LevelOf<E>, event: E, fields?: LogFields) => void;
+
+export interface LogLine extends LogFields {
+  readonly time: string;
+  readonly level: LogLevel;
+  readonly event: string;
+  readonly node_id: string;
+}
+
+export interface LogQuery {
+  /** The lowest level to return. */
+  readonly level: LogLevel;
+  /** The `position` of an earlier page. */
+  readonly after?: string | undefined;
+}
+
+export interface LogPage {
+  readonly lines: readonly LogLine[];
+  readonly position: string;
+  /** Lines since `after` were evicted, or may have been lost in a restart. */
+  readonly gap: boolean;
+}

@@ -24,7 +24,7 @@ export type WriteRequest = Extract<
 >;
 export type ReadRequest = Extract<
   ConsensusRequest,
-  { kind: "state-get" | "state-list" | "proposal-get" | "lease-get" }
+  { kind: "state-get" | "state-list" | "proposal-get" | "lease-get" | "lease-list" }
 >;
 
 const writes: ReadonlySet<string> = new Set<WriteRequest["kind"]>([
@@ -135,6 +135,8 @@ export function read(request: ReadRequest, state: GroupState): Reply {
       return withConsistency(state.keyValues.list(request), request.consistency);
     case "lease-get":
       return state.keyValues.lease(request.lease);
+    case "lease-list":
+      return state.keyValues.leases(request);
     case "proposal-get":
       return state.proposal(request.proposalId);
   }

@@ -1,5 +1,7 @@
 /** What an edge may ask of a group's consensus, and of the state that it agrees on. */
+
 import type { DurationMs, GroupId, Json } from "../common/types.ts";
+import type { LeasePage } from "../wire/key-values.ts";
 import type { Vote } from "../wire/log.ts";
 
 export type Expectation = { readonly version: number } | null;
@@ -105,6 +107,7 @@ export type StrongStateRequest =
   | (Write & { readonly kind: "lease-grant"; readonly group: GroupId; readonly ttlMs: DurationMs })
   | (Write & { readonly kind: "lease-renew"; readonly group: GroupId; readonly lease: string })
   | (Write & { readonly kind: "lease-revoke"; readonly group: GroupId; readonly lease: string })
+  | (LeasePage & { readonly kind: "lease-list"; readonly group: GroupId })
   | { readonly kind: "lease-get"; readonly group: GroupId; readonly lease: string };
 
 export type ReadConsistency = "linearizable" | "stale";
@@ -126,6 +129,7 @@ const KINDS = {
   "lease-grant": true,
   "lease-renew": true,
   "lease-revoke": true,
+  "lease-list": true,
   "lease-get": true,
 } satisfies Record<ConsensusRequest["kind"], true>;
 

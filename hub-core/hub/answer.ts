@@ -64,7 +64,7 @@ export function answer(hub: Hub, all: readonly Asked[], now: Millis, out: StepEf
 function withinNamespaces(request: Request, caller: Caller | undefined): Request {
   const within = caller?.namespaces ?? null;
   if (within === null) return request;
-  if (request.kind === "cluster-list") return { ...request, within };
+  if (request.kind === "cluster-list" || request.kind === "lease-list") return { ...request, within };
   if (!("idempotencyKey" in request) || request.idempotencyKey === undefined) return request;
   const names = [...within].sort().join(" ");
   const owner = `${hash32(names).toString(36)}-${hash32(names, 1).toString(36)}`;
@@ -117,6 +117,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "audit-list":
       return listAudited(hub.registry.audits.all(), request);
     case "audit-note":
+    case "log-read":
       return answered(null);
     case "locate":
       return locate(hub, request.hubId);

@@ -62,6 +62,7 @@ function outsideNamespaces(hub: Hub, request: Request, limit: Namespaces): Reply
     case "cluster-drain":
     case "cluster-undrain":
     case "cluster-maintenance":
+    case "cluster-maintenance-end":
       return heldOutside(hub, request.clusterId, limit);
     default:
       return null;

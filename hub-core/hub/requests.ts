@@ -1,4 +1,5 @@
 /** What an edge may ask of a hub. Each area's requests and answers are defined by the machine that answers them. */
+import type { LogQuery } from "../common/log-events.ts";
 import type { Namespaces } from "../common/namespaces.ts";
 import type { DurationMs, HubId, Millis, RegionId } from "../common/types.ts";
 import type { ConsensusRequest } from "../consensus/index.ts";
@@ -51,6 +52,8 @@ export type HubRequest =
   | ({ readonly kind: "audit-list" } & AuditFilter)
   /** What the edge does by way of several questions, or of none, is one change: `null`. */
   | { readonly kind: "audit-note"; readonly action: NotedAction; readonly target: string }
+  /** The hub only checks the caller, and answers `null`. The runner keeps the lines, and answers with a `LogPage`. */
+  | ({ readonly kind: "log-read" } & LogQuery)
   /** Where a hub is, as far as anyone here knows: `HubLocation`, or 404 `hub_unknown`. */
   | { readonly kind: "locate"; readonly hubId: HubId };
 

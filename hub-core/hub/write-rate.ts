@@ -17,6 +17,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "cluster-drain": true,
   "cluster-undrain": true,
   "cluster-maintenance": true,
+  "cluster-maintenance-end": true,
   "latency-report": true,
   "lease-grant": true,
   "lease-renew": true,
@@ -36,6 +37,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   // Only what was not known costs anything.
   "latency-bounds": false,
   "audit-list": false,
+  "log-read": false,
   drain: false,
   undrain: false,
   shutdown: false,
@@ -69,6 +71,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "state-eventual-list": false,
   "state-conflicts": false,
   "lease-get": false,
+  "lease-list": false,
 };
 
 export class WriteRate {

@@ -72,6 +72,9 @@ export class ClusterWrites {
       case "cluster-maintenance":
         owned.setMaintenance(clusterId, { startsAt: write.startsAt, endsAt: write.endsAt }, now, out);
         return this.#show(write, now);
+      case "cluster-maintenance-end":
+        owned.setMaintenance(clusterId, null, now, out);
+        return this.#show(write, now);
       default:
         return unreachable(write);
     }

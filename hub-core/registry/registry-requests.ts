@@ -47,5 +47,6 @@ export type ClusterWrite =
   | ({ readonly kind: "cluster-check" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-drain" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-undrain" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-maintenance-end" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-maintenance"; readonly startsAt: Millis; readonly endsAt: Millis } & OfCluster &
       WriteOptions);

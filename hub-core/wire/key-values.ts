@@ -1,4 +1,5 @@
 /** The strong keys of a group, as consensus writes and reads them. */
+import type { Namespaces } from "../common/namespaces.ts";
 import type { Reply } from "../common/problem.ts";
 import type { Millis } from "../common/types.ts";
 import type { Reader, Writer } from "./bytes.ts";
@@ -39,7 +40,15 @@ export interface KeyValues {
   changes(asked: ChangesPage): Reply<ChangesAnswer>;
   /** 404 `lease_unknown` */
   lease(lease: string): Reply;
+  leases(asked: LeasePage): Reply;
   usage(): KeyValueUsage;
+}
+
+export interface LeasePage {
+  readonly cursor?: string | undefined;
+  readonly limit?: number | undefined;
+  /** The namespaces that the caller is limited to. */
+  readonly within?: Namespaces;
 }
 
 export interface KeyPage {

@@ -94,6 +94,17 @@ test("a drained cluster gets no new traffic until it is undrained", async () => 
   expect((await edge.send("/api/route?service=checkout")).status).toBe(200);
 });
 
+test("a maintenance window can be ended early", async () => {
+  await register();
+  await register({ ...CLUSTER, cluster_id: "lyon-1" });
+  const path = "/api/clusters/paris-1/maintenance";
+  const body = JSON.stringify({ starts_at: "2000-01-01T00:00:00Z", ends_at: "2100-01-01T00:00:00Z" });
+  const begun = await edge.send(path, { method: "POST", role: "operator", body });
+  expect(await begun.json()).toMatchObject({ state: "maintenance" });
+  const ended = await edge.send(path, { method: "DELETE", role: "operator" });
+  expect(await ended.json()).toMatchObject({ state: "passing", maintenance: null });
+});
+
 test("a retry with the same Idempotency-Key gets the first outcome and applies nothing twice", async () => {
   const headers = { "idempotency-key": "once" };
   const first = await register(CLUSTER, headers);

@@ -122,6 +122,26 @@ test("a write names no lease and no fence of others, which would end with it or 
     expect(await call(method, "/api/state/payments/a?fence=shop/lock@9", 1), method).toMatchObject(FORBIDDEN);
 });
 
+test("a list of leases has full pages, and shows a limited token only the leases of its own keys", async () => {
+  const grant = async (...keys: string[]): Promise<unknown> => {
+    const { lease_id } = (await call("POST", "/api/leases", { ttl_ms: 600_000 }, "operator")).value;
+    for (const key of keys) await call("PUT", `/api/state/${key}?lease=${lease_id}`, 1, "operator");
+    return lease_id;
+  };
+  const hidden = [await grant(), await grant("shop/a"), await grant("payments/a", "shop/b")];
+  const [first, second] = [await grant("payments/b"), await grant("payments/c")].sort();
+  expect((await call("GET", "/api/leases?limit=1")).value).toMatchObject({
+    leases: [{ lease_id: first }],
+    next_cursor: first,
+  });
+  expect((await call("GET", `/api/leases?limit=1&cursor=${first}`)).value).toMatchObject({
+    leases: [{ lease_id: second }],
+    next_cursor: null,
+  });
+  const leases = [...hidden, first, second].sort().map((lease_id) => ({ lease_id }));
+  expect((await call("GET", "/api/leases", undefined, "viewer")).value).toMatchObject({ leases });
+});
+
 test("an Idempotency-Key that others use as well brings their outcome to nobody", async () => {
   const grant = async (who: "limited" | "neighbour") =>
     (await call("POST", "/api/leases", { ttl_ms: 60_000 }, who, { "idempotency-key": "job-1" })).value.lease_id;

@@ -110,6 +110,7 @@ function sentOn(question: HubRequest, redirects: number): HubRequest {
     case "cluster-drain":
     case "cluster-undrain":
     case "cluster-maintenance":
+    case "cluster-maintenance-end":
       return { ...question, assigned: true, redirects, onlyIfSynced: false };
     default:
       return question;

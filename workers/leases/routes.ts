@@ -6,7 +6,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { body, idempotencyHeader, idSchema, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askGroup, writeKey } from "../hubs/index.ts";
 import { leasedOutside, leaseOutside } from "../state/index.ts";
-import { grantSchema, leaseQuerySchema, leaseSchema } from "./schemas.ts";
+import { grantSchema, leaseListQuerySchema, leasePageSchema, leaseQuerySchema, leaseSchema } from "./schemas.ts";
 
 const params = z.object({ id: idSchema });
 const common = { tags: ["State"] };
@@ -19,6 +19,16 @@ const postLease = createRoute({
   summary: "Grant a lease: keys written with it go when it ends",
   request: { headers: idempotencyHeader, body: body(grantSchema) },
   responses: { 201: json(leaseSchema, "Granted"), ...problems },
+});
+
+const listLeases = createRoute({
+  ...common,
+  middleware: requires("viewer"),
+  method: "get",
+  path: "/api/leases",
+  summary: "The leases of one scope with their keys, page by page",
+  request: { query: leaseListQuerySchema },
+  responses: { 200: json(leasePageSchema, "One page"), ...problems },
 });
 
 const getLease = createRoute({
@@ -59,6 +69,12 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const reply = await askGroup(c, group, question, { effect: "write", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value as z.output<typeof leaseSchema>, 201);
+  })
+  .openapi(listLeases, async (c) => {
+    const { scope: group = GLOBAL_GROUP, ...page } = c.req.valid("query");
+    const reply = await askGroup(c, group, { kind: "lease-list", group, ...page }, { effect: "read" });
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value as z.output<typeof leasePageSchema>, 200);
   })
   .openapi(getLease, async (c) => {
     const { scope: group = GLOBAL_GROUP } = c.req.valid("query");

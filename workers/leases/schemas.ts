@@ -1,5 +1,6 @@
 import { z } from "@hono/zod-openapi";
 import { MAX_LEASE_MS, MIN_LEASE_MS } from "../../hub-core/state/strong/limits.ts";
+import { cursorSchema, limitSchema } from "../http/index.ts";
 import { scopeSchema } from "../state/index.ts";
 
 export const grantSchema = z
@@ -23,3 +24,13 @@ export const leaseSchema = z
     group: z.string(),
   })
   .openapi("Lease");
+
+export const leaseListQuerySchema = leaseQuerySchema.extend({ cursor: cursorSchema, limit: limitSchema });
+
+export const leasePageSchema = z
+  .looseObject({
+    leases: z.array(leaseSchema.extend({ keys: z.array(z.string()) })),
+    next_cursor: z.string().nullable(),
+    group: z.string(),
+  })
+  .openapi("LeasePage");

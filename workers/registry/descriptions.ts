@@ -112,3 +112,12 @@ export const postMaintenance = createRoute({
   request: { params, headers: idempotencyHeader, body: body(maintenanceSchema) },
   responses: { 200: json(clusterSchema, "Announced"), ...problems },
 });
+
+export const deleteMaintenance = createRoute({
+  ...write,
+  method: "delete",
+  path: "/api/clusters/{id}/maintenance",
+  summary: "End a maintenance window early, or cancel a planned one",
+  request: { params, headers: idempotencyHeader },
+  responses: { 200: json(clusterSchema, "The cluster, without a window"), ...problems },
+});

@@ -8,6 +8,7 @@ import { exactBody, invalid, jsonFault, refuseInvalid, sendProblem } from "../ht
 import { askFullest, askSynced, writeOptions } from "../hubs/index.ts";
 import {
   deleteCluster,
+  deleteMaintenance,
   getCluster,
   getRegistryStatus,
   listClusters,
@@ -84,6 +85,12 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
       clusterId: c.req.valid("param").id,
       ...writeOptions(c),
     });
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json(reply.value as z.output<typeof clusterSchema>, 200);
+  })
+  .openapi(deleteMaintenance, async (c) => {
+    const clusterId = c.req.valid("param").id;
+    const reply = await askSynced(c, { kind: "cluster-maintenance-end", clusterId, ...writeOptions(c) });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value as z.output<typeof clusterSchema>, 200);
   })

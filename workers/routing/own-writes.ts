@@ -61,6 +61,7 @@ function clustersOf(question: HubRequest): readonly ClusterId[] {
     case "cluster-drain":
     case "cluster-undrain":
     case "cluster-maintenance":
+    case "cluster-maintenance-end":
       return [question.clusterId];
     default:
       return [];

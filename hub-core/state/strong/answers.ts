@@ -1,13 +1,14 @@
 /** What a reader is told, with the field names of docs/API.md. */
 import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
+import { coversKey } from "../../common/namespaces.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { GroupId, Json } from "../../common/types.ts";
-import type { ChangesAnswer, ChangesPage, KeyPage } from "../../wire/key-values.ts";
+import type { ChangesAnswer, ChangesPage, KeyPage, LeasePage } from "../../wire/key-values.ts";
 import type { KeySpace } from "./key-space.ts";
 import type { Lease } from "./leases.ts";
 import { DEFAULT_PAGE, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
-import type { StoredKey } from "./stored-key.ts";
+import { type StoredKey, utf8Bytes } from "./stored-key.ts";
 import type { Change } from "./watch-history.ts";
 
 export interface KeyAnswer {
@@ -89,6 +90,26 @@ function changeAnswer({ revision, key, put }: Change) {
 
 export function leaseAnswer({ lease, ttlMs, grantedAt, expiresAt }: Lease, group: GroupId) {
   return { lease_id: lease, ttl_ms: ttlMs, granted_at: isoTime(grantedAt), expires_at: isoTime(expiresAt), group };
+}
+
+export function listLeases(
+  sorted: readonly Lease[],
+  group: GroupId,
+  { cursor = "", limit, within = null }: LeasePage,
+): Reply {
+  const leases: (ReturnType<typeof leaseAnswer> & { readonly keys: readonly string[] })[] = [];
+  let bytes = 0;
+  for (const lease of sorted.filter((each) => each.lease > cursor)) {
+    const keys = [...lease.keys].sort();
+    // A lease without keys may belong to any namespace, and its id is enough to revoke it.
+    const isVisible = within === null || (keys.length > 0 && keys.every((key) => coversKey(within, key)));
+    if (!isVisible) continue;
+    if (leases.length === pageSize(limit) || bytes > MAX_PAGE_BYTES)
+      return answered({ leases, next_cursor: leases.at(-1)?.lease_id ?? null, group });
+    leases.push({ ...leaseAnswer(lease, group), keys });
+    bytes += keys.reduce((sum, key) => sum + utf8Bytes(key), 0);
+  }
+  return answered({ leases, next_cursor: null, group });
 }
 
 function pageSize(limit = DEFAULT_PAGE): number {

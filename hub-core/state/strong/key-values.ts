@@ -15,9 +15,10 @@ import type {
   KeyValueOperation,
   KeyValues,
   KeyValueUsage,
+  LeasePage,
 } from "../../wire/key-values.ts";
 import type { OperationOf } from "../../wire/log.ts";
-import { changesSince, keyAnswer, leaseAnswer, listKeys, standingOf } from "./answers.ts";
+import { changesSince, keyAnswer, leaseAnswer, listKeys, listLeases, standingOf } from "./answers.ts";
 import { KeySpace } from "./key-space.ts";
 import { type Lease, Leases } from "./leases.ts";
 import {
@@ -191,6 +192,10 @@ export class StrongKeyValues implements KeyValues {
     const lease = this.#leases.get(name);
     if (!lease) return leaseUnknown(name);
     return answered({ ...leaseAnswer(lease, this.#group), keys: [...lease.keys].sort() });
+  }
+
+  leases(asked: LeasePage): Reply {
+    return listLeases(this.#leases.sorted(), this.#group, asked);
   }
 
   usage(): KeyValueUsage {
