@@ -2,7 +2,7 @@
 import { Edges } from "../../client/edges.ts";
 import { type Problem, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
-import { CommandError } from "./errors.ts";
+import { CommandError, EXIT } from "./errors.ts";
 import type { Target } from "./target.ts";
 
 export interface ApiAnswer {
@@ -70,6 +70,39 @@ export async function callOk<T>(
   const answer = await call(target, method, path, body, options);
   if (answer.status >= 200 && answer.status < 300) return answer.body as T;
   throw problemError(answer);
+}
+
+/** The items of every page of a list. `field` names them in a page. */
+export async function allPages<T>(target: Target, path: string, field: string): Promise<T[]> {
+  const first = `${path}${path.includes("?") ? "&" : "?"}limit=1000`;
+  const items: T[] = [];
+  for (let next = first; ; ) {
+    const page = await callOk<Readonly<Record<string, unknown>>>(target, "GET", next);
+    items.push(...(page[field] as readonly T[]));
+    if (typeof page.next_cursor !== "string") return items;
+    next = `${first}&cursor=${encodeURIComponent(page.next_cursor)}`;
+  }
+}
+
+/** The problem with which an edge refused a call. It is empty for any other error. */
+export function problemIn(error: unknown): Partial<Problem> {
+  return (error instanceof CommandError ? error.body : null) ?? {};
+}
+
+/** Null if the edge refuses the call with this code. */
+export async function nullOn<T>(code: string, answer: Promise<T>): Promise<T | null> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (problemIn(error).code === code) return null;
+    throw error;
+  }
+}
+
+/** Whether the same call may succeed later: the edge did not answer, or did not blame the request. */
+export function isTransient(error: unknown): error is CommandError {
+  const { status = 503 } = problemIn(error);
+  return error instanceof CommandError && error.exitCode === EXIT.failed && (status === 429 || status >= 500);
 }
 
 export function problemError({ status, body }: ApiAnswer): CommandError {

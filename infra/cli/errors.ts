@@ -1,5 +1,13 @@
 /** How the command ends, so that scripts can tell. */
-export const EXIT = { ok: 0, failed: 1, usage: 2 } as const;
+export const EXIT = {
+  ok: 0,
+  failed: 1,
+  usage: 2,
+  lockHeld: 75,
+  lockLost: 76,
+  notExecutable: 126,
+  notFound: 127,
+} as const;
 
 /** Ends the command with a message that says what to do; never a stack trace. */
 export class CommandError extends Error {

@@ -18,8 +18,8 @@ export interface ValueOptions {
 export function withValue(command: Command): Command {
   return command
     .option("--file <file>", "read the value from a file, without its last line break; - is standard input")
-    .option("--as-json", "the value is JSON, also a number as in 2.10")
-    .option("--as-text", "the value is text, also where it could be JSON");
+    .option("--as-json", "store the value as JSON, even a number such as 2.10")
+    .option("--as-text", "store the value as text, even if it is valid JSON");
 }
 
 export async function givenValue(typed: string | undefined, options: ValueOptions): Promise<unknown> {

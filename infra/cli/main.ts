@@ -1,6 +1,6 @@
 /** The `mpreg` command. One file per command, and only the one that was asked for is loaded. */
 import { CommanderError } from "commander";
-import { CommandError, EXIT } from "./errors.ts";
+import { CommandError, EXIT, usageError } from "./errors.ts";
 import { fail } from "./output.ts";
 import { programFor } from "./program.ts";
 
@@ -9,9 +9,15 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (error.code !== "EPIPE") fail(new CommandError(`the output cannot be written: ${error.message}`), false);
 });
 
-programFor(process.argv.slice(2))
+const args = process.argv.slice(2);
+// Words after `--` are values, or the flags of the command that `mpreg lock` runs.
+const isJson = args.slice(0, args.includes("--") ? args.indexOf("--") : undefined).includes("--json");
+
+programFor(args)
   .then((program) => program.parseAsync())
   .catch((error: unknown) => {
-    if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
-    else fail(error, process.argv.includes("--json"));
+    if (!(error instanceof CommanderError)) fail(error, isJson);
+    else if (error.exitCode === 0) process.exitCode = EXIT.ok;
+    else if (isJson) fail(usageError(error.message.replace(/^error: /, "")), true);
+    else process.exitCode = EXIT.usage;
   });

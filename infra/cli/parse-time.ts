@@ -5,6 +5,7 @@ const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
+export const FURTHEST_MS = 3_650 * DAY_MS;
 
 const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [
   [/^(ms|msecs?|millis|milliseconds?)$/, 1],
@@ -52,7 +53,8 @@ function sumOf(typed: string): number | null {
   return sum;
 }
 
-function spoken(ms: number): string {
+/** In the largest unit that keeps the number whole. */
+export function spoken(ms: number): string {
   const [size, name] = (
     [
       [DAY_MS, "d"],
@@ -64,7 +66,6 @@ function spoken(ms: number): string {
   return `${ms / size}${name}`;
 }
 
-const FORMS = "2026-05-01, 2026-05-01T12:00Z, or how long ago, as in 30m, 12h or 7d";
 const MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 
 /**
@@ -75,18 +76,32 @@ export function pastTime(text: string, flag: string, now: number): string {
   const typed = text.trim().replace(/\s+/g, " ");
   const ago = sumOf(typed.toLowerCase().replace(/ ago$/, ""));
   if (ago !== null && ago <= now) return new Date(now - ago).toISOString();
+  return dateAndTime(text, flag, "how long ago");
+}
+
+/** Like `pastTime`, but a duration (`2h`, `in 30 minutes`) counts forward from now. */
+export function futureTime(text: string, flag: string, now: number): string {
+  const typed = text.trim().toLowerCase();
+  const ahead = typed === "now" ? 0 : sumOf(typed.replace(/^(in\s+|\+)/, ""));
+  if (ahead !== null && ahead <= FURTHEST_MS) return new Date(now + ahead).toISOString();
+  return dateAndTime(text, flag, "how long from now");
+}
+
+function dateAndTime(text: string, flag: string, relative: string): string {
+  const typed = text.trim().replace(/\s+/g, " ");
+  const forms = `2026-05-01, 2026-05-01T12:00Z, or ${relative}, as in 30m, 12h or 7d`;
   if (/^(\d{10}|\d{13})$/.test(typed)) return new Date(Number(typed.padEnd(13, "0"))).toISOString();
   const at = timeOf(isoDateFirst(typed));
   if (at !== null) return new Date(at).toISOString();
-  if (/^\d+([.,]\d+)?$/.test(typed)) throw usageError(`${flag} ${text}: ${text} of what? Write ${FORMS}`);
+  if (/^\d+([.,]\d+)?$/.test(typed)) throw usageError(`${flag} ${text}: ${text} of what? Write ${forms}`);
   const [part = "", a = "", b = "", year = ""] = /^(\d{1,2})[./-](\d{1,2})[./-](\d{4}|\d\d)\b/.exec(typed) ?? [];
-  if (year === "") throw usageError(`${flag} ${text} is not a time: write ${FORMS}`);
+  if (year === "") throw usageError(`${flag} ${text} is not a time: write ${forms}`);
   const readings = [`${b}-${a}`, `${a}-${b}`].filter((date) => Number(date.split("-")[0]) <= 12);
   const dates = [...new Set(readings)].map((date) => `${year.padStart(4, "20")}-${date.replace(/\b\d\b/g, "0$&")}`);
   const [only, other] = dates;
   const meant = only === undefined || other !== undefined ? null : timeOf(`${only}${typed.slice(part.length)}`);
   if (meant !== null) return new Date(meant).toISOString();
-  throw usageError(`${flag} ${text}: does the day or the month come first? Write ${dates.join(" or ") || FORMS}`);
+  throw usageError(`${flag} ${text}: does the day or the month come first? Write ${dates.join(" or ") || forms}`);
 }
 
 /** `Fri, 01 May 2026 12:00 GMT` and `May 1, 2026` begin with the date in digits; other text is unchanged. */

@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
+import { helpFooter, pathOf } from "./help.ts";
 import { takeAnyCase } from "./parse-name.ts";
 import { usageAdvice } from "./usage-advice.ts";
 import { visibleText } from "./visible.ts";
@@ -12,132 +13,178 @@ interface Part {
   load(): Promise<(command: Command) => Command>;
 }
 
-/** In the order of the help. */
-const PARTS: Readonly<Record<string, Part>> = {
-  start: {
-    description: "run a whole federation on this machine: one runtime process per region, with a WAN between them",
-    load: async () => (await import("./commands/start.ts")).startCommand,
+/** By heading, in the order of the help. Each command also needs a line in examples.ts. */
+const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
+  Run: {
+    start: {
+      description: "Run a whole federation on this machine.",
+      load: async () => (await import("./commands/start.ts")).startCommand,
+    },
+    stop: {
+      description: "Stop the federation that runs on this machine.",
+      load: async () => (await import("./commands/stop.ts")).stopCommand,
+    },
+    "start-node": {
+      description: "Run one hub as its own process.",
+      load: async () => (await import("./commands/start-node.ts")).startNodeCommand,
+    },
+    agent: {
+      description: "Keep a cluster registered while its services run.",
+      load: async () => (await import("./commands/agent.ts")).agentCommand,
+    },
   },
-  stop: {
-    description: "stop the planet that runs here",
-    load: async () => (await import("./commands/stop.ts")).stopCommand,
+  Observe: {
+    status: {
+      description: "Show the health of hubs, clusters and regions.",
+      load: async () => (await import("./commands/status.ts")).statusCommand,
+    },
+    console: {
+      description: "Print a link that signs you in to the web console.",
+      load: async () => (await import("./commands/console.ts")).consoleCommand,
+    },
+    logs: {
+      description: "Print the recent log lines of hubs.",
+      load: async () => (await import("./commands/logs.ts")).logsCommand,
+    },
+    watch: {
+      description: "Print changes of hubs and clusters as they happen.",
+      load: async () => (await import("./commands/watch.ts")).watchCommand,
+    },
+    audit: {
+      description: "List who changed what, and when.",
+      load: async () => (await import("./commands/audit.ts")).auditCommand,
+    },
+    topology: {
+      description: "Show the nodes and edges of the routing graph.",
+      load: async () => (await import("./commands/topology.ts")).topologyCommand,
+    },
+    "network-test": {
+      description: "Test DNS, TCP, HTTP and WebSocket access to an edge.",
+      load: async () => (await import("./commands/network-test.ts")).networkTestCommand,
+    },
   },
-  status: {
-    description: "hubs, clusters and regions, and how they are",
-    load: async () => (await import("./commands/status.ts")).statusCommand,
+  "Catalog and routing": {
+    clusters: {
+      description: "List, inspect, drain and remove clusters.",
+      load: async () => (await import("./commands/clusters.ts")).clustersCommand,
+    },
+    services: {
+      description: "List and inspect the services that clusters offer.",
+      load: async () => (await import("./commands/services.ts")).servicesCommand,
+    },
+    hubs: {
+      description: "List and inspect hubs.",
+      load: async () => (await import("./commands/hubs.ts")).hubsCommand,
+    },
+    regions: {
+      description: "List regions, remove one, or add it again.",
+      load: async () => (await import("./commands/regions.ts")).regionsCommand,
+    },
+    register: {
+      description: "Register a cluster and its services once.",
+      load: async () => (await import("./commands/register.ts")).registerCommand,
+    },
+    route: {
+      description: "Ask which cluster a client should use for a service.",
+      load: async () => (await import("./commands/route.ts")).routeCommand,
+    },
+    replay: {
+      description: "Repeat a routing decision with its original catalog.",
+      load: async () => (await import("./commands/replay.ts")).replayCommand,
+    },
+    simulate: {
+      description: "Predict where clients go after a failure or a change.",
+      load: async () => (await import("./commands/simulate.ts")).simulateCommand,
+    },
   },
-  console: {
-    description: "a link to the operations page that signs you in; --open opens it",
-    load: async () => (await import("./commands/console.ts")).consoleCommand,
+  "Shared state": {
+    state: {
+      description: "Read, write, delete, list and watch keys.",
+      load: async () => (await import("./commands/state.ts")).stateCommand,
+    },
+    lock: {
+      description: "Run a command while holding a lock.",
+      load: async () => (await import("./commands/lock.ts")).lockCommand,
+    },
+    leases: {
+      description: "List, grant, renew and revoke leases.",
+      load: async () => (await import("./commands/leases.ts")).leasesCommand,
+    },
+    proposals: {
+      description: "Propose values to the hubs, and vote on them.",
+      load: async () => (await import("./commands/proposals.ts")).proposalsCommand,
+    },
   },
-  route: {
-    description: "ask where a client should go for a service",
-    load: async () => (await import("./commands/route.ts")).routeCommand,
+  Operate: {
+    config: {
+      description: "Read and change settings while hubs run.",
+      load: async () => (await import("./commands/config.ts")).configCommand,
+    },
+    drain: {
+      description: "Move clusters and leadership off a hub or a region.",
+      load: async () => (await import("./commands/drain.ts")).drainCommand,
+    },
+    undrain: {
+      description: "Put a hub or a region back into service.",
+      load: async () => (await import("./commands/drain.ts")).undrainCommand,
+    },
+    shutdown: {
+      description: "Make a hub or a region leave the federation cleanly.",
+      load: async () => (await import("./commands/shutdown.ts")).shutdownCommand,
+    },
+    "rolling-update": {
+      description: "Update one region after another to a new build.",
+      load: async () => (await import("./commands/rolling-update.ts")).rollingUpdateCommand,
+    },
+    backup: {
+      description: "Save the strong keys and decisions to a file.",
+      load: async () => (await import("./commands/backup.ts")).backupCommand,
+    },
+    restore: {
+      description: "Load a backup into an empty federation.",
+      load: async () => (await import("./commands/backup.ts")).restoreCommand,
+    },
+    "dr-drill": {
+      description: "Test a backup by restoring it into a new local planet.",
+      load: async () => (await import("./commands/dr-drill.ts")).drillCommand,
+    },
+    chaos: {
+      description: "Inject faults into the local planet.",
+      load: async () => (await import("./commands/chaos.ts")).chaosCommand,
+    },
   },
-  watch: {
-    description: "hubs and clusters that come, change and go, as it happens",
-    load: async () => (await import("./commands/watch.ts")).watchCommand,
-  },
-  state: {
-    description: "keys: read, write, delete, list and watch them",
-    load: async () => (await import("./commands/state.ts")).stateCommand,
-  },
-  proposals: {
-    description: "what the hubs decide together: propose, look, vote",
-    load: async () => (await import("./commands/proposals.ts")).proposalsCommand,
-  },
-  regions: {
-    description: "which regions are part of the federation: list, remove, add again",
-    load: async () => (await import("./commands/regions.ts")).regionsCommand,
-  },
-  replay: {
-    description: "a decision of before, made again from the catalog of then",
-    load: async () => (await import("./commands/replay.ts")).replayCommand,
-  },
-  simulate: {
-    description: "what if this failed, drained, or were there: who moves, who fills up, how far clients go",
-    load: async () => (await import("./commands/simulate.ts")).simulateCommand,
-  },
-  drain: {
-    description: "a hub or a region hands over its duties and goes on answering",
-    load: async () => (await import("./commands/drain.ts")).drainCommand,
-  },
-  undrain: {
-    description: "a hub or a region takes part again",
-    load: async () => (await import("./commands/drain.ts")).undrainCommand,
-  },
-  shutdown: {
-    description: "a hub or a region leaves the federation in order",
-    load: async () => (await import("./commands/shutdown.ts")).shutdownCommand,
-  },
-  "rolling-update": {
-    description: "another build for every region, one after the other, without a failed request",
-    load: async () => (await import("./commands/rolling-update.ts")).rollingUpdateCommand,
-  },
-  audit: {
-    description: "who changed what, when, and at which hub",
-    load: async () => (await import("./commands/audit.ts")).auditCommand,
-  },
-  backup: {
-    description: "what the federation agreed on, into a file; --inspect says what is in one",
-    load: async () => (await import("./commands/backup.ts")).backupCommand,
-  },
-  restore: {
-    description: "a backup into an empty federation",
-    load: async () => (await import("./commands/backup.ts")).restoreCommand,
-  },
-  "dr-drill": {
-    description:
-      "try a disaster: back up, restore into a fresh planet here, compare every key, and say how long it took",
-    load: async () => (await import("./commands/dr-drill.ts")).drillCommand,
-  },
-  register: {
-    description: "register a cluster and the services that it offers",
-    load: async () => (await import("./commands/register.ts")).registerCommand,
-  },
-  agent: {
-    description: "beside a service: registers its cluster, says how it is, and drains it before it stops",
-    load: async () => (await import("./commands/agent.ts")).agentCommand,
-  },
-  topology: {
-    description: "nodes and edges of the routing graph",
-    load: async () => (await import("./commands/topology.ts")).topologyCommand,
-  },
-  chaos: {
-    description: "break the local planet: kill regions, cut and slow the roads between them",
-    load: async () => (await import("./commands/chaos.ts")).chaosCommand,
-  },
-  "start-node": {
-    description: "run one hub as its own process; nodes on one machine find each other",
-    load: async () => (await import("./commands/start-node.ts")).startNodeCommand,
-  },
-  "validate-config": {
-    description: "check node or federation files; exits with 2 when one is invalid",
-    load: async () => (await import("./commands/validate-config.ts")).validateConfigCommand,
-  },
-  plan: {
-    description: "what would be deployed, what is missing for it, and its monthly bill",
-    load: async () => (await import("./commands/plan.ts")).planCommand,
-  },
-  deploy: {
-    description: "put a federation on the platform: a canary first, each region well before the next",
-    load: async () => (await import("./commands/deploy.ts")).deployCommand,
-  },
-  "network-test": {
-    description: "test the way to an edge or hub: names, TCP, HTTP, health, WebSocket",
-    load: async () => (await import("./commands/network-test.ts")).networkTestCommand,
-  },
-  token: {
-    description: "issue a token for the API",
-    load: async () => (await import("./commands/token.ts")).tokenCommand,
-  },
-  "rotate-key": {
-    description: "change the key by which the hubs that run here know each other",
-    load: async () => (await import("./commands/rotate-key.ts")).rotateKeyCommand,
+  "Set up": {
+    "validate-config": {
+      description: "Check node, federation and cluster files.",
+      load: async () => (await import("./commands/validate-config.ts")).validateConfigCommand,
+    },
+    plan: {
+      description: "Show what a deployment needs and what it would cost.",
+      load: async () => (await import("./commands/plan.ts")).planCommand,
+    },
+    deploy: {
+      description: "Deploy a federation to Cloudflare, region by region.",
+      load: async () => (await import("./commands/deploy.ts")).deployCommand,
+    },
+    token: {
+      description: "Issue and revoke tokens for the API.",
+      load: async () => (await import("./commands/token.ts")).tokenCommand,
+    },
+    "rotate-key": {
+      description: "Replace the key that authenticates this machine's hubs.",
+      load: async () => (await import("./commands/rotate-key.ts")).rotateKeyCommand,
+    },
+    completion: {
+      description: "Print a completion script for bash, zsh or fish.",
+      load: async () => {
+        const { completionCommand } = await import("./commands/completion.ts");
+        return (command) => completionCommand(command, programFor);
+      },
+    },
   },
 };
 
-export const PART_NAMES = Object.keys(PARTS);
+export const PART_NAMES = Object.values(PARTS).flatMap(Object.keys);
 
 /** Ready to parse `args`, which say what must be loaded. */
 export async function programFor(args: readonly string[]): Promise<Command> {
@@ -147,23 +194,30 @@ export async function programFor(args: readonly string[]): Promise<Command> {
     version: string;
   };
   const program = new Command("mpreg")
-    .description("A planet-scale service federation with no servers to run")
+    .description("Run and operate a service federation.")
+    .configureHelp({ subcommandTerm: (command) => command.name() })
     .version(version);
   const wanted = args[0] === "help" ? args[1] : args[0];
-  for (const [name, { description, load }] of Object.entries(PARTS)) {
-    const command = program.command(name).description(description);
-    if (name === wanted) (await load())(command);
+  for (const [heading, parts] of Object.entries(PARTS)) {
+    for (const [name, { description, load }] of Object.entries(parts)) {
+      const command = program.command(name).description(description).helpGroup(`${heading}:`);
+      if (name === wanted) (await load())(command);
+    }
   }
-  return telling(program, "mpreg", args);
+  program.commandsGroup("Set up:").helpCommand("help [command]", "Show the help of a command.");
+  return withHelp(program, args);
 }
 
 /** Usage errors say where to look. Commander would end the process itself, with 1. */
-function telling(command: Command, path: string, args: readonly string[]): Command {
-  command.exitOverride().showHelpAfterError(`(${path} --help tells more)`);
+function withHelp(command: Command, args: readonly string[]): Command {
+  command.exitOverride().showHelpAfterError(`(see ${pathOf(command)} --help)`);
+  command.addHelpText("after", () => helpFooter(command));
+  if (command.parent && command.commands.length > 0)
+    command.helpCommand("help [command]", "Show the help of a command.");
   command.configureOutput({
     outputError: (message, write) => write(visibleText(`${message}${usageAdvice(message, command, args)}`)),
   });
   for (const option of command.options) takeAnyCase(option);
-  for (const sub of command.commands) telling(sub, `${path} ${sub.name()}`, args);
+  for (const sub of command.commands) withHelp(sub, args);
   return command;
 }

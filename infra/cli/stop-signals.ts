@@ -3,14 +3,14 @@
 /** One Ctrl-C may come twice: from the terminal, and from who started this process. */
 const ONE_REQUEST_MS = 300;
 
-export function onStopSignal(inOrder: () => void, atOnce: () => void): void {
+export function onStopSignal(inOrder: (signal: NodeJS.Signals) => void, atOnce: () => void): void {
   let askedAt: number | null = null;
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => {
       const now = performance.now();
       if (askedAt === null) {
         askedAt = now;
-        inOrder();
+        inOrder(signal);
       } else if (now - askedAt >= ONE_REQUEST_MS) atOnce();
     });
   }

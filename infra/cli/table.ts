@@ -25,6 +25,17 @@ export function table<Row>(all: readonly Column<Row>[], rows: readonly Row[], wi
   return [line(columns.map((column) => column.title.toUpperCase())), ...cells.map(line)].join("\n");
 }
 
+/** One line for each property of a single thing. Properties without a value are left out. */
+export function properties(all: Readonly<Record<string, string | number | null | undefined>>): string {
+  const shown = Object.entries(all).filter(([, value]) => (value ?? "") !== "");
+  const width = Math.max(...shown.map(([name]) => name.length));
+  return shown.map(([name, value]) => `${name.padEnd(width)}${GAP}${printable(value)}`).join("\n");
+}
+
+export function percent(share: number): string {
+  return `${Math.round(share * 100)}%`;
+}
+
 function neededBy<Row>(column: Column<Row>, rows: readonly Row[]): number {
   return rows.reduce((most, row) => Math.max(most, length(printable(column.value(row)))), column.title.length);
 }

@@ -46,14 +46,19 @@ function originOf(typed: string, flag: string, variable: string): string {
   return process.env[variable] === typed && !process.argv.some((arg) => arg.startsWith(flag)) ? variable : flag;
 }
 
-export function withTarget(command: Command): Command {
+/** In a list, `--region` is expected to filter. The action must not pass it to `resolveTarget`, because that region may be down. */
+export function withRegionFilter(command: Command): Command {
+  return withTarget(command, "only those in this region");
+}
+
+export function withTarget(command: Command, region = "ask this region's edge of the local planet"): Command {
   return command
     .addOption(
       new Option("--url <url>", "base URL of an edge")
         .env("MPREG_URL")
         .argParser((typed) => edgeUrl(typed, originOf(typed, "--url", "MPREG_URL"))),
     )
-    .option("--region <region>", "ask this region's edge of the local planet")
+    .option("--region <region>", region)
     .addOption(tokenOption("bearer token"))
     .addOption(stateDirOption())
     .addOption(jsonOption());

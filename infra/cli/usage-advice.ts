@@ -13,6 +13,8 @@ export function usageAdvice(message: string, command: Command, args: readonly st
   if (option !== undefined) {
     const long = `-${option}`;
     if (command.options.some((known) => known.long === long)) return `(Did you mean ${long}?)\n`;
+    if (command.registeredArguments.some((argument) => argument.name() === "command"))
+      return "(Write -- before the command, so that its flags are not taken for those of mpreg)\n";
     const takesText = command.registeredArguments.some((argument) => argument.name() === "value");
     return takesText ? `(Text that begins with - follows after --, as in: ${command.name()} … -- ${option})\n` : "";
   }

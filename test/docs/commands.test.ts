@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { describe, expect, test } from "vitest";
+import { defaultSubcommand } from "../../infra/cli/help.ts";
 import { programFor } from "../../infra/cli/program.ts";
 import { root } from "../house/source-files.ts";
 import { type MpregLine, mpregLines } from "./mpreg-lines.ts";
@@ -13,17 +14,11 @@ function commandOf(program: Command, args: readonly string[]): { command: Comman
   let rest = args;
   for (;;) {
     const sub = command.commands.find((each) => each.name() === rest[0]);
-    const unsaid = sub || !rest[0]?.startsWith("-") || rest[0] === "--help" ? undefined : defaultOf(command);
+    const unsaid = sub || !rest[0]?.startsWith("-") || rest[0] === "--help" ? undefined : defaultSubcommand(command);
     if (!sub && !unsaid) return { command, rest };
     command = (sub ?? unsaid) as Command;
     rest = sub ? rest.slice(1) : rest;
   }
-}
-
-/** That flags without a command's name are for; commander keeps its name to itself. */
-function defaultOf(command: Command): Command | undefined {
-  const { _defaultCommandName: name } = command as unknown as { readonly _defaultCommandName?: string | null };
-  return command.commands.find((each) => each.name() === name);
 }
 
 /** What commander says of it; null when it would run. */

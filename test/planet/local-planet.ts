@@ -1,5 +1,5 @@
 /** A planet as its user has it: the `mpreg` command in a process of its own, and the HTTP API. */
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -42,6 +42,13 @@ export interface Outcome {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
+}
+
+export interface RunningCommand {
+  readonly child: ChildProcess;
+  readonly printed: Omit<Outcome, "code">;
+  /** Resolves when every process that inherited the command's output has ended. */
+  readonly ended: Promise<Outcome>;
 }
 
 export interface Answer {
@@ -104,19 +111,23 @@ export class LocalPlanet {
 
   /** Runs the command against this planet's state directory. */
   mpreg(...args: readonly string[]): Promise<Outcome> {
-    return new Promise((resolve, reject) => {
-      const child = spawn(process.execPath, [COMMAND, ...args, "--state-dir", this.stateDir]);
-      let stdout = "";
-      let stderr = "";
-      child.stdout.on("data", (chunk: Buffer) => {
-        stdout += chunk.toString();
+    return this.background(...args).ended;
+  }
+
+  /** The same, for a command that a test observes or signals while it runs. */
+  background(...args: readonly string[]): RunningCommand {
+    const endOfFlags = args.includes("--") ? args.indexOf("--") : args.length;
+    const child = spawn(process.execPath, [COMMAND, ...args.toSpliced(endOfFlags, 0, "--state-dir", this.stateDir)]);
+    const printed = { stdout: "", stderr: "" };
+    for (const stream of ["stdout", "stderr"] as const)
+      child[stream].setEncoding("utf8").on("data", (text: string) => {
+        printed[stream] += text;
       });
-      child.stderr.on("data", (chunk: Buffer) => {
-        stderr += chunk.toString();
-      });
+    const ended = new Promise<Outcome>((resolve, reject) => {
       child.once("error", reject);
-      child.once("close", (code) => resolve({ code, stdout, stderr }));
+      child.once("close", (code) => resolve({ code, ...printed }));
     });
+    return { child, printed, ended };
   }
 
   /** `mpreg … --json`, which must succeed. */

@@ -21,8 +21,8 @@ interface AgentCommandOptions extends TargetOptions {
 
 export function agentCommand(command: Command): Command {
   command
-    .requiredOption("--config <file>", "cluster file: which services, where, and which edges to tell")
-    .option("--dry-run", "look at the services once, and print what would be registered");
+    .requiredOption("--config <file>", "the cluster file, which lists the services and the edges")
+    .option("--dry-run", "check the services once, and print what would be registered");
   return withTarget(command).action(run);
 }
 

@@ -44,13 +44,13 @@ const MAX_PAGE = "1000";
 
 export function auditCommand(audit: Command): Command {
   return withTarget(audit)
-    .option("--subject <name>", "who: the subject of their token")
-    .option("--action <action>", "as in state.put, or its first part: cluster, state, lease, proposal, hub")
-    .option("--target <name>", "what was changed")
-    .option("--hub <hub>", "only what this hub was asked")
+    .option("--subject <name>", "only changes by this token subject")
+    .option("--action <action>", "only this action, such as state.put, or this kind, such as cluster")
+    .option("--target <name>", "only changes of this cluster, key or other target")
+    .option("--hub <hub>", "only changes that this hub received")
     .option("--since <when>", "a time as in 2026-05-01T12:00Z, or how long ago: 30m, 12h, 7d")
-    .option("--limit <n>", "how many at most", "100")
-    .option("--follow", "go on with every change as it happens, a line each")
+    .option("--limit <n>", "the most entries to list", "100")
+    .option("--follow", "keep printing new changes")
     .action(run);
 }
 

@@ -50,9 +50,9 @@ export function withSecret(command: Command): Command {
 
 export function backupCommand(backup: Command): Command {
   return withSecret(withTarget(backup))
-    .argument("<file>", "where to")
-    .option("--plain", "do not encrypt: whoever has the file can read everything")
-    .option("--inspect", "read a backup that there is, check that it is whole, and say what is in it")
+    .argument("<file>", "the backup file")
+    .option("--plain", "do not encrypt the backup")
+    .option("--inspect", "verify an existing backup and summarize its contents")
     .action(run);
 }
 
@@ -60,12 +60,9 @@ export function restoreCommand(restore: Command): Command {
   return withSecret(withTarget(restore))
     .argument("<file>", "a backup")
     .addOption(
-      new Option("--replace <what>", "also where there are other keys, which are deleted").choices(["everything"]),
+      new Option("--replace <what>", "restore even if other keys exist, and delete them").choices(["everything"]),
     )
-    .option(
-      "--without <region...>",
-      "of regions that the federation has no more, what they alone had agreed on is left out",
-    )
+    .option("--without <region...>", "skip the keys of these regions, which no longer exist")
     .action(async (file: string, options: RestoreOptions) => {
       const secret = await secretOf(options);
       const target = await resolveTarget(options, "admin");

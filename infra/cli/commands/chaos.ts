@@ -18,19 +18,19 @@ interface ChaosOptions {
 
 export function chaosCommand(chaos: Command): Command {
   const pair = (name: string, description: string): Command =>
-    local(chaos.command(`${name} <region> [other]`).description(description)).option(
-      "--one-way",
-      "only what goes out of the first",
-    );
-  pair("cut", "let nothing through between two regions, or between one and all others")
-    .option("--reset", "break the connections under way instead of letting them hang")
+    local(chaos.command(name).description(description))
+      .argument("<region>", "id of the region")
+      .argument("[other]", "the region at the other end (default: all others)")
+      .option("--one-way", "only traffic that leaves the first region");
+  pair("cut", "Block all traffic between regions.")
+    .option("--reset", "reset open connections instead of letting them hang")
     .action((a: string, b: string | undefined, options: ChaosOptions & { reset?: boolean }) =>
       changePair({ a, b, action: { kind: "cut", reset: options.reset ?? false } }, options),
     );
-  pair("heal", "undo cut, slow and loss").action((a: string, b: string | undefined, options: ChaosOptions) =>
+  pair("heal", "Undo cut, slow and loss.").action((a: string, b: string | undefined, options: ChaosOptions) =>
     changePair({ a, b, action: { kind: "heal" } }, options),
   );
-  pair("slow", "add to the round trip")
+  pair("slow", "Add latency between regions.")
     .option("--ms <ms>", "milliseconds to add", "200")
     .action((a: string, b: string | undefined, options: ChaosOptions & { ms: string }) =>
       changePair(
@@ -38,17 +38,18 @@ export function chaosCommand(chaos: Command): Command {
         options,
       ),
     );
-  pair("loss", "lose packets, which TCP sends again")
+  pair("loss", "Drop a share of the packets between regions.")
     .option("--percent <percent>", "share that is lost", "10")
     .action((a: string, b: string | undefined, options: ChaosOptions & { percent: string }) =>
       changePair({ a, b, action: { kind: "loss", loss: percentage(options.percent, "--percent") / 100 } }, options),
     );
   for (const action of ["kill", "start"] as const) {
-    local(chaos.command(`${action} <region>`))
-      .description(action === "kill" ? "end a region's runtime and clusters, without warning" : "bring a region back")
+    local(chaos.command(action))
+      .argument("<region>", "id of the region")
+      .description(action === "kill" ? "Kill a region's hubs and clusters." : "Start a region that was killed.")
       .action((region: string, options: ChaosOptions) => changeRegion(region, action, options));
   }
-  local(chaos.command("show").description("the roads between regions as they are")).action(show);
+  local(chaos.command("show").description("Show the latency and faults between regions.")).action(show);
   return chaos;
 }
 

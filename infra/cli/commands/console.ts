@@ -13,7 +13,7 @@ interface ConsoleOptions extends TargetOptions {
 
 export function consoleCommand(command: Command): Command {
   return withTarget(command)
-    .addOption(new Option("--role <role>", "what the page may do").choices(ROLES).default("admin"))
+    .addOption(new Option("--role <role>", "the role to sign in with").choices(ROLES).default("admin"))
     .option("--open", "open it in the browser")
     .action(async (options: ConsoleOptions) => {
       const { url, token } = await resolveTarget(options, options.role);

@@ -37,13 +37,13 @@ interface DeployOptions {
 export function deployCommand(command: Command): Command {
   return command
     .argument("[topology]", "federation file (default: the planet in infra/topologies)")
-    .option("--region <region...>", "only these", separateNames)
-    .option("--canary <region>", "the one to go first (default: the smallest)")
-    .addOption(tokenOption("for a closed /health (default: signed with the users' key)"))
+    .option("--region <region...>", "deploy only these regions", separateNames)
+    .option("--canary <region>", "the region to deploy first (default: the smallest)")
+    .addOption(tokenOption("a token, if /health needs one (default: signed with the users' key)"))
     .option("--dry-run", "build and check each region's script, and send nothing")
-    .option("--renew-secrets", "set those anew that the environment has")
-    .option("--wait <seconds>", "how long a region may take to be well", "300")
-    .option("--yes", "do not ask")
+    .option("--renew-secrets", "replace the deployed secrets with those in the environment")
+    .option("--wait <seconds>", "how long a region may take to become healthy", "300")
+    .option("--yes", "do not ask for confirmation")
     .addOption(stateDirOption())
     .addOption(jsonOption())
     .action(deploy);

@@ -52,7 +52,7 @@ const DIFFERENCES_SHOWN = 20;
 
 export function drillCommand(drill: Command): Command {
   return withSecret(withTarget(drill))
-    .argument("[backup]", "restore this one (default: take one now)")
+    .argument("[backup]", "the backup to restore (default: take one now)")
     .option("--port <port>", "first port of the fresh planet", "18080")
     .action(run);
 }

@@ -18,7 +18,7 @@ const MOST_WAIT_MS = 600_000;
 
 export function drainCommand(command: Command): Command {
   return withTarget(command.argument("<name>", "a hub or a region"))
-    .option("--wait", "until others have taken over what they can, as for a region in any case")
+    .option("--wait", "wait until the handover has finished (always on for a region)")
     .option("--timeout <seconds>", "how long to wait", "60")
     .action(drainAll);
 }

@@ -29,8 +29,8 @@ interface PlanOptions {
 export function planCommand(command: Command): Command {
   return command
     .argument("[topology]", "federation file (default: the planet in infra/topologies)")
-    .addOption(new Option("--profile <profile>", "bill of this profile alone").choices(PROFILES))
-    .option("--rps <n>", "questions of clients and heartbeats of clusters each second", "0")
+    .addOption(new Option("--profile <profile>", "show the bill for this profile only").choices(PROFILES))
+    .option("--rps <n>", "client requests and cluster heartbeats per second", "0")
     .option("--scrape-interval <seconds>", "how often Prometheus asks for metrics (0: never)", "0")
     .option("--write", "write wrangler.toml and the bundled federation from it")
     .addOption(jsonOption())

@@ -73,28 +73,35 @@ const PATH = "/api/consensus/proposals";
 export function proposalsCommand(proposals: Command): Command {
   const part = (name: string, description: string): Command =>
     withTarget(proposals.command(name).description(description));
-  withTarget(proposals.command("list", { isDefault: true }).description("the newest first (this is the default)"))
-    .addOption(new Option("--state <state>", "only these").choices(["active", "decided"]))
-    .option("--group <group>", "only of this group: global, or a region")
-    .option("--limit <n>", "how many at most")
+  withTarget(proposals.command("list", { isDefault: true }).description("List the proposals, newest first."))
+    .addOption(new Option("--state <state>", "only proposals in this state").choices(["active", "decided"]))
+    .option("--group <group>", "only proposals of this group, global or a region")
+    .option("--limit <n>", "the most entries to list")
     .action(list);
-  part("show <id>", "one proposal, with its votes").action(show);
-  withValue(part("create <key> [value]", "propose a value (text, or JSON) for a key"))
-    .option("--ballot", "put it to the vote of the hubs, rather than decide it at once")
-    .option("--group <group>", "whose it is: global (the default), or a region")
-    .option("--threshold <share>", "of the voters, as in 0.75; never less than a majority")
-    .option("--timeout <ms>", "when it expires")
-    .option("--if-version <n>", "commit only where the key has this version")
-    .option("--if-absent", "commit only where there is no such key")
-    .option("--idempotency-key <key>", "of an earlier try: it is not proposed twice")
+  part("show", "Show one proposal and its votes.").argument("<id>", "id of the proposal").action(show);
+  withValue(
+    part("create", "Propose a value for a key.")
+      .argument("<key>", "name of the key")
+      .argument("[value]", "text or JSON"),
+  )
+    .option("--ballot", "let the hubs vote, instead of committing it at once")
+    .option("--group <group>", "the group that decides, global or a region (default: global)")
+    .option("--threshold <share>", "share of the voters that must agree, at least a majority")
+    .option("--timeout <ms>", "how long the proposal stays open")
+    .option("--if-version <n>", "commit only if the key has this version")
+    .option("--if-absent", "commit only if the key does not exist")
+    .option("--idempotency-key <key>", "a retry with the same key is applied only once")
     .action(create);
-  part("vote <id> <yes|no>", "vote for a hub")
-    .option("--as <hub>", "the hub; by default the nearest that has a vote")
-    .option("--reason <text>", "why")
-    .option("--idempotency-key <key>", "of an earlier try")
+  part("vote", "Vote on behalf of a hub.")
+    .argument("<id>", "id of the proposal")
+    .argument("<yes|no>", "the vote")
+    .option("--as <hub>", "the hub that votes (default: the nearest voter)")
+    .option("--reason <text>", "the reason, which is shown with the vote")
+    .option("--idempotency-key <key>", "a retry with the same key is applied only once")
     .action(vote);
-  part("withdraw <id>", "end a proposal that is still pending; of what the federation decides about itself as an admin")
-    .option("--idempotency-key <key>", "of an earlier try")
+  part("withdraw", "Withdraw a proposal that is still pending.")
+    .argument("<id>", "id of the proposal")
+    .option("--idempotency-key <key>", "a retry with the same key is applied only once")
     .action(withdraw);
   return proposals;
 }

@@ -45,11 +45,11 @@ export function registerCommand(command: Command): Command {
     .option("--cluster-region <region>", "region that the cluster is in")
     .option("--lat <degrees>", "latitude")
     .option("--lon <degrees>", "longitude")
-    .option("--endpoint <url>", "where it answers; may be repeated", several, [])
+    .option("--endpoint <url>", "a URL of the cluster; may be repeated", several, [])
     .option("--service <service>", "offered: name, name@version or name@version:capacity; may be repeated", several, [])
-    .option("--health-url <url>", "checked by the hub")
+    .option("--health-url <url>", "the URL that the hub checks")
     .option("--health-interval <ms>", `between checks (default: ${USUAL_INTERVAL_MS})`)
-    .option("--ttl <ms>", "critical when no heartbeat comes for so long");
+    .option("--ttl <ms>", "mark the cluster critical after this time without a heartbeat");
   return withTarget(command).action(register);
 }
 

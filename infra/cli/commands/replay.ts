@@ -6,9 +6,7 @@ import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { type Decision, decisionText } from "./route.ts";
 
 export function replayCommand(command: Command): Command {
-  return withTarget(command.argument("<decision>", "its id, as a route answer and x-mpreg-decision tell it")).action(
-    run,
-  );
+  return withTarget(command.argument("<decision>", "the id from a route answer or from x-mpreg-decision")).action(run);
 }
 
 async function run(id: string, options: TargetOptions): Promise<void> {

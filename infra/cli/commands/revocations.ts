@@ -28,14 +28,19 @@ const UNCHECKED =
   "Issued tokens are not recorded, so nobody can tell whether there is such a token: check what you typed.";
 
 export function addRevocations(token: Command): void {
-  withTarget(token.command("revoke [token]").description("a token, or its id (jti); or all of a subject"))
-    .option("--subject <name>", "all that were issued to them until now")
-    .option("--reason <text>", "for whoever looks later")
+  withTarget(
+    token
+      .command("revoke")
+      .argument("[token]", "the token, or its id (jti)")
+      .description("Revoke one token, or all tokens of a subject."),
+  )
+    .option("--subject <name>", "revoke all tokens issued to this subject until now")
+    .option("--reason <text>", "the reason, which is kept with the revocation")
     .action(revoke);
-  withTarget(token.command("unrevoke [id]").description("let a token, or those of a subject, count again"))
-    .option("--subject <name>", "whose tokens")
+  withTarget(token.command("unrevoke").argument("[id]", "id of the token (jti)").description("Undo a revocation."))
+    .option("--subject <name>", "undo the revocation of this subject")
     .action(unrevoke);
-  withTarget(token.command("revocations").description("what is revoked now")).action(list);
+  withTarget(token.command("revocations").description("List the revocations in force.")).action(list);
 }
 
 async function revoke(token: string | undefined, options: RevokeOptions): Promise<void> {

@@ -27,11 +27,11 @@ interface RollingUpdateOptions {
 export function rollingUpdateCommand(command: Command): Command {
   return command
     .argument("[topology]", "file of a federation on the platform (default: the planet that runs here)")
-    .addOption(tokenOption("an admin's, for a federation on the platform"))
+    .addOption(tokenOption("an admin token, for a federation on Cloudflare"))
     .option("--from <file>", "entry of the worker to build (default: that of these sources)")
-    .option("--regions <region...>", "only these, in this order", separateNames)
-    .option("--dry-run", "say what would be done")
-    .option("--force", "also where too few votes are left to write while a region restarts")
+    .option("--regions <region...>", "only these regions, in this order", separateNames)
+    .option("--dry-run", "print the steps without running them")
+    .option("--force", "even if writes fail for lack of votes while a region restarts")
     .option("--timeout <seconds>", "how long a region may take for each step", "60")
     .option("--watch <seconds>", "how long a region is watched in service before the next", "3")
     .addOption(stateDirOption())

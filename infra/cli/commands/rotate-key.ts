@@ -16,7 +16,7 @@ interface RotateKeyOptions {
 
 export function rotateKeyCommand(command: Command): Command {
   return command
-    .option("--finish", "accept the key before no longer")
+    .option("--finish", "stop accepting the previous key")
     .addOption(stateDirOption())
     .addOption(jsonOption())
     .action(rotateKey);

@@ -84,20 +84,27 @@ export interface Decision {
 
 export function routeCommand(command: Command): Command {
   command
-    .requiredOption("--service <name>", "the service")
+    .requiredOption("--service <name>", "name of the service")
     .option("--from <place>", "where the client is: a city, an airport, a cloud region or a hub")
-    .option("--lat <degrees>", "or its latitude")
-    .option("--lon <degrees>", "and longitude")
-    .option("--tags <tags>", "that the service must have, with commas between")
-    .option("--service-version <version>", "of the service")
-    .option("--namespace <namespace>", "of the cluster")
-    .option("--jurisdiction <jurisdiction>", "that the data must stay in")
-    .option("--exclude <ids>", "clusters not to use, with commas between")
+    .option("--lat <degrees>", "the client's latitude, instead of --from")
+    .option("--lon <degrees>", "the client's longitude")
+    .option("--tags <tags>", "tags that the service must have, separated by commas")
+    .option("--service-version <version>", "a version or a range, such as ^2.4")
+    .option("--namespace <namespace>", "the namespace that the cluster must be in")
+    .option("--jurisdiction <jurisdiction>", "the jurisdiction that the cluster must be in")
+    .option("--exclude <ids>", "clusters to avoid, separated by commas")
     .option("--sticky <key>", "the same key goes to the same cluster")
-    .option("--limit <n>", "how many to name")
-    .option("--max-age <ms>", "refuse to answer from older data")
-    .addOption(new Option("--strategy <strategy>").choices(["best", "nearest", "least_loaded", "weighted"]))
-    .option("--explain", "every candidate with its terms, or with the rule that removed it");
+    .option("--limit <n>", "the most clusters to return")
+    .option("--max-age <ms>", "fail if the catalog is older than this")
+    .addOption(
+      new Option("--strategy <strategy>", "how to rank the clusters").choices([
+        "best",
+        "nearest",
+        "least_loaded",
+        "weighted",
+      ]),
+    )
+    .option("--explain", "show each cluster's score, or the rule that removed it");
   return withTarget(command).action(route);
 }
 

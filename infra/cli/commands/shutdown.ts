@@ -14,8 +14,8 @@ interface ShutdownOptions extends TargetOptions {
 
 export function shutdownCommand(command: Command): Command {
   return withTarget(command.argument("<name>", "a hub or a region"))
-    .option("--wait", "until it has left, as for a region in any case")
-    .option("--timeout <seconds>", "for what is in flight to end; then it goes in any case", "30")
+    .option("--wait", "wait until the hub has left (always on for a region)")
+    .option("--timeout <seconds>", "how long requests in flight may take before the hub leaves", "30")
     .action(shutdown);
 }
 

@@ -53,12 +53,8 @@ export function simulateCommand(command: Command): Command {
   return withTarget(command)
     .option("--fail <id...>", "hubs, clusters or regions that fail", separateNames)
     .option("--drain <id...>", "hubs, clusters or regions that drain", separateNames)
-    .option(
-      "--add <cluster...>",
-      "new ones, as in new-1:eu-west:checkout@2.1.0:500: region, service, version and capacity",
-      separateNames,
-    )
-    .option("--demand <from:service:rps...>", "who asks for what (default: the traffic of the moment)")
+    .option("--add <cluster...>", "new clusters, each as id:region:service@version:capacity", separateNames)
+    .option("--demand <from:service:rps...>", "the traffic to assume (default: the current traffic)")
     .action(run);
 }
 

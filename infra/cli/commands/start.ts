@@ -40,9 +40,9 @@ export function startCommand(command: Command): Command {
       new Option("--topology <file>", "federation file").default(DEFAULT_TOPOLOGY, "the planet in infra/topologies"),
     )
     .option("--port <port>", `port of the front door (default: ${USUAL_PORT}, or the next free one)`)
-    .option("--worker <file>", "entry of another build of the worker, to try versions against each other")
+    .option("--worker <file>", "entry file of another build of the worker, for testing updates")
     .addOption(stateDirOption())
-    .option("--detach", "return when all is healthy and leave it running")
+    .option("--detach", "return once the planet is healthy, and leave it running")
     .addOption(jsonOption())
     .action(start);
 }

@@ -38,11 +38,11 @@ test("delete takes a version; get prints the value, or all side by side", async 
 
 test("list is a table, and says how it goes on", async () => {
   edge.says = () => [200, { keys: [KEY, { ...KEY, key: "c" }], next_cursor: "c" }];
-  const { out } = await edge.run("state", "list", "a/", "--limit", "2");
-  expect(edge.asked[0]?.url).toBe("/api/state?prefix=a%2F&limit=2");
-  expect(out).toMatch(/^KEY +TYPE +VERSION +VALUE\na\/b +strong +3 +\{"n":1\}\nc /);
-  expect(out).toContain('--cursor "c"');
-  edge.says = () => [200, { keys: [], next_cursor: null }];
+  const { out } = await edge.run("state", "list", "a/", "--limit", "2", "--scope", "global");
+  expect(edge.asked[0]?.url).toBe("/api/state?prefix=a%2F&scope=global&limit=2");
+  expect(out).toMatch(/^KEY +SCOPE +TYPE +VERSION +VALUE\na\/b +global +strong +3 +\{"n":1\}\nc /);
+  expect(out).toContain("and more: --scope global --cursor c");
+  edge.says = () => [200, { hubs: [], keys: [], next_cursor: null }];
   expect((await edge.run("state", "list", "x")).out).toBe("no keys under x\n");
 });
 
@@ -129,4 +129,20 @@ test("digits are sent as they were typed, and printed as the edge answers them",
   expect((await edge.run("state", "get", "owner/id", "--json")).out).toContain('"value": 1234567890123456789');
   await edge.run("state", "put", "release/sha", "4e91234");
   expect(edge.asked.at(-1)?.text).toBe('"4e91234"');
+});
+
+test("list shows every scope that answers, and names the one that does not", async () => {
+  edge.says = ({ url }) => {
+    if (url.includes("registry")) return [200, { hubs: [{ region: "eu" }, { region: "us" }] }];
+    if (url.includes("region%3Aus")) return [503, { code: "no_quorum", detail: "2 votes are missing" }];
+    return [200, { keys: [KEY], next_cursor: url.includes("eventual") ? "a $b" : null }];
+  };
+  const { out } = await edge.run("state", "list");
+  expect(out).toMatch(/b +global .*\na\/b +eu .*\na\/b +eventual /);
+  expect(out).toContain("and more: --consistency eventual --cursor 'a $b'\nus could not be read: 503 no_quorum");
+  expect(JSON.parse((await edge.run("state", "list", "--json")).out)).toMatchObject({
+    keys: [KEY],
+    other_scopes: [{ scope: "region:eu" }, { scope: "eventual" }],
+    unavailable: [{ scope: "region:us" }],
+  });
 });

@@ -4,21 +4,17 @@ import { typedValue } from "../../../hub-core/common/typed-value.ts";
 import { call, callOk, problemError } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
-import { print, terminalWidth } from "../output.ts";
+import { print } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
-import { table } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
-import { keyPath, scopeOf, shortValue, withQuery } from "./values.ts";
+import { listKeys } from "./list-keys.ts";
+import { scopeOption } from "./scopes.ts";
+import { keyPath, scopeOf, withQuery } from "./values.ts";
 import { type WatchOptions, watchKeys } from "./watch-keys.ts";
 
 interface ReadOptions extends TargetOptions {
   readonly consistency?: string;
   readonly scope?: string;
-}
-
-interface ListOptions extends ReadOptions {
-  readonly limit?: string;
-  readonly cursor?: string;
 }
 
 interface WriteOptions extends ReadOptions, ValueOptions {
@@ -41,46 +37,47 @@ interface Key {
   readonly fencing_token?: number;
 }
 
-interface Page {
-  readonly keys: readonly Key[];
-  readonly next_cursor: string | null;
-  readonly revision?: number;
-}
-
 const TIMEOUT_MS = 30_000;
 
 export function stateCommand(state: Command): Command {
-  const part = (name: string, description: string): Command =>
-    withTarget(state.command(name).description(description)).option(
-      "--scope <scope>",
-      "whose strong keys: global (the default), or a region",
-    );
-  const read = (): Option => new Option("--consistency <c>").choices(["linearizable", "stale", "eventual"]);
-  const write = (): Option => new Option("--consistency <c>").choices(["strong", "eventual"]).default("strong");
-  part("get <key>", "one key; strong if there is such a one, else eventual").addOption(read()).action(get);
+  const part = (name: string, description: string, scopes = "global"): Command =>
+    withTarget(state.command(name).description(description)).addOption(scopeOption(scopes));
+  const read = (): Option =>
+    new Option("--consistency <c>", "how current the answer must be").choices(["linearizable", "stale", "eventual"]);
+  const write = (): Option =>
+    new Option("--consistency <c>", "the kind of key").choices(["strong", "eventual"]).default("strong");
+  part("get", "Read a strong key, or else the eventual key of that name.")
+    .argument("<key>", "name of the key")
+    .addOption(read())
+    .action(get);
   withValue(
-    part("put <key> [value]", "write a key: text, or JSON; for an eventual key also what to do with it, as JSON"),
+    part("put", "Write a key.")
+      .argument("<key>", "name of the key")
+      .argument("[value]", "text or JSON, or an operation on an eventual key"),
   )
     .addOption(write())
-    .option("--if-version <n>", "only where the key has this version")
-    .option("--if-absent", "only where there is no such key")
-    .option("--lease <id>", "the key goes when this lease does")
+    .option("--if-version <n>", "only if the key has this version")
+    .option("--if-absent", "only if the key does not exist")
+    .option("--lease <id>", "delete the key when this lease ends")
     .option("--fence <key@token>", "only while that key is held with that fencing token")
-    .option("--idempotency-key <key>", "of an earlier try: it is not applied twice")
+    .option("--idempotency-key <key>", "a retry with the same key is applied only once")
     .action(put);
-  part("delete <key>", "delete a key")
+  part("delete", "Delete a key.")
+    .argument("<key>", "name of the key")
     .addOption(write())
-    .option("--if-version <n>", "only where the key has this version")
+    .option("--if-version <n>", "only if the key has this version")
     .option("--fence <key@token>", "only while that key is held with that fencing token")
-    .option("--idempotency-key <key>", "of an earlier try: it is not applied twice")
+    .option("--idempotency-key <key>", "a retry with the same key is applied only once")
     .action(remove);
-  part("list [prefix]", "keys under a prefix")
+  part("list", "List the strong keys of every scope, and the eventual keys.", "all scopes")
+    .argument("[prefix]", "only keys that begin with this")
     .addOption(read())
-    .option("--limit <n>", "how many at most")
-    .option("--cursor <cursor>", "where the page before ended")
-    .action(list);
-  part("watch [prefix]", "changes of strong keys, as they happen, until you end it")
-    .option("--since <revision>", "changes after it; by default, from now on")
+    .option("--limit <n>", "the most keys to list per scope (default: 100)")
+    .option("--cursor <cursor>", "continue after an earlier page of one scope")
+    .action(listKeys);
+  part("watch", "Print changes of strong keys as they happen.")
+    .argument("[prefix]", "only keys that begin with this")
+    .option("--since <revision>", "begin after this revision (default: now)")
     .action((prefix: string | undefined, options: WatchOptions) => watchKeys(prefix ?? "", options));
   return state;
 }
@@ -128,19 +125,6 @@ async function remove(key: string, options: WriteOptions): Promise<void> {
   print(options.json, deleted, () => `deleted: ${standing(deleted)}`);
 }
 
-async function list(prefix: string | undefined, options: ListOptions): Promise<void> {
-  const target = await resolveTarget(options, "viewer");
-  const { consistency, limit, cursor } = options;
-  const scope = await scopeOf(target, options.scope);
-  const path = withQuery("/api/state", { prefix, consistency, scope, limit, cursor });
-  const page = await callOk<Page>(target, "GET", path, undefined, { timeoutMs: TIMEOUT_MS });
-  print(options.json, page, () => {
-    if (page.keys.length === 0) return `no keys${prefix === undefined ? "" : ` under ${prefix}`}`;
-    const more = page.next_cursor === null ? "" : `\nand more: --cursor ${JSON.stringify(page.next_cursor)}`;
-    return `${keyTable(page.keys)}${more}`;
-  });
-}
-
 async function writePath(target: Target, key: string, options: WriteOptions): Promise<string> {
   const { consistency, lease, fence } = options;
   return withQuery(keyPath(key), { consistency, scope: await scopeOf(target, options.scope), lease, fence });
@@ -178,17 +162,4 @@ function standing(key: Key): string {
     ...(key.siblings === undefined ? [] : [`${key.siblings.length} values side by side`]),
   ];
   return `${key.key}${told.length > 0 ? ` (${told.join(", ")})` : ""}`;
-}
-
-function keyTable(keys: readonly Key[]): string {
-  return table(
-    [
-      { title: "key", value: (one) => one.key },
-      { title: "type", value: (one) => one.type ?? "strong", spare: 2 },
-      { title: "version", value: (one) => one.version, align: "right", spare: 1 },
-      { title: "value", value: (one) => shortValue(one.siblings ?? one.value) },
-    ],
-    keys,
-    terminalWidth(),
-  );
 }

@@ -64,7 +64,7 @@ interface Memory {
 
 export function statusCommand(command: Command): Command {
   return withTarget(command)
-    .option("--hub <id>", "everything one hub says of itself")
+    .option("--hub <id>", "print the full status of one hub")
     .action(async (options: TargetOptions & { hub?: string }) => {
       const target = await resolveTarget(options, "viewer");
       if (options.hub !== undefined) {

@@ -61,13 +61,13 @@ const several = (value: string, previous: readonly string[]): string[] => [...pr
 export function tokenCommand(command: Command): Command {
   command
     .command("issue", { isDefault: true })
-    .description("make one (this is the default)")
-    .addOption(new Option("--role <role>", "what it may do").choices(ROLES).default("operator"))
+    .description("Issue a token.")
+    .addOption(new Option("--role <role>", "the token's role").choices(ROLES).default("operator"))
     .option("--subject <name>", "whose token it is, for the audit log", process.env.USER ?? "mpreg")
-    .option("--namespace <name>", "only clusters and keys there; may end in *, and be repeated", several, [])
-    .option("--verb <verb>", "read, write or admin: only that, of what the role may; may be repeated", several, [])
-    .option("--audience <name>", "whom it is for (default: as security.authentication.audience says)")
-    .option("--expires <time>", "how long it holds: 30m, 12h, 90d (default: 12h, or token_expiry if that is less)")
+    .option("--namespace <name>", "limit the token to this namespace; may end in * and be repeated", several, [])
+    .option("--verb <verb>", "limit the role to read, write or admin; may be repeated", several, [])
+    .option("--audience <name>", "the aud claim (default: security.authentication.audience)")
+    .option("--expires <time>", "lifetime, such as 30m or 90d (default: 12h, or token_expiry if that is less)")
     .addOption(new Option("--expires-in <time>").hideHelp())
     .option("--key-file <file>", "private key that signs it (PEM or JWK: Ed25519, RSA, P-256), instead of the secret")
     .option("--config <file>", "node or federation file whose secret signs it")
@@ -75,8 +75,10 @@ export function tokenCommand(command: Command): Command {
     .addOption(jsonOption())
     .action(issue);
   command
-    .command("jwks <key-file>")
-    .description("the public half of a private key, for security.authentication.jwks")
+    .command("jwks")
+    .argument("<key-file>", "a private key, as PEM or JWK")
+    .addOption(jsonOption())
+    .description("Print a public key for security.authentication.jwks.")
     .action(async (file: string) =>
       print(true, { keys: [(await readKeyFile(file, "token jwks")).published] }, () => ""),
     );

@@ -27,7 +27,7 @@ interface Topology {
 
 export function topologyCommand(command: Command): Command {
   return withTarget(command)
-    .option("--clusters", "with the clusters, not only the hubs")
+    .option("--clusters", "include the clusters")
     .action(async (options: TargetOptions & { clusters?: boolean }) => {
       const target = await resolveTarget(options, "viewer");
       const topology = await callOk<Topology>(target, "GET", "/api/topology");

@@ -27,8 +27,8 @@ interface WatchOptions extends TargetOptions {
 
 export function watchCommand(command: Command): Command {
   return withTarget(command)
-    .addOption(new Option("--only <kind>", "of these alone").choices(["hubs", "clusters"]))
-    .option("--all", "begin with all there is")
+    .addOption(new Option("--only <kind>", "only changes of this kind").choices(["hubs", "clusters"]))
+    .option("--all", "print the current hubs and clusters first")
     .action(run);
 }
 

@@ -1,0 +1,42 @@
+/** A decision about the federation itself, which the hubs of the global group vote on. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { callOk } from "./api.ts";
+import { CommandError, EXIT } from "./errors.ts";
+import { mpregLine } from "./shell.ts";
+import type { Target } from "./target.ts";
+
+interface Ballot {
+  readonly key: string;
+  readonly value: unknown;
+  readonly expect?: { readonly version: number };
+}
+
+interface Proposal {
+  readonly proposal_id: string;
+  readonly state: "pending" | "committed" | "rejected" | "expired";
+  readonly votes: readonly { readonly hub_id: string; readonly vote: "yes" | "no"; readonly reason?: string | null }[];
+}
+
+const PROPOSALS = "/api/consensus/proposals";
+/** Longer than the default `consensus.proposal_timeout`, after which a ballot expires. */
+const DECIDED_WITHIN_MS = 15_000;
+const POLL_MS = 200;
+
+/** Throws unless the ballot is committed. `subject` names what would have changed. */
+export async function passBallot(target: Target, ballot: Ballot, subject: string, stateDir: string): Promise<Proposal> {
+  let proposal = await callOk<Proposal>(target, "POST", PROPOSALS, { group: "global", kind: "ballot", ...ballot });
+  const until = Date.now() + DECIDED_WITHIN_MS;
+  while (proposal.state === "pending" && Date.now() < until) {
+    await sleep(POLL_MS);
+    proposal = await callOk<Proposal>(target, "GET", `${PROPOSALS}/${encodeURIComponent(proposal.proposal_id)}`);
+  }
+  if (proposal.state === "committed") return proposal;
+  if (proposal.state === "pending") {
+    const line = mpregLine(`proposals show ${proposal.proposal_id}`, stateDir);
+    throw new CommandError(`the hubs have not decided yet: ${line}`, EXIT.failed, proposal);
+  }
+  const against = proposal.votes.filter(({ vote }) => vote === "no");
+  const reasons = against.map(({ hub_id, reason }) => `  ${hub_id}: ${reason ?? "no"}`);
+  const head = `the hubs did not agree (${proposal.state}); ${subject} is as it was`;
+  throw new CommandError([head, ...reasons].join("\n"), EXIT.failed, proposal);
+}

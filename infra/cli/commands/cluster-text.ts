@@ -1,0 +1,84 @@
+/** Clusters as `mpreg clusters` prints them. */
+import { terminalWidth } from "../output.ts";
+import { spoken } from "../parse-time.ts";
+import { percent, properties, table } from "../table.ts";
+import { OFFER_COLUMNS, type Offer } from "./services.ts";
+import { shortValue } from "./values.ts";
+
+export interface Window {
+  readonly starts_at: string;
+  readonly ends_at: string;
+}
+
+export interface Cluster {
+  readonly cluster_id: string;
+  readonly hub_id: string;
+  readonly home_hub_id: string;
+  readonly region: string;
+  readonly namespace: string;
+  readonly jurisdiction: string | null;
+  readonly state: string;
+  readonly reason?: string;
+  readonly state_since_at: string;
+  /** False while its hub is down and no other has adopted it. */
+  readonly vouched: boolean;
+  readonly load: number;
+  readonly in_flight: number;
+  readonly endpoints: readonly { readonly url: string }[];
+  readonly services: readonly (Offer & { readonly name: string })[];
+  readonly health_check: { readonly url: string; readonly interval_ms: number; readonly timeout_ms: number } | null;
+  readonly ttl_ms: number | null;
+  readonly maintenance: Window | null;
+  readonly metadata?: object | null;
+}
+
+export function clusterTable(clusters: readonly Cluster[]): string {
+  return table(
+    [
+      { title: "cluster", value: (one) => one.cluster_id },
+      { title: "region", value: (one) => one.region },
+      { title: "state", value: stateOf },
+      { title: "load", value: (one) => percent(one.load), align: "right" },
+      { title: "hub", value: (one) => one.hub_id, spare: 1 },
+      { title: "services", value: (one) => one.services.map(({ name }) => name).join(",") },
+    ],
+    clusters,
+    terminalWidth(),
+  );
+}
+
+export function clusterDetails(cluster: Cluster): string {
+  const { hub_id, home_hub_id, health_check: check, maintenance, ttl_ms, metadata, services } = cluster;
+  const head = properties({
+    cluster: cluster.cluster_id,
+    state: `${stateOf(cluster)} since ${cluster.state_since_at}`,
+    reason: cluster.reason,
+    maintenance: maintenance && windowText(maintenance),
+    region: cluster.region,
+    hub: hub_id === home_hub_id ? hub_id : `${hub_id}, adopted from ${home_hub_id}`,
+    namespace: cluster.namespace,
+    jurisdiction: cluster.jurisdiction,
+    endpoints: cluster.endpoints.map(({ url }) => url).join(" "),
+    "health check": check ? `${check.url} every ${spoken(check.interval_ms)}` : "none",
+    "heartbeat TTL": ttl_ms && spoken(ttl_ms),
+    load: `${percent(cluster.load)}, ${cluster.in_flight} in flight`,
+    metadata: Object.keys(metadata ?? {}).length > 0 ? shortValue(metadata) : null,
+  });
+  const offers = table([{ title: "service", value: (one) => one.name }, ...OFFER_COLUMNS], services, terminalWidth());
+  return `${head}\n\n${offers}`;
+}
+
+/** The result of a change. */
+export function clusterSummary(cluster: Cluster): string {
+  const { cluster_id, reason, maintenance } = cluster;
+  const state = `${cluster_id}: ${stateOf(cluster)}${reason ? ` (${reason})` : ""}`;
+  return maintenance ? `${state}\nmaintenance ${windowText(maintenance)}` : state;
+}
+
+function stateOf({ state, vouched }: Cluster): string {
+  return vouched ? state : `${state} (last known)`;
+}
+
+function windowText({ starts_at, ends_at }: Window): string {
+  return `from ${starts_at} until ${ends_at}`;
+}

@@ -1,0 +1,45 @@
+import { expect, test } from "vitest";
+import { windowOf } from "./clusters.ts";
+import { testEdge } from "./edge.test-helper.ts";
+
+const edge = testEdge();
+const NOON = Date.parse("2027-05-01T12:00Z");
+
+test("list reads every page with the same filter", async () => {
+  edge.says = ({ url }) => [200, { clusters: [url], next_cursor: url.includes("cursor") ? null : "a:1" }];
+  const first = "/api/clusters?state=critical&limit=1000";
+  const { out } = await edge.run("clusters", "--state", "Critical", "--json");
+  expect(JSON.parse(out)).toEqual({ clusters: [first, `${first}&cursor=a%3A1`] });
+});
+
+test("a misspelled id removes nothing, and the error names the similar one", async () => {
+  edge.says = ({ url }) => (url.includes("?") ? [200, { clusters: [{ cluster_id: "london-1" }] }] : [404, {}]);
+  expect((await edge.run("clusters", "remove", "london-2")).error?.message).toContain("did you mean london-1?");
+  expect(edge.asked.map(({ method }) => method)).not.toContain("DELETE");
+});
+
+test("check fails when it makes the cluster critical", async () => {
+  const state = (): string => (edge.asked.some(({ url }) => url.endsWith("/check")) ? "critical" : "passing");
+  edge.says = () => [200, { cluster_id: "a", vouched: true, state: state() }];
+  expect([(await edge.run("clusters", "check", "a")).out, process.exitCode]).toEqual(["a: critical\n", 1]);
+});
+
+test.each([
+  [{ for: "30m" }, "12:00", "12:30"],
+  [{ from: "in 2 hours", for: "1h30m" }, "14:00", "15:30"],
+  [{ from: "+1h", until: "2027-05-01 18:00+02:00" }, "13:00", "16:00"],
+])("at noon, maintenance %j lasts from %s until %s", (flags, start, end) => {
+  expect(windowOf(flags, NOON)).toEqual({
+    starts_at: `2027-05-01T${start}:00.000Z`,
+    ends_at: `2027-05-01T${end}:00.000Z`,
+  });
+});
+
+test.each([
+  [{}, "needs an end"],
+  [{ for: "30" }, "a number and its unit"],
+  [{ from: "2h", until: "1h" }, "must be after the start"],
+  [{ until: "soon" }, "how long from now"],
+])("maintenance %j is refused", (flags, reason) => {
+  expect(() => windowOf(flags, NOON)).toThrow(reason);
+});

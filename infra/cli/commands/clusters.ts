@@ -1,0 +1,135 @@
+/** `mpreg clusters`: inspect clusters, and take them out of service. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Command, Option } from "commander";
+import { allPages, callOk } from "../api.ts";
+import { nameOf, recordOf } from "../catalog.ts";
+import { EXIT, usageError } from "../errors.ts";
+import { print } from "../output.ts";
+import { durationMs, FURTHEST_MS, futureTime } from "../parse-time.ts";
+import { resolveTarget, type Target, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
+import { type Cluster, clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
+import { withQuery } from "./values.ts";
+
+interface ListOptions extends TargetOptions {
+  readonly service?: string;
+  readonly state?: string;
+  readonly tag?: string;
+  readonly namespace?: string;
+}
+
+interface WindowOptions {
+  readonly from?: string;
+  readonly for?: string;
+  readonly until?: string;
+  readonly end?: boolean;
+}
+
+const STATES = ["passing", "warning", "critical", "draining", "maintenance"];
+/** A hub starts a requested check within a second, and its result needs a moment to reach other hubs. */
+const CHECK_DELAY_MS = 1_500;
+const POLL_MS = 250;
+
+export function clustersCommand(clusters: Command): Command {
+  const verb = (name: string, description: string): Command =>
+    withTarget(clusters.command(name).description(description)).argument("<cluster>", "id of the cluster");
+  withRegionFilter(
+    clusters.command("list", { isDefault: true }).description("List the clusters with their state and load."),
+  )
+    .option("--service <name>", "only clusters that offer this service")
+    .addOption(new Option("--state <state>", "only clusters in this state").choices(STATES))
+    .option("--tag <tag>", "only clusters with a service that has this tag")
+    .option("--namespace <name>", "only clusters in this namespace")
+    .action(list);
+  verb("show", "Show one cluster, and why it is in its state.").action(show);
+  verb("drain", "Stop sending new clients to a cluster.").action((id: string, options: TargetOptions) =>
+    change(id, options, "POST", "drain"),
+  );
+  verb("undrain", "Send clients to a drained cluster again.").action((id: string, options: TargetOptions) =>
+    change(id, options, "POST", "undrain"),
+  );
+  verb("check", "Check a cluster's health now, and exit with 1 if it is critical.").action(check);
+  verb("maintenance", "Take a cluster out of service for a time, if the others can carry its load.")
+    .option("--from <when>", "the start, as a time or a duration from now (default: now)")
+    .option("--for <time>", "the length, such as 30m")
+    .addOption(new Option("--until <when>", "the end, such as 2027-05-01T12:00Z").conflicts("for"))
+    .addOption(new Option("--end", "end the window now, or cancel a planned one").conflicts(["from", "for", "until"]))
+    .action(maintain);
+  verb("remove", "Remove a cluster from the catalog.").action(remove);
+  return clusters;
+}
+
+async function list({ region: typedRegion, ...options }: ListOptions): Promise<void> {
+  const { state, tag, namespace, stateDir } = options;
+  const target = await resolveTarget(options, "viewer");
+  const region = typedRegion && (await nameOf(target, "region", typedRegion, stateDir));
+  const service = options.service && (await nameOf(target, "service", options.service, stateDir));
+  const path = withQuery("/api/clusters", { service, region, state, tag, namespace });
+  const clusters = await allPages<Cluster>(target, path, "clusters");
+  print(options.json, { clusters }, () => (clusters.length === 0 ? "no clusters found" : clusterTable(clusters)));
+}
+
+async function show(id: string, options: TargetOptions): Promise<void> {
+  const cluster = await recordOf<Cluster>(await resolveTarget(options, "viewer"), "cluster", id, options.stateDir);
+  print(options.json, cluster, () => clusterDetails(cluster));
+}
+
+async function find(id: string, options: TargetOptions): Promise<{ target: Target; cluster: Cluster; path: string }> {
+  const target = await resolveTarget(options, "operator");
+  const cluster = await recordOf<Cluster>(target, "cluster", id, options.stateDir);
+  return { target, cluster, path: `/api/clusters/${encodeURIComponent(cluster.cluster_id)}` };
+}
+
+async function change(
+  id: string,
+  options: TargetOptions,
+  method: string,
+  action: string,
+  body?: Window,
+): Promise<void> {
+  const { target, path } = await find(id, options);
+  const changed = await callOk<Cluster>(target, method, `${path}/${action}`, body);
+  print(options.json, changed, () => clusterSummary(changed));
+}
+
+function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
+  if (options.end) return change(id, options, "DELETE", "maintenance");
+  return change(id, options, "POST", "maintenance", windowOf(options, Date.now()));
+}
+
+export function windowOf({ from = "now", for: length, until }: WindowOptions, now: number): Window {
+  const starts_at = futureTime(from, "--from", now);
+  if (length !== undefined) {
+    const ms = durationMs(length, "--for", { leastMs: 1_000, mostMs: FURTHEST_MS });
+    return { starts_at, ends_at: new Date(Date.parse(starts_at) + ms).toISOString() };
+  }
+  if (until === undefined)
+    throw usageError("the window needs an end: add --for 30m or --until TIME, or --end to end it now");
+  const ends_at = futureTime(until, "--until", now);
+  if (ends_at <= starts_at) throw usageError(`--until ${until} must be after the start, which is ${starts_at}`);
+  return { starts_at, ends_at };
+}
+
+/** A check that changes nothing leaves no trace in the record. So this waits for a new state, or until the check must have ended. */
+async function check(id: string, options: TargetOptions): Promise<void> {
+  const { target, cluster: before, path } = await find(id, options);
+  await callOk(target, "POST", `${path}/check`);
+  const until = Date.now() + CHECK_DELAY_MS + (before.health_check?.timeout_ms ?? 0);
+  let cluster = before;
+  while (cluster.state === before.state && Date.now() < until) {
+    await sleep(POLL_MS);
+    cluster = await callOk<Cluster>(target, "GET", path);
+  }
+  print(options.json, cluster, () => clusterSummary(cluster));
+  if (cluster.state === "critical") process.exitCode = EXIT.failed;
+}
+
+async function remove(id: string, options: TargetOptions): Promise<void> {
+  const { target, cluster, path } = await find(id, options);
+  await callOk(target, "DELETE", path);
+  const { cluster_id } = cluster;
+  print(
+    options.json,
+    { cluster_id, removed: true },
+    () => `${cluster_id} is removed. An agent that still runs can register it again.`,
+  );
+}

@@ -1,0 +1,43 @@
+/** Strong keys and leases belong to a scope, which is the whole federation or one region. */
+import { Option } from "commander";
+import { namesOf } from "../catalog.ts";
+import { CommandError } from "../errors.ts";
+import type { Target } from "../target.ts";
+
+export interface Unavailable {
+  readonly scope: string;
+  readonly error: string;
+}
+
+export function scopeOption(byDefault: string): Option {
+  return new Option("--scope <scope>", `global or a region (default: ${byDefault})`);
+}
+
+/** As the API spells them. */
+export async function regionalScopes(target: Target): Promise<string[]> {
+  return (await namesOf(target, "region")).map((region) => `region:${region}`);
+}
+
+export function scopeName(scope: string): string {
+  return scope.replace(/^region:/, "");
+}
+
+/** A region that is down does not hide what the other scopes have. */
+export async function readScopes<T>(
+  scopes: readonly string[],
+  read: (scope: string) => Promise<T>,
+): Promise<{ readonly answers: T[]; readonly unavailable: Unavailable[] }> {
+  const answers: T[] = [];
+  const unavailable: Unavailable[] = [];
+  for (const [i, outcome] of (await Promise.allSettled(scopes.map(read))).entries()) {
+    if (outcome.status === "fulfilled") answers.push(outcome.value);
+    else if (outcome.reason instanceof CommandError)
+      unavailable.push({ scope: scopes[i] as string, error: outcome.reason.message });
+    else throw outcome.reason;
+  }
+  return { answers, unavailable };
+}
+
+export function unavailableLine({ scope, error }: Unavailable): string {
+  return `${scopeName(scope)} could not be read: ${error}`;
+}

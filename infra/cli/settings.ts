@@ -1,0 +1,85 @@
+/** A hub's settings under the names and in the units of the configuration file, as `mpreg config` shows and changes them. */
+import { fromText, unified } from "../../hub-core/config/from-text.ts";
+import { hotSettings } from "../../hub-core/config/hot-settings.ts";
+import { knownKeys, schemaAt } from "../../hub-core/config/schema-walk.ts";
+import { usageError } from "./errors.ts";
+import { suggestion } from "./parse-name.ts";
+
+export type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+
+/** The answer of `GET /admin/config`. */
+export interface HubSettings {
+  readonly hub_id: string;
+  readonly effective: Sections;
+  readonly agreed: Sections;
+}
+
+export interface Setting {
+  readonly name: string;
+  readonly value: unknown;
+  readonly unit: "s" | null;
+  /** `file` includes the defaults of the profile. */
+  readonly source: "agreed" | "file";
+  readonly changeable: boolean;
+}
+
+/** The settings that can change while hubs run. */
+export const CHANGEABLE: readonly string[] = knownKeys(hotSettings, []).flatMap((section) =>
+  knownKeys(hotSettings, [section]).map((key) => `${section}.${key}`),
+);
+
+/** The API reports this setting in another section than the file has it in. */
+const NAME_IN_FILE: Readonly<Record<string, string>> = {
+  "registry.health_check_interval": "monitoring.health_check_interval",
+};
+
+export function settingsOf({ effective, agreed }: HubSettings): Setting[] {
+  return Object.entries(effective).flatMap(([section, values]) =>
+    Object.entries(values).map(([field, value]): Setting => {
+      const key = field.replace(/_ms$/, "");
+      const name = NAME_IN_FILE[`${section}.${key}`] ?? `${section}.${key}`;
+      const isTime = key !== field && typeof value === "number";
+      const decided = agreed[section]?.[key];
+      return {
+        name,
+        value: decided ?? (isTime ? value / 1_000 : value),
+        unit: isTime ? "s" : null,
+        source: decided === undefined ? "file" : "agreed",
+        changeable: CHANGEABLE.includes(name),
+      };
+    }),
+  );
+}
+
+/** One setting, or all of a section. */
+export function selected(settings: readonly Setting[], typed: string): Setting[] {
+  const found = settings.filter(({ name }) => unified(`${name}.`).startsWith(unified(`${typed}.`)));
+  if (found.length > 0) return found;
+  const names = settings.map(({ name }) => name);
+  throw usageError(`hubs report no setting ${typed}${suggestion(typed, names)}: leave out the name to list all`);
+}
+
+export function changeableName(typed: string): string {
+  const name = CHANGEABLE.find((each) => unified(each) === unified(typed));
+  if (name !== undefined) return name;
+  const head = `${typed} is not a setting that can change while hubs run${suggestion(typed, CHANGEABLE)}. These can:`;
+  throw usageError([head, ...CHANGEABLE].join("\n  "));
+}
+
+/** Accepts what the file accepts, such as `500ms` for 0.5 seconds. */
+export function parseSetting(name: string, text: string): unknown {
+  const path = name.split(".");
+  const { value } = fromText(schemaAt(hotSettings, path), path, text, true);
+  const { error } = hotSettings.safeParse(withSetting({}, name, value));
+  if (!error) return value;
+  const reasons = error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
+  throw usageError([`${name} cannot be ${text}`, ...reasons].join("\n  "));
+}
+
+/** `undefined` removes the setting, and its section with the last one. */
+export function withSetting(agreed: Sections, name: string, value: unknown): Sections {
+  const [section = "", key = ""] = name.split(".");
+  const { [section]: before, ...others } = agreed;
+  const entries = Object.entries({ ...before, [key]: value }).filter(([, each]) => each !== undefined);
+  return entries.length === 0 ? others : { ...others, [section]: Object.fromEntries(entries) };
+}
