@@ -11,7 +11,7 @@ export interface LoadReport {
 
 type Loads = Pick<ClusterRecord, "load" | "inFlight" | "services">;
 
-/** Loads this far apart are told at once. */
+/** A smaller change of load waits for the periodic refresh. */
 const LOAD_STEP = 0.1;
 /** Of what is asked of it: every bit of room counts. */
 const DEMAND_STEP = 0.04;
@@ -66,11 +66,17 @@ export class ClusterLoad {
     return { ...record, load: loadAsCarried(this.#load), inFlight: this.#inFlight, services };
   }
 
-  /** Far enough from what was told to be told at once. */
+  /** The change is too large to wait for the periodic refresh. */
   hasMoved(told: ClusterRecord): boolean {
     const far = (was: number, is: number) => Math.abs(was - is) >= LOAD_STEP - 1e-9;
     const farAsked = (was: number, is: number) => Math.abs(was - is) >= DEMAND_STEP;
     return this.#differs(told, far, farAsked);
+  }
+
+  /** A load of 1 stops new clients (REG-91), so it cannot wait for a batch. */
+  hasBecomeFull(told: ClusterRecord): boolean {
+    const filled: Differs = (was, is) => was < 1 && is >= 1;
+    return this.#differs(told, filled, () => false);
   }
 
   isUntold(told: ClusterRecord): boolean {

@@ -10,6 +10,7 @@ import { ClusterHealth, isIllOtherwise, isWorse, type Verdict, type Wellness } f
 import { ClusterLoad } from "./cluster-load.ts";
 import { EndpointDoubt } from "./endpoint-doubt.ts";
 import { FlapDamper } from "./flap-damper.ts";
+import type { LoadPacer } from "./load-pacer.ts";
 import { hasSameEnds, isRttNews } from "./round-trip.ts";
 
 export interface HeartbeatReport {
@@ -83,6 +84,8 @@ export class OwnedCluster {
   #isLoadUnknown = false;
   /** The first heartbeat after a restart replaces what the others have, however little it differs from what is known here. */
   #isFirstLoad = false;
+  /** Set while a changed load waits for the next batch of its hub. */
+  #loadDueAt: Millis | null = null;
 
   /** `checkWithinMs`: the first check is spread over this, so that a hub with a hundred clusters does not burst. */
   constructor(record: ClusterRecord, hub: HubConfig, random: Random, now: Millis, checkWithinMs: DurationMs) {
@@ -260,7 +263,12 @@ export class OwnedCluster {
   }
 
   /** What to tell the others, if anything. `hasStrangers`: see `ClusterLoad`. */
-  settle(now: Millis, hubLateAt: Millis, hasStrangers: (service: string) => boolean): Announcement | null {
+  settle(
+    now: Millis,
+    hubLateAt: Millis,
+    pacer: LoadPacer,
+    hasStrangers: (service: string) => boolean,
+  ): Announcement | null {
     const { state, rampUntil } = this.record;
     this.#load.passTime(!this.#isLoadUnknown && carries(state) && now >= (rampUntil ?? 0), hasStrangers, now);
     this.#passTime(now, hubLateAt);
@@ -273,11 +281,11 @@ export class OwnedCluster {
     if (isIllOtherwise(verdict, this.record) && now >= this.#toldAt + REASON_REFRESH_MS) {
       return this.#announce({ ...this.record, reason: verdict.reason }, now, "normal");
     }
+    this.#scheduleLoad(pacer, now);
     const isNews =
       this.#isFirstLoad ||
       this.#rttToTell(now) !== this.record.checkRttMs ||
-      this.#load.hasMoved(this.record) ||
-      (this.#hasUntoldLoad && now >= this.#toldAt + LOAD_REFRESH_MS);
+      (this.#loadDueAt !== null && now >= this.#loadDueAt);
     return isNews ? this.#announce(this.record, now, "bulk") : null;
   }
 
@@ -295,7 +303,7 @@ export class OwnedCluster {
       this.#check?.giveUpAt ?? Number.POSITIVE_INFINITY,
       inMaintenance ? endsAt : startsAt,
       this.#heldUntil,
-      this.#hasUntoldLoad ? this.#toldAt + LOAD_REFRESH_MS : Number.POSITIVE_INFINITY,
+      this.#loadDueAt ?? this.#loadRefreshAt,
       this.#abandonedAt(),
     );
   }
@@ -308,8 +316,15 @@ export class OwnedCluster {
     this.#heardAt = Math.max(stateSince, now + Math.min(RETURN_MS, deregisterAfterMs) - deregisterAfterMs);
   }
 
-  get #hasUntoldLoad(): boolean {
-    return this.#isLoadUnknown || this.#load.isUntold(this.record);
+  get #loadRefreshAt(): Millis {
+    const isUnpublished = this.#isLoadUnknown || this.#load.isUntold(this.record);
+    return isUnpublished ? this.#toldAt + LOAD_REFRESH_MS : Number.POSITIVE_INFINITY;
+  }
+
+  #scheduleLoad(pacer: LoadPacer, now: Millis): void {
+    if (!this.#load.hasMoved(this.record) && now < this.#loadRefreshAt) this.#loadDueAt = null;
+    else if (this.#load.hasBecomeFull(this.record)) this.#loadDueAt = now;
+    else this.#loadDueAt ??= pacer.schedule(now);
   }
 
   #passTime(now: Millis, hubLateAt: Millis): void {
@@ -387,6 +402,7 @@ export class OwnedCluster {
     this.#toldAt = now;
     this.#isLoadUnknown = false;
     this.#isFirstLoad = false;
+    this.#loadDueAt = null;
     if (durable) this.#storedAt = now;
     return { record: this.record, priority, durable };
   }

@@ -4,6 +4,7 @@ import type { RegistryConfig } from "../config/hub-config.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
 import { World } from "./federation.test-helper.ts";
 import { FLAP_BURST, SETTLING_CHANGES } from "./flap-damper.ts";
+import { LOAD_BURST } from "./load-pacer.ts";
 import { hub, planet } from "./planet.test-helper.ts";
 
 const HEALTH_CHECK = { healthCheck: { url: "http://a/health", intervalMs: 2_000, timeoutMs: 1_000 } };
@@ -158,6 +159,39 @@ test("REG-37: loads are told when they move by a tenth, else every 30 s, as bulk
   expect(record()?.load).toBe(0.15);
   world.run(300_000);
   expect(told().length).toBe(3);
+});
+
+function withBusyLoads() {
+  const hub = single();
+  hub.world.register("h", "a");
+  hub.world.run(1_100 - (hub.world.now % 1_000));
+  for (let i = 0; i < LOAD_BURST; i++) hub.heartbeat({ load: i % 2 === 0 ? 0.3 : 0.1 });
+  return hub;
+}
+
+test("REG-97: beyond a burst, only the newest load is published, at the next full second", () => {
+  const { world, told, heartbeat, record } = withBusyLoads();
+  expect(told().length).toBe(1 + LOAD_BURST);
+  for (const load of [0.25, 0.4, 0.7]) heartbeat({ load });
+  world.run(800);
+  expect(record()?.load).toBe(0.1);
+  world.run(200);
+  expect(record()?.load).toBe(0.7);
+  expect(told().length).toBe(2 + LOAD_BURST);
+});
+
+test("REG-97: a load of 1 does not wait for a batch", () => {
+  const { heartbeat, record } = withBusyLoads();
+  heartbeat({ load: 0.3 });
+  heartbeat({ load: 1 });
+  expect(record()?.load).toBe(1);
+});
+
+test("REG-97: after a pause, a changed load is published at once again", () => {
+  const { world, heartbeat, record } = withBusyLoads();
+  world.run(2_000);
+  heartbeat({ load: 0.4 });
+  expect(record()?.load).toBe(0.4);
 });
 
 test("REG-13: loads are stored at most every 30 s, states at once", () => {

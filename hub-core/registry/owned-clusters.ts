@@ -8,6 +8,7 @@ import { type ClusterRecord, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import { asLastAsked } from "./last-asked.ts";
 import { endOfLifetime, startOfLifetime } from "./lifetime.ts";
+import { LoadPacer } from "./load-pacer.ts";
 import type { OwnLog } from "./own-log.ts";
 import { type Announcement, type HeartbeatReport, OwnedCluster } from "./owned-cluster.ts";
 import { hasSameEnds, type Trip } from "./round-trip.ts";
@@ -34,6 +35,7 @@ export class OwnedClusters {
   /** Round trips of clusters that went to other hubs: when they come back, what those measured from elsewhere is no use. */
   readonly #measured = new Map<ClusterId, Trip>();
   readonly #strangers: Strangers;
+  readonly #pacer = new LoadPacer();
   #lateAt: Millis = Number.NEGATIVE_INFINITY;
   #checkToken = 0;
   #changes = 0;
@@ -90,7 +92,7 @@ export class OwnedClusters {
     if (known) known.replace(record, now);
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
-    const settled = cluster.settle(now, this.#lateAt, (service) => this.#strangers.of(service, now));
+    const settled = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#strangers.of(service, now));
     this.#tell(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, now, out);
     this.#work(now, out);
   }
@@ -235,7 +237,7 @@ export class OwnedClusters {
   #settle(cluster: OwnedCluster, now: Millis, out: Outbox): void {
     this.#wakeAt = null;
     const before = cluster.record.state;
-    const news = cluster.settle(now, this.#lateAt, (service) => this.#strangers.of(service, now));
+    const news = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#strangers.of(service, now));
     if (!news) return;
     this.#tell(news, now, out);
     if (news.record.state === before) return;
