@@ -1,5 +1,5 @@
 /** Consensus on disk: of each group the vote, the entries, and the newest snapshot in parts. */
-import { and, asc, eq, gte, lte } from "drizzle-orm";
+import { and, asc, type Column, eq, gte, lte, type SQL, sql } from "drizzle-orm";
 import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
 import type { StoredVote, StoredWrite } from "../../hub-core/common/outbox.ts";
 import { type GroupId, unreachable } from "../../hub-core/common/types.ts";
@@ -10,12 +10,35 @@ import { raftEntries, raftSnapshots, raftVotes } from "./schema.ts";
 const PART_BYTES = 1_048_576;
 
 type RaftWrite = Extract<StoredWrite, { table: `raft-${string}` }>;
+type EntryRow = typeof raftEntries.$inferSelect;
+
+/** Every replica runs this statement for every write, and building it takes longer than running it. */
+function preparePutEntry(db: DrizzleSqliteDODatabase): (row: EntryRow) => void {
+  const { placeholder } = sql;
+  const excluded = ({ name }: Column): SQL => sql`excluded.${sql.identifier(name)}`;
+  const statement = db
+    .insert(raftEntries)
+    .values({
+      group: placeholder("group"),
+      index: placeholder("index"),
+      bytes: placeholder("bytes"),
+      commit: placeholder("commit"),
+    })
+    .onConflictDoUpdate({
+      target: [raftEntries.group, raftEntries.index],
+      set: { bytes: excluded(raftEntries.bytes), commit: excluded(raftEntries.commit) },
+    })
+    .prepare();
+  return (row) => void statement.run(row);
+}
 
 export class RaftLogs {
   readonly #db: DrizzleSqliteDODatabase;
+  readonly #putEntry: (row: EntryRow) => void;
 
   constructor(db: DrizzleSqliteDODatabase) {
     this.#db = db;
+    this.#putEntry = preparePutEntry(db);
   }
 
   load(): Map<GroupId, StoredLog> {
@@ -37,15 +60,8 @@ export class RaftLogs {
     switch (write.table) {
       case "raft-vote":
         return write.value === null ? this.#forget(write.group) : this.#vote(write.group, write.value);
-      case "raft-entry": {
-        const { group, index, bytes, commit } = write;
-        this.#db
-          .insert(raftEntries)
-          .values({ group, index, bytes, commit })
-          .onConflictDoUpdate({ target: [raftEntries.group, raftEntries.index], set: { bytes, commit } })
-          .run();
-        return;
-      }
+      case "raft-entry":
+        return this.#putEntry(write);
       case "raft-truncate":
         this.#db
           .delete(raftEntries)
