@@ -119,8 +119,9 @@ test("AGENT-6: an agent's socket outlives the memory of its hub, which still kno
   await agent.ping();
   expect(await agent.ask("heartbeat", { load: 0.5 })).toMatchObject({ status: 200 });
   await wokenSince(before);
-  const { body } = await call(eu, "/api/clusters/sleeps-1", { role: "viewer" });
-  expect(body).toMatchObject({ state: "passing", load: 0.5 });
+  // Until the woken hub has caught up, another region answers, and gossip has to bring the load there first.
+  const cluster = async () => (await call(eu, "/api/clusters/sleeps-1", { role: "viewer" })).body;
+  await expect.poll(cluster, { timeout: 40_000 }).toMatchObject({ state: "passing", load: 0.5 });
   await agent.ask("leave");
 }, 60_000);
 
