@@ -32,7 +32,7 @@ import { Region } from "./region.ts";
 import { loadSecrets } from "./secrets.ts";
 import { startOrder } from "./start-order.ts";
 import { AUTHENTICATION_OFF, ownToken, type Signing } from "./tokens.ts";
-import { loadTopology, type Road, roadsOf } from "./topology.ts";
+import { loadTopology, type Road, registrationFault, roadsOf } from "./topology.ts";
 import { awaitClusters, patienceMs, wakeHubs } from "./wake.ts";
 
 export interface PlanetOptions {
@@ -226,7 +226,7 @@ class Launch {
   }
 
   async #awaitClusters(url: string, viewerToken: string): Promise<void> {
-    const { clusters } = this.#federation;
+    const clusters = this.#federation.clusters.filter((cluster) => registrationFault(cluster) === null);
     if (clusters.length > 0) await awaitClusters(url, viewerToken, clusters.length, this.#options.progress);
   }
 

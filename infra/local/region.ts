@@ -86,7 +86,9 @@ export class Region {
 
   get storage(): HubStorage {
     const { stateDir, federation, region } = this.#plan;
-    return { home: join(stateDir, "regions", region), key: `mpreg-${federation.name}-${region}`, hubs: this.hubs };
+    // The runtime names a directory after the key, and file systems allow 255 bytes. Each region has its own parent directory.
+    const key = `mpreg-${federation.name}-${region}`.slice(0, 255);
+    return { home: join(stateDir, "regions", region), key, hubs: this.hubs };
   }
 
   get #condition(): RegionState["state"] {

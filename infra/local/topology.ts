@@ -1,6 +1,13 @@
 /** The federation file of a local planet, and the distances between its regions. */
 import { join } from "node:path";
-import { type ConfigError, type Federation, formatError, parseFederationFile } from "../../hub-core/config/index.ts";
+import { idSchema, versionSchema } from "../../hub-core/common/input-schemas.ts";
+import {
+  type ConfigError,
+  type Federation,
+  type FederationCluster,
+  formatError,
+  parseFederationFile,
+} from "../../hub-core/config/index.ts";
 import { roundTripMs } from "../../hub-core/config/round-trips.ts";
 import { ROOT } from "../package/layout.ts";
 import { readText, UnusablePath } from "./files.ts";
@@ -35,4 +42,20 @@ export function roadsOf(federation: Federation): Road[] {
   return ids.flatMap((from) =>
     ids.filter((to) => to !== from).map((to) => ({ from, to, rttMs: roundTripMs(federation, from, to) })),
   );
+}
+
+/** A file accepts any text in these fields, but a registration does not. Null: hubs accept the cluster. */
+export function registrationFault({ services, jurisdiction }: FederationCluster): string | null {
+  const fields = [
+    ["jurisdiction", idSchema, [jurisdiction]],
+    ["version", versionSchema, services.map(({ version }) => version)],
+    ["tag", idSchema, services.flatMap(({ tags }) => tags)],
+  ] as const;
+  for (const [name, schema, values] of fields) {
+    for (const value of values) {
+      const issue = value === null ? undefined : schema.safeParse(value).error?.issues[0];
+      if (issue) return `hubs refuse the ${name} ${JSON.stringify(value)}. Expected ${issue.message}`;
+    }
+  }
+  return null;
 }

@@ -35,3 +35,25 @@ test("a planet avoids busy ports, names those that it has, and accepts writes in
     await planet.remove();
   }
 });
+
+test("an unusual but valid file starts, with estimated latencies and the reason for each cluster that is left out", async () => {
+  const planet = await LocalPlanet.at(join(import.meta.dirname, "unusual.yaml"));
+  try {
+    const port = String(await freePort());
+    const { code, stdout, stderr } = await planet.mpreg(
+      "start",
+      "--detach",
+      "--topology",
+      planet.topology,
+      "--port",
+      port,
+    );
+    expect(code, stderr).toBe(0);
+    expect(stderr).toContain('cluster refused is not registered: hubs refuse the version "latest"');
+    expect(stderr).not.toContain("/2 clusters healthy");
+    expect(stdout).toContain("route --service orders");
+    expect((await planet.mpreg("chaos", "show")).stdout).toMatch(/\nEU_West.1 +r+ +96 /);
+  } finally {
+    await planet.remove();
+  }
+});

@@ -5,12 +5,13 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
+import type { FederationCluster } from "../../../hub-core/config/index.ts";
 import { type FederationState, readFederationState } from "../../local/federation-state.ts";
 import { makeDirectory, useStateDirectory } from "../../local/files.ts";
 import { AlreadyRunning, supervisorPid } from "../../local/leftovers.ts";
 import type { Planet } from "../../local/planet.ts";
 import { HIGHEST_PORT, refuseUnusable, UnusablePort } from "../../local/ports.ts";
-import { DEFAULT_TOPOLOGY, InvalidTopology, loadTopology } from "../../local/topology.ts";
+import { DEFAULT_TOPOLOGY, InvalidTopology, loadTopology, registrationFault } from "../../local/topology.ts";
 import { programFile } from "../../package/layout.ts";
 import { RegionNotWell } from "../../rollout/region-health.ts";
 import { CommandError, EXIT } from "../errors.ts";
@@ -55,6 +56,7 @@ async function start(options: StartOptions): Promise<void> {
   const workerEntry = options.worker === undefined ? undefined : resolve(options.worker);
   const began = Date.now();
   try {
+    const { clusters } = await loadTopology(topologyFile);
     if (options.detach) {
       const state = await startDetached(options, port, stateDir, topologyFile);
       endSteps();
@@ -62,7 +64,7 @@ async function start(options: StartOptions): Promise<void> {
         const error = notUp(state, options.stateDir);
         throw new CommandError(error, EXIT.failed, { error, url: state.url, without_quorum: state.without_quorum });
       }
-      announce(state, options, began);
+      announce(state, clusters, options, began);
       return;
     }
     // Only who stays needs the bundler and all that runs a planet.
@@ -89,7 +91,7 @@ async function start(options: StartOptions): Promise<void> {
     });
     endSteps();
     started = planet;
-    if (planet.state.ready || options.json) announce(planet.state, options, began);
+    if (planet.state.ready || options.json) announce(planet.state, clusters, options, began);
     if (!planet.state.ready) progress(notUp(planet.state, options.stateDir));
     const inOrder = await planet.stopped;
     progress(inOrder ? "stopped" : `stopped; ${CUT_OFF}`);
@@ -130,7 +132,6 @@ async function startDetached(
   stateDir: string,
   topologyFile: string,
 ): Promise<FederationState> {
-  await loadTopology(topologyFile);
   const running = await supervisorPid(stateDir);
   if (running !== null) throw new AlreadyRunning(running);
   if (port !== null) await refuseUnusable(port);
@@ -187,10 +188,23 @@ export function notUp(state: Pick<FederationState, "name" | "url" | "without_quo
   ].join("\n");
 }
 
-function announce(state: FederationState, options: StartOptions, began: number): void {
+function announce(
+  state: FederationState,
+  clusters: readonly FederationCluster[],
+  options: StartOptions,
+  began: number,
+): void {
+  const services: string[] = [];
+  for (const cluster of clusters) {
+    const fault = registrationFault(cluster);
+    if (fault === null) services.push(...cluster.services.map(({ name }) => name));
+    else progress(`cluster ${cluster.id} is not registered: ${fault}`);
+  }
   const seconds = ((Date.now() - began) / 1_000).toFixed(1);
   print(options.json, state, () =>
-    ["", `${state.name} is up after ${seconds} s: ${state.url}`, "", ...whatNext(state, options)].join("\n"),
+    ["", `${state.name} is up after ${seconds} s: ${state.url}`, "", ...whatNext(state, options, services[0])].join(
+      "\n",
+    ),
   );
 }
 
@@ -198,10 +212,15 @@ function announce(state: FederationState, options: StartOptions, began: number):
 export function whatNext(
   state: Pick<FederationState, "url" | "regions">,
   options: Pick<StartOptions, "stateDir" | "detach">,
+  service?: string,
 ): string[] {
   const [first, second] = state.regions.map((region) => region.region);
   const near = state.regions.find((region) => region.region.startsWith("eu-"))?.region ?? second ?? first;
   const line = (args: string): string => `  ${mpregLine(args, options.stateDir)}`;
+  const routes = [
+    line(`route --service ${service} --from Nairobi --explain`),
+    `  curl '${state.url}/api/route?service=${service}&from=Nairobi&explain=1'`,
+  ];
   const partition = [
     "A partition, and its end:",
     line(`chaos cut ${first} ${near}`),
@@ -212,8 +231,7 @@ export function whatNext(
     line("console --open"),
     "Try next:",
     line("status"),
-    line("route --service checkout --from Nairobi --explain"),
-    `  curl '${state.url}/api/route?service=checkout&from=Nairobi&explain=1'`,
+    ...(service === undefined ? [line("register --help")] : routes),
     "A region dies (ask again), and comes back:",
     line(`chaos kill ${near}`),
     line(`chaos start ${near}`),
