@@ -1,6 +1,7 @@
 /** The `mpreg` command. One file per command, and only the one that was asked for is loaded. */
 import { CommanderError } from "commander";
 import { CommandError, EXIT, usageError } from "./errors.ts";
+import { asksForJson, withJsonAfterCommand } from "./json-flag.ts";
 import { fail } from "./output.ts";
 import { programFor } from "./program.ts";
 
@@ -9,12 +10,11 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   if (error.code !== "EPIPE") fail(new CommandError(`the output cannot be written: ${error.message}`), false);
 });
 
-const args = process.argv.slice(2);
-// Words after `--` are values, or the flags of the command that `mpreg lock` runs.
-const isJson = args.slice(0, args.includes("--") ? args.indexOf("--") : undefined).includes("--json");
+const args = withJsonAfterCommand(process.argv.slice(2));
+const isJson = asksForJson(args);
 
 programFor(args)
-  .then((program) => program.parseAsync())
+  .then((program) => program.parseAsync(args, { from: "user" }))
   .catch((error: unknown) => {
     if (!(error instanceof CommanderError)) fail(error, isJson);
     else if (error.exitCode === 0) process.exitCode = EXIT.ok;

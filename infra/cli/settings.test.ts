@@ -23,3 +23,12 @@ test("a change keeps all other settings", () => {
   expect(withSetting(agreed, "gossip.interval", 2)).toEqual({ ...agreed, gossip: { fanout: 4, interval: 2 } });
   expect(withSetting(agreed, "gossip.fanout", undefined)).toStrictEqual({ limits: agreed.limits });
 });
+
+test("the splits that config get prints can be given to config set", () => {
+  const splits = { a: [{ version: "2", tags: [], share: 0.1 }], b: [{ version: null, tags: ["x"], share: 1 }] };
+  const [shown] = settingsOf({ hub_id: "h", effective: { routing: { splits } }, agreed: {} });
+  expect(parseSetting("routing.splits", JSON.stringify(shown?.value))).toEqual({
+    a: [{ version: "2", share: 0.1 }],
+    b: [{ tags: ["x"], share: 1 }],
+  });
+});

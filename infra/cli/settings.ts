@@ -39,16 +39,21 @@ export function settingsOf({ effective, agreed }: HubSettings): Setting[] {
       const key = field.replace(/_ms$/, "");
       const name = NAME_IN_FILE[`${section}.${key}`] ?? `${section}.${key}`;
       const isTime = key !== field && typeof value === "number";
-      const decided = agreed[section]?.[key];
       return {
         name,
-        value: decided ?? (isTime ? value / 1_000 : value),
+        value: isTime ? value / 1_000 : withoutEmptyFields(value),
         unit: isTime ? "s" : null,
-        source: decided === undefined ? "file" : "agreed",
+        source: agreed[section]?.[key] === undefined ? "file" : "agreed",
         changeable: CHANGEABLE.includes(name),
       };
     }),
   );
+}
+
+/** Hubs report an omitted field of a split as `null` or `[]`, which `config set` and the file would refuse. */
+function withoutEmptyFields(value: unknown): unknown {
+  const isEmpty = (field: unknown): boolean => field === null || (Array.isArray(field) && field.length === 0);
+  return JSON.parse(JSON.stringify(value, (key, field: unknown) => (key !== "" && isEmpty(field) ? undefined : field)));
 }
 
 /** One setting, or all of a section. */

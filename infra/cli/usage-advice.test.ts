@@ -12,3 +12,11 @@ test.each([
 ])("%s: the slip behind it is named", (message, args, advice) => {
   expect(usageAdvice(`error: ${message}`, command, args)).toContain(advice);
 });
+
+test("a misspelled subcommand is named, although the default one received it", () => {
+  const clusters = new Command("clusters");
+  const list = clusters.command("list", { isDefault: true }).allowExcessArguments();
+  clusters.command("drain");
+  clusters.parse(["drian", "a"], { from: "user" });
+  expect(usageAdvice("error: too many arguments", list, ["clusters", "drian", "a"])).toContain("did you mean drain?");
+});

@@ -1,6 +1,7 @@
 /** Names the likely slip behind an error of the option parser, whose own message does not. */
 import type { Command } from "commander";
 import { characterName } from "../../hub-core/common/typed-value.ts";
+import { suggestion } from "./parse-name.ts";
 
 /** A line for the user, or nothing. `args`: what was typed. */
 export function usageAdvice(message: string, command: Command, args: readonly string[]): string {
@@ -18,5 +19,13 @@ export function usageAdvice(message: string, command: Command, args: readonly st
     const takesText = command.registeredArguments.some((argument) => argument.name() === "value");
     return takesText ? `(Text that begins with - follows after --, as in: ${command.name()} … -- ${option})\n` : "";
   }
-  return message.includes("too many arguments") ? "(Text with spaces stands in quotes)\n" : "";
+  if (!message.includes("too many arguments")) return "";
+  // A misspelled subcommand is taken for an argument of the default one.
+  const { parent } = command;
+  if (parent && !args.includes(command.name()) && args[1] === command.args[0]) {
+    const [typed = ""] = command.args;
+    const names = parent.commands.map((each) => each.name());
+    return `${parent.name()} has no command ${typed}${suggestion(typed, names)}. It has: ${names.join(", ")}\n`;
+  }
+  return "(Text with spaces stands in quotes)\n";
 }

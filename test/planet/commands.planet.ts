@@ -147,6 +147,10 @@ describe("lock", () => {
     expect(await ended).toMatchObject({ code: 76, stderr: expect.stringContaining("the lock revoked is lost") });
   });
 
+  test("a command without -- is not run, because it would lose its flags", async () => {
+    expect(await planet.mpreg("lock", "a", "echo", "--region", "eu-west")).toMatchObject({ code: 2, stdout: "" });
+  });
+
   test("the job ends when mpreg is killed", async () => {
     const { child, ended } = await holding("killed");
     child.kill("SIGKILL");

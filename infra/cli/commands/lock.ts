@@ -38,6 +38,9 @@ export function lockCommand(command: Command): Command {
 
 async function runLocked(key: string, words: readonly string[], flags: LockFlags): Promise<void> {
   if (process.platform === "win32") throw usageError("lock needs process groups: on Windows, run it in WSL");
+  // Otherwise a flag of the command, such as --region, would silently become one of mpreg.
+  if (process.argv.at(-words.length - 1) !== "--")
+    throw usageError(`write -- before the command: lock ${key} -- ${words[0]} …`);
   if (words[0] === "") throw usageError("the command after -- is empty");
   const ttlMs = durationMs(flags.ttl, "--ttl", TTL);
   const waitMs = flags.timeout === undefined ? Infinity : durationMs(flags.timeout, "--timeout", { unit: "s" });

@@ -48,7 +48,7 @@ export function registerCommand(command: Command): Command {
     .option("--endpoint <url>", "a URL of the cluster; may be repeated", several, [])
     .option("--service <service>", "offered: name, name@version or name@version:capacity; may be repeated", several, [])
     .option("--health-url <url>", "the URL that the hub checks")
-    .option("--health-interval <ms>", `between checks (default: ${USUAL_INTERVAL_MS})`)
+    .option("--health-interval <ms>", `time between checks (default: ${USUAL_INTERVAL_MS})`)
     .option("--ttl <ms>", "mark the cluster critical after this time without a heartbeat");
   return withTarget(command).action(register);
 }

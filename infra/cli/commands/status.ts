@@ -8,21 +8,12 @@ import { hubAt } from "../hubs-named.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { hubTable, type ListedHub } from "./hub-table.ts";
 import { damagedLines, faultLines, faultsOf, type ToldHealth } from "./status-faults.ts";
 import { type Agreement, agreementOf, groupTable } from "./status-groups.ts";
 
 interface RegistryStatus {
-  readonly hubs: readonly {
-    readonly hub_id: string;
-    readonly tier: string;
-    readonly region: string;
-    readonly state: string;
-    readonly parent: string | null;
-    readonly clusters: number;
-    readonly capacity: number;
-    readonly load: number;
-    readonly draining: boolean;
-  }[];
+  readonly hubs: readonly ListedHub[];
   readonly clusters: { readonly total: number; readonly healthy: number; readonly draining: number };
   readonly services: number;
   /** Absent at a hub of the version before. */
@@ -159,11 +150,6 @@ function aliveIn(region: string, { hubs }: RegistryStatus): number {
   return hubs.filter((hub) => hub.region === region && hub.state === "alive").length;
 }
 
-/** What it said last of its clusters is so no more: others have them. */
-function isGone({ state }: RegistryStatus["hubs"][number]): boolean {
-  return state === "failed" || state === "left";
-}
-
 function living(pid: number): number | null {
   return pid > 0 && isAlive(pid) ? pid : null;
 }
@@ -201,29 +187,7 @@ function summary(
       ),
     );
   }
-  const order = { global: 0, regional: 1, local: 2 } as Readonly<Record<string, number>>;
-  const hubs = registry.hubs.toSorted(
-    (a, b) =>
-      a.region.localeCompare(b.region) ||
-      (order[a.tier] ?? 3) - (order[b.tier] ?? 3) ||
-      a.hub_id.localeCompare(b.hub_id),
-  );
-  parts.push(
-    "",
-    table(
-      [
-        { title: "hub", value: (hub) => hub.hub_id },
-        { title: "tier", value: (hub) => hub.tier, spare: 1 },
-        { title: "region", value: (hub) => hub.region },
-        { title: "state", value: (hub) => (hub.draining && hub.state === "alive" ? "draining" : hub.state) },
-        { title: "parent", value: (hub) => hub.parent, spare: 2 },
-        { title: "clusters", value: (hub) => (isGone(hub) ? null : `${hub.clusters}/${hub.capacity}`), align: "right" },
-        { title: "load", value: (hub) => (isGone(hub) ? null : `${Math.round(hub.load * 100)}%`), align: "right" },
-      ],
-      hubs,
-      terminalWidth(),
-    ),
-  );
+  parts.push("", hubTable(registry.hubs));
   const { summaries = [] } = registry;
   if (summaries.length > 0) {
     parts.push(
