@@ -29,6 +29,7 @@ jobs:
           - npm run check
           - npm run deploy:check
           - npm run test:planet
+          - npm run test:install
           - npm run test:console
           - npm run test:monitoring
           - npm run explore -- two-terms-restarts shrinking-again

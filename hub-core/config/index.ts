@@ -1,6 +1,6 @@
 export { type ClusterFile, type OfferedService, parseClusterFile } from "./cluster-file.ts";
 export { type ConfigError, formatError } from "./config-error.ts";
-export { platformUrl, scriptOf } from "./edge-address.ts";
+export { scriptOf } from "./edge-address.ts";
 export {
   type Federation,
   type FederationCluster,

@@ -55,6 +55,10 @@ export class Agent {
     this.#o = options;
   }
 
+  get isConnected(): boolean {
+    return this.#wasRegistered && this.#socket?.closing === null;
+  }
+
   get #path(): string {
     return `/api/clusters/${encodeURIComponent(this.#o.file.clusterId)}`;
   }

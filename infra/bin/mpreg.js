@@ -1,29 +1,28 @@
 #!/usr/bin/env node
-// TypeScript runs as it is from Node 22.18 on. Older ones hand over to the Node that the packages bring along.
+// An installation runs the built code. A clone runs TypeScript, for which a Node before 22.18 hands over to the one in node_modules.
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import nodeModule from "node:module";
 import { fileURLToPath } from "node:url";
+import "./npm-shell.js";
 
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 
-// What was compiled once is not compiled again, here or in the processes that this one starts.
-process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../node_modules/.cache/mpreg", import.meta.url));
+const isClone = existsSync(new URL("../cli/main.ts", import.meta.url));
 
-// npm puts a shell in between, which ends at a signal and does not pass it on. What this process starts is not npm's.
-if (process.env.npm_command !== undefined) {
-  delete process.env.npm_command;
-  const shell = process.ppid;
-  const look = setInterval(() => {
-    if (process.ppid === shell) return;
-    clearInterval(look);
-    process.kill(process.pid, "SIGTERM");
-  }, 250).unref();
-}
+// The cache saves compiling the sources again, here and in child processes.
+if (isClone)
+  process.env.NODE_COMPILE_CACHE ??= fileURLToPath(new URL("../../node_modules/.cache/mpreg", import.meta.url));
 
-if (!existsSync(new URL("../cli/main.ts", import.meta.url))) {
-  // Installed in another project: there is the agent, as it was built, and nothing else.
-  await import("../../dist/agent.js");
+if (!isClone) {
+  const built = new URL("../../dist/programs/cli.js", import.meta.url);
+  if (!existsSync(built)) {
+    console.error(
+      "mpreg was installed from git without its build script. Allow its scripts, or install the tarball of npm pack.",
+    );
+    process.exit(1);
+  }
+  await import(built);
 } else if (major > 22 || (major === 22 && minor >= 18)) {
   nodeModule.enableCompileCache();
   await import("../cli/main.ts");

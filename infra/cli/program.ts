@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
+import { ROOT } from "../package/layout.ts";
 import { helpFooter, pathOf } from "./help.ts";
 import { takeAnyCase } from "./parse-name.ts";
 import { usageAdvice } from "./usage-advice.ts";
@@ -190,7 +191,7 @@ export const PART_NAMES = Object.values(PARTS).flatMap(Object.keys);
 export async function programFor(args: readonly string[]): Promise<Command> {
   // `MPREG_URL=` in a shell or a .env file means that it is not set.
   for (const name of ["MPREG_URL", "MPREG_TOKEN"]) if (process.env[name]?.trim() === "") delete process.env[name];
-  const { version } = JSON.parse(readFileSync(join(import.meta.dirname, "../../package.json"), "utf8")) as {
+  const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
     version: string;
   };
   const program = new Command("mpreg")

@@ -1,4 +1,4 @@
-/** `npm run build:console`, which a deployment runs as well. */
+/** `npm run build:console`. */
 import { buildConsole, CONSOLE_FILES } from "./build.ts";
 
 const { isNew } = await buildConsole();

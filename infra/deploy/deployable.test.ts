@@ -6,7 +6,7 @@ import { deployable } from "./deployable.ts";
 const TWO = `
 federation: { name: two }
 regions:
-  - { id: a, coordinates: { latitude: 0, longitude: 0 }, url: "https://a.example.org" }
+  - { id: a, coordinates: { latitude: 0, longitude: 0 }, url: "https://a.acme.test" }
   - { id: b, coordinates: { latitude: 0, longitude: 9 } }
 hubs:
   - { id: global-hub, region: a, hub_tier: global }
@@ -17,19 +17,21 @@ const read = (text: string) => deployable(text, "planet.yaml");
 
 test("a region's own URL is kept; one without is where the platform puts it, once the subdomain is known", () => {
   const urls = (text: string) => read(text).bundled.regions.map(({ url }) => url);
-  expect(urls(TWO)).toEqual(["https://a.example.org", "https://mpreg-b.example.workers.dev"]);
+  expect(urls(TWO)).toEqual(["https://a.acme.test", undefined]);
   expect(read(TWO).obstacles).toEqual([expect.stringMatching(/^the address of b: .*workers_subdomain/)]);
   const known = TWO.replace("name: two", "name: two, workers_subdomain: acme");
-  expect(urls(known)).toEqual(["https://a.example.org", "https://mpreg-b.acme.workers.dev"]);
+  expect(urls(known)).toEqual(["https://a.acme.test", "https://mpreg-b.acme.workers.dev"]);
   expect(read(known).obstacles).toEqual([]);
 });
 
 test.each([
-  ["https://a.example.org/edge", /has a host name of its own/],
-  ["http://a.example.org", /has a host name of its own/],
+  ["https://a.acme.test/edge", /has a host name of its own/],
+  ["https://a.example.com", /is a placeholder/],
+  ["https://mpreg-a.example.workers.dev", /is a placeholder/],
+  ["http://a.acme.test", /has a host name of its own/],
   ["https://other.acme.workers.dev", /the platform calls it https:\/\/mpreg-a\./],
 ])("the address %s is none that a deployment can have", (url, why) => {
-  expect(read(TWO.replace("https://a.example.org", url)).obstacles.at(-1)).toMatch(why);
+  expect(read(TWO.replace("https://a.acme.test", url)).obstacles.at(-1)).toMatch(why);
 });
 
 test("secrets are the federation's two keys, and whatever else the file takes from the environment", () => {
@@ -81,8 +83,8 @@ test("a secret that is written out is not deployed, and not repeated", () => {
 });
 
 test("CONFIG-14: what lets anyone write is not deployed, wherever the file says that it is", () => {
-  for (const url of ["", ', url: "http://127.0.0.1:8787"', ', url: "https://a.example.org"']) {
-    const open = TWO.replace(', url: "https://a.example.org"', url).concat(
+  for (const url of ["", ', url: "http://127.0.0.1:8787"', ', url: "https://a.acme.test"']) {
+    const open = TWO.replace(', url: "https://a.acme.test"', url).concat(
       "security: { authentication: { method: none } }\n",
     );
     expect(() => read(open)).toThrow(/^planet\.yaml:.*method none would let anyone/);

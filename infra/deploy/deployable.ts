@@ -5,7 +5,6 @@ import {
   type FederationRegion,
   namedVariables,
   parseFederationFile,
-  platformUrl,
   scriptOf,
   writtenFederation,
 } from "../../hub-core/config/index.ts";
@@ -28,7 +27,8 @@ export interface Deployable {
 }
 
 export interface BundledFederation {
-  readonly regions: readonly { readonly id: string; readonly url: string }[];
+  /** A region whose address is unknown has no `url`, so that no hub connects to a guess. */
+  readonly regions: readonly { readonly id: string; readonly url: string | undefined }[];
 }
 
 interface Written extends BundledFederation {
@@ -52,8 +52,8 @@ const USER_KEY = "JWT_SECRET_KEY";
 const ONLY_VARIABLE = /^\s*\$\{\w+(:?\?.*)?\}\s*$/s;
 /** Long enough for every secret that a file may name; it is never used as one. */
 const STAND_IN = "x".repeat(64);
-/** Stands where the account's subdomain belongs, until somebody says it. */
-const UNKNOWN_SUBDOMAIN = "example";
+/** Host names from documentation: those that RFC 2606 reserves for it, and the workers.dev subdomain `example`. */
+const PLACEHOLDER = /(^|\.)(example(\.(com|net|org|workers\.dev))?|invalid)\.?$/;
 
 export async function readDeployable(file: string): Promise<Deployable> {
   return deployable(await readText(file), file, process.env);
@@ -90,17 +90,13 @@ export function deployable(text: string, file: string, env: Environment = {}): D
     federation,
     bundled: {
       ...written,
-      regions: written.regions.map((region, i) => ({ ...region, url: urlOf(federation.regions[i], region.id) })),
+      regions: written.regions.map((region, i) => ({ ...region, url: federation.regions[i]?.url ?? undefined })),
     },
     userKey,
     keys: [PEER_KEY, ...(userKey === null ? [] : [userKey])],
     secrets: [...new Set([PEER_KEY, ...(needsKey ? [USER_KEY] : []), ...named])],
     obstacles: [...withoutAddress(federation), ...federation.regions.flatMap(obstaclesOf)],
   };
-}
-
-function urlOf(region: FederationRegion | undefined, id: string): string {
-  return region?.url ?? platformUrl(id, UNKNOWN_SUBDOMAIN);
 }
 
 function withoutAddress({ regions }: Federation): string[] {
@@ -124,6 +120,8 @@ function obstaclesOf({ id, url }: FederationRegion): string[] {
     return [`region ${id}: an edge has a host name of its own, as https://${id}.example.com, not ${url}`];
   if (hostname.endsWith(".workers.dev") && !hostname.startsWith(`${script}.`))
     return [`region ${id}: the platform calls it https://${script}.….workers.dev, not ${url}`];
+  if (PLACEHOLDER.test(hostname))
+    return [`the address of ${id}: ${url} is a placeholder, so use your own workers_subdomain or url`];
   return [];
 }
 

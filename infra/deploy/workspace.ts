@@ -1,11 +1,10 @@
 /** What is deployed, written down: a configuration for wrangler, and the federation that it bundles with the code. */
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { buildConsole } from "../console/build.ts";
 import { bundleWorker } from "../local/bundle.ts";
 import type { Deployable } from "./deployable.ts";
-import { REPOSITORY } from "./repository-files.ts";
 import { renderWranglerToml } from "./wrangler-toml.ts";
 
 export interface Workspace {
@@ -21,11 +20,7 @@ export async function writeWorkspace(deployable: Deployable, stateDir: string): 
   const [{ hash }, { page }] = await Promise.all([bundleWorker(directory), buildConsole()]);
   const json = JSON.stringify(deployable.bundled, null, 2);
   const build = createHash("sha256").update(hash).update(page).update(json).digest("hex").slice(0, BUILD_LENGTH);
-  const toml = renderWranglerToml(deployable, {
-    repository: `${relative(directory, REPOSITORY)}/`,
-    federation: "./federation.json",
-    build,
-  });
+  const toml = renderWranglerToml(deployable, { directory, federation: "federation.json", build });
   const config = join(directory, "wrangler.toml");
   await Promise.all([writeFile(join(directory, "federation.json"), `${json}\n`), writeFile(config, toml)]);
   return { config, build };

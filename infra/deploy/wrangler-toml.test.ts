@@ -23,7 +23,7 @@ hubs:
   - { id: global-hub, region: eu-west, hub_tier: global }
   - { id: regional-eu, region: eu-west, hub_tier: regional, parent_hub: global-hub }
 ${more}`;
-  return renderWranglerToml(deployable(text, "my.yaml"), { repository: "" });
+  return renderWranglerToml(deployable(text, "my.yaml"), { directory: ROOT, federation: "federation.json" });
 }
 
 test("a host name of one's own is bound to the region's script, and the platform's is not offered beside it", () => {

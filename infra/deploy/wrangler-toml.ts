@@ -1,15 +1,23 @@
 /** Renders wrangler.toml for a federation: one environment per region, each with its own script, hubs and blast radius. */
+
+import { relative } from "node:path";
 import { scriptOf } from "../../hub-core/config/index.ts";
+import { CONSOLE_FILES } from "../console/build.ts";
+import { DEVELOPMENT_ENTRY, IS_BUILT, WORKER_ENTRY } from "../package/layout.ts";
 import type { BundledFederation, Deployable } from "./deployable.ts";
 
 export interface Placed {
-  /** From where the result is written to the repository. */
-  readonly repository: string;
-  /** Of the federation that is bundled, when it is not the repository's own. */
-  readonly federation?: string;
+  /** The folder to which the result is written. */
+  readonly directory: string;
+  /** The JSON file of the bundled federation, relative to `directory`. */
+  readonly federation: string;
+  /** Runs `before-wrangler.ts`. Absent for `mpreg deploy`, which checks and builds by itself and needs no development environment. */
+  readonly command?: string;
   /** What hubs say that they run. */
   readonly build?: string;
 }
+
+export const WRITTEN_BY = "Written by `npx mpreg plan --write`";
 
 export function renderWranglerToml(deployable: Deployable, placed: Placed): string {
   const regions = deployable.bundled.regions.map((region) => environment(region, deployable, placed));
@@ -19,7 +27,7 @@ export function renderWranglerToml(deployable: Deployable, placed: Placed): stri
 function environment(
   { id, url }: BundledFederation["regions"][number],
   { federation: { name, settings } }: Deployable,
-  { build }: Placed,
+  { directory, federation, command, build }: Placed,
 ): string {
   const vars = {
     MPREG_REGION: id,
@@ -28,12 +36,36 @@ function environment(
   };
   const written = Object.entries(vars).map(([name, value]) => `${name} = ${JSON.stringify(value)}`);
   const rate = `{ limit = ${settings.limits.maxRequestsPerClient}, period = 10 }`;
+  const check = command === undefined ? "" : `build = ${buildStep(`${command} ${federation}`)}\n`;
   return `[env.${id}]
 name = "${scriptOf(id)}"
-vars = { ${written.join(", ")} }
+main = ${pathFrom(directory, WORKER_ENTRY)}
+${check}vars = { ${written.join(", ")} }
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
 ratelimits = [{ name = "CLIENT_RATE", namespace_id = "${numberOf(name)}", simple = ${rate} }]
-${address(new URL(url).hostname)}`;
+${address(url)}`;
+}
+
+/** The top level of the file, which wrangler uses without `--env`. */
+function development({ directory, command }: Placed): string {
+  if (command === undefined) return "";
+  return `
+# Without --env: the federation of npx wrangler dev. The build command refuses to upload it, or a region that lacks addresses.
+main = ${pathFrom(directory, DEVELOPMENT_ENTRY)}
+build = ${buildStep(command)}
+durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
+workers_dev = false
+`;
+}
+
+/** With a build command, `wrangler dev` reloads only for changes in `watch_dir`. */
+function buildStep(command: string): string {
+  const watched = IS_BUILT ? "" : ', watch_dir = ["workers", "durable-objects", "hub-core"]';
+  return `{ command = ${JSON.stringify(command)}${watched} }`;
+}
+
+function pathFrom(directory: string, file: string): string {
+  return JSON.stringify(relative(directory, file));
 }
 
 /** Counters are told apart by a number that is the federation's alone in its account (FNV-1a, 31 bits). */
@@ -44,19 +76,19 @@ function numberOf(name: string): number {
 }
 
 /** The platform gives a script its workers.dev address by itself; a host name of the account's own is bound to it here. */
-function address(host: string): string {
-  if (host.endsWith(".workers.dev")) return "workers_dev = true\n";
+function address(url: string | undefined): string {
+  const host = url === undefined ? null : new URL(url).hostname;
+  if (host === null || host.endsWith(".workers.dev")) return "workers_dev = true\n";
   return `workers_dev = false\nroutes = [{ pattern = "${host}", custom_domain = true }]\n`;
 }
 
 const head = (
   { file }: Deployable,
-  { repository, federation }: Placed,
+  placed: Placed,
 ): string => `# One environment per region: npx wrangler deploy --env us-east
-# Written by \`npx mpreg plan --write\` from ${file}, which also names each region's URL. Two secrets per
+# ${WRITTEN_BY} from ${file}, which also names each region's URL. Two secrets per
 # environment: MPREG_PEER_KEY (hubs know each other by it) and JWT_SECRET_KEY (users' tokens are signed with it).
 name = "mpreg"
-main = "${repository}workers/index.ts"
 compatibility_date = "2026-11-01"
 # Regions are scripts of one account: without it the platform refuses to fetch from one to another (error 1042).
 # A client that has gone is no longer worked for.
@@ -65,20 +97,20 @@ send_metrics = false
 minify = true
 # Functions would be named anew at every request, which takes a third of an edge's time.
 keep_names = false
-
+${development(placed)}
 # A hub runs once somebody has called it; its own alarm keeps it going from then on.
 [triggers]
 crons = ["*/5 * * * *"]
 
 [observability]
 enabled = true
-${federation === undefined ? "" : `\n[alias]\n"./federation.json" = ${JSON.stringify(federation)}\n`}
-# The console: every deployment builds it. The edge sends its files, and says what browsers may do with them.
-[build]
-command = "npm run build:console"
 
+[alias]
+"./federation.json" = ${JSON.stringify(`./${placed.federation}`)}
+
+# The console. The edge serves its files and sets their security headers.
 [assets]
-directory = "${repository}workers/console/dist"
+directory = ${pathFrom(placed.directory, CONSOLE_FILES)}
 binding = "ASSETS"
 html_handling = "none"
 run_worker_first = true

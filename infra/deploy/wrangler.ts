@@ -1,5 +1,6 @@
 /** `wrangler`, for the environment of one region. Secrets go in by its standard input, and stay out of its environment. */
 import { spawn } from "node:child_process";
+import { createRequire } from "node:module";
 import { delimiter, dirname, join } from "node:path";
 import { REPOSITORY } from "./repository-files.ts";
 
@@ -14,6 +15,13 @@ export class WranglerFailed extends Error {}
 
 /** Enough for what went wrong, which it says last. */
 const TOLD_LINES = 20;
+
+/** Null when this Node can run wrangler. Otherwise, what is missing and how to get it. */
+export function nodeObstacle(version = process.versions.node): string | null {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  if (major > 22 || (major === 22 && minor >= 12)) return null;
+  return `Node 22.12 or later for wrangler (this is ${version}): update Node, or begin the command with npx --yes --package node@24 mpreg`;
+}
 
 export async function wrangler(
   { config, hidden }: Wrangler,
@@ -37,7 +45,7 @@ export async function wrangler(
   child.stdin.end(input);
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once("error", (error) =>
-      reject(new WranglerFailed(`wrangler does not start (${error.message}): run npm ci`)),
+      reject(new WranglerFailed(`wrangler does not start (${error.message}): run npm install`)),
     );
     child.once("close", resolve);
   });
@@ -49,10 +57,12 @@ export async function wrangler(
 /** The packages' own is found last, so that `npx`, or an operator's PATH, may choose another. */
 function environment(hidden: readonly string[]): NodeJS.ProcessEnv {
   const visible = Object.entries(process.env).filter(([name]) => !hidden.includes(name));
+  // npm installs wrangler inside this package or in a folder above it.
+  const installed = (createRequire(import.meta.url).resolve.paths("wrangler") ?? []).map((folder) =>
+    join(folder, ".bin"),
+  );
   // The Node that runs this comes first: the machine's own may be too old for wrangler.
-  const path = [dirname(process.execPath), process.env.PATH, join(REPOSITORY, "node_modules/.bin")]
-    .filter(Boolean)
-    .join(delimiter);
+  const path = [dirname(process.execPath), process.env.PATH, ...installed].filter(Boolean).join(delimiter);
   return {
     ...Object.fromEntries(visible),
     PATH: path,

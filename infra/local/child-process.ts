@@ -26,6 +26,7 @@ export async function startChild<Config, Ready>(
   program: Program,
   config: Config,
   logFile: string,
+  readyWithinMs = READY_WITHIN_MS,
 ): Promise<Child<Ready>> {
   const log = openSync(logFile, "a", 0o600);
   const child = spawn(process.execPath, [programFile(program)], { stdio: ["ignore", log, log, "ipc"] });
@@ -36,8 +37,8 @@ export async function startChild<Config, Ready>(
   const ready = new Promise<Ready>((resolve, reject) => {
     const late = setTimeout(
       () => reject(new Error(`the ${program} process was not ready in time, see ${logFile}`)),
-      READY_WITHIN_MS,
-    );
+      readyWithinMs,
+    ).unref();
     // Also later, when a signal or a message does not reach it: without a listener, that would end this process.
     child.on("error", reject);
     child.once("exit", (code) => reject(new Error(`the ${program} process ended with ${code}, see ${logFile}`)));

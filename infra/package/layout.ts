@@ -15,20 +15,27 @@ export const PROGRAMS = {
   backend: "infra/local/backend.ts",
   "front-door": "infra/local/front-door.ts",
   wan: "infra/wan/main.ts",
+  "test-supervisor": "infra/testing/supervisor.ts",
+  "before-wrangler": "infra/deploy/before-wrangler.ts",
+  "health-check": "infra/package/health-check.ts",
 } as const;
 
 export type Program = keyof typeof PROGRAMS;
 
+export const DIST = join(ROOT, "dist");
+
 export const BUILT = {
-  programs: join(ROOT, "dist/programs"),
-  console: join(ROOT, "dist/console"),
+  programs: join(DIST, "programs"),
+  console: join(DIST, "console"),
   /** Runs in workerd without a bundler. */
-  worker: join(ROOT, "dist/worker/complete.js"),
+  worker: join(DIST, "worker/complete.js"),
   /** Still imports `./federation.json`, which each deployment supplies. */
-  workerEntry: join(ROOT, "dist/worker/index.js"),
+  workerEntry: join(DIST, "worker/index.js"),
+  developmentEntry: join(DIST, "worker/development.js"),
 } as const;
 
 export const WORKER_ENTRY = IS_BUILT ? BUILT.workerEntry : join(ROOT, "workers/index.ts");
+export const DEVELOPMENT_ENTRY = IS_BUILT ? BUILT.developmentEntry : join(ROOT, "workers/development.ts");
 
 /** The file to give to `node`. */
 export function programFile(program: Program): string {

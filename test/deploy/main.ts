@@ -1,34 +1,57 @@
 /**
- * `npm run deploy:check`: what `wrangler deploy` would do, for every region of wrangler.toml, and for a topology that is not checked in
- * as one. Exits with 1 when one would fail.
+ * `npm run deploy:check`: dry runs of the real wrangler. Every region of the default topology builds once it has an address, and
+ * nothing is packaged that could not work. Exits with 1 when a check fails.
  */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseDocument } from "yaml";
+import { deployable } from "../../infra/deploy/deployable.ts";
+import { renderWranglerToml } from "../../infra/deploy/wrangler-toml.ts";
+import { DEFAULT_TOPOLOGY } from "../../infra/local/topology.ts";
+import { ROOT } from "../../infra/package/layout.ts";
+import { OFFLINE } from "./offline.ts";
 
-const ROOT = join(import.meta.dirname, "../..");
-const regions = [...readFileSync(join(ROOT, "wrangler.toml"), "utf8").matchAll(/^\[env\.([\w-]+)\]$/gm)].map(
-  (m) => m[1] as string,
-);
-if (regions.length === 0) throw new Error("wrangler.toml has no environment");
+const DRY_RUN = ["wrangler", "deploy", "--dry-run"];
+const BUILDS = { code: 0, prints: /[\d.]+ KiB \/ gzip: .*/ };
+const LACKS_ADDRESSES = { code: 1, prints: /Nothing was uploaded. The regions could not reach each other/ };
+const LACKS_REGION = { code: 1, prints: /Nothing was uploaded. Without --env/ };
 
+const topology = parseDocument(readFileSync(DEFAULT_TOPOLOGY, "utf8"));
+const { federation, obstacles } = deployable(String(topology), DEFAULT_TOPOLOGY);
+topology.setIn(["federation", "workers_subdomain"], "acme");
+const addressed = deployable(String(topology), DEFAULT_TOPOLOGY);
+const directory = mkdtempSync(join(tmpdir(), "mpreg-deploy-"));
+const config = join(directory, "wrangler.toml");
+writeFileSync(join(directory, "federation.json"), JSON.stringify(addressed.bundled));
+writeFileSync(config, renderWranglerToml(addressed, { directory, federation: "federation.json" }));
+
+const regions = federation.regions.map(({ id }) => id);
 const checks = [
-  ...regions.map((region) => ({ name: region, command: ["wrangler", "deploy", "--dry-run", "--env", region] })),
-  { name: "smallest.yaml", command: ["mpreg", "deploy", "infra/topologies/smallest.yaml", "--dry-run"] },
+  // First, because it builds the console.
+  { name: "smallest.yaml", command: ["mpreg", "deploy", "infra/topologies/smallest.yaml", "--dry-run"], ...BUILDS },
+  ...regions.map((name) => ({ name, command: [...DRY_RUN, "--config", config, "--env", name], ...BUILDS })),
+  {
+    name: "wrangler.toml",
+    command: [...DRY_RUN, `--env=${regions[0]}`],
+    ...(obstacles.length > 0 ? LACKS_ADDRESSES : BUILDS),
+  },
+  { name: "without --env", command: DRY_RUN, ...LACKS_REGION },
 ];
 
 let failed = 0;
-for (const { name, command } of checks) {
-  const { status, stdout, stderr } = spawnSync("npx", command, {
+for (const { name, command, code, prints } of checks) {
+  const { status, stdout, stderr } = spawnSync("npx", ["--no-install", ...command], {
     cwd: ROOT,
     encoding: "utf8",
-    env: { ...process.env, WRANGLER_SEND_METRICS: "false", CI: "true" },
+    env: { ...process.env, ...OFFLINE, CI: "true" },
   });
-  const upload = /[\d.]+ KiB \/ gzip: .*/.exec(stdout)?.[0] ?? "no upload";
-  console.log(`${status === 0 ? "ok    " : "FAILED"}  ${name.padEnd(16)}  ${upload}`);
-  if (status === 0) continue;
-  failed += 1;
-  console.log(stdout, stderr);
+  const printed = prints.exec(stdout + stderr)?.[0];
+  const isPassed = status === code && printed !== undefined;
+  console.log(`${isPassed ? "ok    " : "FAILED"}  ${name.padEnd(16)}  ${isPassed ? printed : stdout + stderr}`);
+  if (!isPassed) failed += 1;
 }
+rmSync(directory, { recursive: true });
 console.log(`${checks.length - failed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);

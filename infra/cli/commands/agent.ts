@@ -4,24 +4,29 @@ import { ProblemError, UnreachableError } from "../../../client/errors.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
 import { type ClusterFile, formatError, parseClusterFile } from "../../../hub-core/config/index.ts";
 import { Agent } from "../../agent/agent.ts";
+import { serveHealth } from "../../agent/health-port.ts";
 import { lookAt, reportOf } from "../../agent/look.ts";
 import { endsSoon } from "../../agent/token-end.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { readText } from "../../local/files.ts";
+import { HIGHEST_PORT, portFault } from "../../local/ports.ts";
 import { problemError } from "../api.ts";
 import { CommandError, usageError } from "../errors.ts";
 import { print, printLine } from "../output.ts";
+import { wholeNumber } from "../parse-number.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 
 interface AgentCommandOptions extends TargetOptions {
   readonly config: string;
+  readonly healthPort?: string;
   readonly dryRun?: boolean;
 }
 
 export function agentCommand(command: Command): Command {
   command
     .requiredOption("--config <file>", "the cluster file, which lists the services and the edges")
+    .option("--health-port <port>", "answer 200 on this loopback port while connected to a hub, and 503 otherwise")
     .option("--dry-run", "check the services once, and print what would be registered");
   return withTarget(command).action(run);
 }
@@ -46,8 +51,15 @@ async function run(options: AgentCommandOptions): Promise<void> {
   };
   const ending = endsSoon(options.token ?? file.token ?? "", Date.now());
   if (ending !== null) tell("token_ends", ending);
+  const agent = new Agent({ file, edges, token, tell, stop: stop.signal });
+  if (options.healthPort !== undefined) {
+    const port = wholeNumber(options.healthPort, "--health-port", { least: 1, most: HIGHEST_PORT });
+    const fault = await portFault(port);
+    if (fault !== null) throw new CommandError(`port ${port} ${fault}: choose another with --health-port`);
+    await serveHealth(port, () => agent.isConnected);
+  }
   try {
-    await new Agent({ file, edges, token, tell, stop: stop.signal }).run();
+    await agent.run();
   } catch (error) {
     if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem });
     if (error instanceof UnreachableError) throw new CommandError(`${error.message}: its hub will notice by itself`);

@@ -9,8 +9,9 @@ import { hubsOf } from "../../deploy/plan.ts";
 import { type RollOut, rollOut } from "../../deploy/roll-out.ts";
 import { previousOf, secretStates } from "../../deploy/secrets.ts";
 import { isFounded, type RegionStep, type SurveyOptions, survey } from "../../deploy/survey.ts";
+import { uploadSize } from "../../deploy/upload-size.ts";
 import { type Workspace, writeWorkspace } from "../../deploy/workspace.ts";
-import { AT_ONCE, DEPLOY, type Wrangler, WranglerFailed, wrangler } from "../../deploy/wrangler.ts";
+import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
 import { useStateDirectory } from "../../local/files.ts";
 import { type RegionAddress, RegionNotWell } from "../../rollout/region-health.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
@@ -64,8 +65,8 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const workspace = await writeWorkspace(deployable, stateDir);
   const hidden = deployable.secrets.flatMap((name) => [name, previousOf(name)]);
   const tool: Wrangler = { config: workspace.config, hidden };
-  if (options.dryRun) return dryRun(deployable, tool, options);
-  const { obstacles } = deployable;
+  const obstacles = [...deployable.obstacles, nodeObstacle()].filter((obstacle) => obstacle !== null);
+  if (options.dryRun) return dryRun({ ...deployable, obstacles }, tool, options);
   if (obstacles.length > 0) throw usageError(`this cannot be deployed yet:\n  ${obstacles.join("\n  ")}`);
 
   const token = tokenFor(deployable, options);
@@ -108,8 +109,7 @@ async function dryRun(
   const checked: { region: string; hubs: number; upload: string }[] = [];
   for (const region of regions) {
     step(`${region}: building`);
-    const said = await platformSays(() => wrangler(tool, region, [...DEPLOY, "--dry-run"]));
-    const upload = /Total Upload: (.*)/.exec(said)?.[1] ?? "unknown";
+    const upload = await platformSays(() => uploadSize(tool, region));
     checked.push({ region, hubs: hubsOf(federation, region).length, upload });
   }
   endSteps();

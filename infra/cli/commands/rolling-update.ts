@@ -1,5 +1,6 @@
 /** `mpreg rolling-update`: another build for every region, one after the other, without anyone noticing. */
 import type { Command } from "commander";
+import { nodeObstacle } from "../../deploy/wrangler.ts";
 import { oneAtATime } from "../../local/one-at-a-time.ts";
 import { buildsOf } from "../../rollout/region-health.ts";
 import { type Outcome, rollingUpdate, type UpdatedRegion } from "../../rollout/rolling-update.ts";
@@ -54,6 +55,8 @@ async function update(topology: string | undefined, typed: RollingUpdateOptions)
   const options = { ...typed, ...(only && { regions: only }) };
   const regions = inOrder(fleet, only);
   if (options.dryRun) return plan(regions, installer.build, options);
+  const obstacle = topology === undefined ? null : nodeObstacle();
+  if (obstacle !== null) throw usageError(`an update on Cloudflare needs ${obstacle}`);
   const stopping = stopBetweenRegions();
   const run = (): Promise<Outcome[]> =>
     rollingUpdate({

@@ -1,0 +1,20 @@
+# Two regions with one cluster each. MPREG runs a small HTTP server for every cluster that is listed here.
+federation: { name: shop, profile: responsive }
+
+regions:
+  - { id: us-east, coordinates: { latitude: 39.04, longitude: -77.49 } }
+  - { id: eu-west, coordinates: { latitude: 53.35, longitude: -6.26 } }
+
+hubs:
+  - { id: global-hub, region: us-east, hub_tier: global }
+  - { id: regional-us, region: us-east, hub_tier: regional, parent_hub: global-hub }
+  - { id: regional-eu, region: eu-west, hub_tier: regional, parent_hub: global-hub }
+
+clusters:
+  - {
+      id: ashburn,
+      region: us-east,
+      coordinates: { latitude: 39.04, longitude: -77.49 },
+      services: [{ name: checkout }],
+    }
+  - { id: dublin, region: eu-west, coordinates: { latitude: 53.35, longitude: -6.26 }, services: [{ name: checkout }] }

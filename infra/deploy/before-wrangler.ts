@@ -1,0 +1,29 @@
+/**
+ * The build command of wrangler.toml. It stops an upload that could not work, and builds the console. A region's environment passes
+ * the bundled federation as the argument. The development environment passes none.
+ */
+import { buildConsole } from "../console/build.ts";
+import { readDeployable } from "./deployable.ts";
+
+/** Values of `WRANGLER_COMMAND` that upload nothing. */
+const LOCAL_COMMANDS = ["dev", "types"];
+
+async function refusal(federationFile: string | undefined): Promise<string | null> {
+  if (LOCAL_COMMANDS.includes(process.env.WRANGLER_COMMAND ?? "")) return null;
+  if (federationFile === undefined)
+    return "Without --env this is the development federation, which has no authentication. Name a region: wrangler deploy --env REGION";
+  const { obstacles } = await readDeployable(federationFile);
+  if (obstacles.length === 0) return null;
+  return [
+    "The regions could not reach each other. Missing:",
+    ...obstacles.map((obstacle) => `  ${obstacle}`),
+    "Correct your federation file, then write wrangler.toml again: npx mpreg plan FILE --write",
+  ].join("\n");
+}
+
+const reason = await refusal(process.argv[2]);
+if (reason === null) await buildConsole();
+else {
+  console.error(`Nothing was uploaded. ${reason}`);
+  process.exitCode = 1;
+}

@@ -1,0 +1,25 @@
+/** Builds a region's script without sending it, and returns its size as wrangler prints it. */
+import { dirname, join } from "node:path";
+import { gzipSync } from "node:zlib";
+import type { Plugin } from "esbuild";
+import { compileWorker } from "../local/bundle.ts";
+import { WORKER_ENTRY } from "../package/layout.ts";
+import { DEPLOY, nodeObstacle, type Wrangler, wrangler } from "./wrangler.ts";
+
+export async function uploadSize(tool: Wrangler, region: string): Promise<string> {
+  if (nodeObstacle() !== null) return withoutWrangler(dirname(tool.config));
+  const output = await wrangler(tool, region, [...DEPLOY, "--dry-run"]);
+  return /Total Upload: (.*)/.exec(output)?.[1] ?? "unknown";
+}
+
+/** Uses the bundler that wrangler uses, which also runs on an older Node. */
+async function withoutWrangler(workspace: string): Promise<string> {
+  const federation: Plugin = {
+    name: "federation",
+    setup: ({ onResolve }) =>
+      onResolve({ filter: /^\.\/federation\.json$/ }, ({ path }) => ({ path: join(workspace, path) })),
+  };
+  const code = await compileWorker(WORKER_ENTRY, { minify: true, plugins: [federation] });
+  const size = ({ length }: Uint8Array): string => `${(length / 1_024).toFixed(2)} KiB`;
+  return `${size(code)} / gzip: ${size(gzipSync(code))} (not checked by wrangler)`;
+}

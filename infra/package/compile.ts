@@ -1,0 +1,90 @@
+/** Compiles each part of the product to JavaScript that contains its libraries. */
+import { mkdir, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { type BuildOptions, build, type Plugin } from "esbuild";
+import { build as buildPage } from "vite";
+import { compileWorker } from "../local/bundle.ts";
+import { BUILT, DEVELOPMENT_ENTRY, DIST, PROGRAMS, ROOT, WORKER_ENTRY } from "./layout.ts";
+
+/** The entry `program:FILE` runs FILE after the polyfills. The imports are dynamic because esbuild reorders static ones across chunks. */
+const programEntries: Plugin = {
+  name: "program-entries",
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^program:/ }, ({ path }) => ({ namespace: "program", path: path.replace("program:", "./") }));
+    onLoad({ namespace: "program", filter: /./ }, ({ path }) => ({
+      resolveDir: ROOT,
+      contents: `if (Number.parseInt(process.versions.node, 10) < 22) await import("./infra/package/polyfills.js");
+        await import(${JSON.stringify(path)});`,
+    }));
+  },
+};
+
+/** Bundled CommonJS libraries load Node's own modules with `require`. */
+const REQUIRE =
+  'import { createRequire as requireFor } from "node:module"; const require = requireFor(import.meta.url);';
+
+const FOR_NODE = {
+  absWorkingDir: ROOT,
+  bundle: true,
+  format: "esm",
+  platform: "node",
+  target: "node20",
+  plugins: [programEntries],
+} satisfies BuildOptions;
+
+export async function compileClient(): Promise<void> {
+  await build({
+    absWorkingDir: ROOT,
+    entryPoints: ["client/index.ts"],
+    outfile: join(DIST, "client.js"),
+    bundle: true,
+    format: "esm",
+    platform: "neutral",
+    mainFields: ["module", "main"],
+  });
+}
+
+/** One file, so that users can copy it to a machine that has nothing but Node. */
+export async function compileAgent(): Promise<void> {
+  await build({
+    ...FOR_NODE,
+    entryPoints: ["program:infra/agent/main.ts"],
+    outfile: join(DIST, "agent.js"),
+    banner: { js: `#!/usr/bin/env node\n${REQUIRE}` },
+  });
+}
+
+/** Split into chunks, so that a command loads only its own code. */
+export async function compilePrograms(): Promise<void> {
+  const programs = Object.entries(PROGRAMS).map(([name, source]) => ({ in: `program:${source}`, out: name }));
+  await build({
+    ...FOR_NODE,
+    // `mpreg/testing` runs in the user's process, whose globals must stay as they are.
+    entryPoints: [...programs, { in: "infra/testing/index.ts", out: "testing" }],
+    outdir: BUILT.programs,
+    splitting: true,
+    banner: { js: REQUIRE },
+    alias: { "node:sqlite": "./infra/package/sqlite.js" },
+    // esbuild has a native part. Only a clone loads vite.
+    external: ["esbuild", "vite"],
+  });
+}
+
+export async function compileWorkers(): Promise<void> {
+  const builtEntry: Plugin = {
+    name: "built-entry",
+    setup: ({ onResolve }) => onResolve({ filter: /^\.\/index\.ts$/ }, () => ({ path: "./index.js", external: true })),
+  };
+  await mkdir(dirname(BUILT.worker), { recursive: true });
+  await writeFile(BUILT.worker, await compileWorker(WORKER_ENTRY));
+  await writeFile(BUILT.workerEntry, await compileWorker(WORKER_ENTRY, { external: ["./federation.json"] }));
+  await writeFile(BUILT.developmentEntry, await compileWorker(DEVELOPMENT_ENTRY, { plugins: [builtEntry] }));
+}
+
+export async function compileConsole(): Promise<void> {
+  await buildPage({
+    configFile: join(ROOT, "workers/console/vite.config.ts"),
+    logLevel: "warn",
+    build: { outDir: BUILT.console, license: { fileName: "LICENSES.md" } },
+  });
+}

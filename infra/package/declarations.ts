@@ -1,0 +1,41 @@
+/** Type declarations for `mpreg/client` and `mpreg/testing`. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { cp, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { DIST, ROOT } from "./layout.ts";
+
+const SOURCES = ["client/index.ts", "infra/testing/index.ts", "durable-objects/text-modules.d.ts"];
+
+/**
+ * The compiler's exit code is ignored. It cannot write declarations for some modules of the edge, and the client does not need them
+ * because its types are written out in full. `npm run test:install` compiles a program against the result.
+ */
+export async function writeDeclarations(): Promise<void> {
+  const types = await mkdtemp(join(tmpdir(), "mpreg-types-"));
+  const config = join(types, "tsconfig.json");
+  const compilerOptions = {
+    noEmit: false,
+    declaration: true,
+    emitDeclarationOnly: true,
+    // An incremental build skips files that an earlier build has written elsewhere.
+    incremental: false,
+    tsBuildInfoFile: null,
+    rootDir: ROOT,
+    outDir: types,
+    typeRoots: [join(ROOT, "node_modules/@types"), join(ROOT, "node_modules")],
+  };
+  const files = SOURCES.map((source) => join(ROOT, source));
+  try {
+    await writeFile(
+      config,
+      JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include: [], files }),
+    );
+    await once(spawn(join(ROOT, "node_modules/.bin/tsc"), ["-p", config], { stdio: "ignore" }), "exit");
+    await cp(join(types, "client"), join(DIST, "client"), { recursive: true });
+    await cp(join(types, "infra/testing/index.d.ts"), join(DIST, "testing.d.ts"));
+  } finally {
+    await rm(types, { recursive: true });
+  }
+}

@@ -1,0 +1,42 @@
+/** What tests of nodes and agents share. */
+
+import { randomInt } from "node:crypto";
+import { onTestFinished } from "vitest";
+import { portIsFree } from "../../infra/local/ports.ts";
+import type { Project, Running } from "./project.ts";
+
+export const CLUSTER_FILE = `
+cluster: { id: orders-paris, place: Paris, endpoints: ["http://127.0.0.1:3000"] }
+services: [{ name: orders }]
+agent: { drain_timeout: 1.0 }
+`;
+
+/** Below the ports that the kernel gives to connections, so that it stays free. */
+export async function freePort(): Promise<number> {
+  const port = randomInt(14_000, 14_600);
+  return (await portIsFree(port)) ? port : freePort();
+}
+
+export function nodeFile(port: number): string {
+  return `
+node: { id: global-hub, region: eu-west, hub_tier: global, coordinates: { latitude: 53.35, longitude: -6.26 } }
+network: { listen_port: ${port} }
+monitoring: { metrics_enabled: false }
+`;
+}
+
+/** Runs until the test ends. A test that fails shows the output. */
+export function background(project: Project, line: string): Running {
+  const running = project.start(line);
+  onTestFinished(async ({ task }) => {
+    await running.stop();
+    if (task.result?.state === "fail") console.error(`${line}\n${running.output()}`);
+  });
+  return running;
+}
+
+export async function statusOf(url: string, options: RequestInit = {}): Promise<number> {
+  const response = await fetch(url, { ...options, signal: AbortSignal.timeout(30_000) });
+  await response.arrayBuffer();
+  return response.status;
+}

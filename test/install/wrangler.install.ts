@@ -1,0 +1,55 @@
+/** Users who run wrangler themselves. */
+import { readFile, rm } from "node:fs/promises";
+import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vitest";
+import { root } from "../house/source-files.ts";
+import { Project } from "./project.ts";
+import { background, freePort, statusOf } from "./services.ts";
+
+const SMALLEST = "node_modules/mpreg/infra/topologies/smallest.yaml";
+
+let project: Project;
+
+beforeAll(async () => {
+  project = await Project.empty();
+  await project.run(`npm install '${inject("sources").tarball}'`);
+});
+
+afterAll(() => project.remove());
+
+test.each(["clone", "installation"])("wrangler dev runs a federation in the %s", async (place) => {
+  if (place === "installation") await project.run("npx mpreg plan --write");
+  const here = place === "clone" ? new Project(root) : project;
+  const port = await freePort();
+  const url = `http://127.0.0.1:${port}`;
+  // These flags only keep the test apart from other programs and from the developer's data.
+  background(here, `node_modules/.bin/wrangler dev --port ${port} --persist-to '${project.path(place)}'`);
+  await expect.poll(() => statusOf(`${url}/health`)).toBe(200);
+  const headers = { "content-type": "application/json" };
+  await expect.poll(() => statusOf(`${url}/api/state/rate`, { method: "PUT", body: "100", headers })).toBeLessThan(300);
+  const body = JSON.stringify({
+    cluster_id: "itself",
+    coordinates: { latitude: 39, longitude: -77 },
+    endpoints: [{ url }],
+    services: [{ name: "orders" }],
+  });
+  await expect.poll(() => statusOf(`${url}/api/clusters`, { method: "POST", body, headers })).toBeLessThan(300);
+  await expect.poll(() => statusOf(`${url}/proxy/orders/openapi.json`)).toBe(200);
+  expect(await statusOf(`${url}/console/`)).toBe(200);
+});
+
+test("wrangler deploy refuses a region until it has an address, and then packages that address", async () => {
+  const deploy = "npx wrangler deploy --dry-run --env eu-west --outdir upload";
+  await project.run(`npx mpreg plan ${SMALLEST} --write`);
+  await expect(project.run(deploy)).rejects.toThrow("the address of eu-west");
+  await project.run(`sed 's/name: smallest/&, workers_subdomain: acme/' ${SMALLEST} > own.yaml`);
+  await project.run(`npx mpreg plan own.yaml --write && ${deploy}`);
+  const script = await readFile(project.path("upload/index.js"), "utf8");
+  expect(script.match(/https:\/\/mpreg-[\w.-]+\.workers\.dev/g)).toEqual(["https://mpreg-eu-west.acme.workers.dev"]);
+});
+
+test("plan --write does not overwrite the project's own wrangler.toml", async () => {
+  await project.write("wrangler.toml", 'name = "shop"\n');
+  onTestFinished(() => rm(project.path("wrangler.toml")));
+  await expect(project.run("npx mpreg plan --write")).rejects.toThrow("was not written by mpreg");
+  expect(await readFile(project.path("wrangler.toml"), "utf8")).toBe('name = "shop"\n');
+});
