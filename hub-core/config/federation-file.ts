@@ -4,6 +4,7 @@ import { type Coordinates, type HubId, invariant, type RegionId, TIERS, type Tie
 import type { Parsed } from "./config-error.ts";
 import { platformUrl } from "./edge-address.ts";
 import { federationContradictions } from "./federation-contradictions.ts";
+import { federationWarnings } from "./ineffective-keys.ts";
 import { federationOverrides } from "./overrides.ts";
 import { readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
@@ -127,6 +128,8 @@ export interface Federation {
   /** Round trips between regions, each pair once. */
   readonly latency: readonly { readonly between: readonly [RegionId, RegionId]; readonly rttMs: number }[];
   readonly settings: Settings;
+  /** About keys of the file that have no effect. Absent when there are none. */
+  readonly warnings?: readonly string[];
 }
 
 export function parseFederationFile(text: string, env: Environment): Parsed<Federation> {
@@ -147,6 +150,7 @@ function settingsOf(input: FederationFileInput): Settings {
 
 function resolveFederation(input: FederationFileInput): Federation {
   const { workers_subdomain: subdomain } = input.federation;
+  const warnings = federationWarnings(input);
   const places = new Map(input.regions.map((entry) => [entry.id, entry.coordinates]));
   return {
     name: input.federation.name,
@@ -181,6 +185,7 @@ function resolveFederation(input: FederationFileInput): Federation {
     })),
     latency: (input.latency ?? []).map((pair) => ({ between: pair.between, rttMs: pair.rtt_ms })),
     settings: settingsOf(input),
+    ...(warnings.length > 0 && { warnings }),
   };
 }
 

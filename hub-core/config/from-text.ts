@@ -19,13 +19,15 @@ export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: 
   if (schema instanceof z.ZodNumber) return { value: numberIn(typed, unitOf(schema)) ?? text };
   if (schema instanceof z.ZodBoolean) return { value: SWITCHES[typed.toLowerCase()] ?? text };
   if (schema instanceof z.ZodEnum) return { value: optionNamed(typed, schema.options) ?? text };
+  if (schema instanceof z.ZodLiteral) return { value: optionNamed(typed, [...schema.values]) ?? text };
   if (schema instanceof z.ZodUnion) {
     const all = schema.options.map((option) => fromText(bareSchema(option), path, text, isOutside).value);
     return { value: all.find((value) => z.safeParse(schema, value).success) ?? text };
   }
   if (schema instanceof z.ZodString || schema instanceof z.ZodURL) return cleaned(text, kindOf(schema, path));
   if (!isOutside) return { value: text };
-  if (/^[[{]/.test(typed)) return { value: json(typed) ?? text };
+  // An IPv6 address with a port begins with a bracket too.
+  if (/^[[{]/.test(typed) && !/^\[[\da-f:.]+\]:/i.test(typed)) return { value: json(typed) ?? text };
   if (!(schema instanceof z.ZodArray)) return { value: text };
   const { element } = schema;
   const parts = typed.split(",").map((part, i) => fromText(bareSchema(element), [...path, i], part.trim(), true));
@@ -73,7 +75,7 @@ const SWITCHES: Readonly<Record<string, boolean>> = {
 };
 
 /** In any letter case and with either separator: `INFO`, `topology-aware`. */
-function optionNamed<T extends string | number>(typed: string, options: readonly T[]): T | undefined {
+function optionNamed<T>(typed: string, options: readonly T[]): T | undefined {
   return options.find((option) => unified(String(option)) === unified(typed));
 }
 

@@ -26,11 +26,12 @@ export {
   type Usage,
   usdOf,
 } from "./monthly-bill.ts";
-export { type NodeFile, parseNodeFile } from "./node-file.ts";
+export { hostAndPort, isWildcard, type NodeFile, parseNodeFile, schemeOf, type TlsFiles } from "./node-file.ts";
 export { findPlace, suggestPlace } from "./places.ts";
 export { type Meter, PRICES } from "./prices.ts";
 export { readRegistration } from "./registration-file.ts";
 export { isLoopback } from "./section-contradictions.ts";
+export { type Scheme, type Seed, seedParts } from "./seeds.ts";
 export type { CorsConfig, OpenPath, SecurityConfig, Settings } from "./settings.ts";
 export { plannedGroups, survivalBySize, survivalOf } from "./survival.ts";
 export { survivalWarnings } from "./survival-advice.ts";

@@ -231,7 +231,9 @@ test("CONFIG-13: more than ten open probes are refused", () => {
 test("CONFIG-14: authentication none is refused on any address but loopback", () => {
   const none = FILE.replace("method: jwt", "method: none");
   expect(parseNodeFile(none, ENV).ok).toBe(true);
-  const open = none.replace("listen_port: 8080", "listen_host: 10.0.0.7, listen_port: 8080");
+  const open = none
+    .replace("tls_enabled: true", "tls_enabled: false")
+    .replace("listen_port: 8080", "listen_host: 10.0.0.7, listen_port: 8080");
   expect(errorsOf(parseNodeFile(open, ENV))).toMatchObject([{ line: 10, path: "security.authentication.method" }]);
   const behind = none.replace("listen_port: 8080", "advertise_url: https://hub.example, listen_port: 8080");
   expect(errorsOf(parseNodeFile(behind, ENV))).toMatchObject([{ line: 10, path: "security.authentication.method" }]);
@@ -320,4 +322,64 @@ test("CONFIG-17: whatever the text, it is answered with a value or with errors t
       expect(parsed.ok || parsed.errors.length > 0).toBe(true);
     }),
   );
+});
+
+const NODE = "node: { id: g, region: r, hub_tier: global, coordinates: { latitude: 1, longitude: 2 } }\n";
+const TLS = "security: { tls_enabled: true, cert_file: c.pem, key_file: k.pem, ca_file: ca.pem }\n";
+
+test("a node with a certificate advertises HTTPS, and uses it for seeds without a scheme", () => {
+  const network = 'network: { listen_host: a.test, seeds: [b.test:8081, "c=http://c.test/"] }';
+  expect(parseNodeFile(NODE + TLS + network, {})).toMatchObject({
+    value: {
+      hub: { address: "https://a.test:8080" },
+      tls: { keyPair: { cert: "c.pem", key: "k.pem" }, ca: "ca.pem" },
+      seeds: [
+        { hubId: null, url: "https://b.test:8081" },
+        { hubId: "c", url: "http://c.test" },
+      ],
+      warnings: [],
+    },
+  });
+});
+
+test("variables name the listen address and the seeds", () => {
+  const env = { MPREG_LISTEN_HOST: "fd00::1", MPREG_SEEDS: "[fd00::2]:8080, b.test:443" };
+  expect(parseNodeFile(NODE, env)).toMatchObject({
+    value: {
+      hub: { address: "http://[fd00::1]:8080" },
+      seeds: [{ url: "http://[fd00::2]:8080" }, { url: "https://b.test" }],
+    },
+  });
+});
+
+test.each([
+  ["security: { tls_enabled: true, cert_file: c.pem }", "needs security.key_file"],
+  [
+    "security: { tls_enabled: true }\nnetwork: { listen_host: a.test }",
+    "needs security.cert_file and security.key_file",
+  ],
+  [`${TLS}network: { advertise_url: "http://a.test" }`, "must begin with https://"],
+  ["network: { seeds: [a.test] }", "expected an address as in hub.example.com:8080"],
+  ['network: { seeds: ["ftp://a.test"] }', "expected an address"],
+])("%j is refused: %s", (sections, message) => {
+  expect(errorsOf(parseNodeFile(NODE + sections, {}))).toMatchObject([{ message: expect.stringContaining(message) }]);
+});
+
+test("keys that have no effect are accepted with a warning", () => {
+  const sections = "network: { tcp_nodelay: false, tcp_keepalive: true }\nsecurity: { ca_file: ca.pem }";
+  expect(parseNodeFile(NODE + sections, {})).toMatchObject({
+    value: {
+      tls: { ca: null },
+      warnings: [
+        expect.stringContaining("network.tcp_nodelay"),
+        expect.stringContaining("security.ca_file has no effect"),
+      ],
+    },
+  });
+});
+
+test("a fixed word is accepted in any letter case", () => {
+  expect(parseNodeFile(`${NODE}proxy: { hedge_after: P95 }`, { MPREG_LOG_LEVEL: "WARN" })).toMatchObject({
+    value: { settings: { proxy: { hedgeAfter: "p95" }, monitoring: { logLevel: "warn" } } },
+  });
 });

@@ -2,11 +2,13 @@
 import { z } from "zod";
 import { type HubIdentity, TIERS } from "../common/types.ts";
 import type { Parsed } from "./config-error.ts";
+import { nodeWarnings } from "./ineffective-keys.ts";
 import { type NodeOverrides, nodeOverrides } from "./overrides.ts";
 import { type Contradiction, readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
-import { sectionContradictions } from "./section-contradictions.ts";
+import { isLoopback, sectionContradictions } from "./section-contradictions.ts";
 import { coordinates, identifier, sections } from "./sections.ts";
+import { parseSeed, type Scheme, type Seed } from "./seeds.ts";
 import { PROFILES, type Settings } from "./settings.ts";
 import type { Environment } from "./variables.ts";
 
@@ -33,11 +35,22 @@ export interface NodePorts {
   readonly metrics: number | null;
 }
 
+/** Paths of PEM files, as they are written in the node file. */
+export interface TlsFiles {
+  /** Null: the node serves plain HTTP. */
+  readonly keyPair: { readonly cert: string; readonly key: string } | null;
+  readonly ca: string | null;
+}
+
 export interface NodeFile {
   readonly hub: HubIdentity;
   readonly listenHost: string;
   readonly ports: NodePorts;
+  readonly seeds: readonly Seed[];
+  readonly tls: TlsFiles;
   readonly settings: Settings;
+  /** About keys of the file that have no effect. */
+  readonly warnings: readonly string[];
 }
 
 const DEFAULT_PORT = 8_080;
@@ -54,7 +67,8 @@ function resolveNode(input: NodeFileInput): NodeFile {
   const network = input.network ?? {};
   const listenHost = network.listen_host ?? DEFAULT_HOST;
   const listen = network.listen_port ?? DEFAULT_PORT;
-  const host = listenHost.includes(":") && !listenHost.startsWith("[") ? `[${listenHost}]` : listenHost;
+  const tls = tlsFilesOf(input);
+  const scheme = schemeOf(tls);
   return {
     hub: {
       hubId: input.node.id,
@@ -62,7 +76,7 @@ function resolveNode(input: NodeFileInput): NodeFile {
       region: input.node.region,
       coordinates: input.node.coordinates,
       parent: input.node.parent_hub ?? null,
-      address: (network.advertise_url ?? `http://${host}:${listen}`).replace(/\/+$/, ""),
+      address: (network.advertise_url ?? `${scheme}://${hostAndPort(listenHost, listen)}`).replace(/\/+$/, ""),
     },
     listenHost,
     ports: {
@@ -72,8 +86,30 @@ function resolveNode(input: NodeFileInput): NodeFile {
       consensus: network.consensus_port ?? null,
       metrics: settings.monitoring.metricsEnabled ? settings.monitoring.metricsPort : null,
     },
+    seeds: (network.seeds ?? []).flatMap((text) => parseSeed(text, scheme) ?? []),
+    tls,
     settings,
+    warnings: nodeWarnings(input),
   };
+}
+
+function tlsFilesOf({ security }: NodeFileInput): TlsFiles {
+  if (!security?.tls_enabled) return { keyPair: null, ca: null };
+  const { cert_file: cert, key_file: key, ca_file: ca = null } = security;
+  return { keyPair: cert === undefined || key === undefined ? null : { cert, key }, ca };
+}
+
+export function schemeOf({ keyPair }: TlsFiles): Scheme {
+  return keyPair === null ? "http" : "https";
+}
+
+/** With brackets around an IPv6 address. */
+export function hostAndPort(host: string, port: number): string {
+  return host.includes(":") && !host.startsWith("[") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+export function isWildcard(host: string): boolean {
+  return ["0.0.0.0", "::", "[::]", "*"].includes(host);
 }
 
 function nodeContradictions(input: NodeFileInput): Contradiction[] {
@@ -82,6 +118,7 @@ function nodeContradictions(input: NodeFileInput): Contradiction[] {
     ...parentage(input),
     ...ports(input, settings),
     ...wildcard(input),
+    ...certificate(input),
     ...sectionContradictions(input, settings),
   ];
 }
@@ -137,7 +174,7 @@ function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
 /** Listening on every interface says nothing about where others find it. */
 function wildcard(input: NodeFileInput): Contradiction[] {
   const host = input.network?.listen_host;
-  if (host === undefined || !["0.0.0.0", "::", "[::]", "*"].includes(host) || input.network?.advertise_url) return [];
+  if (host === undefined || !isWildcard(host) || input.network?.advertise_url) return [];
   return [
     {
       path: ["network", "advertise_url"],
@@ -145,4 +182,20 @@ function wildcard(input: NodeFileInput): Contradiction[] {
       message: `network.listen_host ${host} listens everywhere, so network.advertise_url must say where others find this hub`,
     },
   ];
+}
+
+/** `tls_enabled` without a certificate means that a proxy on the same machine terminates TLS. */
+function certificate({ security = {}, network = {} }: NodeFileInput): Contradiction[] {
+  if (!security.tls_enabled) return [];
+  const missing = (["cert_file", "key_file"] as const).filter((key) => security[key] === undefined);
+  const { listen_host: host = DEFAULT_HOST, advertise_url: url = "" } = network;
+  if (missing.length === 2 && isLoopback(host)) return [];
+  if (missing.length > 0) {
+    const expected = missing.map((key) => `security.${key}`).join(" and ");
+    const message = `security.tls_enabled needs ${expected} to serve HTTPS on ${host}`;
+    return [{ path: ["security", "tls_enabled"], expected, message }];
+  }
+  if (!/^http:/i.test(url)) return [];
+  const message = "network.advertise_url must begin with https://, because this node serves HTTPS only";
+  return [{ path: ["network", "advertise_url"], expected: "an https URL", message }];
 }

@@ -23,6 +23,10 @@ const NODE_ONLY: Readonly<Record<string, Path>> = {
   MPREG_NODE_ID: ["node", "id"],
   MPREG_REGION: ["node", "region"],
   MPREG_HUB_TIER: ["node", "hub_tier"],
+  MPREG_PARENT_HUB: ["node", "parent_hub"],
+  MPREG_LISTEN_HOST: ["network", "listen_host"],
+  MPREG_ADVERTISE_URL: ["network", "advertise_url"],
+  MPREG_SEEDS: ["network", "seeds"],
 };
 
 const NODE_FLAGS = {
@@ -30,6 +34,8 @@ const NODE_FLAGS = {
   region: { flag: "--region", path: ["node", "region"] },
   hubTier: { flag: "--hub-tier", path: ["node", "hub_tier"] },
   parentHub: { flag: "--parent-hub", path: ["node", "parent_hub"] },
+  listenHost: { flag: "--listen-host", path: ["network", "listen_host"] },
+  advertiseUrl: { flag: "--advertise-url", path: ["network", "advertise_url"] },
   listenPort: { flag: "--listen-port", path: ["network", "listen_port"] },
   logLevel: { flag: "--log-level", path: ["monitoring", "log_level"] },
   metricsEnabled: { flag: "--metrics-enabled", path: ["monitoring", "metrics_enabled"] },

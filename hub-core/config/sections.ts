@@ -10,6 +10,7 @@ import {
   LEAST_MESSAGE_BYTES,
 } from "./hub-config.ts";
 import { jwksSchema } from "./jwks.ts";
+import { parseSeed } from "./seeds.ts";
 import { AUTHENTICATION_METHODS, OPEN_PATHS } from "./settings.ts";
 import { counted } from "./units.ts";
 
@@ -28,6 +29,14 @@ export const coordinates = z.strictObject({
   longitude: z.number().min(-180).max(180),
 });
 
+const seed = z
+  .string()
+  .max(2_048)
+  .refine(
+    (text) => parseSeed(text, "http") !== null,
+    "an address as in hub.example.com:8080 or https://hub.example.com",
+  );
+
 const networkSection = z.strictObject({
   listen_host: z.string().min(1).max(253).optional(),
   listen_port: port.optional(),
@@ -36,10 +45,16 @@ const networkSection = z.strictObject({
   consensus_port: port.optional(),
   /** Base URL under which other machines reach this node; by default its listen address. */
   advertise_url: z.url({ protocol: /^https?$/ }).optional(),
+  /** Hubs on other machines, through which this node joins. */
+  seeds: z.array(seed).max(64).optional(),
   /** With one link a hub meets nobody but its parent, and the parent one child. */
   max_connections_per_node: count(2, 1_000).optional(),
   connection_timeout: seconds(0.1, 300).optional(),
   link_lease: seconds(30, 900).optional(),
+  /** Always on: see `ineffective-keys.ts`. */
+  tcp_nodelay: z.boolean().optional(),
+  tcp_keepalive: z.boolean().optional(),
+  connection_pooling: z.boolean().optional(),
 });
 
 const gossipSection = z.strictObject({
@@ -181,8 +196,13 @@ const corsSection = z.strictObject({
   max_age: seconds(0, 86_400).optional(),
 });
 
+const pemFile = z.string().min(1).max(4_096);
+
 const securitySection = z.strictObject({
   tls_enabled: z.boolean().optional(),
+  cert_file: pemFile.optional(),
+  key_file: pemFile.optional(),
+  ca_file: pemFile.optional(),
   authentication: z
     .strictObject({
       method: z.enum(AUTHENTICATION_METHODS).optional(),

@@ -15,7 +15,6 @@ import { listAudited } from "./audit/listing.ts";
 import { refusalFor } from "./authority.ts";
 import { configOf } from "./config-view.ts";
 import type { Asked } from "./contract.ts";
-import { FINISH_WITHIN_MS } from "./departure.ts";
 import { setDraining } from "./draining.ts";
 import type { StepEffects } from "./effects.ts";
 import { answerState } from "./eventual.ts";
@@ -125,7 +124,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "undrain":
       return hub.registry.once(request, () => setDraining(hub, request.kind === "drain", now, out), now, out);
     case "shutdown": {
-      const begin = () => hub.departure.begin(hub, request.withinMs ?? FINISH_WITHIN_MS, now, out);
+      const begin = () => hub.departure.begin(hub, request, now, out);
       return hub.registry.once(request, begin, now, out);
     }
     case "gossip-stats":

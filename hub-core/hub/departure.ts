@@ -2,7 +2,7 @@
  * A graceful departure, in four steps. The hub takes nothing new on; it finishes what is in flight and hands over what it does for
  * others, for as long as it is given; it says `left` to all its links, then goodbye, and closes them, within one step; it stops.
  * From then on it only says how it is, until its next start, which is a new incarnation. Nothing of a departure is stored: a hub that
- * dies on the way starts again as one that never meant to go.
+ * dies on the way starts again as one that never meant to go. A departure ends a stored drain, so that the next start accepts work.
  */
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
@@ -16,7 +16,7 @@ import type { Request } from "./requests.ts";
 
 /** RFC 6455 §7.4.1: "going away". */
 const GOING_AWAY = 1001;
-export const FINISH_WITHIN_MS: DurationMs = 30_000;
+const FINISH_WITHIN_MS: DurationMs = 30_000;
 
 export type DepartureState = "running" | "finishing" | "leaving" | "left";
 
@@ -46,6 +46,12 @@ export interface Departed extends Unfinished {
   readonly told: readonly HubId[];
 }
 
+interface Shutdown {
+  readonly withinMs?: DurationMs;
+  /** For a supervisor that restarts the process, which must not undo an operator's drain. */
+  readonly keepsDrain?: boolean;
+}
+
 export class Departure {
   #state: DepartureState = "running";
   #deadline: Millis = Number.POSITIVE_INFINITY;
@@ -56,11 +62,14 @@ export class Departure {
   }
 
   /** Asked again, it says how far it has come; a shorter time counts, a longer one does not. */
-  begin(hub: Hub, withinMs: DurationMs, now: Millis, out: StepEffects): Reply<Departing | Departed> {
+  begin(hub: Hub, shutdown: Shutdown, now: Millis, out: StepEffects): Reply<Departing | Departed> {
+    const { withinMs = FINISH_WITHIN_MS, keepsDrain = false } = shutdown;
     if (this.#departed) return answered(this.#departed, 202);
     this.#deadline = Math.min(this.#deadline, now + withinMs);
     if (this.#state === "running") {
       this.#state = "finishing";
+      // First, because the record of a hub that is leaving is not stored.
+      if (!keepsDrain) hub.registry.selfRecords.setDraining(false, now, out);
       hub.registry.setDraining("leaving", now, out);
       hub.agreement.leaving(now, out);
       hub.waits.dismiss(now, out);

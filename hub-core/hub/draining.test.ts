@@ -112,3 +112,26 @@ test("COORD-14: a hub that drains gives its leadership away, also after a restar
   world.run(10_000);
   for (const { id } of TWO_REGIONS) expect(hub(id).registry.catalog.coordinatorOf("r-east")?.hubId, id).toBe("r-east");
 });
+
+test.each([
+  { keepsDrain: false, outcome: "accepts work" },
+  { keepsDrain: true, outcome: "still drains" },
+])(
+  "HUB-13: after a shutdown with keepsDrain $keepsDrain, a drained hub $outcome at its next start",
+  ({ keepsDrain }) => {
+    drain("l-east-1");
+    world.run(2_000);
+    ask("l-east-1", { kind: "shutdown", keepsDrain });
+    world.run(2_000);
+    expect(health("l-east-1").draining).toBe(true);
+    const stored = storedAfter(
+      world.trace.filter(({ hub: id }) => id === "l-east-1").flatMap(({ effects }) => effects),
+    );
+    world.kill("l-east-1");
+    world.run(1_000);
+    world.boot("l-east-1", stored);
+    world.run(5_000);
+    expect(health("l-east-1").draining).toBe(keepsDrain);
+    expect(hub("g").registry.catalog.hub("l-east-1")?.record?.draining).toBe(keepsDrain);
+  },
+);

@@ -1,6 +1,6 @@
 /**
  * A hub that drains: it leads no group, takes no cluster and hands over those that it has, and goes on answering. It is stored
- * with the hub's own record, so that it lasts until it is taken back.
+ * with the hub's own record, so that it lasts until the hub is undrained or shut down.
  */
 import { answered, type Reply } from "../common/problem.ts";
 import type { GroupId, HubId, Millis } from "../common/types.ts";

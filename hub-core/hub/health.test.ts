@@ -178,3 +178,26 @@ test.each<[Crash["cause"], string]>([
   world.run(300_000);
   expect(health(world, "g").checks.consensus_manager.status).toBe("healthy");
 });
+
+test("HUB-14: a hub that was refused at a capacity limit is unhealthy, and names the limit", () => {
+  const world = new HubWorld(TWO_REGIONS);
+  reconfigured(world, "g", (config) => ({ ...config, limits: { ...config.limits, maxRegionalHubs: 2 } }));
+  world.run(SETTLED_MS);
+  world.join({ id: "r-south", region: "south", tier: "regional", parent: "g" }, "g");
+  world.run(5_000);
+  expect(health(world, "r-south").checks.membership_protocol).toEqual({
+    status: "unhealthy",
+    details: expect.stringMatching(/^g refused this hub because its limits.max_regional_hubs of 2 is reached/),
+  });
+});
+
+test("HUB-14: a global hub is degraded for five minutes after another global hub was introduced to it", () => {
+  const world = alone();
+  const hub = world.hubs.get("g") as Hub;
+  hub.step({ kind: "introduce", hubs: [{ ...hub.self, hubId: "first" }] }, world.now);
+  expect(health(world, "g").checks.membership_protocol).toEqual({
+    status: "degraded",
+    details: expect.stringContaining("--hub-tier regional --parent-hub first"),
+  });
+  expect(healthOf(hub, world.now + 300_000).checks.membership_protocol.status).toBe("healthy");
+});

@@ -111,7 +111,7 @@ function gossipNote({ id, gossip }: Group): string {
 // ── Membership ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
 function membershipFaults(hub: Hub, now: Millis): Fault[] {
-  const faults: Fault[] = [];
+  const faults = [...refusalFaults(hub), ...otherGlobalFaults(hub, now)];
   const { clonedAt, groups } = hub;
   if (clonedAt !== null && now - clonedAt < TOLD_MS) {
     const says = `another run of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
@@ -129,6 +129,24 @@ function membershipFaults(hub: Hub, now: Millis): Fault[] {
   if (now - pausedAt < PAUSE_TOLD_MS)
     faults.push({ status: "degraded", says: `this hub stood still until ${secondsSince(pausedAt, now)}` });
   return faults;
+}
+
+/** A hub that was refused receives no catalog, so no client should be sent to it. */
+function refusalFaults({ groups }: Hub): Fault[] {
+  return groups.flatMap(({ id, role, parent, membership }): Fault[] => {
+    const refusal = role === "up" ? membership.status().refusal : null;
+    if (refusal === null) return [];
+    const setting = id === "global" ? "max_regional_hubs" : "max_child_hubs";
+    const says = `${parent} refused this hub because its limits.${setting} of ${refusal.limit} is reached. Raise that limit, or shut down another hub below it`;
+    return [{ status: "unhealthy", says }];
+  });
+}
+
+function otherGlobalFaults({ otherGlobal }: Hub, now: Millis): Fault[] {
+  if (otherGlobal === null || now - otherGlobal.at >= TOLD_MS) return [];
+  const { hubId } = otherGlobal;
+  const says = `${hubId} is a global hub too, and a federation has only one. To join it, delete this hub's state and start it with --hub-tier regional --parent-hub ${hubId}`;
+  return [{ status: "degraded", says }];
 }
 
 function membershipNote({ id, membership }: Group): string {

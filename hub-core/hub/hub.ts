@@ -78,6 +78,8 @@ export class Hub {
   /** The run before this one, when it broke off. */
   readonly crashed: Crash | null;
   readonly startedAt: Millis;
+  /** The global hub that was last introduced to this one, if this one is global too. The two can never link. */
+  otherGlobal: { readonly hubId: HubId; readonly at: Millis } | null = null;
 
   readonly #instance: number;
   readonly #linkLook: LinkLook;

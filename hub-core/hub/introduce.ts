@@ -6,6 +6,7 @@ import type { Hub } from "./hub.ts";
 export function introduce(hub: Hub, others: readonly HubIdentity[], now: Millis, out: StepEffects): void {
   for (const other of others) {
     if (other.hubId === hub.self.hubId) continue;
+    if (other.tier === "global" && hub.self.tier === "global") hub.otherGlobal = { hubId: other.hubId, at: now };
     hub.remember(other);
     hub.groupFor(other)?.membership.introduce(other, now, out);
   }

@@ -47,7 +47,12 @@ export type HubRequest =
   | { readonly kind: "drain"; readonly idempotencyKey?: string | undefined }
   | { readonly kind: "undrain"; readonly idempotencyKey?: string | undefined }
   /** Leave the federation, within that time: `Departing`, then `Departed`. */
-  | { readonly kind: "shutdown"; readonly withinMs?: DurationMs; readonly idempotencyKey?: string | undefined }
+  | {
+      readonly kind: "shutdown";
+      readonly withinMs?: DurationMs;
+      readonly keepsDrain?: boolean;
+      readonly idempotencyKey?: string | undefined;
+    }
   /** Who changed what, newest first: `AuditPage`. */
   | ({ readonly kind: "audit-list" } & AuditFilter)
   /** What the edge does by way of several questions, or of none, is one change: `null`. */

@@ -1,9 +1,10 @@
-/** Which edge a command talks to, and as whom: flags, then the environment, then the planet that runs here. */
+/** Which edge a command talks to, and as whom: flags, then the environment, then the planet or node that runs here. */
 import { type Command, Option } from "commander";
 import { typedValue } from "../../hub-core/common/typed-value.ts";
 import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
-import type { Role } from "../local/tokens.ts";
+import { ownToken, type Role } from "../local/tokens.ts";
+import { localNode } from "../node/node-access.ts";
 import type { Access } from "../rollout/hub-duties.ts";
 import { CommandError, usageError } from "./errors.ts";
 import { regionNamed } from "./parse-name.ts";
@@ -23,7 +24,7 @@ export interface Target {
 }
 
 export function stateDirOption(): Option {
-  return new Option("--state-dir <dir>", "where the local planet keeps its state").default(DEFAULT_STATE_DIR);
+  return new Option("--state-dir <dir>", "where the local planet or node keeps its state").default(DEFAULT_STATE_DIR);
 }
 
 export function jsonOption(): Option {
@@ -66,10 +67,21 @@ export function withTarget(command: Command, region = "ask this region's edge of
 
 export async function resolveTarget(options: TargetOptions, role: Role): Promise<Target> {
   if (options.url !== undefined) return { url: options.url, token: options.token ?? null };
+  const node = await nodeTarget(options, role);
+  if (node) return node;
   const state = await localPlanet(options.stateDir);
   const token = options.token ?? (await planetToken(options.stateDir, state, role));
   if (options.region === undefined) return { url: state.url, token };
   return { url: regionOf(state, options.region).url, token };
+}
+
+/** Null when a planet is meant, or no node runs from the state directory. */
+async function nodeTarget({ stateDir, region, token }: TargetOptions, role: Role): Promise<Target | null> {
+  if (region !== undefined || (await readFederationState(stateDir))) return null;
+  const node = await localNode(stateDir);
+  if (!node?.isRunning) return null;
+  const { url, key, security } = node;
+  return { url, token: token ?? (key === null ? null : await ownToken({ key, security }, role)) };
 }
 
 /** For what asks hubs one by one. */

@@ -367,7 +367,7 @@ class Launch {
     try {
       const access = { url: region.url, token: () => ownToken(signing, "admin") };
       const tiers = byTier(this.#federation.hubs.filter((hub) => hub.region === region.id));
-      const following = { withinMs: LEAVES_WITHIN_MS };
+      const following = { withinMs: LEAVES_WITHIN_MS, keepsDrain: true };
       const hasLeft = region.running && (await regionDeparted(access, tiers, following).then(() => true, notInOrder));
       const isIdle = await this.#frontDoor.idle(region.id, left());
       const isAnswered = await region.answered(left());

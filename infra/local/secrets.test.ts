@@ -18,3 +18,11 @@ test("a changed key is kept beside the one before, which `finish` forgets; users
     await rm(stateDir, { recursive: true, force: true });
   }
 });
+
+test("nodes that start together get the same keys", async () => {
+  const stateDir = await mkdtemp(join(tmpdir(), "mpreg-keys-"));
+  const all = await Promise.all([1, 2, 3].map(() => loadSecrets(stateDir))).finally(() =>
+    rm(stateDir, { recursive: true }),
+  );
+  expect(new Set(all.map(({ userKey }) => userKey)).size).toBe(1);
+});

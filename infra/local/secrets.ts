@@ -1,5 +1,6 @@
 /** The keys of a local planet: drawn once, kept in its state directory. */
-import { createHash, randomBytes } from "node:crypto";
+import { createHash, randomBytes, randomUUID } from "node:crypto";
+import { link, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { NodeFile } from "../../hub-core/config/index.ts";
 import { readJson, writeJson } from "./files.ts";
@@ -18,9 +19,14 @@ const MARK_LENGTH = 12;
 export async function loadSecrets(stateDir: string): Promise<Secrets> {
   const kept = await readJson<Secrets>(fileIn(stateDir));
   if (kept) return kept;
-  const secrets = { userKey: freshKey(), peerKey: freshKey() };
-  await writeJson(fileIn(stateDir), secrets);
-  return secrets;
+  const draft = `${fileIn(stateDir)}.${randomUUID()}`;
+  await writeJson(draft, { userKey: freshKey(), peerKey: freshKey() });
+  // Nodes that start together must get the same keys, and only the first link succeeds. Some file systems have no links.
+  await link(draft, fileIn(stateDir)).catch(({ code }: NodeJS.ErrnoException) =>
+    code === "EEXIST" ? undefined : rename(draft, fileIn(stateDir)),
+  );
+  await rm(draft, { force: true });
+  return (await readJson<Secrets>(fileIn(stateDir))) as Secrets;
 }
 
 /**

@@ -16,6 +16,12 @@ export interface WorkerdConfig {
   readonly publicClusters?: boolean;
   /** `host:port` of each socket; the same worker answers on all. */
   readonly listen: readonly string[];
+  /** With it, the sockets of `listen` serve HTTPS. Both are PEM text. */
+  readonly keyPair?: { readonly cert: string; readonly key: string } | null;
+  /** `host:port` of one more socket, named `PLAIN_SOCKET`, that always serves plain HTTP. */
+  readonly listenPlain?: string;
+  /** Authorities that outgoing connections trust in addition to the public ones, one PEM certificate each. */
+  readonly authorities?: readonly string[];
   readonly vars: Readonly<Record<string, string>>;
   /** Names of environment variables that the worker sees as bindings: secrets stay out of the file. */
   readonly secrets: readonly string[];
@@ -27,6 +33,8 @@ export interface WorkerdConfig {
  * third bounds what is allocated between two partial collections. None of them is a hard limit, so a large federation still runs.
  */
 const V8_FLAGS = ["--initial-old-space-size=32", "--heap-growing-percent=50", "--max-semi-space-size=4"];
+
+export const PLAIN_SOCKET = "plain";
 
 export function workerdConfig(config: WorkerdConfig): string {
   const bindings = [
@@ -42,10 +50,10 @@ export function workerdConfig(config: WorkerdConfig): string {
     config.diskDirectory === undefined
       ? ""
       : `\n    (name = "disk", disk = (path = ${text(config.diskDirectory)}, writable = true)),`;
-  const sockets = config.listen.map((address, i) => {
-    return `(name = "s${i}", address = ${text(address)}, http = (), service = "edge")`;
-  });
-  const network = (allow: string): string => `network = (allow = [${allow}], tlsOptions = (trustBrowserCas = true))`;
+  const { authorities = [] } = config;
+  const trusted = authorities.length === 0 ? "" : `, trustedCertificates = [${authorities.map(text).join(", ")}]`;
+  const network = (allow: string): string =>
+    `network = (allow = [${allow}], tlsOptions = (trustBrowserCas = true${trusted}))`;
   return `using Workerd = import "/workerd/workerd.capnp";
 
 const config :Workerd.Config = (
@@ -56,7 +64,7 @@ const config :Workerd.Config = (
     (name = "clusters", ${network(config.publicClusters ? `"public"` : `"public", "private"`)}),
   ],
   sockets = [
-    ${sockets.join(",\n    ")}
+    ${socketsOf(config).join(",\n    ")}
   ],
   v8Flags = [${V8_FLAGS.map(text).join(", ")}],
 );
@@ -72,6 +80,19 @@ const edge :Workerd.Worker = (
   ],
 );
 `;
+}
+
+function socketsOf({ listen, listenPlain, keyPair }: WorkerdConfig): string[] {
+  const socket = (name: string, address: string, protocol: string): string =>
+    `(name = "${name}", address = ${text(address)}, ${protocol}, service = "edge")`;
+  const plain = "http = ()";
+  const protocol = keyPair
+    ? `https = (tlsOptions = (keypair = (privateKey = ${text(keyPair.key)}, certificateChain = ${text(keyPair.cert)})))`
+    : plain;
+  return [
+    ...(listenPlain === undefined ? [] : [socket(PLAIN_SOCKET, listenPlain, plain)]),
+    ...listen.map((address, i) => socket(`s${i}`, address, protocol)),
+  ];
 }
 
 /** A Cap'n Proto text literal: C-like escapes; bytes beyond ASCII pass as UTF-8. */

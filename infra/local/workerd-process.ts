@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
+import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { endingOf } from "./kept-process.ts";
 
@@ -10,6 +11,8 @@ export interface WorkerdProcess {
   readonly pid: number;
   /** Whether this runtime itself listens on the port, and not another program. */
   listensOn(port: number): boolean;
+  /** The port of the socket with this name. Null: it does not listen yet. */
+  portOf(socket: string): number | null;
   /** Resolves with how it ended: see `endingOf`. */
   readonly exited: Promise<string>;
   /** It takes nothing new, and ends with its last connection; false: that took longer than `graceMs`, and the rest was cut off. */
@@ -26,12 +29,13 @@ export function workerdBinary(): string {
   return workerd.default;
 }
 
+/** `output` is the file to which the log is appended, or a function that receives each line. */
 export async function startWorkerd(
   configFile: string,
   secrets: Readonly<Record<string, string>>,
-  logFile: string,
+  output: string | ((line: string) => void),
 ): Promise<WorkerdProcess> {
-  const log = openSync(logFile, "a", 0o600);
+  const log = typeof output === "string" ? openSync(output, "a", 0o600) : "pipe";
   const args = ["serve", "--experimental", `--control-fd=${CONTROL_FD}`, configFile, "config"];
   const child = spawn(workerdBinary(), args, {
     cwd: dirname(configFile),
@@ -42,14 +46,17 @@ export async function startWorkerd(
   });
   // At once: whoever ends this process a moment later is to leave no runtime behind.
   const reaper = child.pid === undefined ? null : startReaper(child.pid);
-  closeSync(log);
+  if (log !== "pipe") closeSync(log);
+  if (typeof output === "function")
+    for (const input of [child.stdout, child.stderr]) if (input) createInterface({ input }).on("line", output);
   /** A line of JSON for each socket, as in `{"event":"listen","socket":"http","port":8080}`. */
   let told = "";
   child.stdio?.[CONTROL_FD]?.on("data", (text: Buffer) => {
     told += text.toString();
   });
   const exited = new Promise<string>((resolve) => {
-    child.once("exit", (code, signal) => resolve(endingOf(code, signal)));
+    // Not "exit", which may come before the last lines of its output.
+    child.once("close", (code, signal) => resolve(endingOf(code, signal)));
   });
   await new Promise<void>((resolve, reject) => {
     child.once("spawn", resolve);
@@ -62,6 +69,7 @@ export async function startWorkerd(
     pid,
     exited,
     listensOn: (port) => told.includes(`"port":${port}}`),
+    portOf: (socket) => Number(new RegExp(`"socket":"${socket}".*"port":(\\d+)}`).exec(told)?.[1]) || null,
     async stop(graceMs) {
       child.kill("SIGTERM");
       const isOver = exited.then(() => true);
@@ -86,14 +94,19 @@ function startReaper(pid: number): ChildProcess {
   return reaper.on("error", console.error);
 }
 
-/** Until the runtime listens there. Throws when it ends, or takes too long. */
-export async function listening(host: string, port: number, workerd: WorkerdProcess, withinMs: number): Promise<void> {
+/** Until the runtime listens on the port, or on the socket of that name. Throws when it ends, or takes too long. */
+export async function listening(
+  host: string,
+  port: number | string,
+  workerd: WorkerdProcess,
+  withinMs: number,
+): Promise<void> {
   const deadline = Date.now() + withinMs;
   let ended = false;
   void workerd.exited.then(() => {
     ended = true;
   });
-  while (!workerd.listensOn(port)) {
+  while (typeof port === "number" ? !workerd.listensOn(port) : workerd.portOf(port) === null) {
     if (ended) throw new Error(`the runtime ended before it listened on ${host}:${port}`);
     if (Date.now() > deadline) throw new Error(`nothing listens on ${host}:${port} after ${withinMs} ms`);
     await sleep(25);

@@ -1,139 +1,129 @@
-/** Tells a node's hub about others: those on this machine as they come, and those that were named as seeds. */
-import { setTimeout as sleep } from "node:timers/promises";
-import type { Role } from "../local/tokens.ts";
+/** Introduces other hubs to a node's hub: nodes that share its state directory, and seeds. */
+import type { HubIdentity } from "../../hub-core/common/types.ts";
+import type { Seed } from "../../hub-core/config/index.ts";
+import type { HubApi } from "./hub-api.ts";
 import { type IntroducedHub, neighbours } from "./neighbours.ts";
+import type { TopicLog } from "./node-log.ts";
+import { pause } from "./pause.ts";
 
-export interface Introduction {
+export interface IntroducerOptions {
+  readonly hub: HubIdentity;
+  /** Where this process reaches its own hub. */
+  readonly url: string;
+  /** In which the nodes of this machine announce themselves. */
   readonly directory: string;
-  readonly self: string;
-  readonly url: string;
   readonly seeds: readonly Seed[];
-  /** Fresh at every call, as tokens run out. Hubs that share the users' key take each other's. */
-  readonly tokenFor: (role: Role) => Promise<string>;
-  readonly log: (line: string) => void;
-  readonly signal: AbortSignal;
+  readonly api: HubApi;
+  readonly log: TopicLog;
 }
 
-export interface Seed {
-  /** Null: whoever answers there. */
-  readonly hubId: string | null;
-  readonly url: string;
+interface Contact {
+  dueAt: number;
+  isFound: boolean;
+  /** The outcome of the last attempt. It is logged only when it changes. */
+  finding: string | null;
 }
 
-const LOOK_EVERY_MS = 500;
-const CALL_TIMEOUT_MS = 3_000;
-/** Said again from time to time: a hub that lost its memory asks nobody. */
+interface Health {
+  readonly node_id?: string;
+  readonly uptime_ms: number;
+  readonly checks?: { readonly membership_protocol: { readonly status: string } };
+}
+
+const RETRY_MS = 500;
+/** A hub that was restarted inside its runtime has forgotten the introduction. */
 const REPEAT_MS = 60_000;
 
-/** Runs until the signal. */
-export async function keepIntroducing(options: Introduction): Promise<void> {
-  const told = new Map<string, { text: string; at: number }>();
-  const found = new Map<string, IntroducedHub>();
-  const answering = new Map<string, boolean>();
-  const asking = new Set<string>();
-  while (!options.signal.aborted) {
-    await Promise.all(
-      options.seeds.filter((seed) => !found.has(seed.url)).map((seed) => findSeed(seed, found, options)),
+export class Introducer {
+  readonly #o: IntroducerOptions;
+  /** By URL. */
+  readonly #contacts = new Map<string, Contact>();
+
+  constructor(options: IntroducerOptions) {
+    this.#o = options;
+  }
+
+  /** One sentence for each address that was tried. */
+  get findings(): string[] {
+    return [...this.#contacts.values()].flatMap(({ finding }) => finding ?? []);
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    const { directory, hub, seeds } = this.#o;
+    do {
+      const local = await neighbours(directory, hub.hubId);
+      const all = [...seeds, ...local.map(({ hub_id, address }) => ({ hubId: hub_id, url: address }))];
+      for (const url of this.#contacts.keys()) if (!all.some((seed) => seed.url === url)) this.#contacts.delete(url);
+      // Not awaited: an address that hangs must not delay the others. All nodes may share one list of seeds.
+      for (const seed of all) if (seed.url !== hub.address) void this.#contact(seed, local, signal);
+    } while (await pause(RETRY_MS, signal));
+  }
+
+  async #contact(seed: Seed, local: readonly IntroducedHub[], signal: AbortSignal): Promise<void> {
+    const contact = this.#contacts.get(seed.url) ?? { dueAt: 0, isFound: false, finding: null };
+    if (performance.now() < contact.dueAt) return;
+    this.#contacts.set(seed.url, contact);
+    contact.dueAt = Number.POSITIVE_INFINITY;
+    const report: TopicLog = (level, finding) => {
+      if (finding !== contact.finding && !signal.aborted) this.#o.log(level, finding);
+      contact.finding = finding;
+    };
+    try {
+      const announced = local.find(({ address }) => address === seed.url);
+      // Each introduction is an entry of the audit log, so a hub that has its links gets no second one.
+      if (!contact.isFound || (await this.#hasMembershipFault()))
+        report("info", await this.#introduce(seed, announced));
+      contact.isFound = true;
+      contact.dueAt = performance.now() + REPEAT_MS;
+    } catch (error) {
+      report("warn", (error as Error).message);
+      contact.isFound = false;
+      contact.dueAt = 0;
+    }
+  }
+
+  async #hasMembershipFault(): Promise<boolean> {
+    const { checks } = await this.#o.api<Health>(this.#o.url, "/health");
+    return checks?.membership_protocol.status !== "healthy";
+  }
+
+  /** @returns the finding. */
+  async #introduce(seed: Seed, announced: IntroducedHub | undefined): Promise<string> {
+    const { api, hub, url } = this.#o;
+    const other = announced ?? (await this.#identify(seed));
+    if (other.hub_id === hub.hubId) return `${seed.url} is this hub, or another hub with the id ${hub.hubId}`;
+    if (other.tier === "global" && hub.tier === "global" && !(await this.#startedAfter(other)))
+      return `${other.hub_id} at ${seed.url} was started as a second global hub, and cannot join`;
+    await api(url, "/admin/introduce", [other]);
+    return `found the ${other.tier} hub ${other.hub_id} at ${seed.url}`;
+  }
+
+  /** The hub at the seed. For a global hub whose seed belongs to another federation, the global hub of that federation. */
+  async #identify({ hubId, url }: Seed): Promise<IntroducedHub> {
+    const { api, hub } = this.#o;
+    const id = hubId ?? (await api<Health>(url, "/health")).node_id ?? "";
+    const { hubs = [] } = await api<{ hubs?: Omit<IntroducedHub, "address">[] }>(
+      url,
+      pathAt(id, "/api/registry/status"),
     );
-    const known = [...(await neighbours(options.directory, options.self)), ...found.values()];
-    const fresh = known.filter((hub) => {
-      const last = told.get(hub.hub_id);
-      return !last || last.text !== JSON.stringify(hub) || Date.now() - last.at > REPEAT_MS;
-    });
-    if (fresh.length > 0 && (await introduce(options, fresh))) {
-      for (const hub of fresh) told.set(hub.hub_id, { text: JSON.stringify(hub), at: Date.now() });
-    }
-    for (const hub of known) {
-      const { hub_id: id } = hub;
-      if (!told.has(id) || answering.get(id) || asking.has(id)) continue;
-      asking.add(id);
-      // Beside the looks: one that hangs must not keep the others from being introduced.
-      void sayWhetherThere(hub, answering, options).then(() => asking.delete(id));
-    }
-    await sleep(LOOK_EVERY_MS, undefined, { signal: options.signal }).catch((error: unknown) => {
-      if (!options.signal.aborted) throw error;
-    });
+    const otherGlobal = hubs.find(
+      ({ tier, hub_id }) => tier === "global" && hub.tier === "global" && hub_id !== hub.hubId,
+    );
+    const found = otherGlobal ?? hubs.find(({ hub_id }) => hub_id === id);
+    if (!found) throw new Error(`${url} knows no hub ${id}`);
+    const { hub_id, tier, region, coordinates, parent } = found;
+    return { hub_id, tier, region, coordinates, parent, address: url };
+  }
+
+  /** Of two global hubs only the later one reports a fault, so that a mistake does not degrade a working federation. */
+  async #startedAfter({ hub_id, address }: IntroducedHub): Promise<boolean> {
+    const { api, url } = this.#o;
+    const own = await api<Health>(url, "/health");
+    const other = await api<Health>(address, pathAt(hub_id, "/health"));
+    return own.uptime_ms <= other.uptime_ms;
   }
 }
 
-/** An entry or a seed says where a hub should be; whether it is there, only the hub can say. Told once, and when it comes. */
-async function sayWhetherThere(
-  hub: IntroducedHub,
-  answering: Map<string, boolean>,
-  { log, signal, tokenFor }: Introduction,
-) {
-  const { hub_id: id, address } = hub;
-  const answers = await isThere(hub, await tokenFor("viewer"));
-  if (signal.aborted || answers === answering.get(id)) return;
-  answering.set(id, answers);
-  log(
-    answers
-      ? `introduced to ${id}, which answers at ${address}`
-      : `told of ${id}, which does not answer at ${address}: it will be tried again`,
-  );
-}
-
-async function isThere({ hub_id, address }: IntroducedHub, token: string): Promise<boolean> {
-  try {
-    const { node_id } = await get<{ node_id?: string }>(`${address}/hubs/${encodeURIComponent(hub_id)}/health`, token);
-    return node_id === hub_id;
-  } catch {
-    // Whatever the reason: what matters is that nobody of that name answered.
-    return false;
-  }
-}
-
-async function introduce({ url, tokenFor, log }: Introduction, hubs: readonly IntroducedHub[]): Promise<boolean> {
-  try {
-    const response = await fetch(`${url}/admin/introduce`, {
-      method: "POST",
-      headers: { authorization: `Bearer ${await tokenFor("admin")}`, "content-type": "application/json" },
-      body: JSON.stringify(hubs),
-      signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
-    });
-    const text = await response.text();
-    if (!response.ok) log(`introduction refused: ${response.status} ${text.slice(0, 300)}`);
-    return response.ok;
-  } catch (error) {
-    // The runtime may still be starting, or be gone: the next look tells.
-    log(`introduction failed: ${error instanceof Error ? error.message : String(error)}`);
-    return false;
-  }
-}
-
-interface RegistryStatus {
-  readonly hubs?: readonly (Omit<IntroducedHub, "address"> & { readonly state?: string })[];
-}
-
-/** Asks a seed who it is. One that does not answer is asked again at the next look. */
-async function findSeed(seed: Seed, found: Map<string, IntroducedHub>, options: Introduction): Promise<void> {
-  const { log, tokenFor } = options;
-  try {
-    const token = await tokenFor("viewer");
-    const hubId = seed.hubId ?? (await get<{ node_id: string }>(`${seed.url}/health`, token)).node_id;
-    const path = `/hubs/${encodeURIComponent(hubId)}/api/registry/status`;
-    const { hubs = [] } = await get<RegistryStatus>(`${seed.url}${path}`, token);
-    const hub = hubs.find((candidate) => candidate.hub_id === hubId);
-    if (!hub) {
-      log(`seed ${seed.url} knows no hub ${hubId}`);
-      return;
-    }
-    const { tier, region, coordinates, parent } = hub;
-    found.set(seed.url, { hub_id: hubId, tier, region, coordinates, parent, address: seed.url });
-  } catch (error) {
-    log(`seed ${seed.url}: ${error instanceof Error ? error.message : String(error)}`);
-  }
-}
-
-async function get<T>(url: string, token: string): Promise<T> {
-  const response = await fetch(url, {
-    headers: { authorization: `Bearer ${token}` },
-    signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
-  });
-  const text = await response.text();
-  if (response.status === 401 || response.status === 403)
-    throw new Error(`${url} answered ${response.status}: do both hubs have the same JWT_SECRET_KEY and issuer?`);
-  // A hub that is not well knows its name all the same.
-  if (!response.ok && response.status !== 503) throw new Error(`${url} answered ${response.status}`);
-  return JSON.parse(text) as T;
+function pathAt(hubId: string, path: string): string {
+  return `/hubs/${encodeURIComponent(hubId)}${path}`;
 }

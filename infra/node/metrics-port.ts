@@ -21,12 +21,17 @@ export async function serveMetrics(options: MetricsPort): Promise<() => void> {
   const server = createServer((request, response) => void answer(request, response, options));
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
-    server.listen(options.port, options.host.replace(/^\[|\]$/g, ""), () => resolve());
+    server.listen(options.port, bindAddress(options.host), () => resolve());
   });
   return () => {
     server.close();
     server.closeAllConnections();
   };
+}
+
+/** `listen_host` as Node's `listen` takes it. */
+export function bindAddress(host: string): string | undefined {
+  return host === "*" ? undefined : host.replace(/^\[|\]$/g, "");
 }
 
 async function answer(request: IncomingMessage, response: ServerResponse, options: MetricsPort): Promise<void> {

@@ -12,16 +12,19 @@ export async function nodeSecrets(
   stateDir: string,
   env: Environment,
 ): Promise<Secrets> {
-  const shared =
-    security.secretKey === null
-      ? signingKey(env.JWT_SECRET_KEY ?? "")
-      : signingKey(security.secretKey, security.previousSecretKeys);
+  const shared = givenKey({ security }, env);
   const own = shared ? null : await loadSecrets(stateDir);
   const userKey = shared || (own?.userKey ?? "");
   const peerKey = env.MPREG_PEER_KEY || (own?.peerKey ?? derived(userKey));
   const previousPeerKey =
     env.MPREG_PEER_KEY_PREVIOUS || (own ? own.previousPeerKey : previousDerived(userKey, security, env));
   return { userKey, peerKey, ...(previousPeerKey && { previousPeerKey }) };
+}
+
+/** The users' key from the file or the environment. Empty when neither has one. */
+export function givenKey({ security }: Pick<NodeFile["settings"], "security">, env: Environment): string {
+  const { secretKey, previousSecretKeys } = security;
+  return secretKey === null ? signingKey(env.JWT_SECRET_KEY ?? "") : signingKey(secretKey, previousSecretKeys);
 }
 
 /** Those of the file; the environment's where the file has none. */

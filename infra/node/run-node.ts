@@ -1,203 +1,172 @@
-/** One hub as its own process: a runtime for the worker, listening on the ports of the node file. */
-import { join, relative, resolve } from "node:path";
-import type { Federation, NodeFile } from "../../hub-core/config/index.ts";
+/** Supervises one hub as its own process: its runtime, discovery, the metrics port, and the renewal of certificates. */
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { join, relative } from "node:path";
+import type { NodeFile } from "../../hub-core/config/index.ts";
 import { buildConsole, CONSOLE_FILES } from "../console/build.ts";
 import { bundleWorker } from "../local/bundle.ts";
-import { DiskReserve, diskDirectory } from "../local/disk-reserve.ts";
-import { makeDirectory, useStateDirectory, writeWhole } from "../local/files.ts";
-import { type HubStorage, replaceDamaged, takeInventory } from "../local/hub-databases.ts";
+import { makeDirectory, useStateDirectory } from "../local/files.ts";
 import { loadPlatformSettings } from "../local/platform-settings.ts";
-import { portFault } from "../local/ports.ts";
 import { withoutKeys, workerSecrets } from "../local/secrets.ts";
 import { issueToken, type Role } from "../local/tokens.ts";
-import { workerdConfig } from "../local/workerd-config.ts";
-import { listening, startWorkerd, type WorkerdProcess } from "../local/workerd-process.ts";
-import { departed, unfinishedText } from "../rollout/hub-duties.ts";
-import { answered } from "../rollout/open-requests.ts";
-import { type Introduction, keepIntroducing, type Seed } from "./introduction.ts";
-import { serveMetrics } from "./metrics-port.ts";
+import { type Certificates, logCertificate, readCertificates, renewal } from "./certificates.ts";
+import { hubApi } from "./hub-api.ts";
+import { Introducer } from "./introduction.ts";
+import { adviseUntilJoined, type HubStatus } from "./join-advice.ts";
+import { bindAddress, serveMetrics } from "./metrics-port.ts";
 import { announce, nodeOf, withdraw } from "./neighbours.ts";
-import { nodeSecrets, previousUserKeys } from "./node-secrets.ts";
-import { mayAskPrivately } from "./private-clusters.ts";
+import { announcements, homeOf, recordAccess } from "./node-access.ts";
+import type { NodeLog } from "./node-log.ts";
+import { givenKey, nodeSecrets, previousUserKeys } from "./node-secrets.ts";
+import { CannotStart, type Runtime, type RuntimeOptions, startRuntime } from "./runtime.ts";
 
 export interface NodeOptions {
   readonly node: NodeFile;
+  /** Path of the node file. */
+  readonly file: string;
   readonly stateDir: string;
-  readonly seeds: readonly Seed[];
-  readonly log: (line: string) => void;
+  readonly log: NodeLog;
+  /** Called once, when the node listens. */
+  readonly ready: () => void;
+  /** Ends the node in order. */
+  readonly stop: AbortSignal;
+  /** Ends it at once. */
+  readonly kill: AbortSignal;
 }
 
-export interface RunningNode {
-  readonly url: string;
-  /** Resolves when the runtime has ended, by `stop` or by itself. */
-  readonly ended: Promise<void>;
-  /** In order: the hub finishes what is in flight, hands over and leaves. False: something was left unfinished, or cut off. */
-  stop(): Promise<boolean>;
-  /** At once, as a power failure would. */
-  kill(): Promise<void>;
-}
+/** `cut-off`: it was asked to stop, and left something unfinished. */
+export type Ending = "in-order" | "cut-off" | "crashed";
 
-export class NodeRunning extends Error {}
-
-const LISTENS_WITHIN_MS = 30_000;
-const FINISHES_WITHIN_MS = 30_000;
-/** Also when nothing is left of the time: connections that nobody waits for have to close. */
-const LEAST_GRACE_MS = 3_000;
 const TOKEN_MS = 300_000;
+const CHECK_CERTIFICATES_MS = 2_000;
 
-export async function runNode({ node, stateDir, seeds, log }: NodeOptions): Promise<RunningNode> {
-  const { hub, listenHost, ports, settings } = node;
-  const directory = join(stateDir, "nodes");
-  const home = join(stateDir, "node-state", hub.hubId);
+/** Resolves when the node has ended. workerd reads certificates only at its start, so a renewal restarts it. */
+export async function runNode(options: NodeOptions): Promise<Ending> {
+  const { node, file, stateDir, stop } = options;
+  let certificates = await readCertificates(node.tls, file);
+  const prepared = await prepare(options);
+  try {
+    for (let { ready } = options; !stop.aborted; ready = () => undefined) {
+      const { ending, renewed } = await runOnce({ ...options, ...prepared, ready }, certificates);
+      if (renewed === null || stop.aborted) return ending;
+      certificates = renewed;
+    }
+    return "in-order";
+  } finally {
+    await withdraw(announcements(stateDir), node.hub.hubId);
+  }
+}
+
+/** Done once, so that a renewal does not change the build or the keys. */
+async function prepare({ node, stateDir, log }: NodeOptions): Promise<RuntimeOptions> {
+  const { hub, settings } = node;
+  const home = homeOf(stateDir, hub.hubId);
   await useStateDirectory(stateDir);
-  await Promise.all([makeDirectory(directory), makeDirectory(join(home, "storage"))]);
-  const other = await nodeOf(directory, hub.hubId);
+  await Promise.all([makeDirectory(announcements(stateDir)), makeDirectory(join(home, "storage"))]);
+  const other = await nodeOf(announcements(stateDir), hub.hubId);
   if (other)
-    throw new NodeRunning(
+    throw new CannotStart(
       `hub ${hub.hubId} runs already (process ${other.pid}, ${other.address}): stop it first, or use another --node-id`,
     );
-  await refuseTakenPorts(node);
-  const keys = await nodeSecrets(settings, resolve(stateDir), process.env);
+  await refuseUnusablePorts(node);
+  const keys = await nodeSecrets(settings, stateDir, process.env);
   const secrets = workerSecrets(keys, previousUserKeys(settings, process.env));
   const [bundle, platform] = await Promise.all([bundleWorker(home), loadPlatformSettings(), buildConsole()]);
-  const configFile = join(home, "workerd.capnp");
-  const listen = [ports.listen, ports.gossip, ports.membership, ports.consensus].filter((port) => port !== null);
-  const storage: HubStorage = { home, key: `mpreg-node-${hub.hubId}`, hubs: [hub.hubId] };
-  const lost = await replaceDamaged(storage, log);
-  if (lost.length > 0)
-    log(
-      `data of ${hub.hubId} was lost (${join(home, "damaged")}), so it founds no group anew. If no other hub has the data, see "A damaged database" in docs/RUNBOOKS.md`,
-    );
-  const config = workerdConfig({
-    storageKey: storage.key,
-    bundle: relative(home, bundle.file),
-    storageDirectory: "storage",
-    diskDirectory: relative(home, diskDirectory(home)),
-    assets: CONSOLE_FILES,
-    publicClusters: !mayAskPrivately(node),
-    compatibilityDate: platform.compatibilityDate,
-    compatibilityFlags: platform.compatibilityFlags,
-    listen: [...new Set(listen)].map((port) => `${listenHost}:${port}`),
-    vars: {
-      MPREG_REGION: hub.region,
-      MPREG_FEDERATION: JSON.stringify(federationOf(node)),
-      MPREG_HUBS: hub.hubId,
-      MPREG_LOG_LEVEL: settings.monitoring.logLevel,
-      ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
-    },
-    secrets: Object.keys(secrets),
-  });
-  await writeWhole(configFile, config);
-  const logFile = join(home, "node.log");
-  const reserve = new DiskReserve(home, [join(home, "storage")], log);
-  await reserve.start();
-  const workerd = await startWorkerd(configFile, secrets, logFile);
-  const closed = workerd.exited.then(() => Promise.all([takeInventory(storage), reserve.stop()]));
-  closed.catch((error: unknown) => log(`after its end: ${String(error)}`));
-  const url = `http://${listenHost}:${ports.listen}`;
+  const build = { ...platform, bundle: relative(home, bundle.file), assets: CONSOLE_FILES };
+  const expiresInMs = Math.min(TOKEN_MS, settings.security.tokenExpiryMs);
   const tokenFor = (role: Role): Promise<string> =>
-    issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs: TOKEN_MS });
+    issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
+  return { node, home, build, secrets, tokenFor, log };
+}
+
+type RunOptions = NodeOptions & RuntimeOptions;
+
+/** Until the runtime ends, the node is asked to stop, or the certificates change. */
+async function runOnce(
+  options: RunOptions,
+  certificates: Certificates,
+): Promise<{ ending: Ending; renewed: Certificates | null }> {
+  const { node, file, tokenFor, stop, kill } = options;
+  const log = options.log.about("tls");
+  const runtime = await startRuntime(options, certificates);
+  const [ended, renewing] = [new AbortController(), new AbortController()];
+  const signal = AbortSignal.any([stop, ended.signal, renewing.signal]);
+  void runtime.ended.then(() => ended.abort());
+  kill.addEventListener("abort", () => void runtime.kill(), { signal: ended.signal });
   let closeMetrics: (() => void) | null = null;
   try {
-    await listening(listenHost, ports.listen, workerd, LISTENS_WITHIN_MS);
-    if (ports.metrics !== null) {
-      const viewerToken = (): Promise<string> => tokenFor("viewer");
-      closeMetrics = await serveMetrics({ host: listenHost, port: ports.metrics, upstream: url, viewerToken });
-    }
-  } catch (error) {
-    await workerd.kill();
-    throw new Error(`${error instanceof Error ? error.message : String(error)}: see ${logFile}`);
+    const { metrics: port } = node.ports;
+    const viewerToken = (): Promise<string> => tokenFor("viewer");
+    if (port !== null)
+      closeMetrics = await serveMetrics({ host: metricsHost(node), port, upstream: runtime.url, viewerToken });
+    await startDiscovery(options, runtime, certificates, signal);
+    if (certificates.keyPair) logCertificate(certificates.keyPair.cert, node.hub.address, log);
+    options.ready();
+    const read = (): Promise<Certificates> => readCertificates(node.tls, file);
+    const renewed = await renewal(certificates, { read, everyMs: CHECK_CERTIFICATES_MS, log, signal });
+    if (ended.signal.aborted && !stop.aborted) return { ending: "crashed", renewed: null };
+    if (renewed) log("info", "the certificate files have changed. The hub leaves in order and restarts with them");
+    renewing.abort();
+    const inOrder = !kill.aborted && (await runtime.stop()) && !kill.aborted;
+    return { ending: inOrder ? "in-order" : "cut-off", renewed };
+  } finally {
+    closeMetrics?.();
+    await runtime.kill();
+    await runtime.ended;
   }
+}
+
+/** Makes the node known on this machine, and looks for other hubs until the signal. */
+async function startDiscovery(
+  options: RunOptions,
+  { url }: Runtime,
+  { authorities }: Certificates,
+  signal: AbortSignal,
+): Promise<void> {
+  const { node, stateDir, tokenFor } = options;
+  const { hub, seeds, settings } = node;
+  const log = options.log.about("discovery");
+  const directory = announcements(stateDir);
+  const api = hubApi(tokenFor, authorities);
+  const status = (): Promise<HubStatus> => api(url, "/api/status");
+  // A hub starts at its first request, and then dials the hubs that it has stored.
+  await status().catch((error: Error) => log("warn", error.message));
+  const usesStoredKey = givenKey(settings, process.env) === "";
+  await recordAccess(stateDir, hub.hubId, { url, usesStoredKey, security: withoutKeys(settings).security });
   await announce(directory, hub);
-  return running(workerd, { hubId: hub.hubId, url, directory, seeds, tokenFor, log }, () => closeMetrics?.());
+  const introducer = new Introducer({ hub, url, directory, seeds, api, log });
+  const findings = (): string[] => introducer.findings;
+  Promise.all([introducer.run(signal), adviseUntilJoined({ node, status, findings, log, signal })]).catch(
+    (error: unknown) => log("error", `discovery has stopped: ${String(error)}`),
+  );
 }
 
-type RunningOptions = Omit<Introduction, "self" | "signal"> & { readonly hubId: string };
-
-function running(workerd: WorkerdProcess, options: RunningOptions, closed: () => void): RunningNode {
-  const { hubId, ...introduction } = options;
-  const stopping = new AbortController();
-  const introducing = keepIntroducing({ ...introduction, self: hubId, signal: stopping.signal });
-  const ended = workerd.exited.then(async () => {
-    stopping.abort();
-    closed();
-    await introducing;
-    await withdraw(options.directory, hubId);
-  });
-  return {
-    url: options.url,
-    ended,
-    async stop() {
-      stopping.abort();
-      const deadline = Date.now() + FINISHES_WITHIN_MS;
-      const inOrder = await leave(options);
-      const isAnswered = await answerAll(options, deadline - Date.now());
-      // What is left are answers on their way: the runtime ends with the last of them.
-      const isSent = await workerd.stop(Math.max(LEAST_GRACE_MS, deadline - Date.now()));
-      await ended;
-      if (!isAnswered || !isSent) options.log(`cut off what was still open after ${FINISHES_WITHIN_MS / 1_000} s`);
-      return inOrder && isAnswered && isSent;
-    },
-    async kill() {
-      stopping.abort();
-      await workerd.kill();
-      await ended;
-    },
-  };
+/** The metrics port serves plain HTTP, so a node with a certificate does not offer it to the network. */
+export function metricsHost({ tls, listenHost }: NodeFile): string {
+  return tls.keyPair ? "127.0.0.1" : listenHost;
 }
 
-/** The hub goes in order, so that the others need not find out; if it cannot, they will. */
-async function leave({ hubId, url, tokenFor, log }: RunningOptions): Promise<boolean> {
-  try {
-    const access = { url, token: () => tokenFor("admin") };
-    const { told, ...rest } = await departed(access, hubId, {
-      withinMs: FINISHES_WITHIN_MS,
-      progress: (answer) => {
-        if (answer.state === "finishing") log(`takes no new work; still to finish: ${unfinishedText(answer)}`);
-      },
-    });
-    log(`left; told ${told?.join(", ") || "nobody, as none was linked"}`);
-    const text = unfinishedText(rest);
-    if (text !== "nothing") log(`unfinished: ${text}`);
-    return (rest.requests ?? 0) === 0;
-  } catch (error) {
-    log(`not left: ${error instanceof Error ? error.message : String(error)}`);
-    return false;
-  }
-}
+const LISTEN_FAULTS: Readonly<Record<string, string>> = {
+  EADDRINUSE: "is in use by another program: choose another in the node file",
+  EACCES: "needs the rights of an administrator: choose another in the node file",
+};
 
-/** Clients of the edge, most of whom wait for a cluster behind it and not for the hub. */
-function answerAll({ hubId, url, tokenFor, log }: RunningOptions, withinMs: number): Promise<boolean> {
-  const access = { url, token: () => tokenFor("viewer") };
-  const progress = (requests: number): void => log(`${requests} requests wait for their answers`);
-  return answered(access, hubId, { withinMs, progress });
-}
-
-/**
- * Just this hub and its region: it meets the others by introduction, and the catalog tells it of the rest. The address is
- * the hub's and not the region's: other hubs of the region are other processes.
- */
-function federationOf(node: NodeFile): Federation {
-  const { hub, settings } = node;
-  const proxy = { ...settings.proxy, privateEndpoints: mayAskPrivately(node) };
-  const { hubId: id, region, tier, parent, coordinates, address } = hub;
-  return {
-    name: settings.security.issuer,
-    regions: [{ id: region, coordinates, locationHint: null, jurisdiction: null, url: null }],
-    hubs: [{ id, region, tier, parent, coordinates, url: address }],
-    clusters: [],
-    latency: [],
-    settings: withoutKeys({ ...settings, proxy }),
-  };
-}
-
-export class PortsTaken extends Error {}
-
-async function refuseTakenPorts({ ports }: NodeFile): Promise<void> {
+async function refuseUnusablePorts(node: NodeFile): Promise<void> {
   const faults: string[] = [];
-  for (const [name, port] of Object.entries(ports) as [string, number | null][]) {
-    const fault = port === null ? null : await portFault(port);
-    if (fault !== null) faults.push(`${name}_port ${port} ${fault}`);
+  for (const [name, port] of Object.entries(node.ports) as [string, number | null][]) {
+    if (port === null) continue;
+    const host = name === "metrics" ? metricsHost(node) : node.listenHost;
+    const server = createServer().listen(port, bindAddress(host));
+    try {
+      await once(server, "listening");
+      server.close();
+    } catch (error) {
+      const { code = "" } = error as NodeJS.ErrnoException;
+      const fault = LISTEN_FAULTS[code];
+      if (fault === undefined)
+        throw new CannotStart(`network.listen_host ${host} is no name or address of this machine (${code})`);
+      faults.push(`${name}_port ${port} on ${host} ${fault}`);
+    }
   }
-  if (faults.length > 0) throw new PortsTaken(`${faults.join("; ")}: choose another in the node file`);
+  if (faults.length > 0) throw new CannotStart(faults.join("\n"));
 }

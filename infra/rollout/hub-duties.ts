@@ -37,6 +37,11 @@ export interface Following<T> {
   readonly once?: boolean;
 }
 
+interface Leaving extends Following<Departure> {
+  /** A drained hub is still drained at its next start. */
+  readonly keepsDrain?: boolean;
+}
+
 export class HubRefused extends Error {
   readonly status: number;
 
@@ -93,9 +98,10 @@ export function byTier(hubs: readonly { readonly id: string; readonly tier: stri
 }
 
 /** Until it has left; it goes by `withinMs` in any case. */
-export function departed(access: Access, hub: string, following: Following<Departure>): Promise<Departure> {
-  const { withinMs } = following;
-  const ask = (): Promise<Departure> => post(access, hub, "shutdown", { timeout_ms: withinMs });
+export function departed(access: Access, hub: string, following: Leaving): Promise<Departure> {
+  const { withinMs, keepsDrain } = following;
+  const verb = keepsDrain ? "shutdown?keep_drain=true" : "shutdown";
+  const ask = (): Promise<Departure> => post(access, hub, verb, { timeout_ms: withinMs });
   return follow(ask, ({ state }) => state === "left", { ...following, withinMs: withinMs + CALL_TIMEOUT_MS });
 }
 
@@ -103,7 +109,7 @@ export function departed(access: Access, hub: string, following: Following<Depar
 export async function regionDeparted(
   access: Access,
   tiers: readonly (readonly string[])[],
-  following: Following<Departure>,
+  following: Leaving,
 ): Promise<Departure[]> {
   const all: Departure[] = [];
   for (const hubs of tiers) all.push(...(await Promise.all(hubs.map((hub) => departed(access, hub, following)))));

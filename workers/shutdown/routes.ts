@@ -16,6 +16,13 @@ const shutdownSchema = z
   })
   .openapi("Shutdown");
 
+/** Not in the body, where older builds refuse unknown fields. They always keep a drain. */
+const shutdownQuery = z.object({
+  keep_drain: z.enum(["true", "false"]).optional().openapi({
+    description: "true: a drained hub is still drained at its next start. By default it accepts work again",
+  }),
+});
+
 const departureSchema = z
   .looseObject({
     hub_id: z.string(),
@@ -39,6 +46,7 @@ const postShutdown = createRoute({
   middleware: [requires("admin"), mayBeEmpty] as const,
   request: {
     headers: idempotencyHeader,
+    query: shutdownQuery,
     body: { required: false, content: { "application/json": { schema: shutdownSchema } } },
   },
   responses: { 202: json(departureSchema, "It is going, or has left; asked again, how far it has come"), ...problems },
@@ -51,7 +59,13 @@ export const shutdownRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     // No body, no content type, nothing validated.
     const { timeout_ms: withinMs } = c.req.valid("json") ?? {};
     const { idempotencyKey } = writeOptions(c);
-    const question = { kind: "shutdown", ...(withinMs === undefined ? {} : { withinMs }), idempotencyKey } as const;
+    const keepsDrain = c.req.valid("query").keep_drain === "true";
+    const question = {
+      kind: "shutdown",
+      ...(withinMs === undefined ? {} : { withinMs }),
+      keepsDrain,
+      idempotencyKey,
+    } as const;
     // The hub that is meant and no other: a second one would leave in place of one that is slow.
     const { reply } = await hubs.askAt(hubs.candidates[0] ?? "", question);
     if (!reply.ok) return sendProblem(c, reply.problem);

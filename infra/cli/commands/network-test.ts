@@ -2,8 +2,9 @@
 import { lookup } from "node:dns/promises";
 import { request } from "node:http";
 import { request as secureRequest } from "node:https";
-import { connect } from "node:net";
+import { connect, isIP } from "node:net";
 import { performance } from "node:perf_hooks";
+import { connect as connectTls } from "node:tls";
 import type { Command } from "commander";
 import { reasonOf } from "../../../client/errors.ts";
 import { checkProblem } from "../../../hub-core/common/check-outcome.ts";
@@ -28,14 +29,12 @@ interface TestOptions extends TargetOptions {
 }
 
 const TIMEOUT_MS = 5_000;
+const HANDSHAKE_MS = 2_000;
 const ROUND_TRIPS = 5;
 
 export function networkTestCommand(command: Command): Command {
   return withTarget(command)
-    .option(
-      "--target <url|region>",
-      "an edge's URL or a region of the local planet, as --url and --region; else all regions",
-    )
+    .option("--target <address|region>", "HOST:PORT, a URL, or a region of the local planet; else all regions")
     .action(async (options: TestOptions) => {
       const targets = await targetsOf(options);
       const results = await Promise.all(
@@ -57,8 +56,35 @@ async function targetsOf({ url, region, target = url ?? region, stateDir }: Test
   const regions = (await readFederationState(stateDir))?.regions.map(({ region }) => region) ?? [];
   // The name of a region may have a dot, as an address does.
   if (/[:/]/.test(target) || (target.includes(".") && knownName(target, regions) === undefined))
-    return [new URL(edgeUrl(target, "--target"))];
+    return [await addressOf(target)];
   return [new URL(regionOf(await localPlanet(stateDir), target).url)];
+}
+
+/** For `HOST:PORT` the port itself shows whether it serves TLS. */
+async function addressOf(target: string): Promise<URL> {
+  const typed = target
+    .trim()
+    .replace(/^ws(s?):\/\//i, "http$1://")
+    .replace(/^tcp:\/\//i, "");
+  if (!/^[^/]+:\d+(\/|$)/.test(typed)) return new URL(edgeUrl(typed, "--target"));
+  const secure = new URL(edgeUrl(`https://${typed}`, "--target"));
+  return portOf(secure) === 443 || (await servesTls(secure)) ? secure : new URL(edgeUrl(`http://${typed}`, "--target"));
+}
+
+/** Nothing is sent after the handshake. The later steps verify the certificate. */
+function servesTls(url: URL): Promise<boolean> {
+  const host = hostOf(url);
+  const socket = connectTls({
+    host,
+    port: portOf(url),
+    rejectUnauthorized: false,
+    ...(!isIP(host) && { servername: host }),
+  });
+  return new Promise<boolean>((resolve) => {
+    // A plain HTTP server may wait for the end of a request line.
+    socket.setTimeout(HANDSHAKE_MS, () => resolve(false));
+    socket.once("secureConnect", () => resolve(true)).on("error", () => resolve(false));
+  }).finally(() => socket.destroy());
 }
 
 /** Each step stands on the one before: after a failure the rest is skipped, and says so. */
@@ -93,7 +119,9 @@ async function test(url: URL, token: string | undefined): Promise<Step[]> {
 /** An error of `fetch` in the words of health checks. */
 function failureOf(error: unknown, { href }: URL): string {
   const fault = fetchFault(error);
-  return fault === null ? reasonOf(error) : (checkProblem({ kind: "refused", fault }, href, TIMEOUT_MS) as string);
+  if (fault === null) return reasonOf(error);
+  const advice = fault === "certificate_untrusted" ? ": name the authority's file in NODE_EXTRA_CA_CERTS" : "";
+  return `${checkProblem({ kind: "refused", fault }, href, TIMEOUT_MS)}${advice}`;
 }
 
 function portOf(url: URL): number {

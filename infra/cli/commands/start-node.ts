@@ -1,15 +1,26 @@
 /** `mpreg start-node`: one hub as its own process, in the foreground. */
 import { resolve } from "node:path";
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { formatError, isLoopback, type NodeFile, parseNodeFile } from "../../../hub-core/config/index.ts";
+import {
+  formatError,
+  hostAndPort,
+  type NodeFile,
+  parseNodeFile,
+  type Scheme,
+  type Seed,
+  schemeOf,
+  seedParts,
+} from "../../../hub-core/config/index.ts";
 import { secretStates } from "../../deploy/secrets.ts";
 import { readText } from "../../local/files.ts";
 import { AUTHENTICATION_OFF } from "../../local/tokens.ts";
-import type { Seed } from "../../node/introduction.ts";
-import { NodeRunning, PortsTaken, runNode } from "../../node/run-node.ts";
+import { LOG_FORMATS, type LogFormat, NodeLog, readableLine, type TopicLog } from "../../node/node-log.ts";
+import { metricsHost, runNode } from "../../node/run-node.ts";
+import { CannotStart } from "../../node/runtime.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
-import { printLine, progress } from "../output.ts";
+import { printLine } from "../output.ts";
+import { separateNames } from "../parse-name.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { jsonOption, stateDirOption } from "../target.ts";
 import { edgeUrl } from "../web-address.ts";
@@ -21,10 +32,13 @@ interface StartNodeOptions {
   readonly region?: string;
   readonly hubTier?: string;
   readonly parentHub?: string;
+  readonly listenHost?: string;
+  readonly advertiseUrl?: string;
   readonly listenPort?: string;
   readonly logLevel?: string;
+  readonly logFormat?: LogFormat;
   readonly metricsEnabled?: string | boolean;
-  readonly seed: string[];
+  readonly seed: readonly string[];
   readonly stateDir: string;
   readonly json?: boolean;
 }
@@ -36,13 +50,20 @@ export function startNodeCommand(command: Command): Command {
     .option("--region <region>", "over the file and MPREG_REGION")
     .option("--hub-tier <tier>", "global, regional or local")
     .option("--parent-hub <id>", "the hub above")
+    .option("--listen-host <host>", "name or address to listen on (default: 127.0.0.1); also MPREG_LISTEN_HOST")
+    .option("--advertise-url <url>", "where other hubs reach this one; also MPREG_ADVERTISE_URL")
     .option("--listen-port <port>", "over the file")
     .option("--log-level <level>", "debug, info, warn or error")
+    .addOption(
+      new Option("--log-format <format>", "text on a terminal and json elsewhere, unless given")
+        .choices(LOG_FORMATS)
+        .env("MPREG_LOG_FORMAT"),
+    )
     .option("--metrics-enabled [true|false]", "serve Prometheus on metrics_port")
     .option(
-      "--seed <id=url>",
-      "a hub on another machine, or only its URL; may be repeated",
-      (value, previous: string[]) => [...previous, value],
+      "--seed <address>",
+      "a hub on another machine, as HOST:PORT, URL or ID=URL; adds to network.seeds, and may be repeated",
+      separateNames,
       [],
     )
     .addOption(stateDirOption())
@@ -51,59 +72,78 @@ export function startNodeCommand(command: Command): Command {
 }
 
 async function startNode(options: StartNodeOptions): Promise<void> {
-  const node = await load(options);
-  const { hub, ports, settings } = node;
-  const say = teller(hub.hubId, options.json ?? false);
-  const log = (line: string): void => say("log", { message: line }, line);
-  if (settings.security.method === "none") log(AUTHENTICATION_OFF);
-  if (settings.security.tlsEnabled) log(tlsElsewhere(node));
-  try {
-    const running = await runNode({ node, stateDir: resolve(options.stateDir), seeds: options.seed.map(seed), log });
-    const { tier, region } = hub;
-    const metricsUrl = ports.metrics === null ? null : `http://${node.listenHost}:${ports.metrics}/metrics`;
-    say(
-      "ready",
-      { tier, region, url: running.url, metrics_url: metricsUrl, pid: process.pid },
-      `${tier} hub in ${region} at ${running.url}${metricsUrl === null ? "" : `, metrics at ${metricsUrl}`}`,
-    );
-    let stopping: Promise<boolean> | null = null;
-    let inOrder = true;
-    onStopSignal(
-      () => {
-        log("leaving; a second signal stops it at once");
-        stopping = running.stop();
-      },
-      () => {
-        log("stopped at once, by a second signal");
-        inOrder = false;
-        void running.kill();
-      },
-    );
-    await running.ended;
-    inOrder = (await stopping) !== false && inOrder;
-    say("stopped", { by_signal: stopping !== null, in_order: inOrder }, "stopped");
-    if (!inOrder) process.exitCode = EXIT.failed;
-    if (!stopping)
-      throw new CommandError(
-        `the runtime of ${hub.hubId} ended by itself: see ${options.stateDir}/node-state/${hub.hubId}/node.log`,
-      );
-  } catch (error) {
-    if (error instanceof NodeRunning || error instanceof PortsTaken) throw new CommandError(error.message);
-    throw error;
-  }
-}
-
-/** One JSON object a line on stdout, or a line for people on stderr. */
-function teller(hubId: string, json: boolean): (event: string, fields: object, line: string) => void {
-  return (event, fields, line) => {
-    if (!json) return progress(`${hubId}: ${line}`);
-    printLine(true, { at: new Date().toISOString(), event, hub_id: hubId, ...fields }, () => "");
-  };
-}
-
-async function load(options: StartNodeOptions): Promise<NodeFile> {
   const file = options.config ?? process.env.MPREG_CONFIG_PATH;
-  if (file === undefined) throw usageError("give --config, or set MPREG_CONFIG_PATH");
+  if (!file) throw usageError("give --config, or set MPREG_CONFIG_PATH");
+  const node = await load(file, options);
+  const log = logOf(node, options);
+  for (const warning of warningsOf(node)) log.about("config")("warn", warning);
+  const { stop, kill } = stopSignals(log.about("shutdown"));
+  const ready = (): void => logReady(node, log);
+  const ending = await runNode({ node, file, stateDir: resolve(options.stateDir), log, ready, stop, kill }).catch(
+    (error: unknown) => {
+      throw error instanceof CannotStart ? new CommandError(error.message) : error;
+    },
+  );
+  const inOrder = ending === "in-order";
+  log.milestone("stopped", inOrder ? "in order" : "not in order", { by_signal: stop.aborted, in_order: inOrder });
+  if (ending === "crashed") throw new CommandError(`the runtime of ${node.hub.hubId} ended by itself`);
+  if (!inOrder) process.exitCode = EXIT.failed;
+}
+
+function logOf({ hub, settings }: NodeFile, { json, logFormat }: StartNodeOptions): NodeLog {
+  const isJson = json || (logFormat === undefined ? !process.stdout.isTTY : logFormat === "json");
+  // A log file on a full disk must not end the hub.
+  process.stderr.on("error", () => undefined);
+  return new NodeLog(hub, settings.monitoring.logLevel, (line) => {
+    // Scripts that use --json read these two fields.
+    const value = json ? { at: line.time, hub_id: hub.hubId, ...line } : line;
+    printLine(isJson, value, () => readableLine(line));
+  });
+}
+
+function warningsOf({ settings: { security }, tls, warnings }: NodeFile): string[] {
+  const behindProxy =
+    "security.tls_enabled has no cert_file, so this node serves plain HTTP on loopback, for a proxy that terminates TLS";
+  return [
+    ...(security.method === "none" ? [AUTHENTICATION_OFF] : []),
+    ...(security.tlsEnabled && tls.keyPair === null ? [behindProxy] : []),
+    ...warnings,
+  ];
+}
+
+function logReady(node: NodeFile, log: NodeLog): void {
+  const {
+    hub: { tier, region },
+    listenHost,
+    ports,
+    tls,
+  } = node;
+  const url = `${schemeOf(tls)}://${hostAndPort(listenHost, ports.listen)}`;
+  const metricsUrl = ports.metrics === null ? null : `http://${hostAndPort(metricsHost(node), ports.metrics)}/metrics`;
+  const message = `${tier} hub in ${region} at ${url}${metricsUrl === null ? "" : `, metrics at ${metricsUrl}`}`;
+  log.milestone("ready", message, { tier, url, metrics_url: metricsUrl, pid: process.pid });
+}
+
+function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill: AbortSignal } {
+  const [stop, kill] = [new AbortController(), new AbortController()];
+  // Node undoes what nohup has set. A process that writes to no terminal has to ignore the hangup itself.
+  const hasTerminal = process.stdout.isTTY || process.stderr.isTTY;
+  if (!hasTerminal) process.on("SIGHUP", () => undefined);
+  onStopSignal(
+    () => {
+      log("info", "leaving; a second signal stops it at once");
+      stop.abort();
+    },
+    () => {
+      log("warn", "stopped at once, by a second signal");
+      kill.abort();
+    },
+    hasTerminal ? ["SIGINT", "SIGTERM", "SIGHUP"] : ["SIGINT", "SIGTERM"],
+  );
+  return { stop: stop.signal, kill: kill.signal };
+}
+
+async function load(file: string, options: StartNodeOptions): Promise<NodeFile> {
   const text = await readText(file);
   const { metricsEnabled } = options;
   const flags = { ...options, metricsEnabled: metricsEnabled === undefined ? undefined : String(metricsEnabled) };
@@ -113,7 +153,8 @@ async function load(options: StartNodeOptions): Promise<NodeFile> {
     const keys = ["MPREG_PEER_KEY", ...(parsed.value.settings.security.secretKey === null ? ["JWT_SECRET_KEY"] : [])];
     refuseOddKeys(keys);
     refuseShortKeys(secretStates(keys, keys, process.env));
-    return parsed.value;
+    const { seeds, tls } = parsed.value;
+    return { ...parsed.value, seeds: [...seeds, ...options.seed.map((text) => seed(text, schemeOf(tls)))] };
   }
   throw new CommandError(parsed.errors.map((error) => formatError(error, file)).join("\nmpreg: "), EXIT.usage, {
     errors: parsed.errors,
@@ -128,17 +169,7 @@ function refuseOddKeys(names: readonly string[]): void {
   }
 }
 
-/** A node speaks plain HTTP: with tls_enabled something in front must hold the certificate, and reach it on loopback. */
-function tlsElsewhere({ listenHost }: NodeFile): string {
-  if (!isLoopback(listenHost)) {
-    throw usageError(
-      `security.tls_enabled with listen_host ${listenHost}: a node speaks plain HTTP. Listen on 127.0.0.1 behind a proxy that holds the certificate, and set network.advertise_url`,
-    );
-  }
-  return "tls_enabled: TLS ends in front of this node, which listens on loopback only";
-}
-
-export function seed(text: string): Seed {
-  const [, hubId = null, url = ""] = /^\s*(?:([A-Za-z0-9._-]+)=)?(.*)$/s.exec(text) ?? [];
-  return { hubId, url: edgeUrl(url, "--seed") };
+export function seed(text: string, scheme: Scheme = "http"): Seed {
+  const { hubId, address } = seedParts(text, scheme);
+  return { hubId, url: edgeUrl(address, "--seed") };
 }

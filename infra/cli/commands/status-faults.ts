@@ -1,9 +1,12 @@
-/** Why a region is not healthy, and which databases were damaged, as `mpreg status` shows it. */
+/** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
+import { call } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
+import type { Target } from "../target.ts";
 
 /** The part of `GET /health` that is read here. */
 export interface ToldHealth {
+  readonly node_id?: string;
   readonly status?: string;
   readonly checks?: Readonly<Record<string, { readonly status: string; readonly details: string }>>;
 }
@@ -19,6 +22,17 @@ export function faultLines(
 ): string[] {
   const lines = regions.flatMap(({ region, faults }) => faults.map((fault) => `${region}: ${fault}`));
   return section("not healthy", lines);
+}
+
+/** The health of the hub that answers at the target. A hub that could not join is in no other hub's tables. */
+export async function answeringHub(target: Target): Promise<ToldHealth | null> {
+  const answer = await call(target, "GET", "/health").catch(() => null);
+  const health = answer?.body as ToldHealth | null | undefined;
+  return health?.checks ? health : null;
+}
+
+export function hubFaultLines(health: ToldHealth | null): string[] {
+  return section("not healthy", health ? faultsOf(health).map((fault) => `${health.node_id}: ${fault}`) : []);
 }
 
 export function damagedLines(files: readonly string[]): string[] {

@@ -9,7 +9,7 @@ import { print, terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 import { hubTable, type ListedHub } from "./hub-table.ts";
-import { damagedLines, faultLines, faultsOf, type ToldHealth } from "./status-faults.ts";
+import { answeringHub, damagedLines, faultLines, faultsOf, hubFaultLines, type ToldHealth } from "./status-faults.ts";
 import { type Agreement, agreementOf, groupTable } from "./status-groups.ts";
 
 interface RegistryStatus {
@@ -73,15 +73,19 @@ export function statusCommand(command: Command): Command {
       const consensus = await agreementOf(target, registry.hubs);
       const critical = await criticalClusters(registry, target);
       const damaged = state ? await keptDamaged(options.stateDir) : [];
-      print(options.json, { ...registry, regions, consensus, critical, damaged }, () =>
+      // A planet's faults are listed by region.
+      const health = state ? null : await answeringHub(target);
+      print(options.json, { ...registry, regions, consensus, critical, damaged, health }, () =>
         [
           summary(registry, regions, consensus, target),
           ...faultLines(regions),
+          ...hubFaultLines(health),
           ...damagedLines(damaged),
           ...reasons(critical),
         ].join("\n\n"),
       );
-      if (registry.hubs.some((hub) => hub.state !== "alive")) process.exitCode = EXIT.failed;
+      if (registry.hubs.some((hub) => hub.state !== "alive") || health?.status === "unhealthy")
+        process.exitCode = EXIT.failed;
     });
 }
 

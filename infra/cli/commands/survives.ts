@@ -40,7 +40,7 @@ export interface Survives {
 /** Of a file that is not sound. */
 export const NOTHING_SURVIVES: Survives = { survives: null, survives_by_size: null, warnings: [] };
 
-export function survivesOfFederation({ hubs, settings }: Federation): Survives {
+export function survivesOfFederation({ hubs, settings, warnings = [] }: Federation): Survives {
   const { threshold } = settings.consensus;
   const groups = plannedGroups(hubs);
   return {
@@ -56,11 +56,11 @@ export function survivesOfFederation({ hubs, settings }: Federation): Survives {
       };
     }),
     survives_by_size: null,
-    warnings: groups.flatMap((group) => survivalWarnings(group, threshold)),
+    warnings: [...groups.flatMap((group) => survivalWarnings(group, threshold)), ...warnings],
   };
 }
 
-export function survivesOfNode({ settings }: NodeFile): Survives {
+export function survivesOfNode({ settings, warnings }: NodeFile): Survives {
   const sizes = survivalBySize(settings.consensus.threshold);
   return {
     survives: null,
@@ -69,7 +69,7 @@ export function survivesOfNode({ settings }: NodeFile): Survives {
       required_votes: requiredVotes,
       may_lose: mayLose,
     })),
-    warnings: [],
+    warnings,
   };
 }
 

@@ -1,4 +1,4 @@
-/** `mpreg token`: a token for the API, signed with the key of the planet here, of a node file, of the environment, or of a file. */
+/** `mpreg token`: a token for the API, signed with the key of the planet or node here, of a node file, of the environment, or of a file. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { signingKey } from "../../../hub-core/common/shared-key.ts";
@@ -14,6 +14,7 @@ import { readFederationState } from "../../local/federation-state.ts";
 import { readText } from "../../local/files.ts";
 import { planetSigning } from "../../local/planet-token.ts";
 import { issueToken, ROLES, type Role, type Signer } from "../../local/tokens.ts";
+import { localNode } from "../../node/node-access.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { readKeyFile } from "../key-file.ts";
 import { print } from "../output.ts";
@@ -56,6 +57,9 @@ const DEFAULTS: Settings = {
   serviceTokenExpiryMs: null,
 };
 
+/** A node file may leave these to the flags of `start-node`. A token does not depend on them. */
+const ANY_PLACE = { nodeId: "any", region: "any", hubTier: "local", parentHub: "parent", listenHost: "127.0.0.1" };
+
 const several = (value: string, previous: readonly string[]): string[] => [...previous, value];
 
 export function tokenCommand(command: Command): Command {
@@ -93,9 +97,15 @@ async function issue(options: TokenOptions): Promise<void> {
     options.keyFile === undefined ? key : (await readKeyFile(options.keyFile, "token --key-file")).signer;
   if (signer === null)
     throw new CommandError(
-      "no key to sign with: start a planet here, or give --config or --key-file, or set JWT_SECRET_KEY",
+      "no key to sign with: start a planet or a node here, or give --state-dir, --config or --key-file, or set JWT_SECRET_KEY",
     );
-  const limits = { namespaces: namespaces(options.namespace), verbs: verbs(options.verb, role) };
+  const limits = {
+    namespaces: namespaces(options.namespace),
+    verbs: verbs(
+      options.verb.map((verb) => verb.toLowerCase()),
+      role,
+    ),
+  };
   const expiresInMs = lifetime(options.expires ?? options.expiresIn, security, { role, ...limits });
   const token = await issueToken(signer, security, { role, subject, expiresInMs, audience, ...limits });
   const expiresAt = new Date(Date.now() + expiresInMs).toISOString();
@@ -167,24 +177,23 @@ function environmentKey(): string | null {
   return read.value === "" ? null : signingKey(written);
 }
 
-async function signing({ config, stateDir, keyFile }: TokenOptions): Promise<Signing> {
-  if (config !== undefined) {
-    const text = await readText(config);
-    const parsed =
-      fileKind(text) === "federation" ? parseFederationFile(text, process.env) : parseNodeFile(text, process.env);
-    if (!parsed.ok)
-      throw new CommandError(parsed.errors.map((error) => formatError(error, config)).join("\n"), EXIT.usage);
-    const { security } = parsed.value.settings;
-    // Where the file names none, the deployment has it from there too.
-    const { secretKey, previousSecretKeys } = security;
-    const key = secretKey === null ? environmentKey() : signingKey(secretKey, previousSecretKeys);
-    if (key === null && keyFile === undefined)
-      throw usageError(
-        `${config} names no secret_key: set JWT_SECRET_KEY to the one that was deployed, or give --key-file`,
-      );
-    return { key, security };
-  }
-  const state = await readFederationState(resolve(stateDir));
-  if (!state) return { key: environmentKey(), security: DEFAULTS };
-  return planetSigning(resolve(stateDir), state);
+async function signing(options: TokenOptions): Promise<Signing> {
+  const stateDir = resolve(options.stateDir);
+  const planet = options.config === undefined ? await readFederationState(stateDir) : null;
+  if (planet) return planetSigning(stateDir, planet);
+  const config = options.config ?? process.env.MPREG_CONFIG_PATH;
+  const node = await localNode(stateDir);
+  if (!config) return { key: environmentKey() ?? node?.key ?? null, security: node?.security ?? DEFAULTS };
+  const text = await readText(config);
+  const isFederation = fileKind(text) === "federation";
+  const parsed = isFederation ? parseFederationFile(text, process.env) : parseNodeFile(text, process.env, ANY_PLACE);
+  if (!parsed.ok)
+    throw new CommandError(parsed.errors.map((error) => formatError(error, config)).join("\n"), EXIT.usage);
+  const { security } = parsed.value.settings;
+  if (security.secretKey !== null)
+    return { key: signingKey(security.secretKey, security.previousSecretKeys), security };
+  const key = environmentKey() ?? (isFederation ? null : (node?.key ?? null));
+  if (key !== null || options.keyFile !== undefined) return { key, security };
+  const other = isFederation ? "--key-file" : "--key-file, or the --state-dir of a node that has created its own key";
+  throw usageError(`${config} names no secret_key: set JWT_SECRET_KEY to the one that was deployed, or give ${other}`);
 }

@@ -12,6 +12,7 @@ import {
   parseNodeFile,
 } from "../../../hub-core/config/index.ts";
 import { readText, UnusablePath } from "../../local/files.ts";
+import { readCertificates } from "../../node/certificates.ts";
 import { EXIT } from "../errors.ts";
 import { print } from "../output.ts";
 import { jsonOption } from "../target.ts";
@@ -81,9 +82,21 @@ async function judge(file: string): Promise<Verdict> {
   }
   const parsed = parseNodeFile(text, process.env);
   if (!parsed.ok) return { file, valid: false, kind, summary: "", errors: parsed.errors, ...NOTHING_SURVIVES };
-  const { hub } = parsed.value;
+  const { hub, tls, warnings } = parsed.value;
+  // Only a warning, because the file may be meant for another machine.
+  const unusable = await readCertificates(tls, file).then(
+    () => [],
+    (error: Error) => [error.message],
+  );
   const summary = `node ${hub.hubId}: ${hub.tier} hub in ${hub.region}`;
-  return { file, valid: true, kind, summary, errors: [], ...survivesOfNode(parsed.value) };
+  return {
+    file,
+    valid: true,
+    kind,
+    summary,
+    errors: [],
+    ...survivesOfNode({ ...parsed.value, warnings: [...warnings, ...unusable] }),
+  };
 }
 
 function lines(verdict: Verdict): string {

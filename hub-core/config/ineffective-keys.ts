@@ -1,0 +1,29 @@
+/** Warnings about keys that a file may have, but that change nothing. */
+import type { Sections } from "./sections.ts";
+
+const ALWAYS_ON = ["tcp_nodelay", "tcp_keepalive", "connection_pooling"] as const;
+const TLS_FILES = ["cert_file", "key_file", "ca_file"] as const;
+
+export function nodeWarnings(written: Sections): string[] {
+  const unused = written.security?.tls_enabled ? [] : tlsFiles(written, "security.tls_enabled is not true");
+  return [...switchedOff(written), ...unused];
+}
+
+export function federationWarnings(written: Sections): string[] {
+  return [
+    ...switchedOff(written),
+    ...tlsFiles(written, "Cloudflare terminates TLS. Only mpreg start-node reads certificates"),
+    ...(written.network?.seeds ? ["network.seeds has no effect, because a federation file names all hubs"] : []),
+  ];
+}
+
+function switchedOff({ network = {} }: Sections): string[] {
+  const keys = ALWAYS_ON.filter((key) => network[key] === false);
+  return keys.map((key) => `network.${key}: false has no effect, because it cannot be switched off`);
+}
+
+function tlsFiles({ security = {} }: Sections, reason: string): string[] {
+  const keys = TLS_FILES.filter((key) => security[key] !== undefined).map((key) => `security.${key}`);
+  if (keys.length === 0) return [];
+  return [`${keys.join(", ")} ${keys.length === 1 ? "has" : "have"} no effect, because ${reason}`];
+}

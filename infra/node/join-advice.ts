@@ -1,0 +1,68 @@
+/** Logs why a node has not joined its federation, and what to change. */
+import { isLoopback, type NodeFile } from "../../hub-core/config/index.ts";
+import type { TopicLog } from "./node-log.ts";
+import { pause } from "./pause.ts";
+
+/** The part of `GET /api/status` that is read here. */
+export interface HubStatus {
+  readonly links: readonly { readonly peer: string }[];
+  readonly children: readonly string[];
+  readonly checks: { readonly membership_protocol: { readonly status: string; readonly details: string } };
+}
+
+interface Watch {
+  readonly node: NodeFile;
+  readonly status: () => Promise<HubStatus>;
+  /** The outcome of contacting each known address. */
+  readonly findings: () => readonly string[];
+  readonly log: TopicLog;
+  readonly signal: AbortSignal;
+}
+
+const CHECK_EVERY_MS = 10_000;
+const LISTEN = "Set network.listen_host (--listen-host, MPREG_LISTEN_HOST) to the name of this machine";
+
+/** Runs until the hub has joined. From then on the hub's own log reports lost links. */
+export async function adviseUntilJoined({ node, status, findings, log, signal }: Watch): Promise<void> {
+  if (isLocal(node.hub.address) && node.seeds.some(({ url }) => !isLocal(url)))
+    log("warn", `this hub advertises ${node.hub.address}, which hubs on other machines cannot reach. ${LISTEN}`);
+  let logged: readonly string[] = [];
+  while (await pause(CHECK_EVERY_MS, signal)) {
+    const current = await status().catch(() => null);
+    if (current === null || signal.aborted) continue;
+    const advice = joinAdvice(node, current, findings());
+    if (advice.length === 0) return log("info", `linked to ${current.links.map(({ peer }) => peer).join(", ")}`);
+    for (const line of advice) if (!logged.includes(line)) log("warn", line);
+    logged = advice;
+  }
+}
+
+/** Empty when the hub has joined. */
+function joinAdvice({ hub }: Pick<NodeFile, "hub">, status: HubStatus, findings: readonly string[]): string[] {
+  const { status: verdict, details } = status.checks.membership_protocol;
+  // The first detail is the most specific fault, such as a capacity limit or a second global hub.
+  const faults = verdict === "healthy" ? [] : details.split("; ", 1);
+  const isLinked = status.links.some(({ peer }) => hub.parent === null || !status.children.includes(peer));
+  if (isLinked || faults.some((fault) => !fault.startsWith("no link"))) return faults;
+  const listen = isLocal(hub.address) ? [`other machines cannot reach ${hub.address}. ${LISTEN}`] : [];
+  if (hub.parent === null) {
+    const seed = isLocal(hub.address) ? "" : ` --seed ${hub.address}`;
+    return [
+      `no hub has joined yet. Start regional hubs with --parent-hub ${hub.hubId}${seed} and the same JWT_SECRET_KEY`,
+      ...listen,
+    ];
+  }
+  const remedy =
+    findings.length === 0
+      ? "Its address is not known. Add it as HOST:PORT to network.seeds (--seed, MPREG_SEEDS), or start both with the same --state-dir"
+      : "Check that it runs, that network.seeds has its address, and that both have the same JWT_SECRET_KEY and MPREG_PEER_KEY";
+  return [
+    `no link to the parent hub ${hub.parent}. ${remedy}`,
+    ...findings.map((finding) => `so far: ${finding}`),
+    ...listen,
+  ];
+}
+
+function isLocal(url: string): boolean {
+  return isLoopback(new URL(url).hostname);
+}

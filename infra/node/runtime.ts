@@ -1,0 +1,163 @@
+/** One run of a node's workerd process, from its configuration to its orderly end. */
+import { rm } from "node:fs/promises";
+import { join, relative } from "node:path";
+import { type Federation, hostAndPort, isWildcard, type NodeFile } from "../../hub-core/config/index.ts";
+import { DiskReserve, diskDirectory } from "../local/disk-reserve.ts";
+import { writeWhole } from "../local/files.ts";
+import { type HubStorage, replaceDamaged, takeInventory } from "../local/hub-databases.ts";
+import { withoutKeys } from "../local/secrets.ts";
+import type { Role } from "../local/tokens.ts";
+import { PLAIN_SOCKET, type WorkerdConfig, workerdConfig } from "../local/workerd-config.ts";
+import { listening, startWorkerd, type WorkerdProcess } from "../local/workerd-process.ts";
+import { type Access, departed, unfinishedText } from "../rollout/hub-duties.ts";
+import { answered } from "../rollout/open-requests.ts";
+import type { Certificates } from "./certificates.ts";
+import type { NodeLog, TopicLog } from "./node-log.ts";
+import { mayAskPrivately } from "./private-clusters.ts";
+
+export interface RuntimeOptions {
+  readonly node: NodeFile;
+  /** The directory of this node's files. */
+  readonly home: string;
+  readonly build: Pick<WorkerdConfig, "bundle" | "assets" | "compatibilityDate" | "compatibilityFlags">;
+  readonly secrets: Readonly<Record<string, string>>;
+  readonly tokenFor: (role: Role) => Promise<string>;
+  readonly log: NodeLog;
+}
+
+export interface Runtime {
+  /** Plain HTTP, for processes on this machine. */
+  readonly url: string;
+  readonly ended: Promise<void>;
+  /** The hub finishes what is in flight, hands over and leaves. False: something was left unfinished, or cut off. */
+  stop(): Promise<boolean>;
+  /** At once, as a power failure would. */
+  kill(): Promise<void>;
+}
+
+/** The message says what the operator has to change. */
+export class CannotStart extends Error {}
+
+const LOOPBACK = "127.0.0.1";
+const LISTENS_WITHIN_MS = 30_000;
+const FINISHES_WITHIN_MS = 30_000;
+/** Also when nothing is left of the time: connections that nobody waits for have to close. */
+const LEAST_GRACE_MS = 3_000;
+
+export async function startRuntime(options: RuntimeOptions, certificates: Certificates): Promise<Runtime> {
+  const { node, home, secrets, tokenFor, log } = options;
+  const {
+    hub: { hubId },
+    listenHost,
+    ports,
+  } = node;
+  const warn = (line: string): void => log.about("storage")("warn", line);
+  const storage: HubStorage = { home, key: `mpreg-node-${hubId}`, hubs: [hubId] };
+  const lost = await replaceDamaged(storage, warn);
+  if (lost.length > 0)
+    warn(
+      `data of ${hubId} was lost (${join(home, "damaged")}), so it founds no new group. If no other hub has the data, see "A damaged database" in docs/RUNBOOKS.md`,
+    );
+  const configFile = join(home, "workerd.capnp");
+  await writeWhole(configFile, configOf(options, certificates, storage.key, lost));
+  const reserve = new DiskReserve(home, [join(home, "storage")], warn);
+  await reserve.start();
+  const workerd = await startWorkerd(configFile, secrets, (line) => log.fromRuntime(line));
+  const ended = workerd.exited.then(async () => {
+    await Promise.all([takeInventory(storage), reserve.stop()]).catch((error: unknown) => warn(String(error)));
+  });
+  try {
+    await listening(listenHost, ports.listen, workerd, LISTENS_WITHIN_MS);
+    if (certificates.keyPair) await listening(LOOPBACK, PLAIN_SOCKET, workerd, LISTENS_WITHIN_MS);
+  } catch (error) {
+    await workerd.kill();
+    throw new CannotStart(`${(error as Error).message}. The log has the reason`);
+  } finally {
+    // It contains the private key.
+    if (certificates.keyPair) await rm(configFile, { force: true });
+  }
+  const url = certificates.keyPair
+    ? `http://${LOOPBACK}:${workerd.portOf(PLAIN_SOCKET)}`
+    : `http://${hostAndPort(isWildcard(listenHost) ? LOOPBACK : listenHost, ports.listen)}`;
+  const access = { url, token: () => tokenFor("admin") };
+  return { url, ended, stop: () => stop(workerd, access, hubId, log.about("shutdown")), kill: () => workerd.kill() };
+}
+
+function configOf(
+  { node, home, build, secrets }: RuntimeOptions,
+  certificates: Certificates,
+  storageKey: string,
+  lost: readonly string[],
+): string {
+  const { hub, listenHost, ports, settings } = node;
+  const listen = [ports.listen, ports.gossip, ports.membership, ports.consensus].filter((port) => port !== null);
+  return workerdConfig({
+    ...build,
+    ...certificates,
+    storageKey,
+    storageDirectory: "storage",
+    diskDirectory: relative(home, diskDirectory(home)),
+    publicClusters: !mayAskPrivately(node),
+    listen: listen.map((port) => hostAndPort(listenHost, port)),
+    // The supervisor must reach its hub even after the certificate has expired.
+    ...(certificates.keyPair && { listenPlain: `${LOOPBACK}:0` }),
+    vars: {
+      MPREG_REGION: hub.region,
+      MPREG_FEDERATION: JSON.stringify(federationOf(node)),
+      MPREG_HUBS: hub.hubId,
+      MPREG_LOG_LEVEL: settings.monitoring.logLevel,
+      ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
+    },
+    secrets: Object.keys(secrets),
+  });
+}
+
+/**
+ * Just this hub and its region: it meets the others by introduction, and the catalog tells it of the rest. The address is
+ * the hub's and not the region's: other hubs of the region are other processes.
+ */
+function federationOf(node: NodeFile): Federation {
+  const { hub, settings } = node;
+  const proxy = { ...settings.proxy, privateEndpoints: mayAskPrivately(node) };
+  const { hubId: id, region, tier, parent, coordinates, address } = hub;
+  return {
+    name: settings.security.issuer,
+    regions: [{ id: region, coordinates, locationHint: null, jurisdiction: null, url: null }],
+    hubs: [{ id, region, tier, parent, coordinates, url: address }],
+    clusters: [],
+    latency: [],
+    settings: withoutKeys({ ...settings, proxy }),
+  };
+}
+
+async function stop(workerd: WorkerdProcess, access: Access, hubId: string, log: TopicLog): Promise<boolean> {
+  const deadline = Date.now() + FINISHES_WITHIN_MS;
+  const inOrder = await leave(access, hubId, log);
+  // Most clients of the edge wait for a cluster behind it, and not for the hub.
+  const progress = (requests: number): void => log("info", `${requests} requests wait for their answers`);
+  const isAnswered = await answered(access, hubId, { withinMs: deadline - Date.now(), progress });
+  // The runtime ends when it has sent the last answer.
+  const isSent = await workerd.stop(Math.max(LEAST_GRACE_MS, deadline - Date.now()));
+  if (!isAnswered || !isSent) log("warn", `cut off what was still open after ${FINISHES_WITHIN_MS / 1_000} s`);
+  return inOrder && isAnswered && isSent;
+}
+
+/** If the hub cannot announce its departure, the others detect it as a failure. */
+async function leave(access: Access, hubId: string, log: TopicLog): Promise<boolean> {
+  try {
+    const { told, ...rest } = await departed(access, hubId, {
+      withinMs: FINISHES_WITHIN_MS,
+      keepsDrain: true,
+      progress: (answer) => {
+        if (answer.state === "finishing") log("info", `takes no new work; still to finish: ${unfinishedText(answer)}`);
+      },
+    });
+    log("info", `left; told ${told?.join(", ") || "nobody, as none was linked"}`);
+    const text = unfinishedText(rest);
+    if (text !== "nothing") log("warn", `unfinished: ${text}`);
+    return (rest.requests ?? 0) === 0;
+  } catch (error) {
+    log("warn", `not left: ${error instanceof Error ? error.message : String(error)}`);
+    return false;
+  }
+}
