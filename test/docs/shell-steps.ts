@@ -15,8 +15,10 @@ export interface ShellStep {
   /** `page:line`, as editors open it. */
   readonly at: string;
   readonly text: string;
-  /** Null: it takes an account or machines that tests do not have. */
+  /** Null: it is not run against a planet. */
   readonly failures: number | null;
+  /** The machines on which it is typed, one after the other. */
+  readonly hosts: readonly string[];
   /** What the page says that it prints. */
   readonly printed: string | null;
 }
@@ -29,13 +31,14 @@ export function shellSteps(page: string): ShellStep[] {
   return [...content.matchAll(STEP)].map(({ index, groups = {} }) => {
     const { hidden, mark = "", text = "", printed } = groups;
     const at = `${page}:${content.slice(0, index).split("\n").length}`;
-    return { at, text: hidden ?? text, failures: failuresOf(mark.trim(), at), printed: printed ?? null };
+    const hosts = /^ on=(\S+)$/.exec(mark)?.[1]?.split(",") ?? [];
+    return { at, hosts, text: hidden ?? text, failures: failuresOf(mark.trim(), at), printed: printed ?? null };
   });
 }
 
 function failuresOf(mark: string, at: string): number | null {
   if (mark === "") return 0;
-  if (mark === "elsewhere") return null;
+  if (mark === "elsewhere" || mark.startsWith("on=")) return null;
   const failures = /^fails=(\d+)$/.exec(mark)?.[1];
   if (failures === undefined) throw new Error(`${at}: sh ${mark} is no mark that tests know`);
   return Number(failures);

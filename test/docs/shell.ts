@@ -33,8 +33,8 @@ export class ReadersShell {
     bash.once("exit", () => this.#heard());
   }
 
-  /** In `directory`, where `.mpreg` is the planet's state. */
-  static async open(directory: string): Promise<ReadersShell> {
+  /** In `directory`, where `.mpreg` is the planet's state. `wrapper` is a command that runs the shell. */
+  static async open(directory: string, wrapper: readonly string[] = []): Promise<ReadersShell> {
     await writeFile(join(directory, "npx"), NPX);
     await chmod(join(directory, "npx"), 0o755);
     // What HTTP calls a failure is one here as well.
@@ -47,7 +47,8 @@ export class ReadersShell {
       CURL_HOME: directory,
       COLUMNS: "120",
     };
-    const bash = spawn("bash", ["--noprofile", "--norc"], { cwd: directory, env, stdio: ["pipe", "pipe", "inherit"] });
+    const [program = "", ...args] = [...wrapper, "bash", "--noprofile", "--norc"];
+    const bash = spawn(program, args, { cwd: directory, env, stdio: ["pipe", "pipe", "inherit"] });
     const shell = new ReadersShell(bash);
     await shell.type("exec 2>&1; trap 'failures=$((failures + 1))' ERR");
     return shell;
