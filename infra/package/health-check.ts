@@ -9,10 +9,10 @@ import { readText } from "../local/files.ts";
 async function askHealth(file: string): Promise<IncomingMessage> {
   const parsed = parseNodeFile(await readText(file), process.env, {});
   if (!parsed.ok) throw new Error(`${file} is invalid: check it with mpreg validate-config`);
-  const { listenHost, ports, settings } = parsed.value;
+  const { listenHost, ports, tls } = parsed.value;
   const target = { host: listenHost, port: ports.listen, path: "/health" };
   // The certificate names the public host and not this address. The request carries no secret.
-  const request = settings.security.tlsEnabled ? https.get({ ...target, rejectUnauthorized: false }) : http.get(target);
+  const request = tls.keyPair ? https.get({ ...target, rejectUnauthorized: false }) : http.get(target);
   const [response] = (await once(request, "response")) as [IncomingMessage];
   return response;
 }
