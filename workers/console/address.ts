@@ -1,7 +1,8 @@
 /** The address bar: which view is shown, and with what. Every link can be sent to a colleague. */
 import { signal } from "@preact/signals";
+import { BASE_PATH } from "./base-path.ts";
 
-const BASE = "/console/";
+const BASE = `${BASE_PATH}/console/`;
 
 interface Place {
   readonly view: string;
@@ -11,7 +12,7 @@ interface Place {
 export const place = signal(read());
 
 function read(): Place {
-  const view = location.pathname.slice(BASE.length).replace(/\/+$/, "");
+  const view = location.pathname.slice(BASE.length);
   return { view, query: new URLSearchParams(location.search) };
 }
 

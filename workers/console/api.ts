@@ -1,5 +1,6 @@
 /** The edge's API, typed by its own routes. */
 import { signal } from "@preact/signals";
+import { BASE_PATH } from "./base-path.ts";
 import { type ClientResponse, hc } from "hono/client";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import type { Api } from "../app.ts";
@@ -22,13 +23,13 @@ export class Refused extends Error {
 /** A connection that is half there, after a night or in a train, would be waited on for ever. */
 const ANSWER_WITHIN_MS = 30_000;
 
-/** With the user's token; a stream brings a signal of its own. Whoever's token has run out signs in again, and finds the page as it was. */
-export async function send(input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
+/** Requests a path of the edge with the user's token. If the token has expired, the sign-in form appears. */
+export async function send(path: string, init: RequestInit = {}): Promise<Response> {
   const used = token.value;
   const headers = new Headers(init.headers);
   if (used !== null) headers.set("authorization", `Bearer ${used}`);
   const signal = init.signal ?? AbortSignal.timeout(ANSWER_WITHIN_MS);
-  const response = await fetch(input, { ...init, headers, signal });
+  const response = await fetch(BASE_PATH + path, { ...init, headers, signal });
   // What is in front of edges that are away answers with 5xx.
   if (response.status < 500) heardAt.value = Date.now();
   if (response.status !== 401 || used === null) return response;
@@ -38,14 +39,14 @@ export async function send(input: RequestInfo | URL, init: RequestInit = {}): Pr
   return response;
 }
 
-const clientAt = (url: string) => hc<Api>(url, { fetch: send });
+const clientAt = (prefix: string) => hc<Api>(prefix, { fetch: (path: RequestInfo | URL, init?: RequestInit) => send(String(path), init) });
 
-const client = clientAt(location.origin);
+const client = clientAt("/");
 export const { api, admin, health } = client;
 
 /** The same calls, answered by this hub. */
 export function hubApi(hubId: string) {
-  return clientAt(`${location.origin}/hubs/${encodeURIComponent(hubId)}`);
+  return clientAt(`/hubs/${encodeURIComponent(hubId)}`);
 }
 
 type Good = 200 | 201 | 202;

@@ -1,5 +1,6 @@
 /** Whose token this is, and what it may do. It is kept for this tab alone, and leaves it only in a header. */
 import { computed, signal } from "@preact/signals";
+import { BASE_PATH } from "./base-path.ts";
 import type { InferResponseType } from "hono/client";
 import { coversKey } from "../../hub-core/common/namespaces.ts";
 import type { ProblemBody } from "../http/index.ts";
@@ -8,7 +9,8 @@ import type { api } from "./api.ts";
 type Session = InferResponseType<typeof api.session.$get, 200>;
 export type Role = Session["role"];
 
-const KEY = "mpreg-token";
+/** One reverse proxy may serve several federations, and none of them may receive the token of another. */
+const KEY = `mpreg-token${BASE_PATH}`;
 const ROLES: readonly Role[] = ["viewer", "operator", "admin"];
 
 export const token = signal(sessionStorage.getItem(KEY));

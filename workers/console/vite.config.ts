@@ -1,8 +1,9 @@
 import { defineConfig } from "vite";
 
-export default defineConfig({
+export default defineConfig(({ command }) => ({
   root: import.meta.dirname,
-  base: "/console/",
+  // Relative URLs also work behind a reverse proxy with a sub-path. The development server needs an absolute base.
+  base: command === "build" ? "./" : "/console/",
   build: {
     emptyOutDir: true,
     target: ["chrome123", "firefox128", "safari17.5"],
@@ -16,4 +17,4 @@ export default defineConfig({
       "^/(api|admin|hubs|health|metrics|proxy|docs|openapi.json)": process.env.MPREG_URL ?? "http://127.0.0.1:8080",
     },
   },
-});
+}));

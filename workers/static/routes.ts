@@ -1,4 +1,4 @@
-/** The console's files, and the way there for browsers. */
+/** Serves the console's files. Redirects are relative, because a reverse proxy may serve the edge under a sub-path. */
 import { type Context, Hono } from "hono";
 import { forEveryone } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -9,13 +9,20 @@ const CONSOLE = "/console/";
 const PAGE = "index.html";
 
 export const staticRoutes = new Hono<EdgeEnv>()
-  .get("/console", forEveryone, (c) => c.redirect(CONSOLE))
-  .get("/console/*", forEveryone, (c) => send(c, fileAt(c.req.path.slice(CONSOLE.length))));
+  .get("/console", forEveryone, (c) => c.redirect(`.${CONSOLE}`))
+  .get("/console/*", forEveryone, async (c) => {
+    const file = fileAt(c.req.path.slice(CONSOLE.length));
+    const { pathname, search } = new URL(c.req.url);
+    const [view, ...deeper] = pathname.slice(CONSOLE.length).split("/");
+    // The page loads its scripts by relative URLs, which would be wrong at `/console/map/`.
+    if (file === PAGE && deeper.length > 0) return c.redirect(`${"../".repeat(deeper.length)}${view}${search}`);
+    return send(c, file);
+  });
 
 /** Nothing is at `/`, but who opens it in a browser wants to see something. */
 export function consoleInstead(c: Context): Response | null {
   const isBrowser = c.req.header("accept")?.includes("text/html") ?? false;
-  return c.req.path === "/" && c.req.method === "GET" && isBrowser ? c.redirect(CONSOLE) : null;
+  return c.req.path === "/" && c.req.method === "GET" && isBrowser ? c.redirect(`.${CONSOLE}`) : null;
 }
 
 /** Views are paths without a file of their own: the page finds its view by itself. */

@@ -18,9 +18,21 @@ const get = (path: string, accept = "*/*") => world.send(path, { role: null, hea
 
 test("a browser that opens / is sent to the console, and whoever else asks hears that nothing is there", async () => {
   const sent = await get("/", "text/html,application/xhtml+xml");
-  expect([sent.status, sent.headers.get("location")]).toEqual([302, "/console/"]);
+  expect([sent.status, sent.headers.get("location")]).toEqual([302, "./console/"]);
   expect((await get("/")).status).toBe(404);
   expect((await world.send("/", { method: "POST", headers: { accept: "text/html" } })).status).toBe(404);
+});
+
+test.each([
+  ["/", "/console/"],
+  ["/console", "/console/"],
+  ["/console/map/?hub=local-lon", "/console/map?hub=local-lon"],
+  ["/console/state/a/b", "/console/state"],
+  ["/console//map", "/console/"],
+])("%s redirects to %s, also below the sub-path of a reverse proxy", async (path, target) => {
+  const location = (await get(path, "text/html")).headers.get("location") ?? "";
+  for (const base of ["https://edge.example", "https://proxy.example/ops/mpreg"])
+    expect(new URL(location, base + path).href).toBe(base + target);
 });
 
 test("every view is the page, and needs no token; what is no file is 404", async () => {
