@@ -1,8 +1,9 @@
 /** The console as its users have it: Chromium, and a planet whose regions die. */
 import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { LocalPlanet } from "../planet/local-planet.ts";
 import { startBrowser } from "./browser.ts";
+import { startReverseProxy } from "./reverse-proxy.ts";
 import { viewsOf } from "./screenshots.ts";
 import { Visitor } from "./visitor.ts";
 
@@ -10,7 +11,7 @@ import { Visitor } from "./visitor.ts";
 const SHOWN: Readonly<Record<string, string>> = {
   map: "eu-west",
   "routes?service=checkout&from=london": "london-1",
-  "what-if?fail=eu-west": "Who moves",
+  "what-if?fail=eu-west": "Rerouted traffic",
   membership: "regional-eu",
   gossip: "eu-west",
   consensus: "regional-eu",
@@ -37,7 +38,7 @@ afterAll(async () => {
 afterEach(async () => {
   if (!visitor) return;
   expect(visitor.errors).toEqual([]);
-  expect([...visitor.origins]).toEqual([new URL(planet.state.url).origin]);
+  expect([...visitor.origins]).toEqual([new URL(visitor.url).origin]);
   await visitor.leave();
 });
 
@@ -56,6 +57,43 @@ test("every view opens by its address and shows what is; everyone can read it, i
     await visitor.sees(text);
     await visitor.findsItGood();
   }
+});
+
+test("every view works behind a reverse proxy with a sub-path", async () => {
+  const proxy = await startReverseProxy(planet.state.url, "/console/mpreg");
+  onTestFinished(proxy.close);
+  visitor = await Visitor.arrive(browser, proxy.url);
+  const { page } = visitor;
+  await page.goto(`${proxy.url}/#token=${planet.state.tokens.viewer}`);
+  await page.locator('.land[d^="M"]').waitFor();
+  for (const [address, text] of Object.entries({ ...SHOWN, "state/?key=config/rate": "Revision" })) {
+    await visitor.open(address);
+    await visitor.sees(text);
+  }
+  await page.getByRole("link", { name: "Membership" }).click();
+  expect(page.url()).toBe(`${proxy.url}/console/membership`);
+  expect(proxy.strays).toEqual([]);
+});
+
+test("a regional key is created, listed, edited and deleted without touching the global key of that name", async () => {
+  const { page } = await arrive("operator", "state");
+  const read = async (scope: string) => (await planet.call(null, `/api/state/config%2Frate?scope=${scope}`)).body;
+  const list = page.getByRole("region", { name: "Scope eu-west" });
+  await page.getByText("New key").click();
+  await page.getByRole("textbox", { name: "Key" }).fill("config/rate");
+  await page.getByRole("combobox", { name: /^Scope/ }).selectOption("eu-west");
+  await page.getByLabel("Value").fill("first");
+  await page.getByRole("button", { name: "Write" }).click();
+  await list.getByRole("link", { name: "config/rate" }).click();
+  await page.getByRole("button", { name: "Edit" }).click();
+  await page.getByLabel("New value").fill("second");
+  await page.getByRole("button", { name: "Overwrite" }).click();
+  await page.getByRole("region", { name: "config/rate" }).getByText('"second"').waitFor();
+  expect(await read("region:eu-west")).toMatchObject({ value: "second" });
+  await page.getByRole("button", { name: "Delete" }).click();
+  await page.getByRole("button", { name: "Yes, delete" }).click();
+  await list.getByText("No keys").waitFor();
+  expect(await read("global")).toMatchObject({ value: 100 });
 });
 
 test("signing in and out, and a token that is none", async () => {
@@ -79,8 +117,8 @@ test("a viewer is shown no way to change anything, nor who changed what", async 
   await visitor.sees("regional-eu");
   expect(await page.getByText("Propose", { exact: true }).count()).toBe(0);
   await visitor.open("state?key=config/rate");
-  await visitor.sees("Agreed by");
-  expect(await page.getByRole("button", { name: /Save|Delete/ }).count()).toBe(0);
+  await visitor.sees("Revision");
+  expect(await page.getByRole("button", { name: /Edit|Delete/ }).count()).toBe(0);
   await visitor.open("events");
   await visitor.sees("frankfurt-1");
   expect(await page.getByRole("button", { name: "audit" }).count()).toBe(0);
@@ -96,13 +134,13 @@ test("who is admin of one namespace is shown what they may do there, and not wha
   const { stdout: limited } = await planet.mpreg("token", "issue", "--role", "admin", "--namespace", "payments");
   await visitor.open("state", limited.trim());
   await page.getByText("New key").waitFor();
-  expect(await page.getByLabel("Beginning with").inputValue()).toBe("payments/");
+  expect(await page.getByLabel("Key prefix").inputValue()).toBe("payments/");
   await visitor.open("events");
   await visitor.sees("regional-eu");
   expect(await page.getByRole("button", { name: /audit|keys/ }).count()).toBe(0);
   await visitor.open("gossip");
   await visitor.sees("eu-west");
-  expect(await page.getByRole("button", { name: "Send it" }).count()).toBe(0);
+  expect(await page.getByRole("button", { name: "Send" }).count()).toBe(0);
   expect(refused).toEqual([]);
 });
 
@@ -161,7 +199,7 @@ test("by keyboard alone: past the menu, to another view, to what is there, and t
   await page.keyboard.press("Escape");
   await page.getByRole("link", { name: "eu-west" }).focus();
   await page.keyboard.press("Enter");
-  await visitor.sees("Logs of eu-west");
+  await visitor.sees("Replicas of eu-west");
   expect(page.url()).toContain("group=eu-west");
 });
 
@@ -171,14 +209,14 @@ test("a ballot is opened, three hubs are voted for, and it is committed", async 
   await page.getByText("Propose", { exact: true }).click();
   await page.getByRole("textbox", { name: "Key" }).fill("config/limit");
   await page.getByLabel("Value").fill("{max: 5}");
-  await page.getByLabel("Open for").fill("600");
+  await page.getByLabel("Timeout").fill("600");
   await page.getByRole("button", { name: "Propose to global" }).click();
-  await page.getByRole("alert").getByText("This is not JSON").waitFor();
+  await page.getByRole("alert").getByText("Invalid JSON").waitFor();
   await page.getByLabel("Value").fill('{"max": 5}');
   await page.getByRole("button", { name: "Propose to global" }).dblclick();
   const ballot = page.getByRole("article", { name: "Proposal of config/limit" });
   for (const hub of ["regional-us", "regional-eu", "regional-ap"]) {
-    await ballot.getByLabel("Vote for").selectOption(hub);
+    await ballot.getByLabel("Vote as").selectOption(hub);
     await ballot.getByLabel("Reason").fill("as agreed");
     await ballot.getByRole("button", { name: "Yes" }).click();
     await ballot.getByRole("listitem").filter({ hasText: hub }).getByText("yes").waitFor();
@@ -200,13 +238,13 @@ test("a what-if is worked out when somebody asks, however much changes meanwhile
     if (request.url().endsWith("/api/simulate")) asked += 1;
   });
   await visitor.open("what-if?fail=eu-west", planet.state.tokens.viewer);
-  await visitor.sees("Who moves");
+  await visitor.sees("Rerouted traffic");
   for (let i = 0; i < 6; i++) {
     await beat("ashburn-1", i % 2 === 0 ? 0.2 : 0.6);
     await page.waitForTimeout(500);
   }
   expect(asked).toBe(1);
-  await page.getByRole("button", { name: "Ask again" }).click();
+  await page.getByRole("button", { name: "Run again" }).click();
   await expect.poll(() => asked).toBe(2);
 });
 
@@ -225,16 +263,16 @@ test("a client that its own cluster cannot take is shown whose it is, and why it
 test("what somebody else changed meanwhile is not written over", async () => {
   await arrive("operator", "state?key=config/rate");
   const { page } = visitor;
-  await page.getByRole("button", { name: "Change" }).click();
+  await page.getByRole("button", { name: "Edit" }).click();
   const value = page.getByLabel("New value");
   await value.fill("200");
   await planet.call(null, "/api/state/config%2Frate", { method: "PUT", role: "operator", body: 300 });
-  await page.getByRole("button", { name: "Save over version" }).click();
-  await visitor.sees("Somebody has changed it");
+  await page.getByRole("button", { name: "Overwrite version" }).click();
+  await visitor.sees("The key changed while");
   expect((await planet.call(null, "/api/state/config%2Frate")).body).toMatchObject({ value: 300 });
   expect(await value.inputValue()).toBe("200");
-  await page.getByRole("button", { name: "I have seen it" }).click();
-  await page.getByRole("button", { name: "Save over version" }).click();
+  await page.getByRole("button", { name: "Keep my edit" }).click();
+  await page.getByRole("button", { name: "Overwrite version" }).click();
   await value.waitFor({ state: "detached" });
   expect((await planet.call(null, "/api/state/config%2Frate")).body).toMatchObject({ value: 200 });
 });

@@ -47,43 +47,58 @@ test("a click on the map asks from there, and the decision can be made again", a
   await visitor.sees("london-1");
   await page.getByRole("row").filter({ hasText: "singapore-1" }).waitFor();
   await page.locator(".planet").getByText("ap-southeast").click({ force: true });
-  await page.getByRole("region", { name: "Goes to" }).getByRole("link", { name: "singapore-1" }).first().waitFor();
+  await page
+    .getByRole("region", { name: "Chosen cluster" })
+    .getByRole("link", { name: "singapore-1" })
+    .first()
+    .waitFor();
   expect(page.url()).toMatch(/lat=-?\d+\.\d+&lon=\d+\.\d+/);
   await page.getByRole("link", { name: "Replay this decision" }).click();
-  await page.getByRole("region", { name: "Went to" }).getByRole("link", { name: "singapore-1" }).first().waitFor();
+  await page
+    .getByRole("region", { name: "Replayed decision" })
+    .getByRole("link", { name: "singapore-1" })
+    .first()
+    .waitFor();
   // From there on the same is asked, from elsewhere.
   await page.locator(".planet").getByText("us-east").click({ force: true });
-  await page.getByRole("region", { name: "Goes to" }).getByRole("link", { name: "ashburn-1" }).first().waitFor();
+  await page.getByRole("region", { name: "Chosen cluster" }).getByRole("link", { name: "ashburn-1" }).first().waitFor();
   expect(page.url()).toContain("service=search");
 });
 
 test("a place that nobody knows brings the one that was meant; what is being written stays", async () => {
   const page = await arrive("viewer", "routes?service=checkout&from=Londom");
   await page.getByRole("button", { name: "London" }).click();
-  await page.getByRole("region", { name: "Goes to" }).waitFor();
-  const place = page.getByLabel("Client is in");
+  await page.getByRole("region", { name: "Chosen cluster" }).waitFor();
+  const place = page.getByLabel("Client location");
   expect(await place.inputValue()).toBe("London");
   await place.clear();
   await place.pressSequentially("Singa");
   for (let read = 0; read < 2; read++) await page.waitForResponse(/api\/topology/);
   await place.pressSequentially("pore");
   await place.press("Enter");
-  await page.getByRole("region", { name: "Goes to" }).getByRole("link", { name: "singapore-1" }).first().waitFor();
+  await page
+    .getByRole("region", { name: "Chosen cluster" })
+    .getByRole("link", { name: "singapore-1" })
+    .first()
+    .waitFor();
 });
 
 test("what is supposed is added and taken back, and the map shows it", async () => {
   const page = await arrive("viewer", "what-if");
   await page.getByRole("button", { name: "eu-west" }).click();
   await page.getByRole("row").filter({ hasText: "stockholm-1" }).waitFor();
-  await page.getByLabel("Suppose that").selectOption("demand");
+  await page.getByLabel("Scenario").selectOption("demand");
   await page.getByLabel("From", { exact: true }).fill("London");
   await page.getByLabel("Service", { exact: true }).fill("checkout");
-  await page.getByLabel("Requests a second").fill("90000");
-  await page.getByRole("button", { name: "Suppose" }).click();
-  await page.getByText("London asks for checkout").waitFor();
+  await page.getByLabel("Requests per second").fill("90000");
+  await page.getByRole("button", { name: "Simulate" }).click();
+  await page.getByText("London sends 90000 requests per second to checkout").waitFor();
   // More than all have room for.
-  await page.locator(".outcome .bad").first().waitFor();
-  await page.getByRole("button", { name: "Take back: eu-west" }).click();
+  await page
+    .locator(".outcome .bad")
+    .getByText(/^[\d,]+ requests$/)
+    .waitFor();
+  await page.getByRole("button", { name: "Remove eu-west" }).click();
   await page.getByText("eu-west fails").waitFor({ state: "detached" });
   await visitor.findsItGood();
 });
@@ -91,12 +106,12 @@ test("what is supposed is added and taken back, and the map shows it", async () 
 test("who may takes a hub out of duty and back; others are not offered it", async () => {
   let page = await arrive("viewer", "map?hub=local-lon");
   await page.getByRole("link", { name: "What if it fails?" }).waitFor();
-  expect(await page.getByRole("button", { name: "Drain" }).count()).toBe(0);
+  expect(await page.getByRole("button", { name: "Drain", exact: true }).count()).toBe(0);
   await visitor.leave();
   page = await arrive("admin", "map?hub=local-lon");
-  await page.getByRole("button", { name: "Drain" }).click();
-  await page.getByRole("button", { name: "Take it back" }).click();
-  await page.getByRole("button", { name: "Drain" }).waitFor();
+  await page.getByRole("button", { name: "Drain", exact: true }).click();
+  await page.getByRole("button", { name: "Undrain" }).click();
+  await page.getByRole("button", { name: "Drain", exact: true }).waitFor();
 });
 
 test("while no edge answers nothing is said to be well, and all is as before once one does", async () => {
@@ -116,10 +131,10 @@ test("a region dies while somebody looks: what broke, and where its clients go",
   await visitor.sees("All is well");
   await planet.mpreg("chaos", "kill", "eu-west");
   await page.getByRole("status").getByText("eu-west is down").waitFor();
-  await page.getByRole("region", { name: "Clients go elsewhere" }).getByText("search near").waitFor();
+  await page.getByRole("region", { name: "Rerouted clients" }).getByText("search near").waitFor();
   await page.locator(".planet .lost").first().waitFor();
   await visitor.findsItGood();
   await planet.revive("eu-west");
   // The first round trips to a region that just started are long: until they are better the page says so.
   await visitor.sees("All is well", 60_000);
-}, 120_000);
+});

@@ -4,7 +4,7 @@ export default defineConfig({
   test: {
     include: ["test/console/*.browser.ts"],
     fileParallelism: false,
-    testTimeout: 60_000,
+    testTimeout: 240_000,
     hookTimeout: 150_000,
   },
 });

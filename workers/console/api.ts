@@ -1,10 +1,10 @@
 /** The edge's API, typed by its own routes. */
 import { signal } from "@preact/signals";
-import { BASE_PATH } from "./base-path.ts";
 import { type ClientResponse, hc } from "hono/client";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import type { Api } from "../app.ts";
 import type { ProblemBody } from "../http/index.ts";
+import { BASE_PATH } from "./base-path.ts";
 import { leave, token } from "./session.ts";
 
 /** When an edge last answered; null: not yet. */
@@ -39,7 +39,8 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
   return response;
 }
 
-const clientAt = (prefix: string) => hc<Api>(prefix, { fetch: (path: RequestInfo | URL, init?: RequestInit) => send(String(path), init) });
+const clientAt = (prefix: string) =>
+  hc<Api>(prefix, { fetch: (path: RequestInfo | URL, init?: RequestInit) => send(String(path), init) });
 
 const client = clientAt("/");
 export const { api, admin, health } = client;
@@ -71,7 +72,7 @@ export async function problemOf(response: Pick<Response, "status" | "json">): Pr
     title: "No answer",
     status,
     code: "no_answer",
-    detail: `something on the way answered ${status}`,
+    detail: `a proxy in front of the edge returned HTTP ${status}`,
   };
 }
 

@@ -54,8 +54,8 @@ function Signed() {
         <Shown key={view.path} view={view} />
       ) : (
         <header class="view-head">
-          <h1>There is no such view</h1>
-          <p>The address may be of another version. All views are in the menu.</p>
+          <h1>Page not found</h1>
+          <p>Choose a view from the menu.</p>
         </header>
       )}
     </Frame>
@@ -95,10 +95,10 @@ function Shown({ view }: { view: View }) {
         <p>{view.about}</p>
       </header>
       {isMissing.value && (
-        <Empty title="This view could not be loaded">The page starts anew as soon as an edge answers.</Empty>
+        <Empty title="This view could not be loaded">The page reloads as soon as an edge answers.</Empty>
       )}
       {broken ? (
-        <Empty title="This view has broken">{broken instanceof Error ? broken.message : String(broken)}</Empty>
+        <Empty title="This view has crashed">{broken instanceof Error ? broken.message : String(broken)}</Empty>
       ) : (
         !isMissing.value && (Component ? <Component /> : <Waiting />)
       )}

@@ -35,6 +35,7 @@ interface Thing {
   readonly state?: string;
   readonly state_since_at?: string;
   readonly reason?: string;
+  readonly namespace?: string;
   readonly draining?: boolean | null;
 }
 
@@ -49,6 +50,11 @@ export const lives = signal<ReadonlyMap<string, readonly Stretch[]>>(new Map());
 
 let known = new Map<string, Thing>();
 let told = 0;
+
+/** The latest event about a hub or a cluster. */
+export function latestEvent(kind: Kind, name: string): Thing | undefined {
+  return known.get(`${kind}/${name}`);
+}
 
 /** Until the user has gone. */
 export async function followChanges(gone: AbortSignal): Promise<void> {

@@ -9,14 +9,15 @@ import { shortcuts, useShortcut } from "./keys.ts";
 import { now, useLive } from "./live.ts";
 import { ago } from "./parts/ago.tsx";
 import { leave, session, token } from "./session.ts";
+import { Banner } from "./situation/banner.tsx";
 import { nextTheme, theme } from "./theme.ts";
 import { VIEWS, type View } from "./views.ts";
 
 export function Frame({ current, children }: { current: View | undefined; children: ComponentChildren }) {
   const keys = useRef<HTMLDialogElement>(null);
   const isMenuOpen = useSignal(false);
-  useShortcut("?", "this list", () => keys.current?.showModal());
-  useShortcut("t", "dark, light, or as the system says", nextTheme);
+  useShortcut("?", "Show shortcuts", () => keys.current?.showModal());
+  useShortcut("t", "Switch the theme", nextTheme);
   useEffect(() => {
     isMenuOpen.value = false;
   }, [place.value]);
@@ -59,7 +60,7 @@ export function Frame({ current, children }: { current: View | undefined; childr
             Theme: {theme}
           </button>
           <button type="button" class="quiet" onClick={() => keys.current?.showModal()}>
-            Keys <kbd>?</kbd>
+            Shortcuts <kbd>?</kbd>
           </button>
           {token.value !== null && (
             <button type="button" class="quiet" onClick={() => leave()}>
@@ -67,16 +68,17 @@ export function Frame({ current, children }: { current: View | undefined; childr
             </button>
           )}
           <p class="who">
-            {session.value?.subject || "anyone"}, {session.value?.role}
+            {session.value?.subject || "anonymous"}, {session.value?.role}
             {session.value?.namespaces && ` of ${session.value.namespaces.join(", ")}`}
           </p>
         </div>
       </nav>
       <main id="view" tabIndex={-1}>
+        <Banner />
         {children}
       </main>
       <dialog ref={keys} aria-labelledby="keys-title" class="keys">
-        <h2 id="keys-title">Keys</h2>
+        <h2 id="keys-title">Keyboard shortcuts</h2>
         <dl>
           {VIEWS.map((view) => (
             <div key={view.path}>
@@ -114,7 +116,7 @@ function Freshness() {
   if (at === null) return <p class="freshness">connecting …</p>;
   const age = now.value - at;
   if (age < LIVE_MS) return <p class="freshness">live</p>;
-  if (age < STALE_MS) return <p class="freshness">as of {ago(age)} ago</p>;
+  if (age < STALE_MS) return <p class="freshness">updated {ago(age)} ago</p>;
   return (
     <p class="freshness stale" role="alert">
       no answer<span aria-hidden="true">, {ago(age)}</span>

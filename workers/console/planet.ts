@@ -1,11 +1,35 @@
 /** The hubs, clusters and links as the federation knows them, and the links that broke while this page looked. */
 import type { InferResponseType } from "hono/client";
+import { useMemo } from "preact/hooks";
 import { answer, api } from "./api.ts";
+import { latestEvent } from "./chronicle.ts";
+import { isGone } from "./hub-state.ts";
 import { type Live, useLive } from "./live.ts";
+import { reports } from "./situation/polling.ts";
+import { withReport } from "./situation/reports.ts";
+import { type GroupWrites, writesOf } from "./situation/writes.ts";
 
-export type Planet = InferResponseType<typeof api.topology.$get, 200>;
-export type PlanetNode = Planet["nodes"][number];
-export type Link = Planet["edges"][number];
+type Topology = InferResponseType<typeof api.topology.$get, 200>;
+export type Link = Topology["edges"][number];
+
+export interface Since {
+  readonly at: number;
+  /** False if the state may have begun earlier. */
+  readonly isExact: boolean;
+}
+
+type NodeField = "id" | "kind" | "tier" | "region" | "position" | "state" | "parent" | "hub_id" | "services";
+
+export interface PlanetNode extends Pick<Topology["nodes"][number], NodeField> {
+  readonly since?: Since;
+  readonly reason?: string | undefined;
+  readonly namespace?: string | undefined;
+}
+
+export interface Planet {
+  readonly nodes: readonly PlanetNode[];
+  readonly edges: readonly Link[];
+}
 
 /** Links that were there when their hubs last were, by their ends: a dead hub's links are in no answer. */
 const lost = new Map<string, Link>();
@@ -14,7 +38,28 @@ const quickest = new Map<string, number>();
 let last: Planet | null = null;
 
 export function usePlanet(): Live<Planet> {
-  return useLive("topology", readPlanet);
+  const live = useLive("topology", readPlanet);
+  const data = useMemo(() => {
+    if (!live.data) return null;
+    return {
+      ...live.data,
+      nodes: live.data.nodes.map((node) => withReport(withEvent(node), reports.value.get(node.id))),
+    };
+  }, [live.data, reports.value]);
+  return { ...live, data };
+}
+
+/** Empty until the topology has loaded. */
+export function useWrites(): readonly GroupWrites[] {
+  const { data } = usePlanet();
+  return data ? writesOf(data.nodes, reports.value) : [];
+}
+
+/** Adds the fields that the event stream has and the topology lacks. */
+function withEvent(node: PlanetNode): PlanetNode {
+  const { state, state_since_at, reason, namespace } = latestEvent(`${node.kind}s`, node.id) ?? {};
+  if (state !== node.state || !state_since_at) return { ...node, namespace };
+  return { ...node, namespace, reason, since: { at: Date.parse(state_since_at), isExact: true } };
 }
 
 async function readPlanet(): Promise<Planet> {
@@ -63,8 +108,4 @@ export function linksOf({ nodes, edges }: Planet): readonly (Link & { readonly i
   }
   const gone = [...broken].filter(([key]) => !known.has(key)).map(([, link]) => ({ ...link, isLost: true }));
   return [...there, ...gone];
-}
-
-export function isGone(state: string | undefined): boolean {
-  return state === "failed" || state === "left";
 }

@@ -1,10 +1,10 @@
 /** Whose token this is, and what it may do. It is kept for this tab alone, and leaves it only in a header. */
 import { computed, signal } from "@preact/signals";
-import { BASE_PATH } from "./base-path.ts";
 import type { InferResponseType } from "hono/client";
 import { coversKey } from "../../hub-core/common/namespaces.ts";
 import type { ProblemBody } from "../http/index.ts";
 import type { api } from "./api.ts";
+import { BASE_PATH } from "./base-path.ts";
 
 type Session = InferResponseType<typeof api.session.$get, 200>;
 export type Role = Session["role"];

@@ -22,8 +22,8 @@ export function SignIn() {
           Sign in
         </button>
         <p class="hint">
-          <code>npx mpreg console</code> prints a link that signs you in; <code>npx mpreg token --role operator</code>{" "}
-          makes a token.
+          <code>mpreg console</code> prints a link that signs you in. <code>mpreg token --role operator</code> creates a
+          token.
         </p>
       </form>
     </main>

@@ -15,3 +15,10 @@ effect(() => {
   document.documentElement.dataset.theme = theme.value;
   localStorage.setItem(KEY, theme.value);
 });
+
+const darkQuery = matchMedia("(prefers-color-scheme: dark)");
+/** Styles follow the system by themselves, but a canvas must be drawn again. */
+export const isSystemDark = signal<boolean>(darkQuery.matches);
+darkQuery.addEventListener("change", ({ matches }) => {
+  isSystemDark.value = matches;
+});

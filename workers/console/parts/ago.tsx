@@ -1,4 +1,7 @@
+import type { VNode } from "preact";
 import { now } from "../live.ts";
+import type { Since } from "../planet.ts";
+import { clockTime } from "./wording.ts";
 
 /** `0.4 s`, `12 s`, `3 min`, `5 h`, `2 d`: as exact as it is of use. */
 export function ago(ms: number): string {
@@ -17,5 +20,14 @@ export function Ago({ at }: { at: string | number | null }) {
     <time dateTime={moment.toISOString()} title={moment.toLocaleString()}>
       {ago(now.value - moment.getTime())} ago
     </time>
+  );
+}
+
+/** `03:12:40 UTC (5 min ago)`. */
+export function SinceTime({ since: { at, isExact } }: { since: Since }): VNode {
+  return (
+    <>
+      {clockTime(at)} (<Ago at={at} />){!isExact && " or earlier"}
+    </>
   );
 }

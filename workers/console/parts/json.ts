@@ -11,7 +11,7 @@ export function jsonOf(text: string): unknown {
   } catch (error) {
     if (!/^\s*[[{"]/.test(text)) return text;
     const detail = error instanceof Error ? error.message : String(error);
-    throw new Refused({ type: "about:blank", title: "This is not JSON", status: 0, code: "invalid_json", detail });
+    throw new Refused({ type: "about:blank", title: "Invalid JSON", status: 0, code: "invalid_json", detail });
   }
 }
 

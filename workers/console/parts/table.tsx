@@ -1,13 +1,12 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { useSize } from "./size.ts";
 
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
   /** Stand at the right, digit under digit. */
   readonly isNumber?: boolean;
-  /** Left out on a phone. */
-  readonly isMinor?: boolean;
 }
 
 interface TableProps<Row> {
@@ -25,39 +24,45 @@ interface TableProps<Row> {
 export function Table<Row>({ caption, columns, rows, keyOf, isSelected, most = Infinity }: TableProps<Row>) {
   const isAll = useSignal(false);
   const shown = isAll.value ? rows : rows.slice(0, most);
-  const look = ({ isNumber, isMinor }: Column<Row>): string | undefined =>
-    [isNumber && "number", isMinor && "minor"].filter(Boolean).join(" ") || undefined;
+  const look = ({ isNumber }: Column<Row>): string | undefined => (isNumber ? "number" : undefined);
+  const [frame, frameSize] = useSize<HTMLDivElement>();
+  const [table, tableSize] = useSize<HTMLTableElement>();
+  const overflows = (tableSize.value?.width ?? 0) > (frameSize.value?.width ?? Infinity);
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reachable by keyboard
-    <div class="scroll" tabIndex={0}>
-      <table aria-label={caption}>
-        <thead>
-          <tr>
-            {columns.map((column) => (
-              <th key={column.title} scope="col" class={look(column)}>
-                {column.title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {shown.map((row) => (
-            <tr key={keyOf(row)} class={isSelected?.(row) ? "selected" : undefined}>
-              {columns.map((column, index) =>
-                index === 0 ? (
-                  <th key={column.title} scope="row" class={look(column)}>
-                    <span class="row-name">{column.cell(row)}</span>
-                  </th>
-                ) : (
-                  <td key={column.title} class={look(column)}>
-                    {column.cell(row)}
-                  </td>
-                ),
-              )}
+    <div class={overflows ? "table overflows" : "table"}>
+      {/* Phones show no scroll bar. */}
+      {overflows && <p class="scroll-hint">Scroll sideways for more columns →</p>}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reachable by keyboard */}
+      <div class="scroll" tabIndex={0} ref={frame}>
+        <table aria-label={caption} ref={table}>
+          <thead>
+            <tr>
+              {columns.map((column) => (
+                <th key={column.title} scope="col" class={look(column)}>
+                  {column.title}
+                </th>
+              ))}
             </tr>
-          ))}
-        </tbody>
-      </table>
+          </thead>
+          <tbody>
+            {shown.map((row) => (
+              <tr key={keyOf(row)} class={isSelected?.(row) ? "selected" : undefined}>
+                {columns.map((column, index) =>
+                  index === 0 ? (
+                    <th key={column.title} scope="row" class={look(column)}>
+                      <span class="row-name">{column.cell(row)}</span>
+                    </th>
+                  ) : (
+                    <td key={column.title} class={look(column)}>
+                      {column.cell(row)}
+                    </td>
+                  ),
+                )}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
       {shown.length < rows.length && (
         <button
           type="button"
@@ -66,7 +71,7 @@ export function Table<Row>({ caption, columns, rows, keyOf, isSelected, most = I
             isAll.value = true;
           }}
         >
-          All {rows.length}
+          Show all {rows.length}
         </button>
       )}
     </div>

@@ -2,7 +2,7 @@
 export function Waiting() {
   return (
     <p class="waiting" role="status">
-      Asking the hubs …
+      Loading …
     </p>
   );
 }

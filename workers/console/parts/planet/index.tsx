@@ -2,6 +2,7 @@
 import { geoPath } from "d3-geo";
 import { useEffect, useId, useMemo } from "preact/hooks";
 import type { Planet, PlanetNode } from "../../planet.ts";
+import { downRegions } from "../../situation/faults.ts";
 import { useSize } from "../size.ts";
 import { type Flow, Flows } from "./flows.tsx";
 import { land, loadLand } from "./land.ts";
@@ -70,22 +71,24 @@ export function PlanetMap({
 
   const roads = roadsOf(planet);
   return (
-    <div class="planet" ref={frame}>
-      {layout && (
-        // biome-ignore lint/a11y/useKeyWithClickEvents: the list beside the map does the same by keyboard
-        <svg role="img" aria-label={says} width={layout.size.width} height={layout.size.height} onClick={pick}>
-          <path class="land" d={continents} />
-          <clipPath id={edge}>
-            <rect x={layout.world[0]} width={layout.world[1] - layout.world[0]} height={layout.size.height} />
-          </clipPath>
-          <Roads roads={roads} layout={layout} within={`url(#${edge})`} />
-          <Nodes planet={planet} layout={layout} selected={selected} />
-          <Flows flows={flows} layout={layout} />
-          <Names roads={roads} layout={layout} region={region} />
-          {pin && <Pin at={layout.pointOf(pin)} />}
-        </svg>
-      )}
+    <div class="planet">
       {hint && <p class="hint">{hint}</p>}
+      <div class="drawing" ref={frame}>
+        {layout && (
+          // biome-ignore lint/a11y/useKeyWithClickEvents: the list beside the map does the same by keyboard
+          <svg role="img" aria-label={says} width={layout.size.width} height={layout.size.height} onClick={pick}>
+            <path class="land" d={continents} />
+            <clipPath id={edge}>
+              <rect x={layout.world[0]} width={layout.world[1] - layout.world[0]} height={layout.size.height} />
+            </clipPath>
+            <Roads roads={roads} layout={layout} within={`url(#${edge})`} />
+            <Nodes planet={planet} layout={layout} selected={selected} />
+            <Flows flows={flows} layout={layout} />
+            <Names roads={roads} layout={layout} region={region} down={downRegions(planet.nodes)} />
+            {pin && <Pin at={layout.pointOf(pin)} />}
+          </svg>
+        )}
+      </div>
       <Legend isCrowded={layout?.isCrowded ?? false} />
     </div>
   );

@@ -7,7 +7,7 @@ export interface Wanted {
   readonly text: string;
   /** Best first. */
   readonly places: readonly Point[];
-  /** Rather nowhere than on another. */
+  /** An optional label is left out rather than drawn over a hub or a cluster. No label covers another label. */
   readonly isOptional: boolean;
 }
 
@@ -19,14 +19,14 @@ type Box = readonly [left: number, top: number, right: number, bottom: number];
 
 /** Pixels that a letter takes in the widest of the fonts that the page may get. */
 const LETTER = { region: 7.6, distance: 6.6, lost: 6.6 } as const;
-const LINE = 14;
+const LINE = 15;
 
 export function placeLabels(
   wanted: readonly Wanted[],
   taken: readonly Box[],
   { width, height }: { width: number; height: number },
 ) {
-  const boxes: Box[] = [...taken];
+  const boxes: Box[] = [];
   const inside = ([x, y]: Point, half: number): Point => [Math.max(half, Math.min(width - half, x)), y];
   return wanted.flatMap((label): Label[] => {
     const { kind, text, places, isOptional } = label;
@@ -36,9 +36,11 @@ export function placeLabels(
     };
     const isInside = ([left, top, right, bottom]: Box): boolean =>
       left >= 0 && top >= 0 && right <= width && bottom <= height;
-    const isFree = (box: Box): boolean => isInside(box) && !boxes.some((other) => overlap(box, other));
-    const free = places.find((at) => isFree(boxAt(at)));
-    const at = free ?? (isOptional ? undefined : inside(places[0] ?? [0, 0], boxAt([0, 0])[2]));
+    const avoids = (others: readonly Box[], at: Point): boolean => !others.some((other) => overlap(boxAt(at), other));
+    const possible = places
+      .map((at) => (isOptional ? at : inside(at, boxAt([0, 0])[2])))
+      .filter((at) => isInside(boxAt(at)) && avoids(boxes, at));
+    const at = possible.find((at) => avoids(taken, at)) ?? (isOptional ? undefined : possible[0]);
     if (!at) return [];
     boxes.push(boxAt(at));
     return [{ ...label, at }];

@@ -6,9 +6,17 @@ import type { Road } from "./road.ts";
 /** With more roads than this only those of the region that is looked at say how long they are, and those in trouble. */
 const FEW_ROADS = 8;
 
-export function Names({ roads, layout, region }: { roads: readonly Road[]; layout: Layout; region: string | null }) {
+interface NamesProps {
+  readonly roads: readonly Road[];
+  readonly layout: Layout;
+  readonly region: string | null;
+  /** These regions are labelled first, so they keep their labels where space is short. */
+  readonly down: readonly string[];
+}
+
+export function Names({ roads, layout, region, down }: NamesProps) {
   const marks = [...layout.marks.values()];
-  const regions = [...layout.centres.keys()].flatMap((name) => {
+  const regions = [...new Set([...down, ...layout.centres.keys()])].flatMap((name) => {
     const hubs = marks.filter((mark) => mark.node.region === name && mark.node.kind === "hub" && isSeen(mark, layout));
     return hubs.length > 0 ? [regionName(name, hubs)] : [];
   });
@@ -21,7 +29,7 @@ export function Names({ roads, layout, region }: { roads: readonly Road[]; layou
   return (
     <g class="names">
       {labels.map(({ key, kind, text, at: [x, y] }) => (
-        <text key={key} x={x} y={y} class={kind}>
+        <text key={key} x={x} y={y} class={down.includes(key) ? `${kind} down` : kind}>
           {text}
         </text>
       ))}
@@ -47,6 +55,8 @@ function regionName(text: string, hubs: readonly Mark[]): Wanted {
     [Math.min(...xs) - aside, (top + bottom) / 2],
     [middle, bottom + 24],
     [middle, top - 24],
+    [middle, bottom + 38],
+    [middle, top - 38],
   ];
   return { key: text, kind: "region", text, places, isOptional: false };
 }

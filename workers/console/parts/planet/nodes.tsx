@@ -1,6 +1,7 @@
 import { changes } from "../../chronicle.ts";
+import { isGone } from "../../hub-state.ts";
 import { now } from "../../live.ts";
-import { isGone, linksOf, type Planet } from "../../planet.ts";
+import { linksOf, type Planet } from "../../planet.ts";
 import { toneOf } from "../badge.tsx";
 import type { Layout, Mark } from "./layout.ts";
 
@@ -54,6 +55,7 @@ export function Nodes({ planet, layout, selected }: { planet: Planet; layout: La
               <circle class="body" r={radius} />
             )}
             {node.tier === "global" && <circle class="eye" r={radius * 0.4} />}
+            {toneOf(state) === "doubtful" && <circle class="warning" r={radius + 2} />}
             {isGone(state) && (
               <path
                 class="cross"
@@ -70,5 +72,5 @@ export function Nodes({ planet, layout, selected }: { planet: Planet; layout: La
 function Line({ from, to, isLost }: { from: Mark | undefined; to: Mark | undefined; isLost: boolean }) {
   if (!from || !to) return null;
   const [[x1, y1], [x2, y2]] = [from.at, to.at];
-  return <line class={isLost ? "bad" : undefined} x1={x1} y1={y1} x2={x2} y2={y2} />;
+  return <line class={isLost ? "link bad" : "link good"} x1={x1} y1={y1} x2={x2} y2={y2} />;
 }

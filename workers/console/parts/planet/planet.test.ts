@@ -77,3 +77,12 @@ test("words take the first place that is free, and those that need not be there 
     ["b", 110, 130],
   ]);
 });
+
+test("where space is short, a region's label may cover a hub but never another label", () => {
+  const places: Point[] = [
+    [100, 100],
+    [100, 130],
+  ];
+  const wanted = ["a", "b", "c"].map((key) => ({ key, kind: "region" as const, text: key, places, isOptional: false }));
+  expect(placeLabels(wanted, [[0, 0, 200, 200]], SIZE).map(({ at }) => at)).toEqual(places);
+});

@@ -1,6 +1,6 @@
 /** Between two regions there is one line on the map, however many links there are. */
-import type { Planet, PlanetNode } from "../../planet.ts";
-import { isGone, linksOf, quickestMs } from "../../planet.ts";
+import type { Planet } from "../../planet.ts";
+import { linksOf, quickestMs } from "../../planet.ts";
 import type { Tone } from "../badge.tsx";
 
 export interface Road {
@@ -49,13 +49,7 @@ interface Condition {
 
 function troubleOf({ isCut, loss, rttMs, before }: Condition): string | null {
   if (isCut) return "lost";
-  if (loss >= LOSSY) return `${Math.round(loss * 100)} % lost`;
+  if (loss >= LOSSY) return `${Math.round(loss * 100)} % loss`;
   const isSlower = rttMs !== null && rttMs > before * SLOWER_TIMES && rttMs > before + SLOWER_MS;
-  return isSlower ? `${Math.round(rttMs)} ms, was ${Math.round(before)}` : null;
-}
-
-/** Who is down altogether. */
-export function isDown(nodes: readonly PlanetNode[]): boolean {
-  const hubs = nodes.filter(({ kind }) => kind === "hub");
-  return hubs.length > 0 && hubs.every(({ state }) => isGone(state));
+  return isSlower ? `${Math.round(rttMs)} ms, was ${Math.round(before)} ms` : null;
 }

@@ -11,7 +11,7 @@ export function Roads({ roads, layout, within }: { roads: readonly Road[]; layou
         return (
           <path
             key={road.regions.join()}
-            class={road.rttMs === null && road.tone === "good" ? "good guessed" : road.tone}
+            class={road.rttMs === null && road.tone === "good" ? "link good guessed" : `link ${road.tone}`}
             d={path}
           />
         );

@@ -45,7 +45,7 @@ export function Ballot({ proposal, voters }: { proposal: Proposal; voters: reado
         <Badge state={state} />
         <span class="dim">
           by {proposer}, <Ago at={created_at} />
-          {isOpen && `, open for ${ago(Date.parse(expires_at) - now.value)} more`}
+          {isOpen && `, expires in ${ago(Date.parse(expires_at) - now.value)}`}
         </span>
         {isOpen && mayWrite(key) && (
           <button
@@ -58,7 +58,7 @@ export function Ballot({ proposal, voters }: { proposal: Proposal; voters: reado
       </header>
       <Value of={value} />
       {kind === "ballot" && (
-        <ul class="votes" aria-label={`Votes: it takes ${required_votes}`}>
+        <ul class="votes" aria-label={`Votes, ${required_votes} required`}>
           {votes.map(({ hub_id, vote, reason }) => (
             <li key={hub_id}>
               <Badge state={vote} /> {hub_id} {reason && <span class="dim">{reason}</span>}
@@ -66,7 +66,7 @@ export function Ballot({ proposal, voters }: { proposal: Proposal; voters: reado
           ))}
           {undecided.map((hub) => (
             <li key={hub} class="dim">
-              <Badge state={isOpen ? "not yet" : "no vote"} /> {hub}
+              <Badge state={isOpen ? "waiting" : "no vote"} /> {hub}
             </li>
           ))}
         </ul>
@@ -100,7 +100,7 @@ function Vote({ hubs, cast }: { hubs: readonly string[]; cast: Cast }) {
   return (
     <form class="row" onSubmit={submit}>
       <label>
-        Vote for
+        Vote as
         <select name="hub">
           {hubs.map((hub) => (
             <option key={hub}>{hub}</option>

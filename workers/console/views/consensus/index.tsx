@@ -3,11 +3,14 @@ import { linkTo, said } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
-import { Badge } from "../../parts/badge.tsx";
+import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
+import { counted } from "../../parts/wording.ts";
+import { useWrites } from "../../planet.ts";
+import { type GroupWrites, isFailing } from "../../situation/writes.ts";
 import { type GroupLog, loadGroups, type Replica } from "./groups.ts";
 import { Proposals } from "./proposals.tsx";
 import "./consensus.css";
@@ -17,6 +20,7 @@ export default function ConsensusView() {
   const alive = registry.data?.hubs.filter(({ state }) => state === "alive").map(({ hub_id }) => hub_id) ?? [];
   const expected = registry.data?.groups.map(({ group }) => group) ?? [];
   const { data, at, problem } = useLive(`consensus ${alive.length > 0}`, () => loadGroups(alive, expected), 3_000);
+  const writes = useWrites();
   const selected = data?.find(({ group }) => group === said("group")) ?? data?.[0];
   return (
     <>
@@ -28,11 +32,11 @@ export default function ConsensusView() {
           rows={data ?? []}
           keyOf={({ group }) => group}
           isSelected={(one) => one === selected}
-          columns={GROUPS}
+          columns={groups(writes)}
         />
       </Panel>
       {selected && (
-        <Panel title={`Logs of ${selected.group}`} aside={<span>{inWords(selected)}</span>}>
+        <Panel title={`Replicas of ${selected.group}`} aside={<span>{inWords(selected)}</span>}>
           <Table
             caption={`Hubs of ${selected.group}`}
             rows={selected.replicas}
@@ -46,33 +50,45 @@ export default function ConsensusView() {
   );
 }
 
-const GROUPS: readonly Column<GroupLog>[] = [
+const groups = (writes: readonly GroupWrites[]): readonly Column<GroupLog>[] => [
   { title: "Group", cell: ({ group }) => <a href={linkTo("consensus", { group })}>{group}</a> },
+  {
+    title: "Writes",
+    cell: ({ group }) => {
+      const found = writes.find((one) => one.group === group);
+      return found ? <Badge state={found.state} tone={isFailing(found) ? "bad" : toneOf(found.state)} /> : "–";
+    },
+  },
   { title: "Leader", cell: ({ leader }) => leader ?? <Badge state="none" tone="bad" /> },
   { title: "Votes", cell: votes },
-  { title: "Term", isNumber: true, isMinor: true, cell: ({ term }) => term ?? "–" },
-  { title: "Committed", isNumber: true, isMinor: true, cell: ({ committed }) => committed ?? "–" },
+  { title: "Term", isNumber: true, cell: ({ term }) => term ?? "–" },
+  { title: "Commit index", isNumber: true, cell: ({ committed }) => committed ?? "–" },
 ];
 
 function votes({ have, need }: GroupLog) {
   if (need === null) return <Badge state="no answer" tone="bad" />;
-  return <Badge state={`${have}, needs ${need}`} tone={have < need ? "bad" : have === need ? "doubtful" : "good"} />;
+  return (
+    <Badge
+      state={`${have} available, ${need} required`}
+      tone={have < need ? "bad" : have === need ? "doubtful" : "good"}
+    />
+  );
 }
 
 function inWords({ have, need }: GroupLog): string {
   if (need === null) return "none of its hubs answers";
-  if (have < need) return "too few hubs to agree on anything";
-  return have === need ? "agrees, and may lose no hub" : `agrees, and may lose ${have - need} of its hubs`;
+  if (have < need) return "too few voters for writes";
+  return have === need ? "writes stop if one more voter fails" : `can lose ${counted(have - need, "more voter")}`;
 }
 
 const replicas = ({ committed }: GroupLog): readonly Column<Replica>[] => [
   { title: "Hub", cell: ({ hub }) => hub },
   { title: "Role", cell: ({ role, log }) => (log === null ? <Badge state={role} tone="bad" /> : role) },
-  { title: "Term", isNumber: true, isMinor: true, cell: ({ log }) => log?.term ?? "–" },
-  { title: "Applied", isNumber: true, cell: ({ log }) => log?.applied ?? "–" },
-  { title: "Behind", isNumber: true, cell: ({ log }) => behind(log && (committed ?? 0) - log.applied) },
-  { title: "Entries kept", isNumber: true, isMinor: true, cell: ({ log }) => log?.entries ?? "–" },
-  { title: "Snapshot at", isNumber: true, isMinor: true, cell: ({ log }) => log?.snapshot || "–" },
+  { title: "Term", isNumber: true, cell: ({ log }) => log?.term ?? "–" },
+  { title: "Applied index", isNumber: true, cell: ({ log }) => log?.applied ?? "–" },
+  { title: "Entries behind", isNumber: true, cell: ({ log }) => behind(log && (committed ?? 0) - log.applied) },
+  { title: "Entries kept", isNumber: true, cell: ({ log }) => log?.entries ?? "–" },
+  { title: "Snapshot index", isNumber: true, cell: ({ log }) => log?.snapshot || "–" },
 ];
 
 function behind(entries: number | null) {

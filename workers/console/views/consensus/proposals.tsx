@@ -39,18 +39,18 @@ export function Proposals({ group, voters }: { group: string; voters: readonly s
               cell: ({ proposal_id, key }) => <a href={linkTo("consensus", { group, proposal: proposal_id })}>{key}</a>,
             },
             { title: "State", cell: ({ state }) => <Badge state={state} /> },
-            { title: "Value", isMinor: true, cell: ({ value }) => <code class="short">{shown(value)}</code> },
+            { title: "Value", cell: ({ value }) => <code class="short">{shown(value)}</code> },
             {
               title: "Votes",
               isNumber: true,
               cell: ({ kind, votes, required_votes }) =>
                 kind === "ballot" ? `${votes.filter(({ vote }) => vote === "yes").length} of ${required_votes}` : "–",
             },
-            { title: "Proposed", isNumber: true, isMinor: true, cell: ({ created_at }) => <Ago at={created_at} /> },
+            { title: "Proposed", isNumber: true, cell: ({ created_at }) => <Ago at={created_at} /> },
           ]}
         />
       )}
-      {data && proposals.length === 0 && <p class="hint">Nothing was put to this group yet, or it is long ago.</p>}
+      {data && proposals.length === 0 && <p class="hint">This group has no recent proposals.</p>}
     </Panel>
   );
 }
@@ -72,7 +72,7 @@ function Selected({ id, voters }: { id: string; voters: readonly string[] }) {
 
 function pendingOf(proposals: readonly Proposal[]): string {
   const pending = proposals.filter(({ state }) => state === "pending").length;
-  return pending === 0 ? "none is open" : `${pending} open`;
+  return pending === 0 ? "none open" : `${pending} open`;
 }
 
 function Propose({ group }: { group: string }) {
@@ -103,16 +103,16 @@ function Propose({ group }: { group: string }) {
           <input name="key" required maxLength={512} autocomplete="off" spellcheck={false} />
         </label>
         <label>
-          Value, as JSON or a word
+          Value (JSON or text)
           <input name="value" required autocomplete="off" spellcheck={false} />
         </label>
         <label>
-          Open for, in seconds
+          Timeout in seconds
           <input name="seconds" type="number" min="1" max="600" defaultValue="60" required />
         </label>
         <label class="check">
           <input name="ballot" type="checkbox" defaultChecked />
-          Put it to the vote
+          Require a vote
         </label>
         <button type="submit" class="main">
           Propose to {group}

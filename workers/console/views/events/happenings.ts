@@ -24,7 +24,7 @@ const HREF_OF: Readonly<Record<Change["kind"], (name: string) => Happening["href
 };
 
 export function ofChange({ id, at, kind, name, was, now, why }: Change): Happening {
-  const what = now === null ? "is gone" : was === null ? "is" : "went from";
+  const what = now === null ? "was removed" : was === null ? "is" : "changed:";
   const about = { at, name, what, was: now === null ? null : was, now, why };
   return { id: `change ${id}`, kind: KIND_OF[kind], ...about, href: HREF_OF[kind](name) };
 }
@@ -42,7 +42,7 @@ interface Audited {
 export function ofAudit({ audit_id, at, hub_id, subject, action, target, count }: Audited): Happening {
   const name = target || hub_id;
   const what = count > 1 ? `${action}, ${count} times` : action;
-  const why = `by ${subject || "anyone"}, at ${hub_id}`;
+  const why = `by ${subject || "anonymous"}, at ${hub_id}`;
   const href = ["events", { with: name }] as const;
   return { id: `audit ${audit_id}`, kind: "audit", at: Date.parse(at), name, what, was: null, now: null, why, href };
 }

@@ -29,22 +29,22 @@ export default function EventsView() {
   const pause = (): void => {
     frozen.value = isPaused ? null : all;
   };
-  useShortcut("p", "pause the events, or go on", () => document.getElementById("pause")?.click());
+  useShortcut("p", "Pause or resume events", () => document.getElementById("pause")?.click());
   const [kind, text] = [said("kind"), said("with") ?? ""];
   const wanted = (frozen.value ?? all).filter((one) => (kind === null || one.kind === kind) && matches(one, text));
   return (
     <Panel
-      title={isPaused ? "Paused" : "As it happens"}
+      title={isPaused ? "Paused" : "Live"}
       aside={
         <button id="pause" type="button" onClick={pause}>
-          {isPaused ? "Go on" : "Pause"}
+          {isPaused ? "Resume" : "Pause"}
         </button>
       }
     >
       <Notice problem={problem} />
       <div class="row">
         <Choice
-          title="Which events"
+          title="Event type"
           chosen={kind}
           options={{
             all: null,
@@ -53,11 +53,11 @@ export default function EventsView() {
           choose={(one) => say({ kind: one })}
         />
         <label class="grows">
-          Containing
+          Search
           <input type="search" value={text} onInput={(event) => say({ with: event.currentTarget.value })} />
         </label>
       </div>
-      {wanted.length === 0 && <Empty title="Nothing of the kind">What happens from now on appears here at once.</Empty>}
+      {wanted.length === 0 && <Empty title="No matching events">New events appear here automatically.</Empty>}
       <ol class="events">
         {wanted.slice(0, MOST).map((one) => (
           <Event key={one.id} of={one} />
@@ -67,8 +67,8 @@ export default function EventsView() {
   );
 }
 
-function matches({ name, what, why }: Happening, text: string): boolean {
-  return `${name} ${what} ${why}`.toLowerCase().includes(text.toLowerCase());
+function matches({ name, what, was, now, why }: Happening, text: string): boolean {
+  return `${name} ${what} ${was ?? ""} ${now ?? ""} ${why}`.toLowerCase().includes(text.toLowerCase());
 }
 
 function Event({ of: { kind, at, name, what, was, now, why, href } }: { of: Happening }) {

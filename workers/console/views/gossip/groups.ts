@@ -31,7 +31,8 @@ export async function loadGossip(groups: readonly Group[]): Promise<readonly Gro
   return Promise.all(
     groups.map(async ({ group, parent, coordinator }) => {
       const hub = coordinator ?? parent;
-      const said = await answer(hubApi(hub).api.gossip.stats.$get()).catch(() => null);
+      // A group without a coordinator is down. In a partition, the request would hang and delay the whole table.
+      const said = coordinator === null ? null : await answer(hubApi(hub).api.gossip.stats.$get()).catch(() => null);
       return { group, hub, stats: (said?.group[group] as Stats | undefined) ?? null };
     }),
   );

@@ -32,16 +32,11 @@ export default function GossipView() {
 const COLUMNS: readonly Column<GroupGossip>[] = [
   { title: "Group", cell: ({ group }) => group },
   {
-    title: "Told by",
-    isMinor: true,
-    cell: ({ hub }) => hub,
-  },
-  {
-    title: "Received",
+    title: "Messages in",
     isNumber: true,
     cell: ({ stats }) => stats?.messages_received.toLocaleString() ?? <Badge state="no answer" tone="bad" />,
   },
-  { title: "Sent", isNumber: true, isMinor: true, cell: ({ stats }) => stats?.messages_sent.toLocaleString() ?? "–" },
+  { title: "Messages out", isNumber: true, cell: ({ stats }) => stats?.messages_sent.toLocaleString() ?? "–" },
   {
     title: "Duplicates",
     isNumber: true,
@@ -50,19 +45,17 @@ const COLUMNS: readonly Column<GroupGossip>[] = [
   {
     title: "Traffic",
     isNumber: true,
-    isMinor: true,
     cell: ({ stats }) => (stats ? bytes(stats.bytes_sent + stats.bytes_received) : "–"),
   },
-  { title: "Queue", isNumber: true, cell: ({ stats }) => stats?.queue_depth ?? "–" },
+  { title: "Queued", isNumber: true, cell: ({ stats }) => stats?.queue_depth ?? "–" },
   {
     title: "Anti-entropy",
     isNumber: true,
-    isMinor: true,
     cell: ({ stats }) => (stats ? <Ago at={stats.last_anti_entropy_at} /> : "–"),
   },
   {
     title: "Strategy",
-    isMinor: true,
-    cell: ({ stats }) => stats && `${stats.strategy}, to ${stats.fanout} each ${stats.interval_ms / 1_000} s`,
+    cell: ({ stats }) => stats && `${stats.strategy}, ${stats.fanout} peers every ${stats.interval_ms / 1_000} s`,
   },
+  { title: "Reported by", cell: ({ hub }) => hub },
 ];

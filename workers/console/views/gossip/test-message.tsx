@@ -66,7 +66,7 @@ export function TestMessage({ hubs }: { hubs: readonly string[] }) {
             </select>
           </label>
           <button type="submit" class="main">
-            Send it
+            Send
           </button>
         </form>
       )}
@@ -76,8 +76,8 @@ export function TestMessage({ hubs }: { hubs: readonly string[] }) {
       ) : (
         <p class="hint">
           {may("operator")
-            ? "It goes the way of all news, and every hub that it reaches confirms it."
-            : "Who has the role operator can send one. A link to its report opens here."}
+            ? "The message spreads like any update. Every hub that receives it confirms it."
+            : "Sending a test message requires the operator role."}
         </p>
       )}
     </Panel>
@@ -102,7 +102,7 @@ function Arrivals({ report: { delivered, missing } }: { report: Report }) {
             <rect width={Math.max(0.5, (100 * after_ms) / slowest)} height="1" />
           </svg>
           <span class="number">{Math.round(after_ms)} ms</span>
-          <span class="dim">{hops === 0 ? "sent it" : hops === 1 ? "1 hop" : `${hops} hops`}</span>
+          <span class="dim">{hops === 0 ? "sender" : hops === 1 ? "1 hop" : `${hops} hops`}</span>
         </li>
       ))}
       {missing.map((hub) => (
@@ -110,7 +110,7 @@ function Arrivals({ report: { delivered, missing } }: { report: Report }) {
           <span>{hub}</span>
           <svg aria-hidden="true" />
           <span class="number">–</span>
-          <span>not yet</span>
+          <span>waiting</span>
         </li>
       ))}
     </ol>

@@ -38,7 +38,7 @@ export function ClusterDetails({ id }: { id: string }) {
                 <span>
                   <a href={linkTo("routes", { service: name })}>{name}</a> <span class="dim">{version}</span>
                 </span>
-                <Meter part={load} says={`${percent(load)}${capacity === null ? "" : ` of ${capacity}`}`} />
+                <Meter part={load} says={`${percent(load)}${capacity === null ? "" : ` of ${capacity} requests`}`} />
               </li>
             ))}
           </ul>
@@ -57,6 +57,6 @@ export function ClusterDetails({ id }: { id: string }) {
 function Service({ id, isDraining }: { id: string; isDraining: boolean }) {
   const cluster = api.clusters[":id"];
   const request = { param: { id }, header: {} };
-  if (isDraining) return <Action does={() => answer(cluster.undrain.$post(request))}>Take it back</Action>;
+  if (isDraining) return <Action does={() => answer(cluster.undrain.$post(request))}>Undrain</Action>;
   return <Action does={() => answer(cluster.drain.$post(request))}>Drain</Action>;
 }

@@ -26,7 +26,9 @@ export function useDetours({ nodes }: Planet): readonly Detour[] {
   );
   const asked = new Map(
     closed.flatMap((cluster) =>
-      (cluster.services ?? []).map((service) => [`${cluster.region} ${service}`, { cluster, service }] as const),
+      (cluster.services ?? []).map(
+        (service) => [`${cluster.region} ${cluster.namespace} ${service}`, { cluster, service }] as const,
+      ),
     ),
   );
   const questions = [...asked.values()].slice(0, MOST);
@@ -37,7 +39,13 @@ export function useDetours({ nodes }: Planet): readonly Detour[] {
 
 async function ask({ cluster, service }: { cluster: PlanetNode; service: string }): Promise<Detour[]> {
   const { latitude, longitude } = cluster.position;
-  const query = { service, lat: String(latitude), lon: String(longitude), limit: "1" };
+  const query = {
+    service,
+    lat: String(latitude),
+    lon: String(longitude),
+    limit: "1",
+    ...(cluster.namespace && { namespace: cluster.namespace }),
+  };
   const from = placeOf(cluster);
   const key = `${cluster.id} ${service}`;
   try {
@@ -55,13 +63,14 @@ async function ask({ cluster, service }: { cluster: PlanetNode; service: string 
 export function Detours({ detours }: { detours: readonly Detour[] }) {
   if (detours.length === 0) return null;
   return (
-    <Panel title="Clients go elsewhere">
+    <Panel title="Rerouted clients" aside={detours.length === MOST && <span>first {MOST}</span>}>
       <ul class="detours">
         {detours.map(({ cluster, service, to, latencyMs }) => (
           <li key={`${cluster.id} ${service}`}>
             <a
               href={linkTo("routes", {
                 service,
+                namespace: cluster.namespace === "default" ? null : (cluster.namespace ?? null),
                 lat: String(cluster.position.latitude),
                 lon: String(cluster.position.longitude),
               })}
@@ -69,7 +78,9 @@ export function Detours({ detours }: { detours: readonly Detour[] }) {
               {service} near {cluster.id}
             </a>
             {to === null ? (
-              <Badge state="nowhere" tone="bad" />
+              <p>
+                <Badge state="no cluster available" tone="bad" />
+              </p>
             ) : (
               <p class="dim">{`now ${to}, ${Math.round(latencyMs ?? 0)} ms away`}</p>
             )}

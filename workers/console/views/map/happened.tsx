@@ -10,12 +10,14 @@ const SHOWN = 12;
 const RECENT_MS = 900_000;
 
 export function Happened() {
-  const recent = changes.value.filter(({ kind, was, at }) => {
-    return kind !== "state" && was !== null && now.value - at < RECENT_MS;
+  const recent = changes.value.filter(({ kind, was, now: state, at }) => {
+    // A page that is opened during an outage has seen no change, but it knows when each failure began.
+    const isChange = was !== null || toneOf(state ?? "") !== "good";
+    return kind !== "state" && isChange && now.value - at < RECENT_MS;
   });
   if (recent.length === 0) return null;
   return (
-    <Panel title="Just happened">
+    <Panel title="Recent changes">
       <ol class="happened">
         {recent.slice(0, SHOWN).map(({ id, kind, name, now: state, at }) => (
           <li key={id}>

@@ -3,6 +3,7 @@ import { linkTo, said, say } from "../../address.ts";
 import { answer, api, hubApi } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Action } from "../../parts/action.tsx";
+import { SinceTime } from "../../parts/ago.tsx";
 import { Badge } from "../../parts/badge.tsx";
 import { Close } from "../../parts/close.tsx";
 import { Facts } from "../../parts/facts.tsx";
@@ -15,16 +16,21 @@ import { may } from "../../session.ts";
 export function HubDetails({ id, planet }: { id: string; planet: Planet }) {
   const { data, problem } = useLive("registry", () => answer(api.registry.status.$get()));
   const hub = data?.hubs.find(({ hub_id }) => hub_id === id);
+  const node = planet.nodes.find((node) => node.kind === "hub" && node.id === id);
   const links = linksOf(planet).filter(({ from, to }) => from === id || to === id);
   return (
     <Panel title={id} aside={<Close label={`Close ${id}`} does={() => say({ hub: null })} />}>
       <Notice problem={problem} />
-      {data && !hub && <p>No hub of this name is known.</p>}
+      {data && !hub && <p>No hub has this id.</p>}
       {hub && (
         <>
           <Facts
             facts={{
-              State: <Badge state={hub.draining ? "draining" : hub.state} />,
+              State: (
+                <Badge state={hub.draining && node?.state === "alive" ? "draining" : (node?.state ?? hub.state)} />
+              ),
+              Reason: node?.reason,
+              Since: node?.since && <SinceTime since={node.since} />,
               Tier: `${hub.tier}, ${hub.region}`,
               Parent: hub.parent && (
                 <a href={linkTo("map", { region: said("region"), hub: hub.parent })}>{hub.parent}</a>
@@ -67,6 +73,6 @@ function rtt(ms: number): string {
 
 function Duty({ id, isDraining }: { id: string; isDraining: boolean }) {
   const { admin } = hubApi(id);
-  if (isDraining) return <Action does={() => answer(admin.undrain.$post({ header: {} }))}>Take it back</Action>;
+  if (isDraining) return <Action does={() => answer(admin.undrain.$post({ header: {} }))}>Undrain</Action>;
   return <Action does={() => answer(admin.drain.$post({ header: {} }))}>Drain</Action>;
 }

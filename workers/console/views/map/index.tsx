@@ -10,31 +10,27 @@ import { Detours, useDetours } from "./detours.tsx";
 import { Happened } from "./happened.tsx";
 import { HubDetails } from "./hub.tsx";
 import { Regions } from "./regions.tsx";
-import { asOf, type Situation, situationOf } from "./situation.ts";
 import "./map.css";
 
 export default function MapView() {
-  const { data: planet, at, problem } = usePlanet();
+  const { data: planet, problem } = usePlanet();
   if (!planet) return problem ? <Notice problem={problem} /> : <Waiting />;
-  return <Shown planet={planet} situation={problem ? asOf(at, problem) : situationOf(planet)} />;
+  return <Shown planet={planet} />;
 }
 
-function Shown({ planet, situation }: { planet: Planet; situation: Situation }) {
+function Shown({ planet }: { planet: Planet }) {
   const [region, hub, cluster] = [said("region"), said("hub"), said("cluster")];
   const detours = useDetours(planet);
-  useShortcut("Escape", "back to the whole map", () => say({ region: null, hub: null, cluster: null }));
+  useShortcut("Escape", "Show the whole map", () => say({ region: null, hub: null, cluster: null }));
   const pick = ({ node }: Picked): void => {
     if (node) go(linkTo("map", { region, [node.kind]: node.id }));
     else if (hub ?? cluster) say({ hub: null, cluster: null });
   };
   return (
     <div class="map-view">
-      <p class={`situation ${situation.tone}`} role="status">
-        {situation.says}
-      </p>
       <PlanetMap
         planet={planet}
-        says={situation.says}
+        says="Map of hubs, clusters and links"
         region={region}
         selected={hub ?? cluster}
         flows={detours.map(({ flow }) => flow)}
@@ -43,8 +39,8 @@ function Shown({ planet, situation }: { planet: Planet; situation: Situation }) 
       <div class="map-side">
         {hub !== null && <HubDetails key={hub} id={hub} planet={planet} />}
         {cluster !== null && <ClusterDetails key={cluster} id={cluster} />}
-        <Detours detours={detours} />
         <Regions planet={planet} open={region} />
+        <Detours detours={detours} />
         <Happened />
       </div>
     </div>

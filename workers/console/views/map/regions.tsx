@@ -8,7 +8,7 @@ import type { Planet, PlanetNode } from "../../planet.ts";
 export function Regions({ planet, open }: { planet: Planet; open: string | null }) {
   const regions = [...Map.groupBy(planet.nodes, ({ region }) => region)].sort(([a], [b]) => a.localeCompare(b));
   return (
-    <Panel title="Regions" aside={open !== null && <a href={linkTo("map")}>all of the map</a>}>
+    <Panel title="Regions" aside={open !== null && <a href={linkTo("map")}>Show all regions</a>}>
       <ul class="regions">
         {regions.map(([region, nodes]) => (
           <li key={region}>

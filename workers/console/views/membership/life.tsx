@@ -1,9 +1,13 @@
 /** The states that a hub was in, as a strip of time. */
-import { lives, type Stretch } from "../../chronicle.ts";
+
+import type { VNode } from "preact";
+import { lives } from "../../chronicle.ts";
 import { now } from "../../live.ts";
 import { ago } from "../../parts/ago.tsx";
 import { toneOf } from "../../parts/badge.tsx";
+import { clockTime } from "../../parts/wording.ts";
 import type { Member } from "./members.ts";
+import { NOT_RECORDED, type Period, periodsOf, RAN_BEFORE } from "./timeline.ts";
 
 export interface Span {
   readonly name: string;
@@ -17,37 +21,41 @@ export const SPANS = [
   { name: "1 d", title: "Last day", ms: 86_400_000 },
 ] as const satisfies readonly Span[];
 
-/** Narrower than this nobody sees it. */
-const LEAST_PERCENT = 0.8;
-
 export function Life({ member: { hub_id, state, since_at }, span }: { member: Member; span: Span }) {
   const heard = lives.value.get(hub_id) ?? [{ state, since: since_at === null ? now.value : Date.parse(since_at) }];
   const from = now.value - span.ms;
-  const parts = heard
-    .map((stretch, i) => ({ ...stretch, until: heard[i + 1]?.since ?? now.value }))
-    .filter(({ until }) => until > from);
-  const percent = (at: number): number => (100 * (Math.max(at, from) - from)) / span.ms;
+  const periods = periodsOf(heard, from, now.value);
   return (
-    <svg class="life" viewBox="0 0 100 1" preserveAspectRatio="none" role="img" aria-label={inWords(parts)}>
-      {parts.map(({ state, since, until }) => (
-        <rect
-          key={since}
-          class={toneOf(state)}
-          x={Math.min(percent(since), 100 - LEAST_PERCENT)}
-          width={Math.max(LEAST_PERCENT, percent(until) - percent(since))}
-          height="1"
-        >
-          <title>
-            {state} for {ago(until - since)}, since {new Date(since).toLocaleTimeString()}
-          </title>
-        </rect>
+    <span class="life" role="img" aria-label={periods.map(inWords).join(", then ")}>
+      {periods.map((period, i) => (
+        <span
+          key={i}
+          class={classOf(period.state)}
+          style={{ flexGrow: Math.max(0, period.until - Math.max(period.since, from)) }}
+          title={inWords(period)}
+        />
       ))}
-    </svg>
+    </span>
   );
 }
 
-function inWords(parts: readonly (Stretch & { readonly until: number })[]): string {
+export function LifeLegend(): VNode {
   return (
-    parts.map(({ state, since, until }) => `${state} for ${ago(until - since)}`).join(", then ") || "nothing known"
+    <ul class="life-legend hint" aria-hidden="true">
+      {["alive", "suspect", "failed", "left", RAN_BEFORE, NOT_RECORDED].map((state) => (
+        <li key={state}>
+          <span class={classOf(state)} /> {state}
+        </li>
+      ))}
+    </ul>
   );
+}
+
+function classOf(state: string): string {
+  return `period ${state === RAN_BEFORE ? "ran-before" : toneOf(state)}`;
+}
+
+function inWords({ state, since, until }: Period): string {
+  if (state === RAN_BEFORE || state === NOT_RECORDED) return state;
+  return `${state} for ${ago(until - since)} from ${clockTime(since)}`;
 }

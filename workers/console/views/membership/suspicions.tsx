@@ -15,15 +15,16 @@ export function Suspicions({ members }: { members: readonly Member[] }) {
         return (
           <li key={hub_id}>
             <p>
-              <strong>{hub_id}</strong> is doubted by {suspicion.accusers.join(", ")}, and fails unless it answers.{" "}
+              <strong>{hub_id}</strong> is suspected by {suspicion.accusers.join(", ")}. It will be declared failed
+              unless it answers.{" "}
               <span aria-hidden="true">
-                Silent for {ago(now.value - silentSince)}, it has {ago(left)} more.
+                Silent for {ago(now.value - silentSince)}, {ago(left)} left.
               </span>
             </p>
             <progress
               max={failsAt - silentSince}
               value={now.value - silentSince}
-              aria-label={`Time that ${hub_id} has had`}
+              aria-label={`Suspicion timeout of ${hub_id}`}
             />
           </li>
         );

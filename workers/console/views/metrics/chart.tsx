@@ -4,7 +4,7 @@ import UPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { Panel } from "../../parts/panel.tsx";
 import { useSize } from "../../parts/size.ts";
-import { theme } from "../../theme.ts";
+import { isSystemDark, theme } from "../../theme.ts";
 import { type ChartOf, linesOf } from "./charts.ts";
 import type { Sample } from "./samples.ts";
 
@@ -28,15 +28,15 @@ export function Chart({ chart, samples }: { chart: ChartOf; samples: readonly Sa
       plot.current?.destroy();
       plot.current = null;
     };
-  }, [lines.length, width, theme.value]);
+  }, [lines.length, width, theme.value, isSystemDark.value]);
   useEffect(() => {
     const times = samples.map(({ at }) => at / 1_000);
     plot.current?.setData([times, ...lines.map(({ values }) => [...values])] as UPlot.AlignedData);
-  }, [lines, width, theme.value]);
+  }, [lines, width, theme.value, isSystemDark.value]);
   return (
     <Panel title={chart.title}>
       <div class="plot" ref={place} aria-hidden="true" />
-      {lines.length === 0 && <p class="hint">{samples.length < 2 ? "Counting …" : "Nothing has been counted yet."}</p>}
+      {lines.length === 0 && <p class="hint">{samples.length < 2 ? "Collecting …" : "No data yet."}</p>}
       <ul class="lines">
         {lines.map(({ name, values }, i) => (
           <li key={name} class={`series-${i + 1}`}>

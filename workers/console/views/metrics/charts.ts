@@ -35,7 +35,7 @@ export const CHARTS: readonly ChartOf[] = [
   },
   { title: "Gossip delay, p99", metric: "gossip_message_latency_seconds_bucket", by: "group", as: "p99", format: ms },
   { title: "Round trips to other hubs", metric: ROUND_TRIP, by: "link", as: "value", format: ms },
-  { title: "Gossip queue", metric: "gossip_queue_depth", by: "hub", as: "value", format: count },
+  { title: "Queued gossip messages", metric: "gossip_queue_depth", by: "hub", as: "value", format: count },
   { title: "Requests to hubs", metric: "federation_requests_total", by: "hub", as: "rate", format: perSecond },
   {
     title: "Traffic between hubs",
@@ -46,7 +46,7 @@ export const CHARTS: readonly ChartOf[] = [
   },
   { title: "Rows written", metric: "storage_rows_written_total", by: "hub", as: "rate", format: perSecond },
   {
-    title: "Memory, of 128 MB",
+    title: "Memory (limit 128 MB)",
     metric: "federation_limit_used",
     by: "hub",
     only: ({ limit }) => limit === "memory_bytes",
@@ -54,7 +54,7 @@ export const CHARTS: readonly ChartOf[] = [
     format: bytes,
   },
   {
-    title: "Estimated bill, USD a month",
+    title: "Estimated bill, USD per month",
     metric: "federation_cost_estimated_monthly_usd",
     by: "hub",
     as: "value",

@@ -1,7 +1,9 @@
 /** What the hubs and edges of a region count, as small multiples of one time. */
 import { said, say } from "../../address.ts";
 import { answer, api } from "../../api.ts";
+import { isGone } from "../../hub-state.ts";
 import { useLive } from "../../live.ts";
+import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { session } from "../../session.ts";
 import { Chart } from "./chart.tsx";
@@ -16,8 +18,9 @@ export default function MetricsView() {
   const hubs = registry.data?.hubs ?? [];
   const regions = [...new Set(hubs.map(({ region }) => region))].sort();
   const region = regions.find((one) => one === said("region")) ?? session.value?.region ?? "";
-  const theirs = hubs.filter((hub) => hub.region === region).map(({ hub_id }) => hub_id);
+  const theirs = hubs.filter((hub) => hub.region === region && !isGone(hub.state)).map(({ hub_id }) => hub_id);
   const { problem } = useLive(`metrics ${region} ${theirs.length > 0}`, () => sample(region, theirs), EVERY_MS);
+  const isDown = hubs.length > 0 && theirs.length === 0;
   const samples = samplesOf(region);
   return (
     <>
@@ -31,9 +34,10 @@ export default function MetricsView() {
             ))}
           </select>
         </label>
-        <p class="hint">From the moment that you came here. Prometheus reads the same at /metrics, and keeps it.</p>
+        <p class="hint">Charts start when you open this view. For history, scrape /metrics with Prometheus.</p>
       </div>
-      {(samples.length > 0 || !problem) && (
+      {isDown && <Empty title={`No hub of ${region} is reachable`}>Its metrics resume when a hub returns.</Empty>}
+      {(samples.length > 0 || !(problem || isDown)) && (
         <div class="charts">
           {CHARTS.map((chart) => (
             <Chart key={`${region} ${chart.title}`} chart={chart} samples={samples} />

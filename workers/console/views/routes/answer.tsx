@@ -8,7 +8,7 @@ import { capitalised, sideOf } from "./reasons.ts";
 const SOURCES = {
   measured: "measured",
   estimated: "estimated from other measurements",
-  geographic: "guessed from the distance",
+  geographic: "estimated from the distance",
 } as const;
 
 export function Answer({ asked, question }: { asked: Asked; question: Question }) {
@@ -16,7 +16,10 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
   if (!decision) return <Refusal asked={asked} />;
   const { chosen, alternatives, decision_id, catalog_version } = decision;
   return (
-    <Panel title={madeAt === null ? "Goes to" : "Went to"} aside={madeAt === null ? null : <Ago at={madeAt} />}>
+    <Panel
+      title={madeAt === null ? "Chosen cluster" : "Replayed decision"}
+      aside={madeAt === null ? null : <Ago at={madeAt} />}
+    >
       <Notice problem={refusal} />
       <p class="winner">
         <a href={linkTo("map", { cluster: chosen.cluster_id })}>{chosen.cluster_id}</a>
@@ -27,7 +30,7 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
       <Way decision={decision} />
       {alternatives.length > 0 && (
         <>
-          <h3>Next best</h3>
+          <h3>Alternatives</h3>
           <ol class="links">
             {alternatives.map(({ cluster_id, expected_latency_ms }) => (
               <li key={cluster_id}>
@@ -39,13 +42,13 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
         </>
       )}
       <p class="decided dim">
-        Catalog {catalog_version}.{" "}
+        Catalog version {catalog_version}.{" "}
         {madeAt === null ? (
           <a href={linkTo("routes", { decision: decision_id })}>Replay this decision</a>
         ) : (
           <>
-            Made again just now from the catalog of then.{" "}
-            <a href={linkTo("routes", { ...question, ...asNow(decision) })}>Ask it now</a>
+            Replayed with the catalog at that time.{" "}
+            <a href={linkTo("routes", { ...question, ...asNow(decision) })}>Show the current route</a>
           </>
         )}
       </p>
@@ -89,7 +92,7 @@ function Refusal({ asked: { refusal } }: { asked: Asked }) {
   return (
     <div class="refusal">
       <Notice problem={refusal} />
-      {suggestions.length > 0 && "Do you mean "}
+      {suggestions.length > 0 && "Did you mean "}
       {suggestions.map((place) => (
         <button key={place} type="button" onClick={() => say({ from: place, lat: null, lon: null })}>
           {place}

@@ -42,7 +42,7 @@ export function Candidates({ explain, chosen }: { explain: Explanation; chosen: 
         </strong>
       ),
     },
-    { title: "Terms", cell: (candidate) => <Terms candidate={candidate} highest={highest} /> },
+    { title: "Breakdown", cell: (candidate) => <Terms candidate={candidate} highest={highest} /> },
     ...TERMS.map((term) => ({
       title: TITLES[term],
       isNumber: true,
@@ -50,7 +50,7 @@ export function Candidates({ explain, chosen }: { explain: Explanation; chosen: 
     })),
   ];
   return (
-    <Panel title="Why" aside={<p>in milliseconds, or what counts as so many: the least wins</p>}>
+    <Panel title="Ranking" aside={<p>Scores and penalties are in ms. The lowest score wins.</p>}>
       {ranked.length > 0 && (
         <Table
           caption="Candidates"

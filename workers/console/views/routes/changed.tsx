@@ -30,7 +30,7 @@ export function useChanged(key: string, asked: Asked | null): readonly Turn[] {
   useEffect(() => {
     if (!asked) return;
     const { chosen } = asked.decision ?? {};
-    const now = { cluster: chosen?.cluster_id ?? "nobody", latencyMs: chosen?.expected_latency_ms ?? null };
+    const now = { cluster: chosen?.cluster_id ?? "no cluster", latencyMs: chosen?.expected_latency_ms ?? null };
     const { last, turns } = seen.peek().key === key ? seen.peek() : { last: null, turns: [] };
     const isTurn = last !== null && last.cluster !== now.cluster && !isAsGood(last.cluster, asked);
     seen.value = {
@@ -52,7 +52,7 @@ function isAsGood(former: string, { decision, explain }: Asked): boolean {
 export function Changed({ changes }: { changes: readonly Turn[] }) {
   if (changes.length === 0) return null;
   return (
-    <Panel title="The answer changed">
+    <Panel title="Route changes">
       <ul class="links">
         {changes.map(({ at, from, to }) => (
           <li key={at}>

@@ -6,7 +6,7 @@ import type { Question } from "./ask.ts";
 import { placeSaid } from "./place.ts";
 
 const STRATEGIES = {
-  best: "best in all",
+  best: "best score",
   nearest: "nearest",
   least_loaded: "least loaded",
   weighted: "by weight",
@@ -16,7 +16,7 @@ const STRATEGIES = {
 const RULES = {
   version: ["Version", "^2.0"],
   tags: ["Tags", "gpu,gold"],
-  exclude: ["Without clusters", "london-1"],
+  exclude: ["Exclude clusters", "london-1"],
   sticky: ["Sticky key", "user-7"],
   jurisdiction: ["Jurisdiction", "eu"],
   namespace: ["Namespace", "default"],
@@ -44,7 +44,7 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
         </select>
       </label>
       <Field
-        title="Client is in"
+        title="Client location"
         said={place}
         example="city, airport, region"
         list="places"
@@ -56,7 +56,7 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
         ))}
       </datalist>
       <label>
-        Choose the
+        Strategy
         <select
           value={question.strategy ?? "best"}
           onChange={({ currentTarget }) =>
@@ -71,7 +71,7 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
         </select>
       </label>
       <details open={isDetailed}>
-        <summary>Rules</summary>
+        <summary>Filters</summary>
         <div>
           {Object.entries(RULES).map(([name, [title, example]]) => (
             <Field

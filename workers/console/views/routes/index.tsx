@@ -34,7 +34,7 @@ export default function RoutesView() {
       {!isOpen && <Asking key={decision} question={question} decision={decision} planet={planet} />}
       {isNothing && (
         <Empty title="No cluster offers a service yet">
-          <code>npx mpreg agent --config cluster.yaml</code> registers one.
+          <code>mpreg agent --config cluster.yaml</code> registers one.
         </Empty>
       )}
     </div>
@@ -63,12 +63,12 @@ function Asking({ question, decision, planet }: { question: Question; decision: 
         pin={pin}
         flows={flowsOf(data)}
         selected={data?.decision?.chosen.cluster_id ?? null}
-        hint="Click anywhere to ask from there"
+        hint="Click the map to set the client's location."
         onPick={pick}
       />
       <div class="routes-answer">
         <Notice problem={problem} />
-        {decision !== null && problem && <a href={linkTo("routes")}>Ask a question of your own</a>}
+        {decision !== null && problem && <a href={linkTo("routes")}>Look up another route</a>}
         {data && <Answer asked={data} question={question} />}
         <Changed changes={changed} />
       </div>

@@ -8,7 +8,7 @@ import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { Value } from "../../parts/value.tsx";
 import { mayWrite } from "../../session.ts";
-import { changeKey, readKey } from "./keys.ts";
+import { changeKey, EVENTUAL, readKey } from "./keys.ts";
 
 interface Conflict {
   readonly conflict_id: string;
@@ -36,9 +36,9 @@ export function Conflicts({ prefix }: { prefix: string }) {
   const conflicts = (data?.conflicts ?? []) as unknown as readonly Conflict[];
   const open = conflicts.filter(({ resolved_at }) => resolved_at === null).length;
   return (
-    <Panel title="Conflicts" aside={data && <span>{open === 0 ? "none is open" : `${open} open`}</span>}>
+    <Panel title="Conflicts" aside={data && <span>{open === 0 ? "none open" : `${open} open`}</span>}>
       <Notice problem={problem} />
-      {data && conflicts.length === 0 && <p class="hint">No two writes have missed each other.</p>}
+      {data && conflicts.length === 0 && <p class="hint">No conflicting writes.</p>}
       {conflicts.map((conflict) => (
         <Settlement key={conflict.conflict_id} of={conflict} />
       ))}
@@ -54,7 +54,7 @@ function Settlement({ of }: { of: Conflict }) {
     <article class="conflict" aria-label={`Conflict of ${key}`}>
       <header>
         <h3>{field === undefined ? key : `${key}, ${field}`}</h3>
-        <Badge state={resolved_at === null ? "open" : "settled"} tone={resolved_at === null ? "doubtful" : "good"} />
+        <Badge state={resolved_at === null ? "open" : "resolved"} tone={resolved_at === null ? "doubtful" : "good"} />
         <span class="dim">
           {strategy.replaceAll("_", " ")}, <Ago at={noticed_at} />
         </span>
@@ -65,11 +65,11 @@ function Settlement({ of }: { of: Conflict }) {
             <Value of={value} />
             <p class="dim">
               at {hub_id}, <Ago at={written_at} />
-              {clock === settled_by && ": this one counts"}
+              {clock === settled_by && " (current value)"}
             </p>
             {resolved_at === null && clock !== settled_by && mayWrite(key) && (
               <button type="button" onClick={() => choose(value)}>
-                Use this one
+                Use this value
               </button>
             )}
           </li>
@@ -84,6 +84,6 @@ function Settlement({ of }: { of: Conflict }) {
 async function settling({ type, key, field }: Conflict, value: unknown): Promise<object> {
   if (type === "map") return { type, op: "put", field, value };
   if (type === "lww") return { type, op: "set", value };
-  const now = await readKey(key, true);
+  const now = await readKey(key, EVENTUAL);
   return { type, op: "set", value, context: now?.context };
 }

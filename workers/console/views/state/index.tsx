@@ -1,61 +1,49 @@
-/** Keys, what they hold, and where two writes did not know of each other. */
-import { linkTo, said, say } from "../../address.ts";
-import { answer, api } from "../../api.ts";
-import { useLive } from "../../live.ts";
+/** The strong keys of every scope, the eventual keys, and conflicting writes. */
+import type { VNode } from "preact";
+import { said, say } from "../../address.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Choice } from "../../parts/choice.tsx";
-import { Empty } from "../../parts/empty.tsx";
-import { shown } from "../../parts/json.ts";
-import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
-import { Table } from "../../parts/table.tsx";
-import { Waiting } from "../../parts/waiting.tsx";
+import { useWrites } from "../../planet.ts";
 import { mayWrite, session } from "../../session.ts";
+import { type GroupWrites, isFailing } from "../../situation/writes.ts";
 import { Conflicts } from "./conflicts.tsx";
 import { KeyDetails } from "./key-details.tsx";
+import { KeyList } from "./key-list.tsx";
+import { EVENTUAL, type Source } from "./keys.ts";
 import { NewKey } from "./new-key.tsx";
 import "./state.css";
 
-interface Key {
-  readonly key: string;
-  readonly type?: string;
-  readonly value: unknown;
-  readonly version: number | string;
-  readonly siblings?: readonly unknown[];
-}
-
-/** What a token that is limited to namespaces may look at. */
+/** A token that is limited to namespaces may only list keys with their prefix. */
 const firstPrefix = (): string => {
   const [first] = session.value?.namespaces ?? [];
   return first === undefined ? "" : first.endsWith("*") ? first.slice(0, -1) : `${first}/`;
 };
 
-export default function StateView() {
+export default function StateView(): VNode {
   const isEventual = said("consistency") === "eventual";
   const prefix = said("prefix") ?? firstPrefix();
-  const cursor = said("after");
-  const consistency = isEventual ? ("eventual" as const) : ("linearizable" as const);
-  const { data, problem } = useLive(`keys ${consistency} ${cursor} ${prefix}`, () => {
-    return answer(api.state.$get({ query: { prefix, consistency, limit: "100", ...(cursor && { cursor }) } }));
-  });
-  const keys = (data?.keys ?? []) as unknown as readonly Key[];
-  const selected = said("key");
+  const scopes = useWrites();
+  const only = scopes.find(({ group }) => group === said("only"));
+  const listed = only ? [only] : scopes;
+  const [key, group] = [said("key"), said("scope") ?? "global"];
+  const source = isEventual ? EVENTUAL : sourceOf(group, scopes);
   return (
     <div class="state-view">
       <Panel
         title="Keys"
         aside={
           <Choice
-            title="Which keys"
+            title="Consistency"
             options={{ Strong: null, Eventual: "eventual" }}
             chosen={isEventual ? "eventual" : null}
-            choose={(one) => say({ consistency: one, key: null, after: null })}
+            choose={(one) => say({ consistency: one, key: null, scope: null, after: null })}
           />
         }
       >
         <div class="row">
           <label class="grows">
-            Beginning with
+            Key prefix
             <input
               name="prefix"
               type="search"
@@ -65,53 +53,55 @@ export default function StateView() {
               onInput={(event) => say({ prefix: event.currentTarget.value, after: null })}
             />
           </label>
+          {!isEventual && (
+            <label>
+              Show
+              <select
+                value={only?.group ?? ""}
+                onChange={(event) => say({ only: event.currentTarget.value, after: null })}
+              >
+                <option value="">all scopes</option>
+                {scopes.map(({ group }) => (
+                  <option key={group}>{group}</option>
+                ))}
+              </select>
+            </label>
+          )}
         </div>
-        <Notice problem={problem} />
-        {!data && !problem && <Waiting />}
-        {keys.length > 0 && (
-          <Table
-            caption="Keys"
-            rows={keys}
-            keyOf={({ key }) => key}
-            isSelected={({ key }) => key === selected}
-            columns={[
-              { title: "Key", cell: ({ key }) => <a href={linkTo("state", { ...here(), key })}>{key}</a> },
-              {
-                title: "Value",
-                cell: ({ value, siblings }) =>
-                  siblings ? (
-                    <Badge state={`${siblings.length} side by side`} tone="doubtful" />
-                  ) : (
-                    <code class="short">{shown(value)}</code>
-                  ),
-              },
-              {
-                title: isEventual ? "Type" : "Version",
-                isNumber: !isEventual,
-                isMinor: true,
-                cell: ({ type, version }) => type ?? version,
-              },
-            ]}
-          />
+        {isEventual ? (
+          <KeyList source={EVENTUAL} prefix={prefix} />
+        ) : (
+          listed.map((scope) => <Scope key={scope.group} scope={scope} prefix={prefix} />)
         )}
-        {data && keys.length === 0 && (
-          <Empty title="No keys here">
-            {isEventual
-              ? "What hubs merge without agreeing is written with consistency=eventual."
-              : "What hubs agree on is listed here."}
-          </Empty>
-        )}
-        {data?.next_cursor && (
-          <button type="button" onClick={() => say({ after: data.next_cursor }, { step: true })}>
-            Next 100
-          </button>
-        )}
-        {mayWrite() && <NewKey isEventual={isEventual} prefix={prefix} />}
+        {mayWrite() && <NewKey isEventual={isEventual} prefix={prefix} groups={listed.map(({ group }) => group)} />}
       </Panel>
-      {selected !== null && <KeyDetails key={`${consistency} ${selected}`} name={selected} isEventual={isEventual} />}
+      {key !== null && <KeyDetails key={`${isEventual} ${group} ${key}`} name={key} source={source} />}
       {isEventual && <Conflicts prefix={prefix} />}
     </div>
   );
 }
 
-const here = () => ({ prefix: said("prefix"), consistency: said("consistency"), after: said("after") });
+/** A group that cannot write may not answer linearizable reads either, but each of its hubs has a copy of the keys. */
+function sourceOf(group: string, scopes: readonly GroupWrites[]): Source {
+  const isReadOnly = scopes.some((scope) => scope.group === group && isFailing(scope));
+  return { group, consistency: isReadOnly ? "stale" : "linearizable" };
+}
+
+function Scope({ scope, prefix }: { scope: GroupWrites; prefix: string }): VNode {
+  const { group, state } = scope;
+  return (
+    <section class="scope" aria-label={`Scope ${group}`}>
+      <h3>
+        {group} {isFailing(scope) && <Badge state={state} tone="bad" />}
+      </h3>
+      {state === "unreachable" ? (
+        <p class="hint">No hub of this scope answers. Its keys cannot be read or written until its hubs return.</p>
+      ) : (
+        <>
+          {isFailing(scope) && <p class="hint">Writes fail. These values are one hub's copy and may be out of date.</p>}
+          <KeyList source={sourceOf(group, [scope])} prefix={prefix} />
+        </>
+      )}
+    </section>
+  );
+}

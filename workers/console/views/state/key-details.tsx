@@ -11,10 +11,12 @@ import { Panel } from "../../parts/panel.tsx";
 import { Value } from "../../parts/value.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { mayWrite } from "../../session.ts";
-import { deleteKey, isStale, type KeyNow, putKey, readKey } from "./keys.ts";
+import { deleteKey, isStale, type KeyNow, putKey, readKey, type Source } from "./keys.ts";
 
-export function KeyDetails({ name, isEventual }: { name: string; isEventual: boolean }) {
-  const { data, at, problem } = useLive(`key ${isEventual} ${name}`, () => readKey(name, isEventual));
+export function KeyDetails({ name, source }: { name: string; source: Source }) {
+  const { group, consistency } = source;
+  const isEventual = consistency === "eventual";
+  const { data, at, problem } = useLive(`key ${group} ${name} ${isEventual}`, () => readKey(name, source));
   return (
     <Panel
       title={name}
@@ -26,20 +28,21 @@ export function KeyDetails({ name, isEventual }: { name: string; isEventual: boo
     >
       <Notice problem={problem} />
       {at === null && !problem && <Waiting />}
-      {at !== null && !data && <Empty title="There is no such key">It was deleted, or never written.</Empty>}
+      {at !== null && !data && <Empty title="Key not found">It was deleted, or never written.</Empty>}
       {data && (
         <>
           <Facts
             facts={
               isEventual
                 ? { Type: data.type }
-                : { Version: data.version, Revision: data.revision, "Agreed by": data.group, Lease: data.lease }
+                : { Version: data.version, Revision: data.revision, Scope: data.group, Lease: data.lease }
             }
           />
           {(data.siblings ?? [data.value]).map((value) => (
             <Value key={pretty(value)} of={value} />
           ))}
-          {mayWrite(name) && <Change of={data} isEventual={isEventual} />}
+          {consistency === "stale" && <p class="hint">This value may be out of date, and writes fail.</p>}
+          {mayWrite(name) && <Change of={data} group={group} isEventual={isEventual} />}
         </>
       )}
     </Panel>
@@ -52,7 +55,7 @@ interface Draft {
   readonly version: number;
 }
 
-function Change({ of, isEventual }: { of: KeyNow; isEventual: boolean }) {
+function Change({ of, group, isEventual }: { of: KeyNow; group: string; isEventual: boolean }) {
   const { attempt, problem } = useAttempt();
   const draft = useSignal<Draft | null>(null);
   const isSure = useSignal(false);
@@ -60,7 +63,7 @@ function Change({ of, isEventual }: { of: KeyNow; isEventual: boolean }) {
     event.preventDefault();
     const { text, version } = draft.value as Draft;
     void attempt(async () => {
-      await putKey(of.key, jsonOf(text), version);
+      await putKey(of.key, group, jsonOf(text), version);
       draft.value = null;
     });
   };
@@ -70,7 +73,7 @@ function Change({ of, isEventual }: { of: KeyNow; isEventual: boolean }) {
     return (
       <form class="change" onSubmit={save}>
         <label>
-          New value, as JSON or a word
+          New value (JSON or text)
           <textarea
             rows={5}
             spellcheck={false}
@@ -83,20 +86,20 @@ function Change({ of, isEventual }: { of: KeyNow; isEventual: boolean }) {
         </label>
         {version !== newest && (
           <p class="hint" role="status">
-            Somebody has changed it meanwhile: above is what there is now.{" "}
+            The key changed while you were editing. Its current value is shown above.{" "}
             <button
               type="button"
               onClick={() => {
                 draft.value = { text, version: newest };
               }}
             >
-              I have seen it
+              Keep my edit
             </button>
           </p>
         )}
         <div class="row">
           <button type="submit" class="main">
-            Save over version {version}
+            Overwrite version {version}
           </button>
           <button
             type="button"
@@ -121,7 +124,7 @@ function Change({ of, isEventual }: { of: KeyNow; isEventual: boolean }) {
               draft.value = { text: pretty(of.value), version: Number(of.version) };
             }}
           >
-            Change …
+            Edit …
           </button>
         )}
         {isSure.value ? (
@@ -130,7 +133,7 @@ function Change({ of, isEventual }: { of: KeyNow; isEventual: boolean }) {
             class="danger"
             onClick={() => {
               isSure.value = false;
-              void attempt(() => deleteKey(of.key, isEventual ? null : Number(of.version)));
+              void attempt(() => deleteKey(of.key, group, isEventual ? null : Number(of.version)));
             }}
           >
             Yes, delete {of.key}

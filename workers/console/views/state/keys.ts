@@ -16,8 +16,18 @@ export interface KeyNow {
   readonly context?: string;
 }
 
-const pathOf = (key: string, isEventual: boolean): string =>
-  `/api/state/${encodeURIComponent(key)}?consistency=${isEventual ? "eventual" : "strong"}`;
+/** The group that holds a key, and how to read from it. */
+export interface Source {
+  readonly group: string;
+  readonly consistency: "linearizable" | "stale" | "eventual";
+}
+
+export const EVENTUAL: Source = { group: "global", consistency: "eventual" };
+
+export const scopeOf = (group: string): string => (group === "global" ? group : `region:${group}`);
+
+const pathOf = (key: string, group: string, consistency: Source["consistency"] | "strong"): string =>
+  `/api/state/${encodeURIComponent(key)}?${new URLSearchParams({ consistency, scope: scopeOf(group) })}`;
 
 async function told<T>(response: Response): Promise<T> {
   if (!response.ok) throw new Refused(await problemOf(response));
@@ -25,29 +35,32 @@ async function told<T>(response: Response): Promise<T> {
 }
 
 /** Null: there is none. */
-export async function readKey(key: string, isEventual: boolean): Promise<KeyNow | null> {
-  const response = await send(
-    `/api/state/${encodeURIComponent(key)}?consistency=${isEventual ? "eventual" : "linearizable"}`,
-  );
-  return response.status === 404 ? null : told(response);
+export async function readKey(key: string, { group, consistency }: Source): Promise<KeyNow | null> {
+  const response = await send(pathOf(key, group, consistency));
+  if (response.status === 404) return null;
+  const found = await told<KeyNow & Pick<Source, "consistency">>(response);
+  // A stale read of a missing strong key returns the eventual key with the same name.
+  return consistency === "stale" && found.consistency === "eventual" ? null : found;
 }
 
 /** `version`: only where the key has it; null: only where there is none. */
-export async function putKey(key: string, value: unknown, version: number | null): Promise<KeyNow> {
+export async function putKey(key: string, group: string, value: unknown, version: number | null): Promise<KeyNow> {
   const expected = version === null ? { "if-none-match": "*" } : { "if-match": `"${version}"` };
   const headers = { "content-type": "application/json", ...expected };
-  return told(await send(pathOf(key, false), { method: "PUT", headers, body: JSON.stringify(value) }));
+  return told(await send(pathOf(key, group, "strong"), { method: "PUT", headers, body: JSON.stringify(value) }));
 }
 
 export async function changeKey(key: string, change: object): Promise<KeyNow> {
   const headers = { "content-type": "application/json" };
-  return told(await send(pathOf(key, true), { method: "PUT", headers, body: JSON.stringify(change) }));
+  return told(
+    await send(pathOf(key, EVENTUAL.group, "eventual"), { method: "PUT", headers, body: JSON.stringify(change) }),
+  );
 }
 
 /** `version`: only where a strong key has it still. */
-export async function deleteKey(key: string, version: number | null): Promise<void> {
+export async function deleteKey(key: string, group: string, version: number | null): Promise<void> {
   const headers: HeadersInit = version === null ? {} : { "if-match": `"${version}"` };
-  await told(await send(pathOf(key, version === null), { method: "DELETE", headers }));
+  await told(await send(pathOf(key, group, version === null ? "eventual" : "strong"), { method: "DELETE", headers }));
 }
 
 export const isStale = (problem: ProblemBody | null): boolean => problem?.code === "version_mismatch";

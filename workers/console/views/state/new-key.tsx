@@ -14,25 +14,34 @@ const TYPES: Readonly<Record<string, (value: unknown) => object>> = {
 };
 
 const TITLES: Readonly<Record<string, string>> = {
-  lww: "the last write wins",
-  mv: "all values side by side",
+  lww: "last write wins",
+  mv: "keep concurrent values",
   counter: "counter",
   set: "set",
 };
 
-export function NewKey({ isEventual, prefix }: { isEventual: boolean; prefix: string }) {
+export function NewKey({
+  isEventual,
+  prefix,
+  groups,
+}: {
+  isEventual: boolean;
+  prefix: string;
+  groups: readonly string[];
+}) {
   const { attempt, problem } = useAttempt();
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
     const given = new FormData(form);
     const key = String(given.get("key"));
+    const scope = String(given.get("scope") ?? "global");
     void attempt(async () => {
       const value = jsonOf(String(given.get("value")));
       const typed = TYPES[String(given.get("type"))];
-      await (typed ? changeKey(key, typed(value)) : putKey(key, value, null));
+      await (typed ? changeKey(key, typed(value)) : putKey(key, scope, value, null));
       form.reset();
-      say({ key });
+      say({ key, scope });
     });
   };
   return (
@@ -43,9 +52,19 @@ export function NewKey({ isEventual, prefix }: { isEventual: boolean; prefix: st
           Key
           <input name="key" required defaultValue={prefix} autocomplete="off" spellcheck={false} />
         </label>
+        {!isEventual && (
+          <label>
+            Scope
+            <select name="scope">
+              {groups.map((group) => (
+                <option key={group}>{group}</option>
+              ))}
+            </select>
+          </label>
+        )}
         {isEventual && (
           <label>
-            Merged as
+            Type
             <select name="type">
               {Object.entries(TITLES).map(([type, title]) => (
                 <option key={type} value={type}>
@@ -56,7 +75,7 @@ export function NewKey({ isEventual, prefix }: { isEventual: boolean; prefix: st
           </label>
         )}
         <label>
-          Value, as JSON or a word
+          Value (JSON or text)
           <input name="value" required autocomplete="off" spellcheck={false} />
         </label>
         <button type="submit" class="main">

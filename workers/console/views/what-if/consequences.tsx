@@ -2,6 +2,7 @@ import { linkTo } from "../../address.ts";
 import { Meter, percent } from "../../parts/meter.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
+import { counted } from "../../parts/wording.ts";
 import type { Consequences as Found } from "./supposition.ts";
 
 const SHOWN = 8;
@@ -12,19 +13,23 @@ export function Consequences({ of: { moves, filled, unserved, latency_ms: latenc
   return (
     <>
       <dl class="outcome">
-        <Outcome name="Requests that go elsewhere" value={Math.round(moving)} />
-        <Outcome name="Without any room" value={Math.ceil(unserved.after)} isBad={unserved.after > unserved.before} />
-        <Outcome name="Clusters too full" value={overloaded} isBad={overloaded > 0} />
-        <Outcome name="Round trip on average" value={change(latency.before.mean, latency.after.mean)} />
-        <Outcome name="95 % within" value={change(latency.before.p95, latency.after.p95)} />
+        <Outcome name="Rerouted (in flight)" value={counted(Math.round(moving), "request")} />
+        <Outcome
+          name="Over capacity (in flight)"
+          value={counted(Math.ceil(unserved.after), "request")}
+          isBad={unserved.after > unserved.before}
+        />
+        <Outcome name="Overloaded" value={counted(overloaded, "cluster")} isBad={overloaded > 0} />
+        <Outcome name="Mean round trip" value={change(latency.before.mean, latency.after.mean)} />
+        <Outcome name="Round trip, p95" value={change(latency.before.p95, latency.after.p95)} />
       </dl>
       <div class="found">
-        <Panel title="Who moves">
+        <Panel title="Rerouted traffic">
           {moves.length === 0 ? (
-            <p class="dim">Nobody has to go elsewhere.</p>
+            <p class="dim">No traffic is rerouted.</p>
           ) : (
             <Table
-              caption="Who moves"
+              caption="Rerouted traffic"
               most={SHOWN}
               columns={MOVES}
               rows={moves}
@@ -32,12 +37,12 @@ export function Consequences({ of: { moves, filled, unserved, latency_ms: latenc
             />
           )}
         </Panel>
-        <Panel title="Who fills up">
+        <Panel title="Clusters with more load">
           {filled.length === 0 ? (
-            <p class="dim">No cluster is fuller than now.</p>
+            <p class="dim">No cluster gets more load.</p>
           ) : (
             <Table
-              caption="Who fills up"
+              caption="Clusters with more load"
               most={SHOWN}
               columns={FILLED}
               rows={filled}
@@ -65,15 +70,15 @@ const change = (before: number | null, after: number | null): string => `${ms(be
 const MOVES: readonly Column<Found["moves"][number]>[] = [
   { title: "Clients of", cell: ({ from }) => from },
   { title: "Service", cell: ({ service }) => service },
-  { title: "In flight", isNumber: true, cell: ({ in_flight }) => Math.round(in_flight) },
-  { title: "Then go to", cell: ({ after }) => shares(after) || <strong class="bad">nowhere</strong> },
+  { title: "Requests", isNumber: true, cell: ({ in_flight }) => Math.round(in_flight) },
+  { title: "New destination", cell: ({ after }) => shares(after) || <strong class="bad">none</strong> },
 ];
 
 const FILLED: readonly Column<Found["filled"][number]>[] = [
   { title: "Cluster", cell: ({ cluster_id }) => <a href={linkTo("map", { cluster: cluster_id })}>{cluster_id}</a> },
   { title: "Service", cell: ({ service }) => service },
-  { title: "Now", isNumber: true, cell: ({ load_before }) => percent(load_before) },
-  { title: "Then", cell: ({ load_after }) => <Meter part={load_after} says={percent(load_after)} /> },
+  { title: "Load now", isNumber: true, cell: ({ load_before }) => percent(load_before) },
+  { title: "Load after", cell: ({ load_after }) => <Meter part={load_after} says={percent(load_after)} /> },
 ];
 
 function shares(parts: Readonly<Record<string, number>>): string {

@@ -16,7 +16,7 @@ function told(kind: Kind, entry: string): string {
     case "add":
       return `${one} is added in ${two}, for ${four} requests of ${three}`;
     case "demand":
-      return `${one} asks for ${two} ${three} times a second`;
+      return `${one} sends ${three} requests per second to ${two}`;
   }
 }
 
@@ -34,25 +34,25 @@ export function SuppositionForm({ supposition, planet }: { supposition: Supposit
   return (
     <form class="suppose panel" onSubmit={submit}>
       <label>
-        Suppose that
+        Scenario
         <select value={kind.value} onChange={({ currentTarget }) => (kind.value = currentTarget.value as Kind)}>
           <option value="fail">something fails</option>
           <option value="drain">something drains</option>
           <option value="add">a cluster is added</option>
-          <option value="demand">clients ask for</option>
+          <option value="demand">clients send requests</option>
         </select>
       </label>
       <Parts key={kind.value} kind={kind.value} planet={planet} />
       <button type="submit" class="main">
-        Suppose
+        Simulate
       </button>
-      <ul class="supposed" aria-label="What is supposed">
+      <ul class="supposed" aria-label="Simulated changes">
         {Object.entries(supposition).flatMap(([of, entries]) =>
           entries.map((entry) => (
             <li key={`${of} ${entry}`}>
               {told(of as Kind, entry)}
               <Close
-                label={`Take back: ${entry}`}
+                label={`Remove ${entry}`}
                 does={() =>
                   set(
                     of as Kind,

@@ -28,8 +28,8 @@ export default function WhatIfView() {
 function Nothing({ planet }: { planet: Planet }) {
   const regions = [...new Set(planet.nodes.map(({ region }) => region))].sort();
   return (
-    <Empty title="Would the others carry it?">
-      Suppose that a region fails:{" "}
+    <Empty title="Can the other regions take the load?">
+      Simulate the failure of a region:{" "}
       {regions.map((region) => (
         <button key={region} type="button" onClick={() => say({ fail: region }, { step: true })}>
           {region}
@@ -55,9 +55,9 @@ function Supposed({ supposition, planet }: { supposition: Supposition; planet: P
       <Notice problem={problem} />
       <PlanetMap
         planet={supposedPlanet(planet, supposition)}
-        says={data ? `${data.moves.length} streams of requests go elsewhere` : "The map"}
+        says={data ? `${data.moves.length} traffic flows are rerouted` : "The map"}
         flows={flowsOf(data)}
-        hint="Click a hub or a cluster to have it fail, or not"
+        hint="Simulation. Click a hub or a cluster to toggle its failure."
         onPick={toggle}
       />
       {isNothing && <Nothing planet={planet} />}
@@ -66,11 +66,11 @@ function Supposed({ supposition, planet }: { supposition: Supposition; planet: P
         <p class="worked-out dim">
           {data && at !== null && (
             <span>
-              Worked out <Ago at={at} />, from the traffic of then.
+              Simulated <Ago at={at} /> with the traffic at that time.
             </span>
           )}
           <button type="button" onClick={() => askAgain(key)}>
-            Ask again
+            Run again
           </button>
         </p>
       )}

@@ -12,7 +12,7 @@ export type Supposition = Readonly<Record<Kind, readonly string[]>>;
 /** Of what is written between colons, in this order. */
 export const PARTS = {
   add: ["cluster", "region", "service", "capacity"],
-  demand: ["from", "service", "requests a second"],
+  demand: ["from", "service", "requests per second"],
 } as const;
 
 export function suppositionOf(said: (name: string) => string | null): Supposition {
@@ -59,5 +59,5 @@ export function supposedPlanet(planet: Planet, { fail, drain, add }: Supposition
 }
 
 function withState(node: PlanetNode, state: string): PlanetNode {
-  return Object.assign({}, node, { state });
+  return { ...node, state };
 }

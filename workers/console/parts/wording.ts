@@ -1,0 +1,21 @@
+/** Counts, lists and times inside sentences. */
+const MOST_NAMED = 3;
+
+/** `1 hub`, `2 hubs`. */
+export function counted(count: number, noun: string): string {
+  return `${count.toLocaleString("en")} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+/** `a, b, c and 4 more`, without duplicates. */
+export function listed(names: readonly string[]): string {
+  const distinct = [...new Set(names)];
+  const more = distinct.length - MOST_NAMED;
+  return distinct.slice(0, MOST_NAMED).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** Local time with its zone, because colleagues elsewhere read screenshots. Other days than today have a date. */
+export function clockTime(at: number): string {
+  const time = new Date(at);
+  const isToday = time.toDateString() === new Date().toDateString();
+  return time.toLocaleString("en-GB", { timeStyle: "long", ...(!isToday && { dateStyle: "medium" }) });
+}

@@ -1,0 +1,96 @@
+/** The banner above every view: what is broken, since when, who is affected, and what to do. */
+import type { ComponentChildren, VNode } from "preact";
+import { linkTo } from "../address.ts";
+import { answer, api } from "../api.ts";
+import { isGone } from "../hub-state.ts";
+import { useLive } from "../live.ts";
+import { SinceTime } from "../parts/ago.tsx";
+import type { Tone } from "../parts/badge.tsx";
+import { Facts } from "../parts/facts.tsx";
+import { roadsOf } from "../parts/planet/road.ts";
+import { clockTime, counted } from "../parts/wording.ts";
+import { usePlanet } from "../planet.ts";
+import { type Fault, faultsOf } from "./faults.ts";
+import { impactOnClients, impactOnWrites } from "./impact.ts";
+import { pollHubs, reports } from "./polling.ts";
+import { writesOf } from "./writes.ts";
+import "./banner.css";
+
+const ROUND_MS = 1_000;
+
+export function Banner(): VNode {
+  const { data: planet, at, problem } = usePlanet();
+  const hubs = planet?.nodes.filter(({ kind, state }) => kind === "hub" && !isGone(state)) ?? [];
+  useLive(`hub reports ${planet !== null}`, async () => (problem ? null : pollHubs(hubs)), ROUND_MS);
+  if (problem)
+    return (
+      <Box tone="bad" headline={`Status unknown: ${problem.detail}`}>
+        <p>
+          {at !== null && `The last update was at ${clockTime(at)}. `}
+          Check your connection, or open the console at the edge of another region.
+        </p>
+      </Box>
+    );
+  if (!planet) return <Box tone="plain" headline="Checking the hubs …" />;
+
+  const writes = writesOf(planet.nodes, reports.value);
+  const faults = faultsOf(planet.nodes, writes, roadsOf(planet));
+  const [worst] = faults;
+  if (!worst) {
+    if (hubs.some(({ id }) => !reports.value.has(id))) return <Box tone="plain" headline="Checking the hubs …" />;
+    const clusters = counted(planet.nodes.filter(({ kind }) => kind === "cluster").length, "cluster");
+    const regions = counted(new Set(hubs.map(({ region }) => region)).size, "region");
+    return <Box tone="good" headline={`All is well: ${counted(hubs.length, "hub")} and ${clusters} in ${regions}`} />;
+  }
+  const since = faults.find((fault) => fault.since)?.since;
+  return (
+    <Box tone={worst.tone} headline={faults.map(({ title }) => title).join(" · ")}>
+      <Facts
+        facts={{
+          Since: since && <SinceTime since={since} />,
+          Writes: impactOnWrites(writes),
+          Clients: impactOnClients(planet.nodes),
+        }}
+      />
+      <details>
+        <summary>What to do</summary>
+        <ul>
+          {faults.map((fault) => (
+            <Advice key={fault.title} fault={fault} />
+          ))}
+        </ul>
+      </details>
+    </Box>
+  );
+}
+
+function Box({ tone, headline, children }: { tone: Tone; headline: string; children?: ComponentChildren }): VNode {
+  const { data } = useLive("session", () => answer(api.session.$get()));
+  return (
+    <section class={`situation ${tone}`} aria-label="Federation status">
+      <header>
+        <p role="status">{headline}</p>
+        {/* In a partition, each side reports the other as down. */}
+        {data && <span class="dim">seen from {data.region}</span>}
+      </header>
+      {children}
+    </section>
+  );
+}
+
+function Advice({ fault: { title, since, reason, advice, runbook, link } }: { fault: Fault }): VNode {
+  return (
+    <li>
+      <a href={linkTo(...link)}>{title}</a>{" "}
+      {since && (
+        <span class="dim">
+          since <SinceTime since={since} />
+        </span>
+      )}
+      {reason && <p class="dim">{reason}</p>}
+      <p>
+        {advice} {runbook && `See ${runbook} in docs/RUNBOOKS.md.`}
+      </p>
+    </li>
+  );
+}

@@ -1,0 +1,132 @@
+/** Lists what is broken, since when, and what an operator should do about it. */
+import { isGone } from "../hub-state.ts";
+import { type Tone, toneOf } from "../parts/badge.tsx";
+import type { Road } from "../parts/planet/road.ts";
+import { counted, listed } from "../parts/wording.ts";
+import type { PlanetNode, Since } from "../planet.ts";
+import type { GroupWrites } from "./writes.ts";
+
+export interface Fault {
+  readonly tone: Tone;
+  readonly title: string;
+  readonly since?: Since | undefined;
+  readonly reason?: string | undefined;
+  readonly advice: string;
+  /** A heading of docs/RUNBOOKS.md. */
+  readonly runbook?: string;
+  /** The view that shows more, and its query. */
+  readonly link: readonly [view: string, query: Readonly<Record<string, string>>];
+}
+
+type Remedy = Pick<Fault, "advice" | "runbook">;
+
+/** By the state of a hub. */
+const HUB_REMEDIES: Readonly<Record<string, Remedy>> = {
+  failed: { advice: "Read the hub's log and start it again. Other hubs adopt its clusters.", runbook: "HubFailed" },
+  unhealthy: { advice: "Drain the hub until its health checks pass.", runbook: "HubUnhealthy" },
+  degraded: { advice: "The hub still answers. Fix the cause that it reports.", runbook: "HubDegraded" },
+  unreachable: {
+    advice: "The hub does not answer status requests. Check its load and its network.",
+    runbook: "EdgeDown",
+  },
+  suspect: { advice: "The hub has missed probes. Wait until it answers or is declared failed." },
+  draining: { advice: "Undrain the hub when its maintenance is over.", runbook: "HubLeftDrained" },
+};
+
+export function faultsOf(
+  nodes: readonly PlanetNode[],
+  writes: readonly GroupWrites[],
+  roads: readonly Road[],
+): Fault[] {
+  const hubs = nodes.filter(({ kind }) => kind === "hub");
+  const down = downRegions(nodes);
+  const runs = (region: string): boolean => hubs.some((hub) => hub.region === region && !isGone(hub.state));
+  const faults = [
+    ...down.map((region) => regionFault(region, hubs)),
+    ...writes.filter(({ state }) => state === "no quorum" || state === "no leader").map(groupFault),
+    ...hubFaults(hubs.filter(({ region }) => runs(region))),
+    ...clusterFaults(nodes.filter(({ kind }) => kind === "cluster")),
+    ...linkFaults(roads.filter(({ trouble, regions }) => trouble && regions.every(runs))),
+  ];
+  return ["bad", "doubtful", "resting"].flatMap((tone) => faults.filter((fault) => fault.tone === tone));
+}
+
+/** A region whose hubs were all shut down on purpose does not count. */
+export function downRegions(nodes: readonly PlanetNode[]): string[] {
+  const hubs = nodes.filter(({ kind }) => kind === "hub");
+  const failed = new Set(hubs.filter(({ state }) => state === "failed").map(({ region }) => region));
+  return [...failed].filter((region) => hubs.every((hub) => hub.region !== region || isGone(hub.state))).sort();
+}
+
+function regionFault(region: string, hubs: readonly PlanetNode[]): Fault {
+  return {
+    tone: "bad",
+    title: `${region} is down`,
+    since: earliest(hubs.filter((hub) => hub.region === region && hub.state === "failed")),
+    advice:
+      "Point its clients to the edge of another region. If its own edge still answers, check the network between the regions. Otherwise restart it, or roll back its last deployment.",
+    runbook: "EdgeDown",
+    link: ["map", { region }],
+  };
+}
+
+function groupFault({ group, state }: GroupWrites): Fault {
+  return {
+    tone: "bad",
+    title: `Group ${group} has ${state}`,
+    advice:
+      state === "no quorum"
+        ? "Bring the missing voters back. Routing continues, and no acknowledged write is lost."
+        : "Wait for the election. If it does not end, check the links between the voters.",
+    runbook: "GroupWithoutQuorum",
+    link: ["consensus", { group }],
+  };
+}
+
+function hubFaults(hubs: readonly PlanetNode[]): Fault[] {
+  return Object.entries(HUB_REMEDIES).flatMap(([state, remedy]): Fault[] => {
+    const affected = hubs.filter((hub) => hub.state === state);
+    const [first] = affected;
+    if (!first) return [];
+    const subject = affected.length === 1 ? `${first.id} is` : `${affected.length} hubs are`;
+    const title = `${subject} ${state === "failed" ? "down" : state}`;
+    return [{ tone: toneOf(state), title, ...evidence(affected), ...remedy, link: ["map", { hub: first.id }] }];
+  });
+}
+
+function clusterFaults(clusters: readonly PlanetNode[]): Fault[] {
+  const critical = clusters.filter(({ state }) => state === "critical");
+  const [first] = critical;
+  if (!first) return [];
+  return [
+    {
+      tone: "bad",
+      title: `${critical.length} of ${counted(clusters.length, "cluster")} ${critical.length === 1 ? "is" : "are"} critical`,
+      ...evidence(critical),
+      advice: "Notify the teams that run them. A cluster gets traffic again when its checks pass.",
+      link: ["map", { region: first.region, cluster: first.id }],
+    },
+  ];
+}
+
+function linkFaults(roads: readonly Road[]): Fault[] {
+  const [first] = roads;
+  if (!first) return [];
+  return [
+    {
+      tone: "doubtful",
+      title: `${counted(roads.length, "link")} between regions ${roads.length === 1 ? "is" : "are"} impaired`,
+      reason: listed(roads.map(({ regions, trouble }) => `${regions.join(" – ")} (${trouble})`)),
+      advice: "Check the network between these regions.",
+      link: ["map", { region: first.regions[0] }],
+    },
+  ];
+}
+
+function evidence(nodes: readonly PlanetNode[]): Pick<Fault, "since" | "reason"> {
+  return { since: earliest(nodes), reason: listed(nodes.map(({ id, reason }) => (reason ? `${id} (${reason})` : id))) };
+}
+
+function earliest(nodes: readonly PlanetNode[]): Since | undefined {
+  return nodes.flatMap(({ since }) => since ?? []).sort((a, b) => a.at - b.at)[0];
+}

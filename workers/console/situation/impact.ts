@@ -1,0 +1,47 @@
+/** Describes how an outage affects writes and clients. */
+import { listed } from "../parts/wording.ts";
+import type { PlanetNode } from "../planet.ts";
+import { downRegions } from "./faults.ts";
+import { type GroupWrites, isFailing } from "./writes.ts";
+
+export function impactOnWrites(writes: readonly GroupWrites[]): string {
+  const inState = (wanted: GroupWrites["state"]): GroupWrites[] => writes.filter(({ state }) => state === wanted);
+  const names = (groups: readonly GroupWrites[]): string[] => groups.map(({ group }) => group);
+  const working = inState("working");
+  const global = working.find(({ group }) => group === "global")?.votes;
+  return [
+    ...sentence("Failing in", writes.filter(isFailing).map(withCause)),
+    ...sentence("A storage fault may reject writes in", names(inState("storage fault"))),
+    ...sentence("Working in", working.length === writes.length ? ["every scope"] : names(working)),
+    ...sentence("Still checking", names(inState("checking"))),
+    ...(global && global.have === global.need ? ["Global writes stop if one more voter fails."] : []),
+  ].join(" ");
+}
+
+function withCause({ group, state, votes }: GroupWrites): string {
+  return `${group} (${state === "no quorum" && votes ? `${votes.have} of ${votes.need} required votes` : state})`;
+}
+
+export function impactOnClients(nodes: readonly PlanetNode[]): string {
+  const critical = nodes.filter(({ state }) => state === "critical");
+  const served = new Set(nodes.filter(({ state }) => state === "passing" || state === "warning").flatMap(servicesOf));
+  const isServed = (service: string): boolean => served.has(service);
+  const affected = critical.flatMap(servicesOf).sort();
+  const unserved = affected.filter((service) => !isServed(service));
+  const regions = critical.filter((cluster) => servicesOf(cluster).some(isServed)).map(({ region }) => region);
+  return [
+    ...sentence("No cluster is left for", unserved),
+    ...sentence(`Rerouted in ${listed(regions.sort())}:`, affected.filter(isServed)),
+    ...(critical.length === 0 ? ["No registered cluster is critical."] : []),
+    ...sentence("Requests may fail at the edge of", downRegions(nodes)),
+  ].join(" ");
+}
+
+/** A service of another namespace is no replacement, even if it has the same name. */
+function servicesOf({ services = [], namespace = "default" }: PlanetNode): string[] {
+  return services.map((name) => (namespace === "default" ? name : `${namespace}/${name}`));
+}
+
+function sentence(beginning: string, names: readonly string[]): string[] {
+  return names.length === 0 ? [] : [`${beginning} ${listed(names)}.`];
+}

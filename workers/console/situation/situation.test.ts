@@ -1,0 +1,92 @@
+import { expect, test } from "vitest";
+import runbooks from "../../../docs/RUNBOOKS.md?raw";
+import type { PlanetNode } from "../planet.ts";
+import { faultsOf } from "./faults.ts";
+import { impactOnClients, impactOnWrites } from "./impact.ts";
+import { dueHubs, type GroupReport, type HubStatus, type Reports, reportOf, withReport } from "./reports.ts";
+import { writesOf } from "./writes.ts";
+
+const position = { latitude: 0, longitude: 0 };
+
+function hub(id: string, state = "alive", more: Partial<PlanetNode> = {}): PlanetNode {
+  return { id, kind: "hub", tier: "regional", region: id, position, state, ...more };
+}
+
+function cluster(state: string, services: string[], namespace = "default"): PlanetNode {
+  return { id: state, kind: "cluster", region: "eu", position, state, services, namespace };
+}
+
+function status(global: Partial<GroupReport> = {}, fault?: string): HubStatus {
+  const passing = { status: "healthy", details: "routine" } as const;
+  const check = fault ? ({ status: "degraded", details: `${fault}; routine` } as const) : passing;
+  const quorum = { have: 3, need: 2 };
+  return {
+    status: check.status,
+    draining: false,
+    checks: { gossip_protocol: passing, membership_protocol: passing, consensus_manager: check },
+    consensus: { global: { role: "follower", term: 1, leader: "us", voters: ["us", "eu", "ap"], quorum, ...global } },
+  };
+}
+
+function reportsOf(statuses: Record<string, HubStatus | null>): Reports {
+  return new Map(Object.entries(statuses).map(([id, one]) => [id, reportOf(one, undefined, 1_000)]));
+}
+
+test.each<[string, string, string[], Record<string, HubStatus | null>]>([
+  ["checking", "no hub was polled yet", [], {}],
+  ["unreachable", "no hub answers", ["ap"], { us: null, eu: null }],
+  ["working", "one of three voters failed", ["ap"], { us: status() }],
+  ["working", "only an older term has no leader", [], { us: status({ leader: null }), eu: status({ term: 2 }) }],
+  ["no quorum", "two voters failed after the last report", ["eu", "ap"], { us: status() }],
+  ["no leader", "the leader failed after the last report", ["us"], { eu: status() }],
+  ["storage fault", "a disk is full", [], { us: status({}, "the disk is full") }],
+])("writes are '%s' when %s", (state, _, failed, statuses) => {
+  const hubs = ["us", "eu", "ap"].map((id) => hub(id, failed.includes(id) ? "failed" : "alive"));
+  expect(writesOf(hubs, reportsOf(statuses))[0]).toMatchObject({ group: "global", state });
+});
+
+test("the operator is warned when the global group has no spare voter", () => {
+  const impact = (have: number): string =>
+    impactOnWrites([{ group: "global", state: "working", votes: { have, need: 2 } }]);
+  expect(impact(3)).toBe("Working in every scope.");
+  expect(impact(2)).toBe("Working in every scope. Global writes stop if one more voter fails.");
+});
+
+test("a draining cluster or a cluster of another namespace does not take over a service", () => {
+  const others = [cluster("warning", ["a"]), cluster("draining", ["b"]), cluster("passing", ["c"], "staging")];
+  expect(impactOnClients([cluster("critical", ["a", "b", "c"]), ...others])).toBe(
+    "No cluster is left for b, c. Rerouted in eu: a.",
+  );
+});
+
+test("a degraded hub has a reason and the time of its first report, until it fails", () => {
+  const degraded = status({}, "the disk is full");
+  const report = reportOf(degraded, reportOf(degraded, undefined, 1), 2);
+  const since = { at: 1, isExact: false };
+  expect(withReport(hub("us"), report)).toMatchObject({ state: "degraded", reason: "the disk is full", since });
+  expect(withReport(hub("us", "failed"), report).state).toBe("failed");
+});
+
+test("a lost region is one fault that dates from its first failure, and a shutdown is no fault", () => {
+  const failed = [9, 7].map((at) => hub(`eu-${at}`, "failed", { region: "eu", since: { at, isExact: true } }));
+  expect(faultsOf([hub("us", "degraded"), hub("ap", "left"), ...failed], [], [])).toMatchObject([
+    { title: "eu is down", tone: "bad", since: { at: 7 } },
+    { title: "us is degraded", tone: "doubtful" },
+  ]);
+});
+
+test("every runbook that the advice names exists", () => {
+  const states = ["failed", "unhealthy", "degraded", "unreachable", "draining"];
+  const hubs = [hub("eu", "failed"), ...states.map((state) => hub(state, state, { region: "us" }))];
+  const faults = faultsOf(hubs, [{ group: "global", state: "no quorum", votes: null }], []);
+  expect(faults).toHaveLength(7);
+  for (const { runbook } of faults) expect(runbooks).toContain(`# ${runbook}\n`);
+});
+
+test("new hubs are polled first, and healthy local followers rarely", () => {
+  const hubs = [hub("us"), ...["follower", "orphan", "new"].map((id) => hub(id, "alive", { tier: "local" }))];
+  const reports = reportsOf({ us: status(), follower: status(), orphan: status({ leader: "gone" }) });
+  expect(dueHubs(hubs, reports, 2_000)).toEqual(["new"]);
+  expect(dueHubs(hubs, reports, 6_000)).toEqual(["new", "us", "orphan"]);
+  expect(dueHubs(hubs, reports, 30_000)).toContain("follower");
+});

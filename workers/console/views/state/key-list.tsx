@@ -1,0 +1,60 @@
+/** The keys of one scope, or the eventual keys. Each list loads on its own, so a lost region delays no other list. */
+import type { VNode } from "preact";
+import { linkTo, place, said, say } from "../../address.ts";
+import { answer, api } from "../../api.ts";
+import { useLive } from "../../live.ts";
+import { Badge } from "../../parts/badge.tsx";
+import { shown } from "../../parts/json.ts";
+import { Notice } from "../../parts/notice.tsx";
+import { type Column, Table } from "../../parts/table.tsx";
+import { Waiting } from "../../parts/waiting.tsx";
+import { type KeyNow, type Source, scopeOf } from "./keys.ts";
+
+export function KeyList({ source, prefix }: { source: Source; prefix: string }): VNode {
+  const { group, consistency } = source;
+  const isEventual = consistency === "eventual";
+  const cursor = isEventual || group === (said("only") ?? "global") ? said("after") : null;
+  const query = { prefix, consistency, scope: scopeOf(group), limit: "100", ...(cursor && { cursor }) };
+  const { data, problem } = useLive(`keys ${JSON.stringify(query)}`, () => answer(api.state.$get({ query })));
+  const keys = (data?.keys ?? []) as unknown as readonly KeyNow[];
+  const nextPage = (): void =>
+    say({ after: data?.next_cursor ?? null, only: isEventual ? null : group }, { step: true });
+  return (
+    <>
+      <Notice problem={problem} />
+      {!data && !problem && <Waiting />}
+      {keys.length > 0 && (
+        <Table
+          caption={isEventual ? "Eventual keys" : `Keys of ${group}`}
+          rows={keys}
+          keyOf={({ key }) => key}
+          isSelected={({ key }) => key === said("key") && group === (said("scope") ?? "global")}
+          columns={columns(group, isEventual)}
+        />
+      )}
+      {data && keys.length === 0 && <p class="hint">{prefix === "" ? "No keys." : "No keys with this prefix."}</p>}
+      {data?.next_cursor && (
+        <button type="button" onClick={nextPage}>
+          Next 100
+        </button>
+      )}
+    </>
+  );
+}
+
+function columns(scope: string, isEventual: boolean): Column<KeyNow>[] {
+  const query = Object.fromEntries(place.value.query);
+  return [
+    { title: "Key", cell: ({ key }) => <a href={linkTo("state", { ...query, scope, key })}>{key}</a> },
+    {
+      title: "Value",
+      cell: ({ value, siblings }) =>
+        siblings ? (
+          <Badge state={`${siblings.length} concurrent values`} tone="doubtful" />
+        ) : (
+          <code class="short">{shown(value)}</code>
+        ),
+    },
+    { title: isEventual ? "Type" : "Version", isNumber: !isEventual, cell: ({ type, version }) => type ?? version },
+  ];
+}
