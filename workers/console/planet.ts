@@ -21,6 +21,7 @@ export interface Since {
 type NodeField = "id" | "kind" | "tier" | "region" | "position" | "state" | "parent" | "hub_id" | "services";
 
 export interface PlanetNode extends Pick<Topology["nodes"][number], NodeField> {
+  readonly vouched?: boolean;
   readonly since?: Since;
   readonly reason?: string | undefined;
   readonly namespace?: string | undefined;
@@ -63,7 +64,14 @@ function withEvent(node: PlanetNode): PlanetNode {
 }
 
 async function readPlanet(): Promise<Planet> {
-  const planet = await answer(api.topology.$get());
+  const { nodes, edges } = await answer(api.topology.$get());
+  // A cluster keeps its last state while no hub checks it, although it may have failed with its hub.
+  const planet = {
+    edges,
+    nodes: nodes.map((node: PlanetNode) =>
+      node.state === "passing" && node.vouched === false ? { ...node, state: "unverified" } : node,
+    ),
+  };
   if (last) noteLost(last, planet);
   last = planet;
   for (const { rtt_ms, measured, ...link } of planet.edges) {

@@ -12,6 +12,7 @@ const TONES: Readonly<Record<string, Tone>> = {
   suspect: "doubtful",
   warning: "doubtful",
   degraded: "doubtful",
+  unverified: "doubtful",
   unreachable: "doubtful",
   "storage fault": "doubtful",
   pending: "doubtful",

@@ -40,9 +40,10 @@ export function faultsOf(
 ): Fault[] {
   const hubs = nodes.filter(({ kind }) => kind === "hub");
   const down = downRegions(nodes);
-  const runs = (region: string): boolean => hubs.some((hub) => hub.region === region && !isGone(hub.state));
+  const running = new Set(hubs.filter(({ state }) => !isGone(state)).map(({ region }) => region));
+  const runs = (region: string): boolean => running.has(region);
   const faults = [
-    ...down.map((region) => regionFault(region, hubs)),
+    ...(down.length > running.size ? [isolationFault(down, hubs)] : down.map((region) => regionFault(region, hubs))),
     ...writes.filter(({ state }) => state === "no quorum" || state === "no leader").map(groupFault),
     ...hubFaults(hubs.filter(({ region }) => runs(region))),
     ...clusterFaults(nodes.filter(({ kind }) => kind === "cluster")),
@@ -64,9 +65,23 @@ function regionFault(region: string, hubs: readonly PlanetNode[]): Fault {
     title: `${region} is down`,
     since: earliest(hubs.filter((hub) => hub.region === region && hub.state === "failed")),
     advice:
-      "Point its clients to the edge of another region. If its own edge still answers, check the network between the regions. Otherwise restart it, or roll back its last deployment.",
+      "If its own edge still answers, check the network between the regions. Otherwise point its clients to another edge, then restart the region or roll back its last deployment.",
     runbook: "EdgeDown",
     link: ["map", { region }],
+  };
+}
+
+/** When most regions seem down, a partition is likelier. Sending their clients here would make the outage worse. */
+function isolationFault(down: readonly string[], hubs: readonly PlanetNode[]): Fault {
+  return {
+    tone: "bad",
+    title: `${counted(down.length, "region")} cannot be reached from here`,
+    since: earliest(hubs.filter(({ region, state }) => down.includes(region) && state === "failed")),
+    reason: down.join(", "),
+    advice:
+      "This region may be the one that is cut off. Open the console at another region's edge before you move clients or restart anything.",
+    runbook: "EdgeDown",
+    link: ["membership", {}],
   };
 }
 

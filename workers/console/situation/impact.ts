@@ -24,7 +24,10 @@ function withCause({ group, state, votes }: GroupWrites): string {
 
 export function impactOnClients(nodes: readonly PlanetNode[]): string {
   const critical = nodes.filter(({ state }) => state === "critical");
-  const served = new Set(nodes.filter(({ state }) => state === "passing" || state === "warning").flatMap(servicesOf));
+  const unverified = nodes.filter(({ state }) => state === "unverified").map(({ id }) => id);
+  const served = new Set(
+    nodes.filter(({ state }) => ["passing", "warning", "unverified"].includes(state)).flatMap(servicesOf),
+  );
   const isServed = (service: string): boolean => served.has(service);
   const affected = critical.flatMap(servicesOf).sort();
   const unserved = affected.filter((service) => !isServed(service));
@@ -33,6 +36,7 @@ export function impactOnClients(nodes: readonly PlanetNode[]): string {
     ...sentence("No cluster is left for", unserved),
     ...sentence(`Rerouted in ${listed(regions.sort())}:`, affected.filter(isServed)),
     ...(critical.length === 0 ? ["No registered cluster is critical."] : []),
+    ...sentence("Health is unknown for", unverified),
     ...sentence("Requests may fail at the edge of", downRegions(nodes)),
   ].join(" ");
 }

@@ -75,6 +75,18 @@ test("a lost region is one fault that dates from its first failure, and a shutdo
   ]);
 });
 
+test("a region that reaches few others is warned that it may be cut off itself", () => {
+  expect(faultsOf([hub("us"), hub("eu", "failed"), hub("ap", "failed")], [], [])).toMatchObject([
+    { title: "2 regions cannot be reached from here", advice: expect.stringContaining("cut off") },
+  ]);
+});
+
+test("a cluster that no hub checks is reported as unknown", () => {
+  expect(impactOnClients([{ ...cluster("unverified", ["a"]), id: "london-1" }])).toContain(
+    "Health is unknown for london-1.",
+  );
+});
+
 test("every runbook that the advice names exists", () => {
   const states = ["failed", "unhealthy", "degraded", "unreachable", "draining"];
   const hubs = [hub("eu", "failed"), ...states.map((state) => hub(state, state, { region: "us" }))];

@@ -5,7 +5,7 @@ import { RADIUS } from "./layout.ts";
 const SHAPES = ["global", "regional", "local", "cluster"] as const;
 const COLOURS = {
   good: "healthy",
-  amber: "degraded or suspect",
+  amber: "degraded or uncertain",
   bad: "failed or unhealthy",
   resting: "out of service",
 } as const;

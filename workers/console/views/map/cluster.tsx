@@ -26,6 +26,7 @@ export function ClusterDetails({ id }: { id: string }) {
                   <Badge state={data.state} /> {data.state !== "passing" && <span class="dim">{data.reason}</span>}
                 </>
               ),
+              Checks: data.vouched === false && "No hub confirms this state at present.",
               Since: data.state_since_at && <Ago at={data.state_since_at} />,
               Region: data.region,
               Hub: <a href={linkTo("map", { region: said("region"), hub: data.hub_id })}>{data.hub_id}</a>,
