@@ -151,8 +151,14 @@ describe("lock", () => {
     expect(await planet.mpreg("lock", "a", "echo", "--region", "eu-west")).toMatchObject({ code: 2, stdout: "" });
   });
 
+  test("a signal in the job's first moment reaches the job, and the lock is released", async () => {
+    expect((await planet.mpreg("lock", "early", "--", "sh", "-c", "kill $PPID; exec sleep 600")).code).toBe(143);
+    await output("lock early --timeout 0 -- true");
+  });
+
   test("the job ends when mpreg is killed", async () => {
-    const { child, ended } = await holding("killed");
+    const { child, ended, lease } = await holding("killed");
+    expect(await output(`leases show ${lease}`)).toMatch(/\nkeys +killed\n/);
     child.kill("SIGKILL");
     expect((await ended).code).toBeNull();
   });

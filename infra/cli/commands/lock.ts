@@ -56,12 +56,11 @@ async function runLocked(key: string, words: readonly string[], flags: LockFlags
   const { lease, fencingToken } = grant;
   try {
     report("acquired", { fencing_token: fencingToken, lease_id: lease });
-    const job = await Job.start(words, {
+    const job = await startJob(words, {
       MPREG_FENCING_TOKEN: String(fencingToken),
       MPREG_FENCE: `${key}@${fencingToken}`,
       MPREG_LEASE: lease,
     });
-    forwardSignals(job);
     let stopping: Promise<void> | undefined;
     const renewal = new Renewal(lock, grant, ttlMs, ({ reason, graceMs }) => {
       stopping = job.stop(graceMs);
@@ -109,11 +108,15 @@ function heldBy(key: string, holder: Holder | null): CommandError {
   return new CommandError(error, EXIT.lockHeld, { error, holder });
 }
 
-function forwardSignals(job: Job): void {
+/** The handlers come first, because a signal between the job's start and theirs would end mpreg without releasing the lock. */
+async function startJob(words: readonly string[], env: Readonly<Record<string, string>>): Promise<Job> {
+  let job: Job | undefined;
   onStopSignal(
-    (signal) => job.signal(signal),
-    () => job.signal("SIGKILL"),
+    (signal) => job?.signal(signal),
+    () => job?.signal("SIGKILL"),
   );
   // Ctrl-Z would suspend the renewals but not the job, which is outside the terminal's process group.
   process.on("SIGTSTP", () => undefined);
+  job = await Job.start(words, env);
+  return job;
 }

@@ -2,42 +2,41 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
+import type { Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CommandError, EXIT } from "../errors.ts";
 
-/** The pipe closes without a line if mpreg is killed. Nothing renews the lock then, so the job must not go on. */
-const WATCHDOG = 'read -r line || kill -s KILL -- "-$1"';
+/** Reads the job's process group, then a second line. If the pipe closes first, mpreg was killed, and nothing renews the lock. */
+const WATCHDOG = 'read -r group && { read -r line || kill -s KILL -- "-$group"; }';
 const POLL_MS = 20;
 
 export class Job {
   /** The exit code, or 128 plus the number of the signal, as a shell reports it. */
   readonly exited: Promise<number>;
   readonly #group: number;
-  readonly #watchdog: ChildProcess;
+  readonly #watchdog: Writable;
 
   static async start([file = "", ...args]: readonly string[], env: Readonly<Record<string, string>>): Promise<Job> {
-    const child = spawn(file, args, { stdio: "inherit", detached: true, env: { ...process.env, ...env } });
-    if (child.pid !== undefined) return new Job(child, child.pid);
-    const [{ code }] = (await once(child, "error")) as [NodeJS.ErrnoException];
-    if (code !== "ENOENT") throw new CommandError(`${file} cannot be executed (${code})`, EXIT.notExecutable);
-    const advice = /\s/.test(file) ? ". To run a line of shell, write sh -c before it" : "";
-    throw new CommandError(`${file}: command not found${advice}`, EXIT.notFound);
+    const watchdog = await startWatchdog();
+    try {
+      const child = spawn(file, args, { stdio: "inherit", detached: true, env: { ...process.env, ...env } });
+      if (child.pid === undefined) throw (await once(child, "error"))[0];
+      watchdog.write(`${child.pid}\n`);
+      return new Job(child, child.pid, watchdog);
+    } catch (error) {
+      watchdog.end();
+      throw notStarted(file, error as NodeJS.ErrnoException);
+    }
   }
 
-  private constructor(child: ChildProcess, group: number) {
+  private constructor(child: ChildProcess, group: number, watchdog: Writable) {
     this.#group = group;
+    this.#watchdog = watchdog;
     this.exited = new Promise((resolve) => {
       child.once("exit", (code, signal) =>
         resolve(signal === null ? (code ?? EXIT.failed) : 128 + constants.signals[signal]),
       );
     });
-    this.#watchdog = spawn("/bin/sh", ["-c", WATCHDOG, "mpreg-lock", String(group)], {
-      stdio: ["pipe", "ignore", "ignore"],
-      detached: true,
-    });
-    // A service manager signals every process of a unit, so the watchdog may end first.
-    this.#watchdog.stdin?.on("error", () => undefined);
-    this.#watchdog.once("error", ({ message }) => process.emitWarning(`the command has no watchdog: ${message}`));
   }
 
   /** False: no process of the group is left that this user may signal. */
@@ -55,6 +54,19 @@ export class Job {
     this.signal("SIGTERM");
     while (this.signal(0) && performance.now() < deadline) await sleep(POLL_MS);
     this.signal("SIGKILL");
-    this.#watchdog.stdin?.end("\n");
+    this.#watchdog.end("\n");
   }
+}
+
+async function startWatchdog(): Promise<Writable> {
+  const shell = spawn("/bin/sh", ["-c", WATCHDOG], { stdio: ["pipe", "ignore", "ignore"], detached: true });
+  await once(shell, "spawn");
+  // A service manager signals every process of a unit, so the watchdog may end first.
+  return shell.stdin.on("error", () => undefined);
+}
+
+function notStarted(file: string, { code }: NodeJS.ErrnoException): CommandError {
+  if (code !== "ENOENT") return new CommandError(`${file} cannot be executed (${code})`, EXIT.notExecutable);
+  const advice = /\s/.test(file) ? ". To run a line of shell, write sh -c before it" : "";
+  return new CommandError(`${file}: command not found${advice}`, EXIT.notFound);
 }
