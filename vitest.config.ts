@@ -4,6 +4,8 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 /** Begin with the longest: on two cores a file that takes a minute would otherwise run alone at the end. */
 const LONGEST = ["/test/simulation/", "/test/exploration/", "/test/deploy/", "/test/hubs/"];
 
+const PURE = ["hub-core/**/*.test.ts", "test/{simulation,exploration,linearizability}/**/*.test.ts"];
+
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification): number => {
@@ -16,7 +18,20 @@ class LongestFirst extends BaseSequencer {
 
 export default defineConfig({
   test: {
-    include: ["**/*.test.ts"],
+    projects: [
+      {
+        extends: true,
+        // Pure code leaves nothing behind, so its files can share a process and what V8 has compiled. Node loads the modules itself,
+        // because Vite's module runner makes each use of an import a call of a getter, and that slows simulations down.
+        test: {
+          name: "pure",
+          include: PURE,
+          isolate: false,
+          experimental: { viteModuleRunner: false, nodeLoader: false },
+        },
+      },
+      { extends: true, test: { name: "isolated", include: ["**/*.test.ts"], exclude: PURE } },
+    ],
     exclude: ["**/node_modules/**", ".mpreg/**"],
     // One core is left idle by default: on a machine of two that is half of it.
     maxWorkers: "100%",
