@@ -1,4 +1,5 @@
 /** Three hubs, each a process of its own in a region of its own, and a service that they know. */
+import { rm } from "node:fs/promises";
 import type { Answer, Question } from "../planet/local-planet.ts";
 import { until } from "../planet/local-planet.ts";
 import { type Node, NodeProcesses } from "../planet/node-process.ts";
@@ -55,6 +56,19 @@ export class HubProcesses implements Edges {
     const node = this.#nodes.get(region);
     node?.process.kill("SIGKILL");
     await node?.ended;
+  }
+
+  /** Deletes everything that the hub has stored. It must not be running. */
+  async erase(region: string): Promise<void> {
+    await rm(`${this.#processes.directory}/${region}`, { recursive: true });
+  }
+
+  /** A test message records when it was started, by the clock of its hub. */
+  async clockOf(region: string): Promise<number> {
+    const path = "/api/gossip/test-message";
+    const started = await this.call(region, path, { method: "POST", body: {} });
+    const { body } = await this.call(region, `${path}/${(started.body as { readonly message_id: string }).message_id}`);
+    return Date.parse((body as { readonly started_at: string }).started_at);
   }
 
   async call(region: string | null, path: string, question: Question = {}): Promise<Answer> {

@@ -3,7 +3,6 @@
  * that clients can reach.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,8 +18,6 @@ const BEFORE_MS = 5_000;
 const LASTS_MS = 15_000;
 const AFTER_MS = 20_000;
 const SHOWN = 8;
-/** Debian's package libfaketime. */
-const FAKE_TIME = "/usr/lib/x86_64-linux-gnu/faketime/libfaketimeMT.so.1";
 
 interface Disaster {
   cause(): Promise<unknown>;
@@ -35,10 +32,12 @@ const table: Record<string, ReturnType<typeof seenOf>> = {};
 const wanted = process.argv.slice(2);
 
 await onHubs("a hub", (hubs) => lose(hubs, "eu-west"));
-if (existsSync(FAKE_TIME)) {
-  await onHubs("a clock 5 s ahead", (hubs) => changeClock(hubs, "eu-west", "+5s"));
-  await onHubs("a clock 60 s ahead", (hubs) => changeClock(hubs, "eu-west", "+60s"));
-} else console.log("a wrong clock: not measured, as libfaketime is not installed");
+await onHubs("a disk", (hubs) => ({
+  cause: () => kill(hubs, "eu-west"),
+  end: () => hubs.erase("eu-west").then(() => revive(hubs, "eu-west")),
+}));
+await onHubs("a clock 5 s ahead", (hubs) => changeClock(hubs, "eu-west", 5));
+await onHubs("a clock 60 s ahead", (hubs) => changeClock(hubs, "eu-west", 60));
 await onPlanet("a region", async (planet) => lose(planet, (await followers(planet))[0] as string));
 await onPlanet("the leader's region", async (planet) => lose(planet, await leadingRegion(planet, "eu-west")));
 await onPlanet("a link", async (planet) => {
@@ -61,7 +60,7 @@ if (process.getuid?.() === 0) {
     return { cause: async () => fill(filler), end: () => rm(filler) };
   };
   await onPlanet("a full disk", fillDisk, mountSmallDisk);
-} else console.log("a full disk: not measured, as only root can mount a small one");
+} else console.log("a full disk: not measured, because only root can mount a small one");
 console.table(table);
 
 async function onHubs(name: string, disaster: (hubs: HubProcesses) => Disaster): Promise<void> {
@@ -126,15 +125,20 @@ async function revive(killable: Killable, region: string): Promise<void> {
   unreachable.delete(region);
 }
 
-/** For its process alone. */
-function changeClock(hubs: HubProcesses, region: string, offset: string): Disaster {
+/** Restarts one hub with a clock that is ahead, and later with the right one. */
+function changeClock(hubs: HubProcesses, region: string, aheadSeconds: number): Disaster {
   const restartWith = async (env: Readonly<Record<string, string>>): Promise<void> => {
     await kill(hubs, region);
     hubs.environment = env;
     await revive(hubs, region);
   };
   return {
-    cause: () => restartWith({ LD_PRELOAD: FAKE_TIME, FAKETIME: offset }),
+    async cause() {
+      const preload = `--import=${import.meta.resolve("./wrong-clock.ts")}`;
+      await restartWith({ NODE_OPTIONS: preload, CLOCK_AHEAD_MS: String(aheadSeconds * 1_000) });
+      const aheadMs = (await hubs.clockOf(region)) - Date.now();
+      if (!(aheadMs > (aheadSeconds * 1_000) / 2)) throw new Error(`the hub's clock is only ${aheadMs} ms ahead`);
+    },
     end: () => restartWith({}),
   };
 }
