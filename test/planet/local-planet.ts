@@ -72,9 +72,11 @@ export interface Question {
 export class LocalPlanet {
   readonly topology: string;
   readonly stateDir: string;
+  readonly #command: string;
   #state: PlanetState | null = null;
 
-  private constructor(topology: string, stateDir: string) {
+  private constructor(topology: string, stateDir: string, command = COMMAND) {
+    this.#command = command;
     this.topology = topology;
     this.stateDir = stateDir;
   }
@@ -82,6 +84,11 @@ export class LocalPlanet {
   /** Not started yet. */
   static async at(topology: string): Promise<LocalPlanet> {
     return new LocalPlanet(topology, await mkdtemp(join(tmpdir(), "mpreg-planet-")));
+  }
+
+  /** The same topology and state directory, run by another version of the `mpreg` command. */
+  runBy(command: string): LocalPlanet {
+    return new LocalPlanet(this.topology, this.stateDir, command);
   }
 
   get state(): PlanetState {
@@ -117,7 +124,10 @@ export class LocalPlanet {
   /** The same, for a command that a test observes or signals while it runs. */
   background(...args: readonly string[]): RunningCommand {
     const endOfFlags = args.includes("--") ? args.indexOf("--") : args.length;
-    const child = spawn(process.execPath, [COMMAND, ...args.toSpliced(endOfFlags, 0, "--state-dir", this.stateDir)]);
+    const child = spawn(process.execPath, [
+      this.#command,
+      ...args.toSpliced(endOfFlags, 0, "--state-dir", this.stateDir),
+    ]);
     const printed = { stdout: "", stderr: "" };
     for (const stream of ["stdout", "stderr"] as const)
       child[stream].setEncoding("utf8").on("data", (text: string) => {
