@@ -9,7 +9,7 @@ import { LocalPlanet } from "../planet/local-planet.ts";
 import { memoryOf, type Sample } from "./memory.ts";
 import { KINDS, type Made, type Rates, SteadyRequests } from "./steady-requests.ts";
 
-const TOPOLOGY = join(import.meta.dirname, "../../infra/topologies/planet.yaml");
+const TOPOLOGY = join(import.meta.dirname, "five-regions.yaml");
 const RATES: Rates = { route: 100, "proxied read": 50, write: 20, "linearizable read": 20, heartbeat: 50 };
 const IS_DEAD_MS = 15_000;
 /** Between the return of a region and the death of the next. */
