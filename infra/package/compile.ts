@@ -65,8 +65,8 @@ export async function compilePrograms(): Promise<void> {
     splitting: true,
     banner: { js: REQUIRE },
     alias: { "node:sqlite": "./infra/package/sqlite.js" },
-    // esbuild has a native part. Only a clone loads vite.
-    external: ["esbuild", "vite"],
+    // esbuild has a native part. Only a clone loads vite. undici would slow down every start on Node 20.
+    external: ["esbuild", "vite", "undici"],
   });
 }
 
