@@ -60,9 +60,15 @@ describe.each(PAGES)("%s", (page) => {
     expect(named.filter((script) => !Object.hasOwn(scripts, script))).toEqual([]);
   });
 
+  // Anybody could publish a package under these names.
+  test("never lets npm or npx download mpreg by name", () => {
+    const byName = /\b(?:npx|npm (?:exec|install|i|add))(?: (?!--no-install)-\S+)* mpreg(?!@file:)\b.*/g;
+    expect(readFileSync(join(root, page), "utf8").match(byName)).toBeNull();
+  });
+
   test("marks blocks as `sh elsewhere` that need more than a planet", () => {
     const here = shellSteps(page).filter(({ failures }) => failures !== null);
-    expect(here.filter(({ text }) => /\bnpm |\bnpx (?!mpreg )/.test(text)).map(({ at }) => at)).toEqual([]);
+    expect(here.filter(({ text }) => /\bnp[mx] /.test(text)).map(({ at }) => at)).toEqual([]);
   });
 });
 

@@ -10,10 +10,8 @@ export interface Outcome {
   readonly failures: number;
 }
 
-/** `npx mpreg` takes the command of this repository, wherever the shell stands; a watch, which never ends, ends. */
-const NPX = `#!/bin/sh
-[ "$1" = mpreg ] || { echo "only npx mpreg is here" >&2; exit 127; }
-shift
+/** `mpreg` is the command of this repository, wherever the shell stands; a watch, which never ends, ends. */
+const COMMAND = `#!/bin/sh
 case "$1 $2" in "state watch" | "watch "*) timeout 3 "$NODE" "$MPREG" "$@"; [ $? = 124 ] ;; *) exec "$NODE" "$MPREG" "$@" ;; esac
 `;
 
@@ -35,8 +33,8 @@ export class ReadersShell {
 
   /** In `directory`, where `.mpreg` is the planet's state. `wrapper` is a command that runs the shell. */
   static async open(directory: string, wrapper: readonly string[] = []): Promise<ReadersShell> {
-    await writeFile(join(directory, "npx"), NPX);
-    await chmod(join(directory, "npx"), 0o755);
+    await writeFile(join(directory, "mpreg"), COMMAND);
+    await chmod(join(directory, "mpreg"), 0o755);
     // What HTTP calls a failure is one here as well.
     await writeFile(join(directory, ".curlrc"), "fail-with-body\nsilent\n");
     const env = {

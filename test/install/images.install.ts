@@ -1,6 +1,5 @@
 /** The Dockerfile's images and the systemd units. */
 import { spawnSync } from "node:child_process";
-import { randomUUID } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
@@ -23,7 +22,6 @@ describe.runIf(process.platform === "linux" && process.getuid?.() === 0)("in cle
     await runBuildStage(project, inject("checkout"));
     node = await buildImage(project, inject("checkout"), "node");
     agent = await buildImage(project, inject("checkout"), "agent");
-    node.variables.push(`JWT_SECRET_KEY=${randomUUID()}`);
     const port = await freePort();
     url = `http://127.0.0.1:${port}`;
     await project.write("node/etc/mpreg/node.yaml", nodeFile(port));
@@ -38,9 +36,7 @@ describe.runIf(process.platform === "linux" && process.getuid?.() === 0)("in cle
     expect((await stat(join(node.root, "var/lib/mpreg/.mpreg"))).uid).toBe(1000);
     expect(await statusOf(`${url}/console/`)).toBe(200);
 
-    const token = await project.run(
-      `${node.exec(["mpreg", "token", "--config", "/etc/mpreg/node.yaml", "--role", "operator"])} 2>/dev/null`,
-    );
+    const token = await project.run(`${node.exec(["mpreg", "token", "--role", "operator"])} 2>/dev/null`);
     await project.write("agent/etc/mpreg/cluster.yaml", `${CLUSTER_FILE}edges: ["${url}"]\ntoken: ${token}`);
     background(project, agent.run());
     await expect.poll(() => health(agent)).toBe(0);

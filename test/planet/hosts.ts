@@ -14,7 +14,6 @@ const PATIENCE_MS = 90_000;
 const ip = (...args: string[]): string => execFileSync("ip", args, { encoding: "utf8" });
 
 const PROGRAMS: Readonly<Record<string, string>> = {
-  mpreg: 'exec "$NODE" "$MPREG" "$@"',
   // The hosts' directories are siblings, and no host runs sshd.
   scp: `to=\${!#}; cp "\${@:1:$#-1}" "../\${to%%[.:]*}"`,
 };
