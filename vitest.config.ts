@@ -2,7 +2,7 @@ import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
 /** Begin with the longest: on two cores a file that takes a minute would otherwise run alone at the end. */
-const LONGEST = ["/test/simulation/", "/test/exploration/", "/test/deploy/", "/test/hubs/"];
+const LONGEST = ["/test/simulation/", "/test/exploration/", "/test/hubs/"];
 
 const PURE = ["hub-core/**/*.test.ts", "test/{simulation,exploration,linearizability}/**/*.test.ts"];
 

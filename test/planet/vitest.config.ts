@@ -3,7 +3,7 @@ import { defineConfig } from "vitest/config";
 /** One after the other: each planet is a dozen processes. */
 export default defineConfig({
   test: {
-    include: ["test/planet/*.planet.ts"],
+    include: ["test/{planet,deploy}/*.planet.ts"],
     fileParallelism: false,
     // Each condition has a deadline of its own and says what it waited for. A test waits for several, one after the other.
     testTimeout: 300_000,
