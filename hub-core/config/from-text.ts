@@ -75,7 +75,7 @@ const SWITCHES: Readonly<Record<string, boolean>> = {
 };
 
 /** In any letter case and with either separator: `INFO`, `topology-aware`. */
-function optionNamed<T>(typed: string, options: readonly T[]): T | undefined {
+export function optionNamed<T>(typed: string, options: readonly T[]): T | undefined {
   return options.find((option) => unified(String(option)) === unified(typed));
 }
 

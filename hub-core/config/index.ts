@@ -10,6 +10,7 @@ export {
   writtenFederation,
 } from "./federation-file.ts";
 export { type FileKind, fileKind } from "./file-kind.ts";
+export { optionNamed } from "./from-text.ts";
 export { hotSettings } from "./hot-settings.ts";
 export type * from "./hub-config.ts";
 export { hubConfigOf, hubIdentity } from "./hub-configs.ts";

@@ -201,3 +201,16 @@ test("the document and its page are open, and the page lists every operation", a
   const page = await (await edge.send("/docs")).text();
   for (const { path } of operations) expect(page).toContain(path);
 });
+
+test.each([
+  ["/api/route?service=checkout&strategy=", "Least-Loaded"],
+  ["/api/clusters?state=", "PASSING"],
+  ["/api/state?consistency=", "Eventual"],
+  ["/api/consensus/proposals?state=", "Active"],
+  ["/sd/prometheus?kind=", "HUB"],
+])("%s%s is accepted in any letter case, and another word is refused", async (path, value) => {
+  const fresh = await startEdge();
+  await fresh.send("/api/clusters", { method: "POST", role: "operator", body: JSON.stringify(REGISTRATION) });
+  expect((await fresh.send(`${path}${value}`, { role: "viewer" })).status).toBe(200);
+  expect((await fresh.send(`${path}${value}x`, { role: "viewer" })).status).toBe(400);
+});

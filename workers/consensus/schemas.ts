@@ -1,7 +1,7 @@
 import { z } from "@hono/zod-openapi";
 import { MAX_PROPOSAL_MS } from "../../hub-core/consensus/limits.ts";
 import { PROPOSAL_KINDS, VOTES } from "../../hub-core/wire/log.ts";
-import { anyJson, cursorSchema, idSchema, limitSchema } from "../http/index.ts";
+import { anyJson, choice, cursorSchema, idSchema, limitSchema } from "../http/index.ts";
 import { keySchema } from "../state/index.ts";
 
 const REASON_LENGTH = 256;
@@ -33,7 +33,7 @@ export const createProposalSchema = z
       description:
         "global, or a region. When not given: global; under /hubs/{hub_id} the region, where that hub is no member of global",
     }),
-    kind: z.enum(PROPOSAL_KINDS).openapi({
+    kind: choice(PROPOSAL_KINDS).openapi({
       description: "write: decided by the acknowledgements of the hubs. ballot: by their votes",
     }),
     key: keySchema,
@@ -80,7 +80,7 @@ export const proposalSchema = z
   .openapi("Proposal");
 
 export const proposalsQuerySchema = z.object({
-  state: z.enum(["active", "decided"]).optional(),
+  state: choice(["active", "decided"]).optional(),
   group: idSchema.optional().openapi({ description: "Of this group only, whichever hubs it takes to ask" }),
   limit: limitSchema,
   cursor: cursorSchema,
@@ -91,7 +91,7 @@ export const proposalPageSchema = z
   .openapi("ProposalPage");
 
 export const voteSchema = z
-  .strictObject({ vote: z.enum(VOTES), reason: z.string().min(1).max(REASON_LENGTH).optional() })
+  .strictObject({ vote: choice(VOTES), reason: z.string().min(1).max(REASON_LENGTH).optional() })
   .openapi("Vote");
 
 export const votesQuerySchema = z.object({

@@ -5,7 +5,7 @@ import { answered, type Reply } from "../../hub-core/common/problem.ts";
 import type { RegionId } from "../../hub-core/common/types.ts";
 import { refusalOfRevoked, requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { choice, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask } from "../hubs/index.ts";
 import { TARGET_KINDS, type TargetGroup, targetAt } from "./targets.ts";
 
@@ -18,7 +18,7 @@ const getTargets = createRoute({
   summary: "Edges, hubs and clusters, for Prometheus' HTTP service discovery",
   description: "An edge has the metrics of all hubs of its region: scrape `kind=edge`, or `kind=hub`, and not both.",
   middleware: requires("viewer"),
-  request: { query: z.object({ kind: z.enum(TARGET_KINDS).optional() }) },
+  request: { query: z.object({ kind: choice(TARGET_KINDS).optional() }) },
   responses: {
     200: {
       description: "Targets with their labels",

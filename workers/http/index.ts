@@ -1,6 +1,7 @@
 export { coordinatesSchema, httpUrlSchema, idSchema } from "../../hub-core/common/input-schemas.ts";
 export { anyJson, boundedJson, jsonBytes, jsonFault } from "../../hub-core/common/json-value.ts";
 export { bodyLimit, refuseLarge } from "./body-limit.ts";
+export { choice } from "./choice.ts";
 export { clientOf, clientRefusal } from "./client-rate.ts";
 export { crossOrigin } from "./cross-origin.ts";
 export { DEFECT, failed, notFound } from "./errors.ts";

@@ -1,8 +1,9 @@
 import { z } from "@hono/zod-openapi";
 import { LOG_LEVELS } from "../../hub-core/common/log-events.ts";
+import { choice } from "../http/index.ts";
 
 export const logQuerySchema = z.object({
-  level: z.enum(LOG_LEVELS).default("debug").openapi({ description: "The lowest level to return" }),
+  level: choice(LOG_LEVELS).default("debug").openapi({ description: "The lowest level to return" }),
   after: z
     .string()
     .regex(/^[\da-f]{8}\.\d{1,15}$/, "the position of an earlier answer")

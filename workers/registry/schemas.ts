@@ -1,7 +1,7 @@
 import { z } from "@hono/zod-openapi";
 import { TIERS } from "../../hub-core/common/types.ts";
 import { CLUSTER_STATES, MEMBER_STATES } from "../../hub-core/wire/catalog.ts";
-import { coordinatesSchema, idSchema } from "../http/index.ts";
+import { choice, coordinatesSchema, idSchema } from "../http/index.ts";
 
 export const registeredSchema = z
   .looseObject({ cluster_id: z.string(), hub_id: z.string(), catalog_version: z.int(), ttl_ms: z.number().nullable() })
@@ -42,7 +42,7 @@ export const clusterSchema = z
 export const clusterFiltersSchema = z.object({
   service: idSchema.optional(),
   region: idSchema.optional(),
-  state: z.enum(CLUSTER_STATES).optional(),
+  state: choice(CLUSTER_STATES).optional(),
   tag: idSchema.optional(),
   namespace: idSchema.optional(),
   limit: z

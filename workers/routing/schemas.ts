@@ -2,7 +2,7 @@ import { z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE, TIERS } from "../../hub-core/common/types.ts";
 import { versionRange } from "../../hub-core/common/version-range.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, POSITION_SOURCES, SELECTED_BY, STRATEGIES } from "../../hub-core/routing/index.ts";
-import { coordinatesSchema, idSchema } from "../http/index.ts";
+import { choice, coordinatesSchema, idSchema } from "../http/index.ts";
 
 /** A number in a query string, as programs write their own: `0.10000000000000001`, `1e-7`. An empty value is a mistake, not a zero. */
 const number = z
@@ -58,7 +58,7 @@ export const routeQuerySchema = z
     limit: wholeNumber.pipe(z.int().min(1).max(MAX_LIMIT)).default(3).openapi({ type: "integer" }),
     max_age_ms: wholeNumber.pipe(z.int().min(0)).optional().openapi({ type: "integer" }),
     explain: z.enum(["0", "1"]).default("0"),
-    strategy: z.enum(STRATEGIES).default("best"),
+    strategy: choice(STRATEGIES).default("best"),
   })
   .refine(({ lat, lon }) => (lat === undefined) === (lon === undefined), {
     path: ["lat"],

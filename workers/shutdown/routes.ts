@@ -2,7 +2,7 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { idempotencyHeader, json, mayBeEmpty, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { choice, idempotencyHeader, json, mayBeEmpty, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { writeOptions } from "../hubs/index.ts";
 
 const shutdownSchema = z
@@ -18,7 +18,7 @@ const shutdownSchema = z
 
 /** Not in the body, where older builds refuse unknown fields. They always keep a drain. */
 const shutdownQuery = z.object({
-  keep_drain: z.enum(["true", "false"]).optional().openapi({
+  keep_drain: choice(["true", "false"]).optional().openapi({
     description: "true: a drained hub is still drained at its next start. By default it accepts work again",
   }),
 });

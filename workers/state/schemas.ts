@@ -1,13 +1,13 @@
 import { z } from "@hono/zod-openapi";
 import { VALUE_BYTES } from "../../hub-core/wire/log.ts";
-import { anyJson, cursorSchema, idSchema, limitSchema } from "../http/index.ts";
+import { anyJson, choice, cursorSchema, idSchema, limitSchema } from "../http/index.ts";
 import { prefixSchema, scopeSchema } from "./keys.ts";
 import { fenceSchema } from "./preconditions.ts";
 
 const version = z.int().min(1).openapi({ description: "Of the key: goes up with each write" });
 const revision = z.int().min(0).openapi({ description: "Of the group: goes up with each change of any key" });
 
-const strength = z.enum(["strong", "eventual"]).default("strong").openapi({
+const strength = choice(["strong", "eventual"]).default("strong").openapi({
   description: "strong: agreed by the group of the scope. eventual: applied here at once, merged everywhere",
 });
 
@@ -26,7 +26,7 @@ export const putBodySchema = anyJson.meta({
 });
 
 export const getQuerySchema = z.object({
-  consistency: z.enum(["linearizable", "stale", "eventual"]).optional().openapi({
+  consistency: choice(["linearizable", "stale", "eventual"]).optional().openapi({
     description:
       "linearizable: sees every write that was answered before. stale: what this hub has heard. eventual: the eventual key. When not given: linearizable. Where there is no strong key by that name the eventual one is the answer, unless linearizable is asked for",
   }),
@@ -35,8 +35,7 @@ export const getQuerySchema = z.object({
 
 export const listQuerySchema = z.object({
   prefix: prefixSchema,
-  consistency: z
-    .enum(["linearizable", "stale", "eventual"])
+  consistency: choice(["linearizable", "stale", "eventual"])
     .default("linearizable")
     .openapi({ description: "Of which keys, and how fresh" }),
   scope: scopeSchema,
