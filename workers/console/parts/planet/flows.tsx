@@ -14,9 +14,9 @@ export interface Flow {
   readonly isChosen?: boolean;
 }
 
-export function Flows({ flows, layout }: { flows: readonly Flow[]; layout: Layout }) {
+export function Flows({ flows, layout, within }: { flows: readonly Flow[]; layout: Layout; within: string }) {
   return (
-    <g class="flows">
+    <g class="flows" clip-path={within}>
       {flows.map(({ key, from, to, path = [], weight, isChosen = true }) => {
         const stops = [...path, to].flatMap((id) => layout.marks.get(id) ?? []).map((mark) => layout.endOf(mark));
         const ends = [{ place: from, at: layout.pointOf(from) }, ...stops];

@@ -83,7 +83,7 @@ export function PlanetMap({
             </clipPath>
             <Roads roads={roads} layout={layout} within={`url(#${edge})`} />
             <Nodes planet={planet} layout={layout} selected={selected} />
-            <Flows flows={flows} layout={layout} />
+            <Flows flows={flows} layout={layout} within={`url(#${edge})`} />
             <Names roads={roads} layout={layout} region={region} down={downRegions(planet.nodes)} />
             {pin && <Pin at={layout.pointOf(pin)} />}
           </svg>
