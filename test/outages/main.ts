@@ -12,7 +12,8 @@ import { type Edges, type Rates, SteadyRequests } from "../soak/steady-requests.
 import { HubProcesses } from "./hub-processes.ts";
 import { failures, type Kill, reasonsOf, seenOf } from "./measured.ts";
 
-const TOPOLOGY = join(import.meta.dirname, "../planet/three-regions.yaml");
+/** Its global group keeps enough votes whichever region is lost. */
+const TOPOLOGY = join(import.meta.dirname, "../soak/five-regions.yaml");
 const RATES: Rates = { route: 10, "proxied read": 10, write: 10, "linearizable read": 10, heartbeat: 10 };
 const BEFORE_MS = 5_000;
 const LASTS_MS = 15_000;
@@ -145,7 +146,7 @@ function changeClock(hubs: HubProcesses, region: string, aheadSeconds: number): 
 
 /** Small enough to be filled at once. Only root can mount one. */
 function mountSmallDisk(directory: string): void {
-  execFileSync("mount", ["-t", "tmpfs", "-o", "size=100m", "tmpfs", directory]);
+  execFileSync("mount", ["-t", "tmpfs", "-o", "size=256m", "tmpfs", directory]);
 }
 
 /** Until there is no space left. */
