@@ -22,7 +22,9 @@ export function mistakeIn({ clusterId, region }: ClusterRegistration, around: Su
     );
   }
   if (region === undefined) return null;
-  const regions = new Set([self.region, ...catalog.regions(), ...config.seeds.map((hub) => hub.region)]);
+  // A hub that has just started knows other regions only from the federation file.
+  const configured = [self, ...config.seeds, ...config.above].map((hub) => hub.region);
+  const regions = new Set([...configured, ...catalog.regions()]);
   if (regions.has(region)) return null;
   const known = [...regions].sort();
   const detail = `No hub of the federation is in a region named ${region}. Known: ${known.join(", ")}. Without a region, the nearest hub's is taken.`;
