@@ -94,7 +94,7 @@ export function namedVariables(text: string, nesting = 0): NamedVariable[] {
 }
 
 /** The notations of templates, shells and PowerShell. */
-const FOREIGN = /\{\{[^{}]*\}\}|<%[\w\s.$|'"()=-]*%>|#\{\s*[\w.]+\s*\}|\$\([\w. /-]+\)|(?<!\$)\$env:\w+/i;
+const FOREIGN = /\{\{[^{}]*\}\}|<%[\w\s.,:$@|'"()[\]=-]*%>|#\{\s*[\w.]+\s*\}|\$\([\w. /-]+\)|(?<!\$)\$env:\w+/i;
 /** Notations that are placeholders only as the whole value, because a passphrase may contain it: `$(< key.txt)`, `%KEY%`, `@KEY@`, `<your-key>`. */
 const FOREIGN_WHOLE = /^(?:\$\(.+\)|([%@]|__)[A-Z][A-Z0-9_]*\1|<[A-Za-z]+(?:[ _-][A-Za-z]+)+>)$/s;
 
