@@ -37,7 +37,7 @@ export function renderDocs(document: ApiDocument): string {
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">
 <title>${escapeHtml(title)}</title><style>${DOCS_STYLE}</style></head>
 <body><h1>${escapeHtml(title)} <small>${escapeHtml(version)}</small></h1>
-<p>${escapeHtml(description ?? "")}</p><p>The full reference is <a href="/openapi.json">openapi.json</a>.</p>
+<p>${escapeHtml(description ?? "")}</p><p>The full reference is <a href="openapi.json">openapi.json</a>.</p>
 ${sections.join("\n")}
 </body></html>
 `;

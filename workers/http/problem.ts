@@ -57,6 +57,7 @@ const PATHS: Readonly<Record<string, string>> = {
   invalid_decision: "value",
   key_invalid: "param.key",
   maintenance_over: "ends_at",
+  path_invalid: "path",
   region_unknown: "region",
   too_many_parameters: "query",
 };

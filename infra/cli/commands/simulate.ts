@@ -128,7 +128,7 @@ function told({ moves, filled, unserved, latency_ms: { before, after } }: Conseq
         ),
     ...notes(moves).map((note) => wrapped(note, width, "  ")),
     "",
-    `round trip: ${ms(before.mean)} on average, within ${ms(before.p95)} for 95 %; then ${ms(after.mean)} and ${ms(after.p95)}`,
+    `round trip: mean ${ms(before.mean)} → ${ms(after.mean)}, p95 ${ms(before.p95)} → ${ms(after.p95)}`,
   ];
   const full = filled.filter(({ overloaded }) => overloaded);
   if (full.length > 0)

@@ -162,6 +162,8 @@ async function startDetached(
     const isSettled = state?.ready === true || state?.without_quorum !== undefined;
     const lines = (await readFile(logFile, "utf8")).split("\n").slice(0, -1);
     if (isSettled && state.supervisor.pid === child.pid) {
+      // The last steps, without the supervisor's own announcement.
+      for (const line of lines.slice(shown)) if (/^ *[\d.]+ s /.test(line)) step(line);
       child.unref();
       return state;
     }
