@@ -32,7 +32,7 @@ test("simulate says who would go where, who would be full, and for whom there is
   });
   for (const words of [
     "par-1 75%, fra-1 25%",
-    "then 12 ms",
+    "mean 4 ms → 12 ms",
     "Clusters with nearly the same score share clients by weight and free capacity.",
     "full: par-1 40% → 97%",
     "no room anywhere for 12 requests",
