@@ -22,6 +22,7 @@ export function fetchFault(error: unknown): CheckFault | null {
   const { cause } = error instanceof Error ? error : {};
   if (!(cause instanceof Error && "code" in cause)) return null;
   const code = String(cause.code);
-  if (code.startsWith("HPE_")) return "not_http";
+  // Some versions of Node leave the code of a parser error undefined.
+  if (code.startsWith("HPE_") || cause.name === "HTTPParserError") return "not_http";
   return FAULTS[code] ?? (code.startsWith("ERR_SSL_") ? "tls_failed" : "failed");
 }

@@ -2,6 +2,7 @@
 import { Edges } from "../../client/edges.ts";
 import { type Problem, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
+import { fetchFault } from "../agent/fetch-fault.ts";
 import { CommandError, EXIT } from "./errors.ts";
 import type { Target } from "./target.ts";
 
@@ -54,8 +55,12 @@ export async function call(
 }
 
 function silent({ url }: Target, { cause }: UnreachableError): CommandError {
+  if (url.startsWith("http:") && fetchFault(cause) === "not_http")
+    return new CommandError(
+      `${url} does not answer in plain HTTP. If it serves TLS, use ${url.replace("http:", "https:")}`,
+    );
   return new CommandError(
-    `${url} does not answer (${reasonOf(cause)}): check with npx mpreg network-test --target ${url}`,
+    `${url} does not answer (${reasonOf(cause)}): check with npx --no-install mpreg network-test --target ${url}`,
   );
 }
 
@@ -118,7 +123,7 @@ export function problemError({ status, body }: ApiAnswer): CommandError {
     lines.push(`  the same again, applied once in any case: --idempotency-key ${problem.idempotency_key}`);
   if (status === 401 || problem.code === "forbidden") {
     const [, role = "operator"] = /\bthe role (\w+)/.exec(reason) ?? [];
-    lines.push(`  give a token that may: --token, MPREG_TOKEN, or npx mpreg token --role ${role}`);
+    lines.push(`  give a token that may: --token, MPREG_TOKEN, or npx --no-install mpreg token --role ${role}`);
   }
   return new CommandError(lines.join("\n"), undefined, body);
 }

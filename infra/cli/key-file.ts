@@ -50,7 +50,7 @@ function fromPem(text: string, file: string, command: string): PrivateKey {
   if (labels.includes("ENCRYPTED PRIVATE KEY") || /^Proc-Type: 4,ENCRYPTED/m.test(pem))
     throw refused(
       file,
-      `is encrypted. Decrypt it into a pipe, so that no copy stays: openssl pkey -in ${quoted(file)} | npx mpreg ${command} /dev/stdin`,
+      `is encrypted. Decrypt it into a pipe, so that no copy stays: openssl pkey -in ${quoted(file)} | npx --no-install mpreg ${command} /dev/stdin`,
     );
   if (labels.includes("OPENSSH PRIVATE KEY")) throw refused(file, `is in the format of ssh-keygen. ${newKey()}`);
   const key = keyOrNull(() => createPrivateKey(pem));

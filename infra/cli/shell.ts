@@ -1,9 +1,12 @@
 /** Command lines for people to paste. */
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
 
-/** `npx mpreg …` for the planet whose state is in `stateDir`, as the user named it. */
+/**
+ * A command for the planet whose state is in `stateDir`, as the user named it. A clone has no `mpreg` on the PATH, so it needs npx.
+ * Without `--no-install`, npx in another directory would download whatever is published under that name.
+ */
 export function mpregLine(args: string, stateDir: string): string {
-  return `npx mpreg ${args}${stateDir === DEFAULT_STATE_DIR ? "" : ` --state-dir ${quoted(stateDir)}`}`;
+  return `npx --no-install mpreg ${args}${stateDir === DEFAULT_STATE_DIR ? "" : ` --state-dir ${quoted(stateDir)}`}`;
 }
 
 export function quoted(text: string): string {

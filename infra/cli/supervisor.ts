@@ -14,7 +14,7 @@ export async function control<T>(url: string, key: string, method: string, body?
     });
   } catch (error) {
     throw new CommandError(
-      `the planet's supervisor does not answer (${reasonOf(error)}): npx mpreg stop cleans up, npx mpreg start begins anew`,
+      `the planet's supervisor does not answer (${reasonOf(error)}): npx --no-install mpreg stop cleans up, npx --no-install mpreg start begins anew`,
     );
   }
   const answer = (await response.json()) as T & { error?: string };

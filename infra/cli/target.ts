@@ -3,11 +3,12 @@ import { type Command, Option } from "commander";
 import { typedValue } from "../../hub-core/common/typed-value.ts";
 import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
-import { ownToken, type Role } from "../local/tokens.ts";
-import { localNode } from "../node/node-access.ts";
+import type { Role } from "../local/tokens.ts";
+import { localNode, nodeToken } from "../node/node-access.ts";
 import type { Access } from "../rollout/hub-duties.ts";
 import { CommandError, usageError } from "./errors.ts";
 import { regionNamed } from "./parse-name.ts";
+import { mpregLine } from "./shell.ts";
 import { edgeUrl } from "./web-address.ts";
 
 export interface TargetOptions {
@@ -37,7 +38,7 @@ export function tokenOption(description: string): Option {
     const name = originOf(typed, "--token", "MPREG_TOKEN");
     const token = typedValue(typed, "token");
     if (!token.ok) throw usageError(`${name} ${token.reason}`);
-    if (token.value === "") throw usageError(`${name} is empty: npx mpreg token prints one`);
+    if (token.value === "") throw usageError(`${name} is empty: npx --no-install mpreg token prints one`);
     return token.value;
   });
 }
@@ -75,13 +76,14 @@ export async function resolveTarget(options: TargetOptions, role: Role): Promise
   return { url: regionOf(state, options.region).url, token };
 }
 
-/** Null when a planet is meant, or no node runs from the state directory. */
+/** Null when a planet is meant, or no node has run from the state directory. */
 async function nodeTarget({ stateDir, region, token }: TargetOptions, role: Role): Promise<Target | null> {
   if (region !== undefined || (await readFederationState(stateDir))) return null;
-  const node = await localNode(stateDir);
-  if (!node?.isRunning) return null;
-  const { url, key, security } = node;
-  return { url, token: token ?? (key === null ? null : await ownToken({ key, security }, role)) };
+  const node = await localNode(stateDir, token);
+  if (node === null) return null;
+  if (node.isRunning) return { url: node.url, token: token ?? (await nodeToken(node, role)) };
+  const start = mpregLine("start-node --config FILE", stateDir);
+  throw new CommandError(`the nodes in ${stateDir} are stopped: start one with ${start}, or name an edge with --url`);
 }
 
 /** For what asks hubs one by one. */
@@ -101,6 +103,6 @@ export async function localPlanet(stateDir: string): Promise<FederationState> {
   const state = await readFederationState(stateDir);
   if (state) return state;
   throw new CommandError(
-    `no planet runs here (${stateDir}/federation.json is not there): start one with npx mpreg start, or name an edge with --url`,
+    `no planet runs here (${stateDir}/federation.json is not there): start one with npx --no-install mpreg start, or name an edge with --url`,
   );
 }

@@ -17,7 +17,7 @@ async function refusal(federationFile: string | undefined): Promise<string | nul
   return [
     "The regions could not reach each other. Missing:",
     ...obstacles.map((obstacle) => `  ${obstacle}`),
-    "Correct your federation file, then write wrangler.toml again: npx mpreg plan FILE --write",
+    "Correct your federation file, then write wrangler.toml again: npx --no-install mpreg plan FILE --write",
   ].join("\n");
 }
 

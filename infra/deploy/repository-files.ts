@@ -6,7 +6,7 @@ import { quoted } from "../cli/shell.ts";
 import { readText, UnusablePath } from "../local/files.ts";
 import { IS_BUILT, programFile, ROOT } from "../package/layout.ts";
 import type { Deployable } from "./deployable.ts";
-import { renderWranglerToml, WRITTEN_BY } from "./wrangler-toml.ts";
+import { isWrittenByMpreg, renderWranglerToml } from "./wrangler-toml.ts";
 
 /** The clone, or the project that has installed the package. */
 export const REPOSITORY = IS_BUILT ? process.cwd() : ROOT;
@@ -27,7 +27,7 @@ export function repositoryFiles(deployable: Deployable): Readonly<Record<string,
 
 export async function writeRepositoryFiles(deployable: Deployable): Promise<string[]> {
   const config = join(REPOSITORY, "wrangler.toml");
-  if (existsSync(config) && !(await readText(config)).includes(WRITTEN_BY))
+  if (existsSync(config) && !isWrittenByMpreg(await readText(config)))
     throw new UnusablePath(`${config} was not written by mpreg: rename it, or run this command in another folder`);
   const files = Object.entries(repositoryFiles(deployable));
   await Promise.all(files.map(([path, text]) => writeFile(join(REPOSITORY, path), text)));

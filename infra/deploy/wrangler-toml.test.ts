@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { deployable } from "./deployable.ts";
 import { repositoryFiles } from "./repository-files.ts";
-import { renderWranglerToml } from "./wrangler-toml.ts";
+import { isWrittenByMpreg, renderWranglerToml } from "./wrangler-toml.ts";
 
 const ROOT = join(import.meta.dirname, "../..");
 
-test("what is checked in is what the default topology says: npx mpreg plan --write", () => {
+test("what is checked in is what the default topology says: npx --no-install mpreg plan --write", () => {
   const source = "infra/topologies/planet.yaml";
   const written = repositoryFiles(deployable(readFileSync(join(ROOT, source), "utf8"), source));
   for (const [path, text] of Object.entries(written)) expect(readFileSync(join(ROOT, path), "utf8"), path).toBe(text);
@@ -35,4 +35,12 @@ test("a host name of one's own is bound to the region's script, and the platform
 
 test("the platform counts a client's requests up to the limit of the federation file", () => {
   expect(rendered("", "limits: { max_requests_per_client: 500 }\n")).toContain("simple = { limit = 500, period = 10 }");
+});
+
+test.each([
+  ["# Written by `npx --no-install mpreg plan --write` from a.yaml", true],
+  ["# Written by `npx mpreg plan --write` from a.yaml", true],
+  ['name = "mpreg"', false],
+])("%s marks a generated file: %s", (toml, expected) => {
+  expect(isWrittenByMpreg(toml)).toBe(expected);
 });

@@ -17,7 +17,12 @@ export interface Placed {
   readonly build?: string;
 }
 
-export const WRITTEN_BY = "Written by `npx mpreg plan --write`";
+const WRITTEN_BY = "Written by `npx --no-install mpreg plan --write`";
+
+/** Earlier versions wrote the line without `--no-install`. */
+export function isWrittenByMpreg(toml: string): boolean {
+  return toml.includes(WRITTEN_BY) || toml.includes(WRITTEN_BY.replace(" --no-install", ""));
+}
 
 export function renderWranglerToml(deployable: Deployable, placed: Placed): string {
   const regions = deployable.bundled.regions.map((region) => environment(region, deployable, placed));

@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { signingKey } from "../../hub-core/common/shared-key.ts";
 import { readJson, writeJson } from "../local/files.ts";
 import { loadSecrets } from "../local/secrets.ts";
-import type { Signing } from "../local/tokens.ts";
+import { ownToken, type Role, type Signing } from "../local/tokens.ts";
+import { hubApi } from "./hub-api.ts";
+import type { HubStatus } from "./join-advice.ts";
 import { nodeOf } from "./neighbours.ts";
 
 interface NodeAccess {
@@ -13,10 +15,13 @@ interface NodeAccess {
   /** False: the node was given a key, which is not stored. */
   readonly usesStoredKey: boolean;
   readonly security: Signing["security"];
+  /** Unix time in milliseconds. Earlier versions did not record it. */
+  readonly startedAt?: number;
 }
 
-interface LocalNode extends Pick<NodeAccess, "url" | "security"> {
+interface LocalNode extends Pick<NodeAccess, "url" | "security" | "startedAt"> {
   readonly isRunning: boolean;
+  readonly isGlobal: boolean;
   /** Null: the node was given a key, and `JWT_SECRET_KEY` is not set here. */
   readonly key: string | null;
 }
@@ -30,8 +35,8 @@ export function recordAccess(stateDir: string, hubId: string, access: NodeAccess
   return writeJson(accessFile(stateDir, hubId), access);
 }
 
-/** The first running node by id, or else one that has run from this directory. */
-export async function localNode(stateDir: string): Promise<LocalNode | null> {
+/** The nodes that run or have run from this directory, ordered by id. */
+async function localNodes(stateDir: string): Promise<LocalNode[]> {
   const nodes: LocalNode[] = [];
   for (const hubId of (await readdir(homes(stateDir)).catch(() => [])).sort()) {
     const access = await readJson<NodeAccess>(accessFile(stateDir, hubId));
@@ -39,7 +44,57 @@ export async function localNode(stateDir: string): Promise<LocalNode | null> {
     const key = access.usesStoredKey
       ? (await loadSecrets(stateDir)).userKey
       : signingKey(process.env.JWT_SECRET_KEY ?? "");
-    nodes.push({ ...access, key: key || null, isRunning: (await nodeOf(announcements(stateDir), hubId)) !== null });
+    const entry = await nodeOf(announcements(stateDir), hubId);
+    nodes.push({ ...access, key: key || null, isRunning: entry !== null, isGlobal: entry?.tier === "global" });
   }
-  return nodes.find(({ isRunning }) => isRunning) ?? nodes[0] ?? null;
+  return nodes;
+}
+
+export async function runningNodes(stateDir: string): Promise<LocalNode[]> {
+  return (await localNodes(stateDir)).filter(({ isRunning }) => isRunning);
+}
+
+/** The running node that commands should ask, or else one that has run from this directory. */
+export async function localNode(stateDir: string, token?: string): Promise<LocalNode | null> {
+  const nodes = await localNodes(stateDir);
+  const running = nodes.filter(({ isRunning }) => isRunning);
+  if (running.length < 2) return running[0] ?? nodes[0] ?? null;
+  const candidates = await Promise.all(running.map(async (node) => ({ ...node, ...(await probe(node, token)) })));
+  return candidates.sort(byPreference)[0] ?? null;
+}
+
+export async function nodeToken({ key, security }: LocalNode, role: Role): Promise<string | null> {
+  return key === null ? null : await ownToken({ key, security }, role);
+}
+
+/** Null if the node does not answer, or refuses the token. */
+export function askNode<T>(node: LocalNode, path: string, token?: string): Promise<T | null> {
+  const api = hubApi(async (role) => token ?? (await nodeToken(node, role)) ?? "", []);
+  return api<T>(node.url, path).catch(() => null);
+}
+
+interface Condition {
+  readonly isLinked: boolean;
+  /** Includes a degraded hub, so that a passing fault does not send a write and the next read to different hubs. */
+  readonly isServing: boolean;
+}
+
+async function probe(node: LocalNode, token?: string): Promise<Condition> {
+  const [health, status] = await Promise.all([
+    askNode<{ status: string }>(node, "/health", token),
+    askNode<Partial<HubStatus>>(node, "/api/status", token),
+  ]);
+  return { isLinked: Boolean(status?.links?.length), isServing: health !== null && health.status !== "unhealthy" };
+}
+
+type Candidate = Condition & Pick<LocalNode, "isGlobal" | "startedAt">;
+
+/** A second global hub has no links and is usually the younger one. It must not receive the federation's writes. */
+export function byPreference(a: Candidate, b: Candidate): number {
+  return (
+    Number(b.isLinked) - Number(a.isLinked) ||
+    Number(b.isServing) - Number(a.isServing) ||
+    Number(b.isGlobal) - Number(a.isGlobal) ||
+    (a.startedAt ?? 0) - (b.startedAt ?? 0)
+  );
 }

@@ -132,7 +132,8 @@ async function startDiscovery(
   // A hub starts at its first request, and then dials the hubs that it has stored.
   await status().catch((error: Error) => log("warn", error.message));
   const usesStoredKey = givenKey(settings, process.env) === "";
-  await recordAccess(stateDir, hub.hubId, { url, usesStoredKey, security: withoutKeys(settings).security });
+  const { security } = withoutKeys(settings);
+  await recordAccess(stateDir, hub.hubId, { url, usesStoredKey, security, startedAt: performance.timeOrigin });
   await announce(directory, hub);
   const introducer = new Introducer({ hub, url, directory, seeds, api, log });
   const findings = (): string[] => introducer.findings;
@@ -147,8 +148,8 @@ export function metricsHost({ tls, listenHost }: NodeFile): string {
 }
 
 const LISTEN_FAULTS: Readonly<Record<string, string>> = {
-  EADDRINUSE: "is in use by another program: choose another in the node file",
-  EACCES: "needs the rights of an administrator: choose another in the node file",
+  EADDRINUSE: "is in use by another program",
+  EACCES: "needs the rights of an administrator",
 };
 
 async function refuseUnusablePorts(node: NodeFile): Promise<void> {
@@ -165,7 +166,8 @@ async function refuseUnusablePorts(node: NodeFile): Promise<void> {
       const fault = LISTEN_FAULTS[code];
       if (fault === undefined)
         throw new CannotStart(`network.listen_host ${host} is no name or address of this machine (${code})`);
-      faults.push(`${name}_port ${port} on ${host} ${fault}`);
+      const flag = name === "listen" ? " or with --listen-port" : "";
+      faults.push(`${name}_port ${port} on ${host} ${fault}: choose another in the node file${flag}`);
     }
   }
   if (faults.length > 0) throw new CannotStart(faults.join("\n"));

@@ -30,7 +30,7 @@ export async function refusalFor(
   }
   const token = bearerToken(c.req.header("authorization"));
   if (token === null) {
-    const detail = `send a token with the role ${role} as Authorization: Bearer …`;
+    const detail = `send a token with the role ${role} as Authorization: Bearer … (mpreg token --role ${role} prints one)`;
     return challenge(c, { status: 401, code: "unauthenticated", detail });
   }
   const who = await identify(token, c.env.tokenKeys, security);

@@ -55,7 +55,7 @@ export class Decisions {
   exclusion(): Reply<never> | null {
     const { region } = this.#o.config.hub;
     if (!this.turnedAway && !this.#removed.has(region)) return null;
-    const detail = `Region ${region} was removed from the federation, so nothing was written. An admin lets it join again, at another region: npx mpreg regions add ${region}`;
+    const detail = `Region ${region} was removed from the federation, so nothing was written. An admin lets it join again, at another region: npx --no-install mpreg regions add ${region}`;
     return refused(503, "region_removed", detail, { region });
   }
 

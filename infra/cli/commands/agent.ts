@@ -84,7 +84,8 @@ function tokenOf({ token, tokenFile, edges }: ClusterFile, options: AgentCommand
 function tokenIn(text: string, file: string): string {
   const read = typedValue(text, "token");
   if (!read.ok) throw usageError(`${file} ${read.reason}`);
-  if (read.value === "") throw usageError(`${file} is empty: write a token into it, as npx mpreg token prints it`);
+  if (read.value === "")
+    throw usageError(`${file} is empty: write a token into it, as npx --no-install mpreg token prints it`);
   return read.value;
 }
 

@@ -32,7 +32,7 @@ test("shutdown gives a hub its time, and says who was told", async () => {
       ? [200, { hubs: HUBS }]
       : [202, { hub_id: "local-nyc", state: "left", clusters: 0, groups: [], requests: 0, told: ["regional-us"] }];
   const { out } = await edge.run("shutdown", "local-nyc", "--wait", "--timeout", "5");
-  expect(out).toBe("local-nyc left; told regional-us\n\nnpx mpreg undrain local-nyc brings it back\n");
+  expect(out).toBe("local-nyc left; told regional-us\n\nnpx --no-install mpreg undrain local-nyc brings it back\n");
   expect(edge.asked.at(-1)?.body).toEqual({ timeout_ms: 5_000 });
 });
 
@@ -49,7 +49,7 @@ test("a hub that left can only be undrained, and whoever tries something else is
       ? [200, { hubs: [{ ...HUBS[0], state: "left" }] }]
       : [200, { hub_id: "local-lon", draining: false, clusters: 0, coordinates: [] }];
   const { error } = await edge.run("drain", "local-lon", "--state-dir", "elsewhere");
-  expect(error?.message).toContain("npx mpreg undrain local-lon --state-dir elsewhere");
+  expect(error?.message).toContain("npx --no-install mpreg undrain local-lon --state-dir elsewhere");
   expect((await edge.run("undrain", "local-lon")).error).toBeNull();
   expect(verbs()).toEqual(["/hubs/local-lon/admin/undrain"]);
 });

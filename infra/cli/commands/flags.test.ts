@@ -100,7 +100,7 @@ test("commands to paste name the state directory that they need, quoted for the 
   };
   const regions = [{ ...region, state: "running" as const }];
   const elsewhere = whatNext({ url: "http://127.0.0.1:8080", regions }, { stateDir: "it's here" });
-  const commands = elsewhere.filter((line) => line.includes("npx mpreg"));
+  const commands = elsewhere.filter((line) => line.includes("npx --no-install mpreg"));
   expect(commands.length).toBeGreaterThan(4);
   for (const line of commands) expect(line).toContain("--state-dir 'it'\\''s here'");
   expect(whatNext({ url: "http://127.0.0.1:8080", regions }, { stateDir: ".mpreg" }).join("\n")).not.toContain(
@@ -110,7 +110,7 @@ test("commands to paste name the state directory that they need, quoted for the 
 
 test("what reads the registry carries a token, which is never printed", () => {
   expect(lookAt("http://127.0.0.1:8080/api/clusters/a", { stateDir: "/s" })).toBe(
-    'curl -H "authorization: Bearer $(npx mpreg token --role viewer --state-dir /s)" http://127.0.0.1:8080/api/clusters/a',
+    'curl -H "authorization: Bearer $(npx --no-install mpreg token --role viewer --state-dir /s)" http://127.0.0.1:8080/api/clusters/a',
   );
   expect(lookAt("https://e/api/clusters/a", { url: "https://e", stateDir: ".mpreg" })).toContain("Bearer $MPREG_TOKEN");
 });

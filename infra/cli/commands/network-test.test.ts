@@ -12,3 +12,12 @@ test("an edge elsewhere is named as for other commands, and its health asked wit
   const health = edge.asked.find(({ url }) => url === "/health");
   expect(health?.headers.authorization).toBe("Bearer t");
 });
+
+test("another kind of server is reported as not a hub, and the WebSocket step is skipped", async () => {
+  edge.says = (_, response) => void response.writeHead(404).end("only /metrics");
+  const { out } = await edge.run("network-test", "--json");
+  expect(JSON.parse(out).steps.slice(3)).toMatchObject([
+    { verdict: "failed", detail: expect.stringContaining("not a hub's port") },
+    { verdict: "skipped" },
+  ]);
+});

@@ -28,6 +28,9 @@ interface TestOptions extends TargetOptions {
   readonly target?: string;
 }
 
+/** Unlike an unhealthy hub, another kind of server makes the remaining steps meaningless. */
+class NotAHub extends Error {}
+
 const TIMEOUT_MS = 5_000;
 const HANDSHAKE_MS = 2_000;
 const ROUND_TRIPS = 5;
@@ -110,7 +113,7 @@ async function test(url: URL, token: string | undefined): Promise<Step[]> {
       done.push({ step, verdict: "ok", ms: elapsed(), detail });
     } catch (error) {
       done.push({ step, verdict: "failed", ms: elapsed(), detail: failureOf(error, url) });
-      if (step !== "health") broken = step;
+      if (step !== "health" || error instanceof NotAHub) broken = step;
     }
   }
   return done;
@@ -170,7 +173,14 @@ async function health(url: URL, token: string | undefined): Promise<string> {
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
-  const body = (await response.json()) as { status?: string; node_id?: string; region?: string };
+  const body = (await response.json().catch((error: unknown) => {
+    if (!(error instanceof SyntaxError)) throw error;
+    const advice =
+      response.status >= 500
+        ? "A proxy may have failed to reach the hub"
+        : "This is not a hub's port. Use its listen_port";
+    throw new NotAHub(`HTTP ${response.status} without JSON. ${advice}`);
+  })) as { status?: string; node_id?: string; region?: string };
   const said = `${body.status ?? "no status"}, hub ${body.node_id ?? "?"} in ${body.region ?? "?"}`;
   if (response.status !== 200) throw new Error(`HTTP ${response.status}: ${said}`);
   return said;

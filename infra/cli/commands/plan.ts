@@ -115,7 +115,7 @@ function nextLines({ secrets, obstacles }: Plan, topology: string | undefined): 
     ...missing.map((name) => `  export ${name}=$(openssl rand -hex 32)`),
     ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, width, "  ")),
     ...(obstacles.length + missing.length === 0
-      ? [`Ready: npx mpreg deploy${topology === undefined ? "" : ` ${quoted(topology)}`}`]
+      ? [`Ready: npx --no-install mpreg deploy${topology === undefined ? "" : ` ${quoted(topology)}`}`]
       : []),
   ];
 }

@@ -50,7 +50,7 @@ test("creating says all that was said, how it stands, and how to vote", async ()
     timeout_ms: 60_000,
     expect: { version: 4 },
   });
-  expect(out).toContain("vote on it: npx mpreg proposals vote ballot-1 yes --as HUB");
+  expect(out).toContain("vote on it: npx --no-install mpreg proposals vote ballot-1 yes --as HUB");
 });
 
 test("a proposal that is rejected at once is no success", async () => {

@@ -5,6 +5,6 @@ test("a planet whose groups cannot all agree is not called up: each group is nam
   const state = { name: "planet", url: "http://127.0.0.1:8080", without_quorum: { "eu-west": "1 of 2 votes" } };
   const text = notUp(state, "it's here");
   expect(text).toContain("eu-west: 1 of 2 votes");
-  expect(text).toContain(`npx mpreg status --state-dir 'it'\\''s here'`);
+  expect(text).toContain(`npx --no-install mpreg status --state-dir 'it'\\''s here'`);
   expect(text).not.toContain("is up");
 });

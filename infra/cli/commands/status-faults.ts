@@ -1,8 +1,9 @@
 /** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
+import { askNode, runningNodes } from "../../node/node-access.ts";
 import { call } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
-import type { Target } from "../target.ts";
+import type { Target, TargetOptions } from "../target.ts";
 
 /** The part of `GET /health` that is read here. */
 export interface ToldHealth {
@@ -31,8 +32,16 @@ export async function answeringHub(target: Target): Promise<ToldHealth | null> {
   return health?.checks ? health : null;
 }
 
-export function hubFaultLines(health: ToldHealth | null): string[] {
-  return section("not healthy", health ? faultsOf(health).map((fault) => `${health.node_id}: ${fault}`) : []);
+/** The health of the other nodes in the state directory, because a hub that could not join reports the reason itself. */
+export async function otherNodes({ stateDir, token }: TargetOptions, target: Target): Promise<ToldHealth[]> {
+  const others = (await runningNodes(stateDir)).filter(({ url }) => url !== target.url);
+  const answers = await Promise.all(others.map((node) => askNode<ToldHealth>(node, "/health", token)));
+  return answers.filter((health) => health !== null);
+}
+
+export function hubFaultLines(hubs: readonly ToldHealth[]): string[] {
+  const lines = hubs.flatMap((health) => faultsOf(health).map((fault) => `${health.node_id}: ${fault}`));
+  return section("not healthy", lines);
 }
 
 export function damagedLines(files: readonly string[]): string[] {

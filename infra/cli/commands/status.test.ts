@@ -121,3 +121,9 @@ test("status names the critical clusters, with the reason that their hub gives",
   const { critical } = JSON.parse((await edge.run("status", "--json")).out);
   expect(critical).toEqual([{ cluster_id: "shop-1", region: "us", reason }]);
 });
+
+test("https is suggested when the port answers with a TLS alert", async () => {
+  edge.says = (_, response) => void response.socket?.end(Buffer.from("15030100020246", "hex"));
+  const { error } = await edge.run("status");
+  expect(error?.message).toContain("If it serves TLS, use https://127.0.0.1:");
+});

@@ -9,7 +9,15 @@ import { print, terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 import { hubTable, type ListedHub } from "./hub-table.ts";
-import { answeringHub, damagedLines, faultLines, faultsOf, hubFaultLines, type ToldHealth } from "./status-faults.ts";
+import {
+  answeringHub,
+  damagedLines,
+  faultLines,
+  faultsOf,
+  hubFaultLines,
+  otherNodes,
+  type ToldHealth,
+} from "./status-faults.ts";
 import { type Agreement, agreementOf, groupTable } from "./status-groups.ts";
 
 interface RegistryStatus {
@@ -75,11 +83,12 @@ export function statusCommand(command: Command): Command {
       const damaged = state ? await keptDamaged(options.stateDir) : [];
       // A planet's faults are listed by region.
       const health = state ? null : await answeringHub(target);
-      print(options.json, { ...registry, regions, consensus, critical, damaged, health }, () =>
+      const others = state || options.url !== undefined ? [] : await otherNodes(options, target);
+      print(options.json, { ...registry, regions, consensus, critical, damaged, health, other_nodes: others }, () =>
         [
           summary(registry, regions, consensus, target),
           ...faultLines(regions),
-          ...hubFaultLines(health),
+          ...hubFaultLines(health ? [health, ...others] : others),
           ...damagedLines(damaged),
           ...reasons(critical),
         ].join("\n\n"),

@@ -98,3 +98,14 @@ test("of a node file, which names no other hub, it tells what groups of each siz
   expect(JSON.parse(stdout).survives_by_size[6]).toEqual({ voters: 7, required_votes: 5, may_lose: 2 });
   expect((await validate("sound")).stdout).toMatch(/^ +7 +5 +2$/m);
 });
+
+test("a missing certificate is a warning, which the first line announces", async () => {
+  await writeFile(
+    join(directory, "tls"),
+    `${NODE}\nsecurity: { tls_enabled: true, cert_file: c.pem, key_file: k.pem }`,
+  );
+  const { code, stdout } = await validate("tls");
+  expect(code).toBe(0);
+  expect(stdout).toMatch(/^tls: ok .*, with warnings below\n/);
+  expect(stdout).toContain("warning: security.cert_file: there is no file");
+});

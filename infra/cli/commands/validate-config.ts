@@ -100,7 +100,8 @@ async function judge(file: string): Promise<Verdict> {
 }
 
 function lines(verdict: Verdict): string {
-  if (verdict.valid) return [`${verdict.file}: ok (${verdict.summary})`, ...survivalLines(verdict)].join("\n");
+  const caveat = verdict.warnings.length > 0 ? ", with warnings below" : "";
+  if (verdict.valid) return [`${verdict.file}: ok (${verdict.summary})${caveat}`, ...survivalLines(verdict)].join("\n");
   const count = verdict.errors.length === 1 ? "1 error" : `${verdict.errors.length} errors`;
   return [...verdict.errors.map((error) => formatError(error, verdict.file)), `${verdict.file}: ${count}`].join("\n");
 }
