@@ -50,11 +50,13 @@ export class DiskReserve {
     this.#bytes = Math.min(this.#bytes, Math.floor(free / 2));
     if (free >= 2 * LEAST_FREE) await this.#fill();
     await this.look();
-    this.#timer = setInterval(() => {
-      // A failed look is repeated at the next interval.
-      this.#looking = this.#looking.then(() => this.look()).catch(() => undefined);
-    }, LOOK_AGAIN_MS);
+    this.#timer = setInterval(() => void this.#inTurn(() => this.look()), LOOK_AGAIN_MS);
     this.#timer.unref();
+  }
+
+  /** Hubs create their databases when they start. Until those have room of their own, a full disk would stop the hubs. */
+  coverNewDatabases(): Promise<void> {
+    return this.#inTurn(async () => this.#preallocate(await this.#free()));
   }
 
   /** Gives the room back, once no runtime runs. */
@@ -67,8 +69,7 @@ export class DiskReserve {
 
   async look(): Promise<void> {
     const free = await this.#free();
-    if (this.#preallocates && this.#looks++ % LOOKS_PER_ROUND === 0)
-      this.#preallocates = await preallocate(this.#databases, free, ENOUGH_FREE);
+    if (this.#looks++ % LOOKS_PER_ROUND === 0) await this.#preallocate(free);
     let held = await this.#held();
     if (held > 0 && free < LEAST_FREE) await this.#empty();
     else if (held === 0 && free >= this.#bytes + ENOUGH_FREE) await this.#fill();
@@ -81,6 +82,16 @@ export class DiskReserve {
         ? `the disk of ${this.#directory} is full. Hubs refuse writes until ${needed} MiB are free, and answer all else`
         : `the disk of ${this.#directory} has room again, and hubs accept writes`,
     );
+  }
+
+  /** A failure is ignored, because the timer repeats the work. */
+  #inTurn(work: () => Promise<void>): Promise<void> {
+    this.#looking = this.#looking.then(work).catch(() => undefined);
+    return this.#looking;
+  }
+
+  async #preallocate(free: number): Promise<void> {
+    this.#preallocates &&= await preallocate(this.#databases, free, ENOUGH_FREE);
   }
 
   async #free(): Promise<number> {

@@ -198,6 +198,7 @@ class Launch {
         this.#awaitClusters(urlOf(ports, "front"), tokens.viewer),
         consoleBuilt,
       ]);
+      await this.#reserve.coverNewDatabases();
       const silent = new Map([...withoutQuorum, ...lost]);
       this.#settle(silent);
       if (silent.size > 0)
