@@ -53,21 +53,28 @@ async function run(): Promise<string[]> {
   const startedAt = Date.now();
   console.log(`${values.minutes} minutes, ${ids.length} regions: ${ids.join(", ")}`);
   await sleep(REST_MS);
-  for (let i = 0; Date.now() + IS_DEAD_MS + REST_MS < startedAt + durationMs; i++) {
+  for (let i = 0; Date.now() < startedAt + durationMs; i++) {
     samples.push(memoryOf(planet.state.supervisor.pid));
-    await killForAWhile(ids[i % ids.length] as string);
+    const region = ids[i % ids.length] as string;
+    await killForAWhile(region);
     await sleep(REST_MS);
+    const failed = faultsOf(requests.made, startedAt);
+    console.log(`${region} was killed and has returned; ${failed.length} failures so far. ${failed.at(-1) ?? ""}`);
   }
   await requests.stop();
   samples.push(memoryOf(planet.state.supervisor.pid));
   const { made } = requests;
   report(made);
   return [
-    ...made.filter((each) => each.fault !== null && !wasOnItsWay(each)).map((each) => describe(each, startedAt)),
+    ...faultsOf(made, startedAt),
     ...(await requests.missingWrites(ids[0] as string)),
     ...(await requests.missingWrites(ids.at(-1) as string)),
     ...memoryFaults(startedAt),
   ];
+}
+
+function faultsOf(made: readonly Made[], startedAt: number): string[] {
+  return made.filter((each) => each.fault !== null && !wasOnItsWay(each)).map((each) => describe(each, startedAt));
 }
 
 function isUnderWay({ region, until }: Outage, id: string): boolean {
