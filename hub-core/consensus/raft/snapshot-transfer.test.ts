@@ -17,6 +17,16 @@ test("RAFT-33: four parts are on their way, then one for each that has come", ()
   expect(transfer.next()[0]?.offset).toBe(2 * SNAPSHOT_PART_BYTES);
 });
 
+test("RAFT-33: the window doubles up to 32 parts, so that 2 MiB take seven round trips", () => {
+  const transfer = new SnapshotTransfer(9, 2, new Uint8Array(128 * SNAPSHOT_PART_BYTES));
+  const rounds: number[] = [];
+  for (let parts = transfer.next(); parts.length > 0; parts = transfer.next()) {
+    rounds.push(parts.length);
+    for (const { offset, part } of parts) transfer.acknowledged(offset + part.length);
+  }
+  expect(rounds).toEqual([4, 4, 8, 16, 32, 32, 32]);
+});
+
 test("RAFT-33: a follower that has started anew gets it from the beginning again", () => {
   const transfer = new SnapshotTransfer(9, 2, bytes);
   transfer.next();

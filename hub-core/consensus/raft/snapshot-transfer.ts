@@ -1,8 +1,12 @@
 /** A snapshot on its way, in parts: sent with a window, put together in order (Raft §5.1, InstallSnapshot). */
 import { SNAPSHOT_PART_BYTES } from "../../wire/consensus-messages.ts";
 
-/** Parts on their way at once: 64 KiB. */
-const WINDOW_PARTS = 4;
+/**
+ * Bytes in flight. As in TCP's slow start, the window grows with what is acknowledged. A silent follower is sent little, and a
+ * distant one receives megabytes before the writes that it has forwarded time out.
+ */
+const FIRST_WINDOW = 4 * SNAPSHOT_PART_BYTES;
+const LARGEST_WINDOW = 32 * SNAPSHOT_PART_BYTES;
 
 export class SnapshotTransfer {
   readonly index: number;
@@ -26,7 +30,8 @@ export class SnapshotTransfer {
   /** The parts that may leave now. */
   next(): { readonly offset: number; readonly part: Uint8Array }[] {
     const parts: { offset: number; part: Uint8Array }[] = [];
-    while (this.#sent < this.size && this.#sent - this.#acknowledged < WINDOW_PARTS * SNAPSHOT_PART_BYTES) {
+    const windowBytes = Math.min(LARGEST_WINDOW, Math.max(FIRST_WINDOW, this.#acknowledged));
+    while (this.#sent < this.size && this.#sent - this.#acknowledged < windowBytes) {
       const offset = this.#sent;
       const part = this.#bytes.subarray(offset, offset + SNAPSHOT_PART_BYTES);
       this.#sent += part.length;
