@@ -41,6 +41,7 @@ import { LogRecovery } from "./log-recovery.ts";
 import { isDurable, type LatencyShortage, OwnLog, readStoredLog } from "./own-log.ts";
 import { isLoaded, withoutLoad } from "./owned-cluster.ts";
 import { OwnedClusters } from "./owned-clusters.ts";
+import { isChangingOwner } from "./owner-change.ts";
 import { Reception } from "./reception.ts";
 import { RecordStore } from "./record-store.ts";
 import type { RegistryRequest } from "./registry-requests.ts";
@@ -293,6 +294,18 @@ export class Registry {
   }
 
   request(request: RegistryRequest, now: Millis, out: Outbox): Reply {
+    const reply = this.#answer(request, now, out);
+    if (reply.ok || reply.problem.code !== "cluster_unknown" || !("clusterId" in request)) return reply;
+    const records = {
+      catalog: this.#catalog,
+      store: this.#store,
+      withdrawnTtlMs: this.#o.config.registry.tombstoneTtlMs,
+    };
+    if (!isChangingOwner(request.clusterId, records, now)) return reply;
+    return refused(404, "cluster_unknown", reply.problem.detail, { changing_owner: true });
+  }
+
+  #answer(request: RegistryRequest, now: Millis, out: Outbox): Reply {
     const catalog = this.#catalog;
     switch (request.kind) {
       case "registry-status":

@@ -107,6 +107,16 @@ test("a heartbeat waits until the hubs have noticed that the cluster's owner is 
   expect(await refusal.json()).toMatchObject({ status: 503, code: "region_unreachable" });
 });
 
+test("REG-98: a heartbeat waits for the record of a cluster's new owner, but not for ever", async () => {
+  const moving = refused(404, "cluster_unknown", "no such cluster", { changing_owner: true });
+  const heartbeat = { method: "PUT", json: { load: 0.5 } };
+  let asked = 0;
+  world.says = () => (++asked < 5 ? moving : answered({ ttl_ms: null }));
+  expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 200 });
+  world.says = () => moving;
+  expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 404 });
+});
+
 test("ROUTE-70: a partial answer from here is better than none", async () => {
   const some = { clusters: [], next_cursor: null };
   world.says = (hub) => (EU.includes(hub) ? starting : { ok: true, status: 200, value: some, synced: false });

@@ -93,7 +93,10 @@ async function askOwner(
 }
 
 function isOwnerAway({ reply }: Asked, mayRepeat: boolean): boolean {
-  if (reply.ok || reply.problem.code !== "region_unreachable") return false;
+  if (reply.ok) return false;
+  // The record of the new owner is still on its way to the hub that was asked (REG-98).
+  if (reply.problem.extra?.changing_owner === true) return true;
+  if (reply.problem.code !== "region_unreachable") return false;
   return mayRepeat || reply.problem.extra?.reached === false;
 }
 

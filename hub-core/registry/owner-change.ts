@@ -1,0 +1,28 @@
+/**
+ * When a cluster moves, its former owner withdraws its record and the new owner publishes one. The two travel separately, so a third
+ * hub may have neither record for a moment (REG-98).
+ */
+import type { ClusterId, DurationMs, Millis } from "../common/types.ts";
+import { recordKeys } from "../wire/catalog.ts";
+import type { Catalog } from "./catalog.ts";
+import type { RecordStore } from "./record-store.ts";
+
+/** Includes the ten seconds by which the former owner's clock may differ. */
+const ARRIVES_WITHIN_MS: DurationMs = 15_000;
+
+interface Records {
+  readonly catalog: Catalog;
+  readonly store: RecordStore;
+  readonly withdrawnTtlMs: DurationMs;
+}
+
+/** For a cluster that is not in the catalog: whether the record of a new owner is probably on its way. */
+export function isChangingOwner(id: ClusterId, { catalog, store, withdrawnTtlMs }: Records, now: Millis): boolean {
+  if (catalog.claims.winner(id)?.body.kind === "tombstone") return false;
+  return [...catalog.hubs()].some(({ hubId }) => {
+    const rumor = store.newest(hubId, recordKeys.cluster(id));
+    if (rumor?.body.kind !== "withdrawn" || rumor.expiresAt === null) return false;
+    const withdrawnAt = rumor.expiresAt - withdrawnTtlMs;
+    return now - withdrawnAt < ARRIVES_WITHIN_MS;
+  });
+}
