@@ -8,7 +8,6 @@ import { SignJWT } from "jose";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
 import { apiDocument } from "../../workers/app.ts";
-import { registration } from "./answers.ts";
 import { eventually, FEDERATION, Planet, type Region } from "./region.ts";
 
 const ENV = readFileSync(join(import.meta.dirname, "../../durable-objects/deployment/env.ts"), "utf8");
@@ -115,8 +114,9 @@ test("a hub that crashes tells why, and no secret", async () => {
   const good = await userToken(SECRETS.JWT_SECRET_KEY ?? "");
   const full = "BEGIN SELECT RAISE(ABORT, 'the disk is full'); END";
   await us.sql("global-hub", `CREATE TRIGGER full BEFORE INSERT ON records ${full}`);
-  const cluster = JSON.stringify(registration("c1", "us-east", "api"));
-  await send("/hubs/global-hub/api/clusters", "POST", `Bearer ${good}`, cluster);
+  // The addressed hub itself stores an eventual key. A registration could be redirected to another hub.
+  const write = JSON.stringify({ type: "counter", op: "increment" });
+  await send("/hubs/global-hub/api/state/hits?consistency=eventual", "PUT", `Bearer ${good}`, write);
   await eventually("the crash in the log", async () => (/hub_crashed/.test(seen.join()) ? true : undefined));
   expect(leaks()).toEqual([]);
 });
