@@ -28,7 +28,8 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await planet.stop();
-  if (hasDisk) execFileSync("umount", [planet.stateDir]);
+  // Lazily, because a process that is ending may still have its log open.
+  if (hasDisk) execFileSync("umount", ["--lazy", planet.stateDir]);
   rmSync(planet.stateDir, { recursive: true, force: true });
 });
 
