@@ -343,7 +343,7 @@ export class Hub {
       }
       const notice = out.notices.shift();
       if (notice) {
-        this.#heed(notice, out);
+        this.#handleNotice(notice, out);
         continue;
       }
       // A frame of many records is one change of the catalog.
@@ -359,7 +359,7 @@ export class Hub {
     }
   }
 
-  #heed(notice: Notice, out: StepEffects): void {
+  #handleNotice(notice: Notice, out: StepEffects): void {
     const now = this.#now;
     switch (notice.kind) {
       case "member-changed":
