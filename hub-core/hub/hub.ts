@@ -355,7 +355,7 @@ export class Hub {
       }
       if (!this.#overlayStale) return;
       this.#overlayStale = false;
-      this.#reweave(out);
+      this.#updateWantedLinks(out);
     }
   }
 
@@ -383,7 +383,7 @@ export class Hub {
     }
   }
 
-  #reweave(out: StepEffects): void {
+  #updateWantedLinks(out: StepEffects): void {
     if (this.departure.state === "leaving") return;
     this.links.want(wantedLinks(this.groups, this.config.network.maxConnections), this.#now);
     this.links.tick(this.#now, this.#news, out);
