@@ -5,12 +5,12 @@ import { addresseeOf } from "./addressee.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Hub } from "./hub.ts";
-import type { LinkNews } from "./link-surroundings.ts";
+import type { LinkEvent } from "./link-surroundings.ts";
 
 export function deliver(
   hub: Hub,
   group: Group | undefined,
-  { from, message }: Extract<LinkNews, { kind: "message" }>,
+  { from, message }: Extract<LinkEvent, { kind: "message" }>,
   now: Millis,
   out: StepEffects,
 ): void {

@@ -30,13 +30,13 @@ import { Directory } from "./directory.ts";
 import { StepEffects } from "./effects.ts";
 import { type EventualState, openEventual } from "./eventual.ts";
 import { type Group, type GroupParts, openGroups, wantedLinks } from "./group.ts";
-import { hear } from "./hear.ts";
 import { Identity } from "./identity.ts";
 import { introduce } from "./introduce.ts";
 import { KeptCounts } from "./kept-counts.ts";
+import { handleLinkEvent } from "./link-events.ts";
 import { LinkLook } from "./link-look.ts";
 import { openLinks } from "./link-setup.ts";
-import type { LinkNews } from "./link-surroundings.ts";
+import type { LinkEvent } from "./link-surroundings.ts";
 import type { Links } from "./links.ts";
 import { Meeting } from "./meeting.ts";
 import { passOn } from "./pass-on.ts";
@@ -88,7 +88,7 @@ export class Hub {
   readonly #identity: Identity;
   readonly #wake = new Wake();
   #now: Millis;
-  #news: LinkNews[] = [];
+  #linkEvents: LinkEvent[] = [];
   #overlayStale = true;
   #catalogStale = false;
   #clonedAt: Millis | null = null;
@@ -236,12 +236,12 @@ export class Hub {
   partFrom(which: (hub: HubIdentity) => boolean, out: StepEffects): void {
     const isMeant = (hub: HubIdentity | undefined): boolean => hub !== undefined && which(hub);
     const peers = this.links.greeted().flatMap(({ peer }) => (isMeant(this.find(peer)) ? [peer] : []));
-    if (peers.length > 0) this.links.part(new Set(peers), this.#now, this.#news, out);
+    if (peers.length > 0) this.links.part(new Set(peers), this.#now, this.#linkEvents, out);
   }
 
   /** Says goodbye to everyone of a group that this hub is in no more. */
   part(group: Group, out: StepEffects): void {
-    this.links.part(this.meeting.linkedIn(group), this.#now, this.#news, out);
+    this.links.part(this.meeting.linkedIn(group), this.#now, this.#linkEvents, out);
   }
 
   groupFor(hub: HubIdentity): Group | undefined {
@@ -274,11 +274,11 @@ export class Hub {
       case "link-opened":
         return this.links.opened(event, now, out);
       case "link-closed":
-        return this.links.closed(event.link, now, this.#news);
+        return this.links.closed(event.link, now, this.#linkEvents);
       case "dial-failed":
-        return this.links.dialFailed(event.peer, event.reason, now, this.#news);
+        return this.links.dialFailed(event.peer, event.reason, now, this.#linkEvents);
       case "frame":
-        return this.links.received(event.link, event.bytes, now, this.#news, out);
+        return this.links.received(event.link, event.bytes, now, this.#linkEvents, out);
       case "timer":
         return;
       case "checked":
@@ -326,7 +326,7 @@ export class Hub {
     this.standingIn.tick(this, now, out);
     followDecisions(this, now, out);
     this.#settle(out);
-    if (this.links.nextDeadline() <= now) this.links.tick(now, this.#news, out);
+    if (this.links.nextDeadline() <= now) this.links.tick(now, this.#linkEvents, out);
     this.#settle(out);
     for (const { gossip } of this.groups) if (gossip.nextDeadline() <= now) gossip.tick(now, out);
   }
@@ -336,9 +336,9 @@ export class Hub {
   #settle(out: StepEffects): void {
     for (let handled = 0; ; handled++) {
       invariant(handled < MAX_NOTICES_PER_STEP, "a step ends");
-      const news = this.#news.shift();
-      if (news) {
-        hear(this, news, this.#now, out);
+      const event = this.#linkEvents.shift();
+      if (event) {
+        handleLinkEvent(this, event, this.#now, out);
         continue;
       }
       const notice = out.notices.shift();
@@ -386,7 +386,7 @@ export class Hub {
   #updateWantedLinks(out: StepEffects): void {
     if (this.departure.state === "leaving") return;
     this.links.want(wantedLinks(this.groups, this.config.network.maxConnections), this.#now);
-    this.links.tick(this.#now, this.#news, out);
+    this.links.tick(this.#now, this.#linkEvents, out);
   }
 
   // ── Links, identity, timers ────────────────────────────────────────────────────────────────────────────────────────

@@ -6,13 +6,13 @@ import type { Leadership } from "../wire/catalog.ts";
 import { decodeFrame, encodeFrames } from "../wire/frame.ts";
 import type { Message } from "../wire/messages.ts";
 import type { PeerProof } from "./contract.ts";
-import type { LinkNews, LinksOptions } from "./link-surroundings.ts";
+import type { LinkEvent, LinksOptions } from "./link-surroundings.ts";
 import { Links } from "./links.ts";
 
 const MAX_BYTES = 65_536;
 const LEADERSHIP: Leadership = { group: "east", parent: "r-east", above: "g", term: 3, since: 1_000 };
 
-let news: LinkNews[];
+let news: LinkEvent[];
 let sent: { readonly version: number; readonly messages: readonly Message[] }[];
 let closed: string[];
 

@@ -9,7 +9,7 @@ import { encodeFrames } from "../wire/frame.ts";
 import { type Message, message } from "../wire/messages.ts";
 import { partsOf } from "../wire/parts.ts";
 import { StepEffects } from "./effects.ts";
-import type { LinkNews, LinkOutbox } from "./link-surroundings.ts";
+import type { LinkEvent, LinkOutbox } from "./link-surroundings.ts";
 import { Links } from "./links.ts";
 
 const MAX_BYTES = 32_768;
@@ -18,7 +18,7 @@ class End implements LinkOutbox {
   readonly metrics = new Metrics();
   readonly frames: Uint8Array<ArrayBuffer>[] = [];
   readonly closed: string[] = [];
-  readonly news: LinkNews[] = [];
+  readonly news: LinkEvent[] = [];
   readonly links: Links;
   readonly id: HubId;
 

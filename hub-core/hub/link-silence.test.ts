@@ -7,7 +7,7 @@ import type { Message, MessageOf } from "../wire/messages.ts";
 import type { LinkId } from "./contract.ts";
 import { newLink } from "./link.ts";
 import { asked, isSilent, Patience, silenceAfter } from "./link-silence.ts";
-import type { LinkNews, LinkOutbox, LinksOptions } from "./link-surroundings.ts";
+import type { LinkEvent, LinkOutbox, LinksOptions } from "./link-surroundings.ts";
 import { Links } from "./links.ts";
 
 const options: LinksOptions = {
@@ -109,8 +109,8 @@ describe("LINK-22: a link is closed when a request on it stays unanswered for lo
     now = 0;
   });
 
-  function runUntil(links: Links, end: number, lateMs = 0): LinkNews[] {
-    const news: LinkNews[] = [];
+  function runUntil(links: Links, end: number, lateMs = 0): LinkEvent[] {
+    const news: LinkEvent[] = [];
     while (links.nextDeadline() + lateMs <= end) {
       now = Math.max(now, links.nextDeadline() + lateMs);
       links.tick(now, news, outbox);

@@ -12,7 +12,7 @@ import type { VersionRange } from "../wire/versions.ts";
 import type { DialFailure, HubEvent, LinkId } from "./contract.ts";
 
 /** What happened on the links, for the Hub to hand on. */
-export type LinkNews =
+export type LinkEvent =
   | ({ readonly kind: "up" } & Greeted)
   /** `expected`: the peer said goodbye, or this end closed. */
   | { readonly kind: "down"; readonly peer: HubId; readonly expected: boolean }

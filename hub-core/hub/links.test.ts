@@ -5,7 +5,7 @@ import type { HubId, HubIdentity, Millis } from "../common/types.ts";
 import { decodeFrame, encodeFrames } from "../wire/frame.ts";
 import type { Message } from "../wire/messages.ts";
 import type { LinkId } from "./contract.ts";
-import type { LinkNews, LinkOutbox } from "./link-surroundings.ts";
+import type { LinkEvent, LinkOutbox } from "./link-surroundings.ts";
 import { Links } from "./links.ts";
 
 const MAX_BYTES = 65_536;
@@ -48,7 +48,7 @@ class Recorder implements LinkOutbox {
 }
 
 let out: Recorder;
-let news: LinkNews[];
+let news: LinkEvent[];
 let metrics: Metrics;
 
 function linksOf(self: HubId, maxConnections = 10): Links {

@@ -14,7 +14,7 @@ import { canRead, type GoodbyeReason, type Greeting, type Link, longestUnheard, 
 import { sendQueued } from "./link-frames.ts";
 import { admitted, credentials, judge, refuseSilent } from "./link-greeting.ts";
 import { asked, isSilent, Patience } from "./link-silence.ts";
-import { helloOf, type LinkNews, type LinkOutbox, type LinksOptions, type Opened } from "./link-surroundings.ts";
+import { helloOf, type LinkEvent, type LinkOutbox, type LinksOptions, type Opened } from "./link-surroundings.ts";
 import { LinkTimes } from "./link-times.ts";
 
 /** A link that a machine asked for stays this long after the last request. */
@@ -104,23 +104,23 @@ export class Links {
     this.#links.set(id, { ...newLink(id, peer, direction, now, this.#o), ...(proof && { proof }) });
   }
 
-  closed(id: LinkId, now: Millis, news: LinkNews[]): void {
+  closed(id: LinkId, now: Millis, events: LinkEvent[]): void {
     const link = this.#links.get(id);
-    if (link) this.#forget(link, false, now, news);
+    if (link) this.#forget(link, false, now, events);
   }
 
-  dialFailed(peer: HubId, reason: DialFailure, now: Millis, news: LinkNews[]): void {
+  dialFailed(peer: HubId, reason: DialFailure, now: Millis, events: LinkEvent[]): void {
     this.#wakeAt = null;
     this.dials.failed(peer, now);
     this.#o.metrics.count("federation_link_dials_failed_total", 1, { reason });
-    if (!this.#byPeer.has(peer)) news.push({ kind: "dial-failed", peer, reason });
+    if (!this.#byPeer.has(peer)) events.push({ kind: "dial-failed", peer, reason });
   }
 
-  received(id: LinkId, bytes: Uint8Array, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  received(id: LinkId, bytes: Uint8Array, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     const link = this.#links.get(id);
     if (!link) return;
     const messages = decodeFrame(bytes, this.#o.frames.maxBytes);
-    if (messages instanceof DecodeError) return this.#reject(link, "undecodable", messages.message, now, news, out);
+    if (messages instanceof DecodeError) return this.#reject(link, "undecodable", messages.message, now, events, out);
     link.bytesReceived += bytes.length;
     this.#o.countBytes(link.peer, 0, bytes.length, 0);
     link.lastHeardAt = now;
@@ -129,30 +129,30 @@ export class Links {
     this.#o.metrics.count("federation_bytes_received_total", bytes.length);
     for (const message of messages) {
       if (this.#links.get(id) !== link) return;
-      this.#take(link, message, now, news, out);
+      this.#take(link, message, now, events, out);
     }
   }
 
   // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  tick(now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  tick(now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     this.#wakeAt = null;
     for (const link of [...this.#links.values()]) {
       if (!link.greeting && now >= this.#times.greetedBy(link.openedAt)) {
         refuseSilent(this.#o, link, out);
         out.closeLink(link.id, 1002, "no hello");
-        this.#forget(link, false, now, news, "timeout");
+        this.#forget(link, false, now, events, "timeout");
       } else if (link.retiring !== null && now >= link.retiring) {
         out.closeLink(link.id, 1000, "replaced");
-        this.#forget(link, true, now, news);
+        this.#forget(link, true, now, events);
       } else if (now >= link.closeAt) {
-        this.#closeSilent(link, now, news, out);
+        this.#closeSilent(link, now, events, out);
       } else if (link.greeting && link.dialler === "us" && this.#byPeer.get(link.peer) === link) {
-        if (!this.#keeps(link.peer, now)) this.#dismiss(link, "unwanted", now, news, out);
+        if (!this.#keeps(link.peer, now)) this.#dismiss(link, "unwanted", now, events, out);
         else if (now >= this.#renewAt(link)) this.#dial(link.peer, now, out);
       }
     }
-    for (const peer of this.dials.lost(now)) this.dialFailed(peer, "timeout", now, news);
+    for (const peer of this.dials.lost(now)) this.dialFailed(peer, "timeout", now, events);
     for (const [peer, since] of this.#wanted) {
       if (this.#byPeer.has(peer) || this.dials.underWay(peer)) continue;
       if (now >= this.dials.turnAt(peer, since)) this.#dial(peer, now, out);
@@ -202,7 +202,7 @@ export class Links {
   }
 
   /** The peer may be content with the link, so it has to see its end before the two can dial again. */
-  #closeSilent(link: Link, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #closeSilent(link: Link, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     if (now - link.closeAt > LATE_MS && link.excused < MAX_EXCUSED) {
       link.excused += 1;
       this.#expectAnswer(link, now);
@@ -212,7 +212,7 @@ export class Links {
     this.#o.metrics.count("federation_links_silent_total");
     out.log("warn", "link_silent", { peer: link.peer });
     out.closeLink(link.id, 1002, "no answer");
-    this.#forget(link, false, now, news);
+    this.#forget(link, false, now, events);
   }
 
   #renewAt({ peer, openedAt }: Link): Millis {
@@ -225,39 +225,39 @@ export class Links {
   }
 
   /** They share no group with this hub any more. */
-  part(peers: ReadonlySet<HubId>, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  part(peers: ReadonlySet<HubId>, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     const lost = [...this.#links.values()].filter(({ peer }) => peers.has(peer));
-    for (const link of lost) this.#dismiss(link, "not-in-group", now, news, out);
+    for (const link of lost) this.#dismiss(link, "not-in-group", now, events, out);
   }
 
   /** Says goodbye to everyone: the hub is leaving. */
-  closeAll(now: Millis, news: LinkNews[], out: LinkOutbox): void {
-    for (const link of [...this.#links.values()]) this.#dismiss(link, "leaving", now, news, out);
+  closeAll(now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+    for (const link of [...this.#links.values()]) this.#dismiss(link, "leaving", now, events, out);
   }
 
   // ── Greeting ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #take(link: Link, message: Message, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #take(link: Link, message: Message, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     if (message.kind === "goodbye") {
-      this.#parted(link, message.reason, now, news, out);
+      this.#parted(link, message.reason, now, events, out);
     } else if (message.kind === "hello") {
-      this.#greeted(link, message, now, news, out);
+      this.#greeted(link, message, now, events, out);
     } else if (message.kind === "stand-in") {
-      this.#standIn(link, message.leadership, now, news, out);
+      this.#standIn(link, message.leadership, now, events, out);
     } else if (!link.greeting) {
       // Frames of before a restart, or our hello never came.
       this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: "before-hello" });
       this.#helloAgain(link);
     } else if (message.kind === "message-part") {
       const whole = link.parts.take(message, link.greeting.version);
-      if (whole instanceof DecodeError) this.#reject(link, "undecodable", whole.message, now, news, out);
-      else if (whole) news.push({ kind: "message", from: link.peer, message: whole });
+      if (whole instanceof DecodeError) this.#reject(link, "undecodable", whole.message, now, events, out);
+      else if (whole) events.push({ kind: "message", from: link.peer, message: whole });
     } else {
-      news.push({ kind: "message", from: link.peer, message });
+      events.push({ kind: "message", from: link.peer, message });
     }
   }
 
-  #greeted(link: Link, hello: MessageOf<"hello">, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #greeted(link: Link, hello: MessageOf<"hello">, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     this.#wakeAt = null;
     if (link.greeting?.instance === hello.instance) {
       // It says so again because ours was lost, or the frame came twice.
@@ -270,13 +270,13 @@ export class Links {
       link.parts.reset();
       if (this.#byPeer.get(link.peer) === link) {
         this.#byPeer.delete(link.peer);
-        news.push({ kind: "down", peer: link.peer, expected: true });
+        events.push({ kind: "down", peer: link.peer, expected: true });
       }
       link.greeting = null;
       link.hellos = 0;
       this.#helloAgain(link);
     }
-    this.#greet(link, hello, now, news, out);
+    this.#greet(link, hello, now, events, out);
   }
 
   #helloAgain(link: Link): void {
@@ -285,88 +285,88 @@ export class Links {
     link.queue.push(helloOf(this.#o), ...(link.greeting ? credentials(this.#o, link.greeting) : []));
   }
 
-  #greet(link: Link, hello: MessageOf<"hello">, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #greet(link: Link, hello: MessageOf<"hello">, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     const judgement = judge(this.#o, link, hello, out);
     const isVisit = link.dialler === "us" && (judgement.kind === "candidate" || judgement.kind === "stranger");
-    if (isVisit) news.push({ kind: "answered", hub: hello.hub });
+    if (isVisit) events.push({ kind: "answered", hub: hello.hub });
     switch (judgement.kind) {
       case "welcome":
-        return this.#welcome(link, judgement.greeting, now, news, out);
+        return this.#welcome(link, judgement.greeting, now, events, out);
       case "candidate":
         link.candidate = judgement.greeting;
         link.queue.push(...credentials(this.#o, judgement.greeting));
         return;
       case "stranger":
-        return this.#dismiss(link, "not-in-group", now, news, out);
+        return this.#dismiss(link, "not-in-group", now, events, out);
       case "unfit":
-        return this.#dismiss(link, "protocol", now, news, out);
+        return this.#dismiss(link, "protocol", now, events, out);
       default:
         return unreachable(judgement);
     }
   }
 
-  #standIn(link: Link, leadership: Leadership, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #standIn(link: Link, leadership: Leadership, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     if (!link.candidate) return;
     this.#wakeAt = null;
     const greeting = admitted(this.#o, link.candidate, leadership);
     link.candidate = null;
-    if (greeting) this.#welcome(link, greeting, now, news, out);
-    else this.#dismiss(link, "not-in-group", now, news, out);
+    if (greeting) this.#welcome(link, greeting, now, events, out);
+    else this.#dismiss(link, "not-in-group", now, events, out);
   }
 
-  #welcome(link: Link, greeting: Greeting, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #welcome(link: Link, greeting: Greeting, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     // The hello must leave in the old version before the new one is spoken.
     sendQueued(link, this.#o, out);
     link.greeting = greeting;
     this.dials.greeted(link.peer);
     link.queue.push(...credentials(this.#o, greeting));
     const held = this.#byPeer.get(link.peer);
-    if (held) this.#settle(held, link, now, news, out);
-    else if (this.#makeRoom(link, now, news, out)) this.#raise(link, news);
+    if (held) this.#settle(held, link, now, events, out);
+    else if (this.#makeRoom(link, now, events, out)) this.#raise(link, events);
     else {
-      news.push({ kind: "answered", hub: greeting.hub });
-      this.#dismiss(link, "over-limit", now, news, out);
+      events.push({ kind: "answered", hub: greeting.hub });
+      this.#dismiss(link, "over-limit", now, events, out);
     }
   }
 
-  #settle(held: Link, newcomer: Link, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #settle(held: Link, newcomer: Link, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     const restarted = held.greeting?.instance !== newcomer.greeting?.instance;
     if (restarted) {
-      this.#dismiss(held, "duplicate", now, news, out);
-      this.#raise(newcomer, news);
+      this.#dismiss(held, "duplicate", now, events, out);
+      this.#raise(newcomer, events);
     } else if (held.retiring === null && survivor(this.#o.self.hubId, held, newcomer) === held) {
-      this.#retire(newcomer, "duplicate", now, news, out);
+      this.#retire(newcomer, "duplicate", now, events, out);
     } else {
       newcomer.queue.push(...held.queue);
       held.queue = [];
       this.#byPeer.set(newcomer.peer, newcomer);
       this.dials.succeeded(newcomer.peer);
-      this.#retire(held, held.dialler === newcomer.dialler ? "renewed" : "duplicate", now, news, out);
+      this.#retire(held, held.dialler === newcomer.dialler ? "renewed" : "duplicate", now, events, out);
     }
   }
 
   /** Goodbye to a link that another replaces: it is read until the peer has said goodbye too, so that nothing is lost. */
-  #retire(link: Link, reason: GoodbyeReason, now: Millis, news: LinkNews[], out: LinkOutbox): void {
-    if (link.retiring !== null) return this.#dismiss(link, reason, now, news, out);
+  #retire(link: Link, reason: GoodbyeReason, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+    if (link.retiring !== null) return this.#dismiss(link, reason, now, events, out);
     link.queue.push({ kind: "goodbye", reason });
     sendQueued(link, this.#o, out);
     this.#answered(link);
     link.retiring = this.#times.readUntil(now);
   }
 
-  #raise(link: Link, news: LinkNews[]): void {
+  #raise(link: Link, events: LinkEvent[]): void {
     const { greeting } = link;
     if (!greeting) return;
     this.#byPeer.set(link.peer, link);
     this.dials.succeeded(link.peer);
-    news.push({ kind: "up", ...greeting });
+    events.push({ kind: "up", ...greeting });
   }
 
   /**
    * At the limit, a link that the overlay does not want gives way, the longest unheard first; else the newcomer goes. Whether
    * that one is wanted is not asked: nobody wants a joiner before it was let in, and its parent may be all that it knows.
    */
-  #makeRoom(newcomer: Link, now: Millis, news: LinkNews[], out: LinkOutbox): boolean {
+  #makeRoom(newcomer: Link, now: Millis, events: LinkEvent[], out: LinkOutbox): boolean {
     if (this.#byPeer.size < this.#o.network.maxConnections) return true;
     const spare = longestUnheard([...this.#byPeer.values()].filter((link) => !this.#wanted.has(link.peer)));
     if (!spare) {
@@ -374,13 +374,13 @@ export class Links {
       out.log("debug", "link_over_limit", { peer: newcomer.peer, limit: this.#o.network.maxConnections });
       return false;
     }
-    this.#dismiss(spare, "over-limit", now, news, out);
+    this.#dismiss(spare, "over-limit", now, events, out);
     return true;
   }
 
   // ── Parting ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #parted(link: Link, reason: GoodbyeReason, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #parted(link: Link, reason: GoodbyeReason, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     const replaced = reason === "renewed" || reason === "duplicate";
     if (replaced && this.#byPeer.get(link.peer) === link) {
       // Its successor has not greeted us yet; until then this one serves.
@@ -389,31 +389,31 @@ export class Links {
       return;
     }
     if (reason === "over-limit" || reason === "not-in-group") this.dials.refused(link.peer, now);
-    if (reason === "over-limit" || reason === "not-in-group") news.push({ kind: "refused", peer: link.peer, reason });
+    if (reason === "over-limit" || reason === "not-in-group") events.push({ kind: "refused", peer: link.peer, reason });
     out.closeLink(link.id, 1000, reason);
-    this.#forget(link, true, now, news);
+    this.#forget(link, true, now, events);
   }
 
-  #dismiss(link: Link, reason: GoodbyeReason, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #dismiss(link: Link, reason: GoodbyeReason, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     if (!this.#links.has(link.id)) return;
     // The overlay may want it all the same: a hub of the oldest version does not hear in whose place another comes.
     if (reason === "not-in-group" && !link.greeting) this.dials.refused(link.peer, now);
     link.queue.push({ kind: "goodbye", reason });
     sendQueued(link, this.#o, out);
     out.closeLink(link.id, 1000, reason);
-    this.#forget(link, true, now, news);
+    this.#forget(link, true, now, events);
   }
 
-  #reject(link: Link, why: string, detail: string, now: Millis, news: LinkNews[], out: LinkOutbox): void {
+  #reject(link: Link, why: string, detail: string, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
     link.garbage += 1;
     this.unreadable = { peer: link.peer, at: now };
     this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: why });
     if (link.garbage === 1) out.log("warn", "frame_rejected", { peer: link.peer, reason: why, detail });
-    if (link.garbage >= MAX_GARBAGE) this.#dismiss(link, "protocol", now, news, out);
+    if (link.garbage >= MAX_GARBAGE) this.#dismiss(link, "protocol", now, events, out);
   }
 
   /** `why` it counts as a failed dial, if nobody greeted. */
-  #forget(link: Link, expected: boolean, now: Millis, news: LinkNews[], why: DialFailure = "unreachable"): void {
+  #forget(link: Link, expected: boolean, now: Millis, events: LinkEvent[], why: DialFailure = "unreachable"): void {
     this.#wakeAt = null;
     this.#links.delete(link.id);
     link.parts.reset();
@@ -421,9 +421,9 @@ export class Links {
       this.#byPeer.delete(link.peer);
       // The turns begin anew: the lower id dials first.
       if (this.#wanted.has(link.peer)) this.#wanted.set(link.peer, now);
-      news.push({ kind: "down", peer: link.peer, expected: expected || link.retiring !== null });
+      events.push({ kind: "down", peer: link.peer, expected: expected || link.retiring !== null });
     } else if (!link.greeting && link.dialler === "us" && !expected) {
-      this.dialFailed(link.peer, why, now, news);
+      this.dialFailed(link.peer, why, now, events);
     }
   }
 

@@ -4,7 +4,7 @@ import { Random } from "../../hub-core/common/random.ts";
 import type { HubId, Millis } from "../../hub-core/common/types.ts";
 import type { Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import { StepEffects } from "../../hub-core/hub/effects.ts";
-import type { LinkNews } from "../../hub-core/hub/link-surroundings.ts";
+import type { LinkEvent } from "../../hub-core/hub/link-surroundings.ts";
 import { Links } from "../../hub-core/hub/links.ts";
 import type { MessageOf } from "../../hub-core/wire/messages.ts";
 import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/wire/versions.ts";
@@ -60,7 +60,7 @@ export class TalkerMachine implements Machine {
 
   step(event: HubEvent, now: Millis): Effect[] {
     const effects = new StepEffects(this.#links, this.metrics, now);
-    const news: LinkNews[] = [];
+    const news: LinkEvent[] = [];
     this.#take(event, now, news, effects);
     for (const each of news) {
       if (each.kind === "message" && each.message.kind === "group-relay") this.heard.push(each.message);
@@ -69,7 +69,7 @@ export class TalkerMachine implements Machine {
     return effects.finish();
   }
 
-  #take(event: HubEvent, now: Millis, news: LinkNews[], effects: StepEffects): void {
+  #take(event: HubEvent, now: Millis, news: LinkEvent[], effects: StepEffects): void {
     switch (event.kind) {
       case "start":
         this.#links.want(
@@ -93,7 +93,7 @@ export class TalkerMachine implements Machine {
     }
   }
 
-  #beat(now: Millis, news: LinkNews[], effects: StepEffects): void {
+  #beat(now: Millis, news: LinkEvent[], effects: StepEffects): void {
     this.#links.tick(now, news, effects);
     for (const { peer } of this.#links.greeted()) {
       this.said += 1;
