@@ -1,6 +1,6 @@
 /** What the links report, told to those whom it concerns. */
 import { type Millis, unreachable } from "../common/types.ts";
-import { spokenTo, turnedAway } from "./decisions/enforce.ts";
+import { clearPeerRejection, turnedAway } from "./decisions/enforce.ts";
 import { deliver } from "./deliver.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Hub } from "./hub.ts";
@@ -32,7 +32,7 @@ export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: St
       return hub.registry.visited(event.hub.hubId, true, now, out);
     }
     case "message":
-      spokenTo(hub, event.from);
+      clearPeerRejection(hub, event.from);
       return deliver(hub, meeting.groupOfPeer(event.from), event, now, out);
     default:
       return unreachable(event);

@@ -37,7 +37,7 @@ export function turnedAway(hub: Hub, peer: HubId): void {
 }
 
 /** Who wants nothing to do with this hub says nothing on a link but who it is. */
-export function spokenTo(hub: Hub, peer: HubId): void {
+export function clearPeerRejection(hub: Hub, peer: HubId): void {
   if (hub.decisions.turnedAway && isGlobalElsewhere(hub, peer)) hub.decisions.turnedAway = false;
 }
 
