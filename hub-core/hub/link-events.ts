@@ -1,6 +1,6 @@
 /** What the links report, told to those whom it concerns. */
 import { type Millis, unreachable } from "../common/types.ts";
-import { clearPeerRejection, turnedAway } from "./decisions/enforce.ts";
+import { clearPeerRejection, notePeerRejection } from "./decisions/enforce.ts";
 import { deliver } from "./deliver.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Hub } from "./hub.ts";
@@ -25,7 +25,7 @@ export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: St
       return hub.registry.visited(event.peer, false, now, out);
     }
     case "refused":
-      if (event.reason === "not-in-group") return turnedAway(hub, event.peer);
+      if (event.reason === "not-in-group") return notePeerRejection(hub, event.peer);
       return meeting.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, now);
     case "answered": {
       meeting.groupFor(event.hub)?.membership.heard(event.hub.hubId, now, out);

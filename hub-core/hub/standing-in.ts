@@ -115,7 +115,7 @@ export class StandingIn {
     const standing = hub.coordination.standing(place.leadership.group);
     // What it says of itself last still has to go up by it.
     place.leavesAt = now + (standing?.leaderlessSince === null ? HANDOVER_MS : ARRIVAL_MS);
-    hub.decisions.turnedAway = false;
+    hub.decisions.isRejectedByPeer = false;
   }
 
   #leave(hub: Hub, { group, leadership }: Place, now: Millis, out: StepEffects): void {

@@ -37,7 +37,7 @@ export class Decisions {
   #followed: readonly Decided[] | null = null;
   #agreed = "{}";
   /** By a hub of the global group in another region, and no other has spoken to this one since: no log tells it why. */
-  turnedAway = false;
+  isRejectedByPeer = false;
   readonly #writing = new Set<string>();
   /** What was last compared, so that a step in which nothing was decided costs nothing. */
   #compared: readonly unknown[] = [];
@@ -54,7 +54,7 @@ export class Decisions {
   /** 503 `region_removed` when this hub's own region is: what would have to leave it is not written. */
   exclusion(): Reply<never> | null {
     const { region } = this.#o.config.hub;
-    if (!this.turnedAway && !this.#removed.has(region)) return null;
+    if (!this.isRejectedByPeer && !this.#removed.has(region)) return null;
     const detail = `Region ${region} was removed from the federation, so nothing was written. An admin lets it join again, at another region: npx --no-install mpreg regions add ${region}`;
     return refused(503, "region_removed", detail, { region });
   }
@@ -131,7 +131,7 @@ export class Decisions {
     const target = groups.find((group) => group !== source);
     if (!target?.raft.leadership?.settled) return false;
     const [wanted, present] = [this.#decidedIn(source), this.#decidedIn(target)];
-    const standing = [target.raft.state.term, wanted, present, this.turnedAway];
+    const standing = [target.raft.state.term, wanted, present, this.isRejectedByPeer];
     if (standing.every((part, i) => part === this.#compared[i])) return false;
     this.#compared = standing;
     return this.#copyAll(wanted, present, target, now);
@@ -139,7 +139,7 @@ export class Decisions {
 
   #copyAll(decided: readonly Decided[], copies: readonly Decided[], target: Consensus, now: Millis): boolean {
     const wanted = new Map(decided.map(({ key, value }) => [key, JSON.stringify(value)]));
-    if (this.turnedAway) wanted.set(`${REGIONS}${this.#o.config.hub.region}`, REMOVED);
+    if (this.isRejectedByPeer) wanted.set(`${REGIONS}${this.#o.config.hub.region}`, REMOVED);
     const present = new Map(copies.map(({ key, value }) => [key, JSON.stringify(value)]));
     const stale = [...wanted].filter(([key, value]) => present.get(key) !== value);
     const gone = [...present.keys()].filter((key) => !wanted.has(key));

@@ -32,13 +32,13 @@ function expelRemoved(hub: Hub, now: Millis, out: StepEffects): void {
  * A peer says that it shares no group with this hub, which knows better: unless its own region was removed meanwhile, or the hub is
  * there for a parent that is back.
  */
-export function turnedAway(hub: Hub, peer: HubId): void {
-  if (!hub.standingIn.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.turnedAway = true;
+export function notePeerRejection(hub: Hub, peer: HubId): void {
+  if (!hub.standingIn.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
 }
 
 /** Who wants nothing to do with this hub says nothing on a link but who it is. */
 export function clearPeerRejection(hub: Hub, peer: HubId): void {
-  if (hub.decisions.turnedAway && isGlobalElsewhere(hub, peer)) hub.decisions.turnedAway = false;
+  if (hub.decisions.isRejectedByPeer && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = false;
 }
 
 function isGlobalElsewhere(hub: Hub, peer: HubId): boolean {
