@@ -30,6 +30,7 @@ import { Directory } from "./directory.ts";
 import { StepEffects } from "./effects.ts";
 import { type EventualState, openEventual } from "./eventual.ts";
 import { type Group, type GroupParts, openGroups, wantedLinks } from "./group.ts";
+import { GroupLookup } from "./group-lookup.ts";
 import { Identity } from "./identity.ts";
 import { introduce } from "./introduce.ts";
 import { KeptCounts } from "./kept-counts.ts";
@@ -38,7 +39,6 @@ import { LinkLook } from "./link-look.ts";
 import { openLinks } from "./link-setup.ts";
 import type { LinkEvent } from "./link-surroundings.ts";
 import type { Links } from "./links.ts";
-import { Meeting } from "./meeting.ts";
 import { passOn } from "./pass-on.ts";
 import { StandingIn } from "./standing-in.ts";
 import { StorageStanding } from "./storage-standing.ts";
@@ -55,7 +55,7 @@ export class Hub {
   readonly softwareVersion: string;
   readonly build: string | null;
   readonly metrics = new Metrics();
-  readonly meeting: Meeting;
+  readonly groupLookup: GroupLookup;
   readonly coordination: Coordination;
   readonly standingIn: StandingIn;
   readonly eventual: EventualState;
@@ -112,7 +112,7 @@ export class Hub {
     this.#identity = new Identity(stored.identity, random, now);
     this.#linkLook = new LinkLook(config, now);
     this.#directory = new Directory(this.self.hubId, [...config.seeds, ...config.above, ...stored.peers]);
-    this.meeting = new Meeting({
+    this.groupLookup = new GroupLookup({
       directory: this.#directory,
       catalog: () => this.registry.catalog,
       isRemoved: ({ region }) => region !== this.self.region && this.decisions.removed.has(region),
@@ -125,7 +125,7 @@ export class Hub {
       newest: options.protocolVersion ?? NEWEST_VERSION,
       random,
       metrics: this.metrics,
-      meeting: this.meeting,
+      groupLookup: this.groupLookup,
       standingIn: () => this.standingIn,
     });
     this.eventual = openEventual(this, this.#identity.replica, this.#directory.all());
@@ -154,7 +154,7 @@ export class Hub {
       random,
       metrics: this.metrics,
     };
-    this.meeting.groups = openGroups(parts);
+    this.groupLookup.groups = openGroups(parts);
     this.standingIn = new StandingIn(parts);
     const { catalog } = this.registry;
     this.mirror = new MirrorSource(this.self.hubId, catalog);
@@ -225,11 +225,11 @@ export class Hub {
   }
 
   get groups(): readonly Group[] {
-    return this.meeting.groups;
+    return this.groupLookup.groups;
   }
 
   setGroups(groups: readonly Group[]): void {
-    this.meeting.groups = groups;
+    this.groupLookup.groups = groups;
     this.#overlayStale = true;
   }
 
@@ -241,15 +241,15 @@ export class Hub {
 
   /** Says goodbye to everyone of a group that this hub is in no more. */
   part(group: Group, out: StepEffects): void {
-    this.links.part(this.meeting.linkedIn(group), this.#now, this.#linkEvents, out);
+    this.links.part(this.groupLookup.linkedIn(group), this.#now, this.#linkEvents, out);
   }
 
   groupFor(hub: HubIdentity): Group | undefined {
-    return this.meeting.groupFor(hub);
+    return this.groupLookup.groupFor(hub);
   }
 
   find(id: HubId): HubIdentity | undefined {
-    return this.meeting.find(id);
+    return this.groupLookup.find(id);
   }
 
   remember(hub: HubIdentity): void {

@@ -7,13 +7,13 @@ import type { Hub } from "./hub.ts";
 import type { LinkEvent } from "./link-surroundings.ts";
 
 export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: StepEffects): void {
-  const { meeting } = hub;
+  const { groupLookup } = hub;
   switch (event.kind) {
     case "up":
       return linkUp(hub, event, now, out);
     case "down": {
-      const group = meeting.groupOfPeer(event.peer);
-      meeting.unlinked(event.peer);
+      const group = groupLookup.groupOfPeer(event.peer);
+      groupLookup.unlinked(event.peer);
       group?.gossip.peerDown(event.peer, now, out);
       hub.tests.peerDown(event.peer, now);
       hub.agreement.linkChanged(event.peer, false, now, out);
@@ -21,19 +21,19 @@ export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: St
       return;
     }
     case "dial-failed": {
-      meeting.groupOfPeer(event.peer)?.membership.dialFailed(event.peer, event.reason, now, out);
+      groupLookup.groupOfPeer(event.peer)?.membership.dialFailed(event.peer, event.reason, now, out);
       return hub.registry.visited(event.peer, false, now, out);
     }
     case "refused":
       if (event.reason === "not-in-group") return notePeerRejection(hub, event.peer);
-      return meeting.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, now);
+      return groupLookup.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, now);
     case "answered": {
-      meeting.groupFor(event.hub)?.membership.heard(event.hub.hubId, now, out);
+      groupLookup.groupFor(event.hub)?.membership.heard(event.hub.hubId, now, out);
       return hub.registry.visited(event.hub.hubId, true, now, out);
     }
     case "message":
       clearPeerRejection(hub, event.from);
-      return deliver(hub, meeting.groupOfPeer(event.from), event, now, out);
+      return deliver(hub, groupLookup.groupOfPeer(event.from), event, now, out);
     default:
       return unreachable(event);
   }
@@ -42,11 +42,11 @@ export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: St
 function linkUp(hub: Hub, event: Extract<LinkEvent, { kind: "up" }>, now: Millis, out: StepEffects): void {
   const { hubId, region } = event.hub;
   hub.remember(event.hub);
-  const group = hub.meeting.groupFor(event.hub, event.standsIn ?? undefined);
+  const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
   group?.membership.linkOpened(event, now, out);
   group?.gossip.peerUp({ hubId, region, rttMs: null }, now, out);
   if (!group) return;
-  hub.meeting.linked(hubId, group);
+  hub.groupLookup.linked(hubId, group);
   hub.tests.peerUp(hubId);
   hub.agreement.linkChanged(hubId, true, now, out);
 }

@@ -31,7 +31,7 @@ export class LinkLook {
     if (now - this.#nextAt <= LATE_MS) hub.registry.selfRecords.setCutOff(since, now, out);
     // That it hears again is news at once.
     this.#nextAt = this.#beat.from(now + (since === null ? measureEvery(membership) : membership.probeIntervalMs));
-    const quality = (peer: string) => hub.meeting.groupOfPeer(peer)?.membership.linkQuality(peer);
+    const quality = (peer: string) => hub.groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer);
     const measured = this.#load.measure(hub.links.greeted(), gossip.maxInFlightBytes, quality, now);
     for (const { peer, rttMs } of measured) {
       const other = hub.find(peer);

@@ -3,9 +3,9 @@ import type { Random } from "../common/random.ts";
 import type { DurationMs } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import { OLDEST_VERSION } from "../wire/versions.ts";
+import type { GroupLookup } from "./group-lookup.ts";
 import type { Identity } from "./identity.ts";
 import { Links } from "./links.ts";
-import type { Meeting } from "./meeting.ts";
 import type { StandingIn } from "./standing-in.ts";
 
 /** Four round trips to the other side of the planet, for TCP, TLS and the upgrade. */
@@ -19,11 +19,11 @@ export interface LinkSetup {
   readonly newest: number;
   readonly random: Random;
   readonly metrics: Metrics;
-  readonly meeting: Meeting;
+  readonly groupLookup: GroupLookup;
   readonly standingIn: () => StandingIn;
 }
 
-export function openLinks({ config, identity, meeting, standingIn, ...setup }: LinkSetup): Links {
+export function openLinks({ config, identity, groupLookup, standingIn, ...setup }: LinkSetup): Links {
   return new Links({
     self: config.hub,
     incarnation: () => identity.incarnation,
@@ -36,12 +36,12 @@ export function openLinks({ config, identity, meeting, standingIn, ...setup }: L
     random: setup.random,
     metrics: setup.metrics,
     countBytes: (peer, sent, received, uncompressed) =>
-      meeting.groupOfPeer(peer)?.gossip.countBytes(sent, received, uncompressed),
-    rttMs: (peer) => meeting.groupOfPeer(peer)?.membership.linkQuality(peer)?.rttMs,
-    related: (hub, standsIn) => meeting.groupFor(hub, standsIn) !== undefined,
-    mayStandIn: (hub) => meeting.mayStandIn(hub),
-    standsIn: (hub) => standingIn().rightWith(meeting.groupFor(hub)),
-    find: (id) => meeting.find(id),
+      groupLookup.groupOfPeer(peer)?.gossip.countBytes(sent, received, uncompressed),
+    rttMs: (peer) => groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer)?.rttMs,
+    related: (hub, standsIn) => groupLookup.groupFor(hub, standsIn) !== undefined,
+    mayStandIn: (hub) => groupLookup.mayStandIn(hub),
+    standsIn: (hub) => standingIn().rightWith(groupLookup.groupFor(hub)),
+    find: (id) => groupLookup.find(id),
   });
 }
 

@@ -11,7 +11,7 @@ export function passOn(
   out: StepEffects,
 ): void {
   if (rumor.body.kind === "test") hub.tests.applied(rumor, from, hops, now, out);
-  const cameBy = from === null ? undefined : hub.meeting.groupOfPeer(from);
+  const cameBy = from === null ? undefined : hub.groupLookup.groupOfPeer(from);
   for (const group of hub.groups) {
     if (group === cameBy) continue;
     // The group's own view of the store: foreign records go down in routing form.

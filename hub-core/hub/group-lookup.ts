@@ -8,21 +8,21 @@ import type { Leadership } from "../wire/catalog.ts";
 import type { Directory } from "./directory.ts";
 import type { Group } from "./group.ts";
 
-export interface MeetingOptions {
+export interface GroupLookupOptions {
   readonly directory: Directory;
   readonly catalog: () => CatalogView;
   /** Of a region that is no part of the federation any more. */
   readonly isRemoved: (hub: HubIdentity) => boolean;
 }
 
-export class Meeting {
+export class GroupLookup {
   /** The one with the parent first; one that this hub is in as a stand-in last. */
   groups: readonly Group[] = [];
-  readonly #o: MeetingOptions;
+  readonly #o: GroupLookupOptions;
   /** The group of each linked peer. */
   readonly #groupOfLink = new Map<HubId, Group>();
 
-  constructor(options: MeetingOptions) {
+  constructor(options: GroupLookupOptions) {
     this.#o = options;
   }
 
