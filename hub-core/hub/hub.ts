@@ -35,7 +35,7 @@ import { Identity } from "./identity.ts";
 import { introduce } from "./introduce.ts";
 import { KeptCounts } from "./kept-counts.ts";
 import { handleLinkEvent } from "./link-events.ts";
-import { LinkLook } from "./link-look.ts";
+import { LinkMonitor } from "./link-monitor.ts";
 import { openLinks } from "./link-setup.ts";
 import type { LinkEvent } from "./link-surroundings.ts";
 import type { Links } from "./links.ts";
@@ -82,7 +82,7 @@ export class Hub {
   otherGlobal: { readonly hubId: HubId; readonly at: Millis } | null = null;
 
   readonly #instance: number;
-  readonly #linkLook: LinkLook;
+  readonly #linkMonitor: LinkMonitor;
   readonly #cleanup = new Cleanup();
   readonly #directory: Directory;
   readonly #identity: Identity;
@@ -110,7 +110,7 @@ export class Hub {
     this.#now = now;
     this.#instance = random.uint32();
     this.#identity = new Identity(stored.identity, random, now);
-    this.#linkLook = new LinkLook(config, now);
+    this.#linkMonitor = new LinkMonitor(config, now);
     this.#directory = new Directory(this.self.hubId, [...config.seeds, ...config.above, ...stored.peers]);
     this.groupLookup = new GroupLookup({
       directory: this.#directory,
@@ -320,7 +320,7 @@ export class Hub {
       if (gossip.nextDeadline() <= now) gossip.tick(now, out);
     }
     for (const machine of this.#machines()) if (machine.nextDeadline() <= now) machine.tick(now, out);
-    if (this.#linkLook.nextDeadline() <= now) this.#linkLook.tick(this, now, out);
+    if (this.#linkMonitor.nextDeadline() <= now) this.#linkMonitor.tick(this, now, out);
     if (this.catchUp.nextDeadline() <= now) this.catchUp.tick(this, now, out);
     this.#cleanup.tick(this, now, out);
     this.standingIn.tick(this, now, out);
@@ -395,7 +395,7 @@ export class Hub {
     let next = Math.min(
       this.links.nextDeadline(),
       this.standingIn.nextDeadline(this, this.#now),
-      this.#linkLook.nextDeadline(),
+      this.#linkMonitor.nextDeadline(),
       this.catchUp.nextDeadline(),
       this.departure.nextDeadline(),
     );

@@ -10,7 +10,7 @@ import { LinkLoad, measureEvery } from "./link-load.ts";
 /** Past its time by this much, it is the look of a hub that was paused. */
 const LATE_MS = 1_000;
 
-export class LinkLook {
+export class LinkMonitor {
   readonly #load = new LinkLoad();
   readonly #beat: Beat;
   #nextAt: Millis;
