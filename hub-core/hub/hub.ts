@@ -16,6 +16,7 @@ import { Registry } from "../registry/index.ts";
 import { DecisionLog } from "../replay/index.ts";
 import { Router, Soundings } from "../routing/index.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
+import { ActingCoordinator } from "./acting-coordinator.ts";
 import { Agreement } from "./agreement.ts";
 import { answer } from "./answer.ts";
 import { AuditTrail } from "./audit/trail.ts";
@@ -40,7 +41,6 @@ import { openLinks } from "./link-setup.ts";
 import type { LinkEvent } from "./link-surroundings.ts";
 import type { Links } from "./links.ts";
 import { passOn } from "./pass-on.ts";
-import { StandingIn } from "./standing-in.ts";
 import { StorageStanding } from "./storage-standing.ts";
 import { Wake } from "./wake.ts";
 import { WriteRate } from "./write-rate.ts";
@@ -57,7 +57,7 @@ export class Hub {
   readonly metrics = new Metrics();
   readonly groupLookup: GroupLookup;
   readonly coordination: Coordination;
-  readonly standingIn: StandingIn;
+  readonly actingCoordinator: ActingCoordinator;
   readonly eventual: EventualState;
   readonly registry: Registry;
   readonly router: Router;
@@ -126,7 +126,7 @@ export class Hub {
       random,
       metrics: this.metrics,
       groupLookup: this.groupLookup,
-      standingIn: () => this.standingIn,
+      actingCoordinator: () => this.actingCoordinator,
     });
     this.eventual = openEventual(this, this.#identity.replica, this.#directory.all());
     this.registry = new Registry({
@@ -155,7 +155,7 @@ export class Hub {
       metrics: this.metrics,
     };
     this.groupLookup.groups = openGroups(parts);
-    this.standingIn = new StandingIn(parts);
+    this.actingCoordinator = new ActingCoordinator(parts);
     const { catalog } = this.registry;
     this.mirror = new MirrorSource(this.self.hubId, catalog);
     this.waits = new MirrorWaits(catalog, this.mirror);
@@ -323,7 +323,7 @@ export class Hub {
     if (this.#linkMonitor.nextDeadline() <= now) this.#linkMonitor.tick(this, now, out);
     if (this.catchUp.nextDeadline() <= now) this.catchUp.tick(this, now, out);
     this.#cleanup.tick(this, now, out);
-    this.standingIn.tick(this, now, out);
+    this.actingCoordinator.tick(this, now, out);
     followDecisions(this, now, out);
     this.#settle(out);
     if (this.links.nextDeadline() <= now) this.links.tick(now, this.#linkEvents, out);
@@ -368,7 +368,7 @@ export class Hub {
           this.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", now, out);
         return this.registry.memberChanged(notice, now, out);
       case "coordinator-changed":
-        return this.standingIn.review(this, now, out);
+        return this.actingCoordinator.review(this, now, out);
       case "draining-changed":
         return this.agreement.setDraining(notice.draining, now, out);
       case "clone-detected":
@@ -394,7 +394,7 @@ export class Hub {
   #arm(out: StepEffects): void {
     let next = Math.min(
       this.links.nextDeadline(),
-      this.standingIn.nextDeadline(this, this.#now),
+      this.actingCoordinator.nextDeadline(this, this.#now),
       this.#linkMonitor.nextDeadline(),
       this.catchUp.nextDeadline(),
       this.departure.nextDeadline(),

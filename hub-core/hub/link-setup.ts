@@ -3,10 +3,10 @@ import type { Random } from "../common/random.ts";
 import type { DurationMs } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import { OLDEST_VERSION } from "../wire/versions.ts";
+import type { ActingCoordinator } from "./acting-coordinator.ts";
 import type { GroupLookup } from "./group-lookup.ts";
 import type { Identity } from "./identity.ts";
 import { Links } from "./links.ts";
-import type { StandingIn } from "./standing-in.ts";
 
 /** Four round trips to the other side of the planet, for TCP, TLS and the upgrade. */
 const SHORTEST_DIAL_MS = 2_000;
@@ -20,10 +20,10 @@ export interface LinkSetup {
   readonly random: Random;
   readonly metrics: Metrics;
   readonly groupLookup: GroupLookup;
-  readonly standingIn: () => StandingIn;
+  readonly actingCoordinator: () => ActingCoordinator;
 }
 
-export function openLinks({ config, identity, groupLookup, standingIn, ...setup }: LinkSetup): Links {
+export function openLinks({ config, identity, groupLookup, actingCoordinator, ...setup }: LinkSetup): Links {
   return new Links({
     self: config.hub,
     incarnation: () => identity.incarnation,
@@ -40,7 +40,7 @@ export function openLinks({ config, identity, groupLookup, standingIn, ...setup 
     rttMs: (peer) => groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer)?.rttMs,
     related: (hub, standsIn) => groupLookup.groupFor(hub, standsIn) !== undefined,
     mayStandIn: (hub) => groupLookup.mayStandIn(hub),
-    standsIn: (hub) => standingIn().rightWith(groupLookup.groupFor(hub)),
+    standsIn: (hub) => actingCoordinator().rightWith(groupLookup.groupFor(hub)),
     find: (id) => groupLookup.find(id),
   });
 }

@@ -222,7 +222,7 @@ test.each([false, true])(
   "DECIDE-9: turned away is who was removed, not who gives way to its parent: %s",
   (givesWay) => {
     const east = hub("r-east");
-    vi.spyOn(east.standingIn, "isLeaving", "get").mockReturnValue(givesWay);
+    vi.spyOn(east.actingCoordinator, "isLeaving", "get").mockReturnValue(givesWay);
     const link = east.links.greeted().find(({ peer }) => peer === "g") as Link;
     const goodbye = { kind: "goodbye", reason: "not-in-group" } as const;
     const { frames } = encodeFrames([goodbye], { version: NEWEST_VERSION, maxBytes: 65_536, compression: false });

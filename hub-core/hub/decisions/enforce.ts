@@ -33,7 +33,7 @@ function expelRemoved(hub: Hub, now: Millis, out: StepEffects): void {
  * there for a parent that is back.
  */
 export function notePeerRejection(hub: Hub, peer: HubId): void {
-  if (!hub.standingIn.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
+  if (!hub.actingCoordinator.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
 }
 
 /** Who wants nothing to do with this hub says nothing on a link but who it is. */

@@ -14,7 +14,7 @@ const lost = (...more: string[]): string[] => [
 export const FAILOVER_MUTANTS: readonly Mutant[] = [
   {
     name: "stands in for its parent for good",
-    file: "hub-core/hub/standing-in.ts",
+    file: "hub-core/hub/acting-coordinator.ts",
     find: "if (isOver) this.#leave(hub, place, now, out);",
     replace: "if (isOver && now < 0) this.#leave(hub, place, now, out);",
     scenario: lost(),
@@ -30,7 +30,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stands in and tells nobody",
-    file: "hub-core/hub/standing-in.ts",
+    file: "hub-core/hub/acting-coordinator.ts",
     find: "leads.filter((each) => standing(each) || this.#place?.inService === true),",
     replace: "leads.filter((each) => standing(each) || this.#place === undefined),",
     scenario: lost(),

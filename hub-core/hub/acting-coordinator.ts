@@ -25,7 +25,7 @@ interface Place {
   leavesAt: Millis | null;
 }
 
-export class StandingIn {
+export class ActingCoordinator {
   readonly #parts: GroupParts;
   #place: Place | null = null;
   /** Groups coordinated at the last look: a role may lapse by itself. */
