@@ -9,7 +9,6 @@ import type { Random } from "../common/random.ts";
 import { inMillionths } from "../common/required-votes.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import type { Command } from "../wire/log.ts";
-import { Acquaintance } from "./acquaintance.ts";
 import {
   completed,
   idempotencyOf,
@@ -29,6 +28,7 @@ import { Reading } from "./reading.ts";
 import { Replication } from "./replication.ts";
 import type { GroupRequest } from "./requests.ts";
 import type { RosterMember } from "./roster.ts";
+import { StartupLiveness } from "./startup-liveness.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
 import { revisionUnknown, Watchers } from "./watchers.ts";
 import { noQuorum } from "./writers.ts";
@@ -86,7 +86,7 @@ export class Consensus {
   readonly #reading: Reading;
   readonly #watchers: Watchers;
   readonly #duties: Duties;
-  readonly #acquaintance: Acquaintance;
+  readonly #startupLiveness: StartupLiveness;
   readonly #quorumLoss: QuorumLoss;
   #toldLineage = -1;
   #known: GroupLeader | null = null;
@@ -107,7 +107,7 @@ export class Consensus {
     this.#reading = new Reading({ group, incarnation, retryMs, raft });
     this.#watchers = new Watchers(group, options.state.keyValues);
     this.#duties = new Duties(this);
-    this.#acquaintance = new Acquaintance(timing.electionMs);
+    this.#startupLiveness = new StartupLiveness(timing.electionMs);
     this.#quorumLoss = new QuorumLoss(timing.electionMs);
     options.metrics.declare("consensus_proposal_time_seconds", { group });
   }
@@ -139,7 +139,7 @@ export class Consensus {
   start(now: Millis, out: ConsensusOutbox): void {
     this.raft.start(now);
     const members = replicasOf(this.raft.state.configuration).map(({ hubId }) => hubId);
-    this.#acquaintance.start(
+    this.#startupLiveness.start(
       members.filter((hubId) => hubId !== this.options.self),
       now,
     );
@@ -160,7 +160,7 @@ export class Consensus {
       return;
     }
     this.#begin(now, out);
-    this.#acquaintance.met(from);
+    this.#startupLiveness.met(from);
     this.raft.doubt(from, false, now, out);
     this.#take(from, message, now, out);
     this.settle(now, out);
@@ -168,7 +168,7 @@ export class Consensus {
 
   /** Membership takes it for dead, or not any more; or its link has just closed. */
   doubt(hubId: HubId, doubted: boolean, now: Millis, out: ConsensusOutbox): void {
-    if (!doubted) this.#acquaintance.met(hubId);
+    if (!doubted) this.#startupLiveness.met(hubId);
     this.raft.doubt(hubId, doubted, now, out);
     this.settle(now, out);
   }
@@ -196,7 +196,7 @@ export class Consensus {
 
   tick(now: Millis, out: ConsensusOutbox): void {
     this.#begin(now, out);
-    const missed = this.#acquaintance.missed(now);
+    const missed = this.#startupLiveness.missed(now);
     // A leader hears its followers, or doubts itself.
     if (!this.raft.leadership) for (const hubId of missed) this.raft.doubt(hubId, true, now, out);
     if (this.raft.nextDeadline() <= now) this.raft.tick(now, out);
@@ -214,7 +214,7 @@ export class Consensus {
       this.#reading.nextDeadline(),
       this.#watchers.nextDeadline(),
       this.#duties.nextDeadline(),
-      this.#acquaintance.nextDeadline(),
+      this.#startupLiveness.nextDeadline(),
       this.#quorumLoss.nextDeadline(),
     );
   }

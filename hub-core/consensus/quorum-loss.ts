@@ -3,8 +3,8 @@
  * election makes hubs look absent that are back a moment later.
  */
 import type { DurationMs, Millis } from "../common/types.ts";
-import { patienceOf } from "./acquaintance.ts";
 import type { QuorumView, Raft } from "./raft/index.ts";
+import { patienceOf } from "./startup-liveness.ts";
 
 export class QuorumLoss {
   readonly #patienceMs: DurationMs;

@@ -12,7 +12,7 @@ export function patienceOf(electionMs: DurationMs): DurationMs {
   return Math.min(2 * electionMs, MOST_PATIENCE_MS);
 }
 
-export class Acquaintance {
+export class StartupLiveness {
   readonly #patience: DurationMs;
   readonly #unmet = new Set<HubId>();
   #until: Millis = Number.POSITIVE_INFINITY;
