@@ -18,8 +18,8 @@ import {
   read,
   type WriteRequest,
 } from "./answers.ts";
-import { Duties } from "./duties.ts";
 import { Forwarding } from "./forwarding.ts";
+import { GroupMaintenance } from "./group-maintenance.ts";
 import type { GroupState } from "./group-state.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
 import { type ConsensusMessage, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
@@ -85,7 +85,7 @@ export class Consensus {
   readonly #forwarding: Forwarding;
   readonly #reading: Reading;
   readonly #watchers: Watchers;
-  readonly #duties: Duties;
+  readonly #maintenance: GroupMaintenance;
   readonly #startupLiveness: StartupLiveness;
   readonly #quorumLoss: QuorumLoss;
   #toldLineage = -1;
@@ -106,7 +106,7 @@ export class Consensus {
     this.#forwarding = new Forwarding({ group, self, incarnation, retryMs, raft, state });
     this.#reading = new Reading({ group, incarnation, retryMs, raft });
     this.#watchers = new Watchers(group, options.state.keyValues);
-    this.#duties = new Duties(this);
+    this.#maintenance = new GroupMaintenance(this);
     this.#startupLiveness = new StartupLiveness(timing.electionMs);
     this.#quorumLoss = new QuorumLoss(timing.electionMs);
     options.metrics.declare("consensus_proposal_time_seconds", { group });
@@ -143,7 +143,7 @@ export class Consensus {
       members.filter((hubId) => hubId !== this.options.self),
       now,
     );
-    this.#duties.start(now);
+    this.#maintenance.start(now);
     this.settle(now, out);
   }
 
@@ -181,7 +181,7 @@ export class Consensus {
 
   /** The members or what is known of them may have changed. */
   rosterChanged(now: Millis, out: ConsensusOutbox): void {
-    this.#duties.rosterChanged();
+    this.#maintenance.rosterChanged();
     this.settle(now, out);
   }
 
@@ -213,7 +213,7 @@ export class Consensus {
       this.#forwarding.nextDeadline(),
       this.#reading.nextDeadline(),
       this.#watchers.nextDeadline(),
-      this.#duties.nextDeadline(),
+      this.#maintenance.nextDeadline(),
       this.#startupLiveness.nextDeadline(),
       this.#quorumLoss.nextDeadline(),
     );
@@ -221,13 +221,13 @@ export class Consensus {
 
   /** Leadership goes to another voter that has caught up, as soon as there is one, and again should this hub be elected. */
   handOver(now: Millis, out: ConsensusOutbox): void {
-    this.#duties.handOver(now, out);
+    this.#maintenance.handOver(now, out);
     this.settle(now, out);
   }
 
   /** Takes a hand-over back. */
   mayLead(): void {
-    this.#duties.takeBack();
+    this.#maintenance.takeBack();
   }
 
   /** Clients that wait for the group to agree. */
@@ -237,7 +237,7 @@ export class Consensus {
 
   /** Of a hub that drains: whether another is about to take over its part. */
   get isMissed(): boolean {
-    return this.#duties.isMissed;
+    return this.#maintenance.isMissed;
   }
 
   /** Who waits for a change is told that there is none: it may go on waiting at another hub. */
@@ -262,7 +262,7 @@ export class Consensus {
     for (;;) {
       const before = this.#standing();
       this.#applyCommitted();
-      this.#duties.settle(now, out);
+      this.#maintenance.settle(now, out);
       const loss = this.#quorumLoss.check(this.raft, now);
       this.#forwarding.settle(loss, now, out);
       this.#reading.settle(this.replication.applied, loss, now, out);

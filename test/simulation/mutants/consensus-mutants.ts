@@ -79,7 +79,7 @@ const ELECTIONS: readonly Mutant[] = [
   },
   {
     name: "never gives leadership back to the parent",
-    file: "hub-core/consensus/duties.ts",
+    file: "hub-core/consensus/group-maintenance.ts",
     find: "if (this.#transfer(leadership, parent, now, out)) this.#returnedIn = term;",
     replace: "if (now < 0 && this.#transfer(leadership, parent, now, out)) this.#returnedIn = term;",
     scenario: group(3, "silent-death,isolation", 1),

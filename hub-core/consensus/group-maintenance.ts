@@ -13,7 +13,7 @@ const DUTY_TIMEOUT_MS: DurationMs = 10_000;
 /** One that was refused is not given again at once: what refused it is still so. */
 const DUTY_RETRY_MS: DurationMs = 1_000;
 
-export class Duties {
+export class GroupMaintenance {
   readonly #c: Consensus;
   #startedAt: Millis = 0;
   #lookAt: Millis = Number.NEGATIVE_INFINITY;
