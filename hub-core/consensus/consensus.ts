@@ -260,13 +260,13 @@ export class Consensus {
   settle(now: Millis, out: ConsensusOutbox): void {
     this.#begin(now, out);
     for (;;) {
-      const before = this.#standing();
+      const before = this.#progressKey();
       this.#applyCommitted();
       this.#maintenance.settle(now, out);
       const loss = this.#quorumLoss.check(this.raft, now);
       this.#forwarding.settle(loss, now, out);
       this.#reading.settle(this.replication.applied, loss, now, out);
-      if (this.#standing() === before) break;
+      if (this.#progressKey() === before) break;
     }
     this.replication.compact(out);
     this.#countLeaders();
@@ -292,7 +292,7 @@ export class Consensus {
     return (reply) => this.#replies?.reply(id, reply);
   }
 
-  #standing(): string {
+  #progressKey(): string {
     const { state } = this.raft;
     return `${state.term} ${state.log.lastIndex} ${state.commit} ${this.replication.applied} ${state.leader} ${this.#forwarding.writers.waiting}`;
   }
