@@ -44,7 +44,7 @@ export class Raft {
   #role: Role = { kind: "follower" };
   #electionAt: Millis = Number.POSITIVE_INFINITY;
   /** Questions in a row, up to `MAX_DOUBLINGS`, after which nobody has led. */
-  #vain = 0;
+  #failedElections = 0;
   /** Reads that the leader has vouched for, and those that it no longer can; for whoever asked. */
   readonly readsReady: ReadReady[] = [];
   readonly readsAbandoned: ReadAsked[] = [];
@@ -121,7 +121,7 @@ export class Raft {
       else if (!doubted) leadership.remind(hubId, now, out);
       return;
     }
-    this.#vain = 0;
+    this.#failedElections = 0;
     if (hubId !== state.leader && (doubted || state.leader !== null)) return;
     if (doubted) this.#hurry(now);
     else this.#rearm(now);
@@ -200,9 +200,9 @@ export class Raft {
     }
     const candidacy = new Candidacy(pre ? state.term + 1 : state.term, pre, state.self, state.replica);
     this.#role = { kind: "candidate", candidacy };
-    if (pre) this.#vain = Math.min(MAX_DOUBLINGS, this.#vain + 1);
+    if (pre) this.#failedElections = Math.min(MAX_DOUBLINGS, this.#failedElections + 1);
     // Where answers take long, votes that come after the next attempt has begun would never count.
-    this.#electionAt = now + state.randomElectionMs() * 2 ** (pre ? this.#vain - 1 : this.#vain);
+    this.#electionAt = now + state.randomElectionMs() * 2 ** (pre ? this.#failedElections - 1 : this.#failedElections);
     for (const { hubId, replica } of replicasOf(state.configuration)) {
       if (hubId === state.self || !isVoter(state.configuration, hubId, replica)) continue;
       const { lastIndex, lastTerm } = state.log;
@@ -225,7 +225,7 @@ export class Raft {
         return candidacy.pre ? this.#campaign(false, false, now, out) : this.#lead(now, out);
       case "lost":
         this.#role = { kind: "follower" };
-        this.#electionAt = now + this.state.randomElectionMs() * RETRY * 2 ** Math.max(0, this.#vain - 1);
+        this.#electionAt = now + this.state.randomElectionMs() * RETRY * 2 ** Math.max(0, this.#failedElections - 1);
         return;
     }
   }
@@ -345,7 +345,7 @@ export class Raft {
       out.log("debug", "consensus_follows", { group: state.group, term: state.term, leader: from });
     }
     const restored = this.#following.receive(from, message, now, out);
-    this.#vain = 0;
+    this.#failedElections = 0;
     if (this.#following.quiet && !state.doubted.has(from)) this.#electionAt = Number.POSITIVE_INFINITY;
     else if (!state.doubted.has(from)) this.#rearm(now);
     return restored;
