@@ -35,7 +35,7 @@ const MAX_DOUBLINGS = 3;
 const MAX_TERM = 2 ** 48;
 
 /** A vote may be for a term that will never be. */
-const ownTerms: ReadonlySet<RaftMessage["kind"]> = new Set(["raft-vote", "raft-voted"]);
+const KINDS_THAT_KEEP_OUR_TERM: ReadonlySet<RaftMessage["kind"]> = new Set(["raft-vote", "raft-voted"]);
 
 export class Raft {
   readonly state: RaftState;
@@ -87,7 +87,7 @@ export class Raft {
   /** @returns whether a snapshot has taken the place of the log. */
   receive(from: HubId, message: RaftMessage, now: Millis, out: Outbox): boolean {
     if (message.term > MAX_TERM) return false;
-    if (!ownTerms.has(message.kind) && message.term > this.state.term) {
+    if (!KINDS_THAT_KEEP_OUR_TERM.has(message.kind) && message.term > this.state.term) {
       this.#follow(message.term, now, out);
     }
     switch (message.kind) {
