@@ -39,7 +39,7 @@ test("what is past its time is forgotten every cleanup_interval, from storage to
       fields: expect.objectContaining({ idempotency_keys: 1 }),
     }),
   );
-  expect(hub().registry.reception.keys).toBe(1);
+  expect(hub().registry.idempotentWrites.keys).toBe(1);
   expect(hub().metrics.value("federation_cleaned_up_total", { what: "idempotency_keys" })).toBe(1);
 });
 

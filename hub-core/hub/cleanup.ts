@@ -14,7 +14,7 @@ export class Cleanup {
     if (now - this.#lastAt < hub.config.limits.cleanupIntervalMs) return;
     this.#lastAt = now;
     const forgotten = {
-      idempotency_keys: hub.registry.reception.cleanUp(now, out),
+      idempotency_keys: hub.registry.idempotentWrites.cleanUp(now, out),
       callers: hub.writeRate.cleanUp(now),
       failed_dials: hub.links.dials.cleanUp(now),
     };

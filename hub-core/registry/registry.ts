@@ -35,6 +35,7 @@ import { storeFor } from "./group-store.ts";
 import { HandBack } from "./hand-back.ts";
 import { HandedOver } from "./handed-over.ts";
 import type { KeyedWrite } from "./idempotency.ts";
+import { IdempotentWrites } from "./idempotent-writes.ts";
 import { maxRecordsPerOrigin, maxTombstones, maxWithdrawals } from "./limits.ts";
 import { getService, listClusters, listServices } from "./listing.ts";
 import { LogRecovery } from "./log-recovery.ts";
@@ -42,7 +43,6 @@ import { isDurable, type LatencyShortage, OwnLog, readStoredLog } from "./own-lo
 import { isLoaded, withoutLoad } from "./owned-cluster.ts";
 import { OwnedClusters } from "./owned-clusters.ts";
 import { isChangingOwner } from "./owner-change.ts";
-import { Reception } from "./reception.ts";
 import { RecordStore } from "./record-store.ts";
 import type { RegistryRequest } from "./registry-requests.ts";
 import { formAt } from "./scoped-store.ts";
@@ -96,7 +96,7 @@ export class Registry {
   readonly #spokesman: Spokesman;
   readonly #sponsor: Sponsor;
   readonly #upkeep: Upkeep;
-  readonly reception: Reception;
+  readonly idempotentWrites: IdempotentWrites;
   readonly #recovery: LogRecovery;
   readonly #stored: readonly Rumor[];
   readonly #unreadable: readonly string[];
@@ -164,7 +164,7 @@ export class Registry {
     const doubtMs = DOUBT_ROUNDS * config.gossip.antiEntropyIntervalMs;
     this.#recovery = new LogRecovery({ ...options, log, store, owned, withdrawnTtlMs: tombstoneTtlMs, doubtMs });
     const writes = new ClusterWrites({ self, config, catalog, owned, metrics, draining });
-    this.reception = new Reception({ catalog, writes, storedOutcomes: options.storedOutcomes });
+    this.idempotentWrites = new IdempotentWrites({ catalog, writes, storedOutcomes: options.storedOutcomes });
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId);
   }
 
@@ -316,14 +316,14 @@ export class Registry {
         const view = catalog.cluster(request.clusterId);
         if (view) return answered(clusterAnswer(view, now, formAt(this.#o.self, catalog.hub(view.owner))));
         const unknown = refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
-        return this.reception.whereSent(request.clusterId, now) ?? unknown;
+        return this.idempotentWrites.whereSent(request.clusterId, now) ?? unknown;
       }
       case "service-list":
         return listServices(catalog, request);
       case "service-get":
         return getService(catalog, request.name);
       default: {
-        const reply = this.reception.answer(request, now, out);
+        const reply = this.idempotentWrites.answer(request, now, out);
         this.#settle(now, out);
         return reply;
       }
@@ -332,7 +332,7 @@ export class Registry {
 
   /** A write that another machine answers, once for each Idempotency-Key. */
   once(write: KeyedWrite, act: () => Reply, now: Millis, out: Outbox): Reply {
-    return this.reception.once(write, act, now, out);
+    return this.idempotentWrites.once(write, act, now, out);
   }
 
   /** One change of the own log. @returns false when the log has no room for another record of this kind. */
@@ -393,7 +393,7 @@ export class Registry {
         version: catalog.version,
         clusters_waiting_for_room: this.#adoption.waiting,
       },
-      limits: usageOf({ owned: this.#owned, store: this.#store, reception: this.reception }),
+      limits: usageOf({ owned: this.#owned, store: this.#store, idempotentWrites: this.idempotentWrites }),
     };
   }
 

@@ -1,4 +1,6 @@
 /** How much of each bound is in use, for `/api/status`. */
+
+import type { IdempotentWrites } from "./idempotent-writes.ts";
 import {
   MAX_AUDIT_BYTES,
   MAX_AUDIT_RECORDS,
@@ -10,15 +12,14 @@ import {
   MAX_STATE_RECORDS,
 } from "./limits.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
-import type { Reception } from "./reception.ts";
 import type { RecordStore } from "./record-store.ts";
 
 export function usageOf(parts: {
   readonly owned: OwnedClusters;
   readonly store: RecordStore;
-  readonly reception: Reception;
+  readonly idempotentWrites: IdempotentWrites;
 }) {
-  const { owned, store, reception } = parts;
+  const { owned, store, idempotentWrites } = parts;
   return {
     clusters: { used: owned.size, max: owned.capacity },
     records: { used: store.catalogShare.records, max: MAX_RECORDS },
@@ -28,6 +29,6 @@ export function usageOf(parts: {
     audit_records: { used: store.auditShare.records, max: MAX_AUDIT_RECORDS },
     audit_bytes: { used: store.auditShare.bytes, max: MAX_AUDIT_BYTES },
     origins: { used: store.origins, max: MAX_ORIGINS },
-    idempotency_keys: { used: reception.keys, max: MAX_IDEMPOTENCY_KEYS },
+    idempotency_keys: { used: idempotentWrites.keys, max: MAX_IDEMPOTENCY_KEYS },
   };
 }

@@ -99,7 +99,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a retry with the same Idempotency-Key again",
-    file: "hub-core/registry/reception.ts",
+    file: "hub-core/registry/idempotent-writes.ts",
     find: "const reply = act();\n    this.#idempotency.record(write, reply, now, out);",
     replace: "const reply = act();",
     scenario: written("freeze,slow-hub", "--minutes", "3"),

@@ -9,18 +9,18 @@ import { redirectedTo } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 import { SentOn } from "./sent-on.ts";
 
-export interface ReceptionOptions {
+export interface IdempotentWritesOptions {
   readonly catalog: Catalog;
   readonly writes: ClusterWrites;
   readonly storedOutcomes: ReadonlyMap<string, StoredOutcome>;
 }
 
-export class Reception {
-  readonly #o: ReceptionOptions;
+export class IdempotentWrites {
+  readonly #o: IdempotentWritesOptions;
   readonly #idempotency: IdempotencyTable;
   readonly #sentOn = new SentOn();
 
-  constructor(options: ReceptionOptions) {
+  constructor(options: IdempotentWritesOptions) {
     this.#o = options;
     this.#idempotency = new IdempotencyTable(options.storedOutcomes);
   }
