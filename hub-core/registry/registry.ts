@@ -34,6 +34,7 @@ import { Evacuation } from "./evacuation.ts";
 import { storeFor } from "./group-store.ts";
 import { HandBack } from "./hand-back.ts";
 import { HandedOver } from "./handed-over.ts";
+import { HubStatePublisher } from "./hub-state-publisher.ts";
 import type { KeyedWrite } from "./idempotency.ts";
 import { IdempotentWrites } from "./idempotent-writes.ts";
 import { maxRecordsPerOrigin, maxTombstones, maxWithdrawals } from "./limits.ts";
@@ -47,7 +48,6 @@ import { RecordStore } from "./record-store.ts";
 import type { RegistryRequest } from "./registry-requests.ts";
 import { formAt } from "./scoped-store.ts";
 import { SelfRecords } from "./self-records.ts";
-import { Spokesman } from "./spokesman.ts";
 import { Sponsor } from "./sponsor.ts";
 import type { StateReader } from "./state-reader.ts";
 import { Succession } from "./succession.ts";
@@ -93,7 +93,7 @@ export class Registry {
   readonly #handBack: HandBack;
   readonly #evacuation: Evacuation;
   readonly #handedOver: HandedOver;
-  readonly #spokesman: Spokesman;
+  readonly #hubStatePublisher: HubStatePublisher;
   readonly #sponsor: Sponsor;
   readonly #upkeep: Upkeep;
   readonly idempotentWrites: IdempotentWrites;
@@ -151,7 +151,13 @@ export class Registry {
     this.#evacuation = new Evacuation({ self, catalog, owned, assignments, metrics, draining });
     this.#handedOver = new HandedOver({ self, catalog, owned, assignments, metrics, draining });
     const { adoptAfterMs, tombstoneTtlMs } = config.registry;
-    this.#spokesman = new Spokesman({ self, catalog, log, succession, childGraceMs: adoptAfterMs + CHILD_GRACE_MS });
+    this.#hubStatePublisher = new HubStatePublisher({
+      self,
+      catalog,
+      log,
+      succession,
+      childGraceMs: adoptAfterMs + CHILD_GRACE_MS,
+    });
     this.#sponsor = new Sponsor({
       self,
       catalog,
@@ -217,7 +223,7 @@ export class Registry {
     }
     if (awayTooLong) this.#o.states.awayTooLong(now, out);
     if (awayTooLong) out.log("warn", "clusters_discarded_after_absence", { away_since: (hub.expiresAt ?? now) - now });
-    this.#spokesman.start(now);
+    this.#hubStatePublisher.start(now);
     this.#settle(now, out);
   }
 
@@ -362,7 +368,7 @@ export class Registry {
       this.#adoption.nextDeadline(),
       this.#handBack.nextDeadline(),
       this.#evacuation.nextDeadline(),
-      this.#spokesman.nextDeadline(),
+      this.#hubStatePublisher.nextDeadline(),
       this.#sponsor.nextDeadline(),
       this.#upkeep.nextDeadline(),
     );
@@ -375,7 +381,7 @@ export class Registry {
     this.#adoption.tick(now, out);
     this.#handBack.tick(now, out);
     this.#evacuation.tick(now, out);
-    this.#spokesman.tick(now, out);
+    this.#hubStatePublisher.tick(now, out);
     this.#sponsor.tick(now, out);
     this.#upkeep.tick(now, out);
     this.selfRecords.tick(now, out);
@@ -401,7 +407,7 @@ export class Registry {
   #settle(now: Millis, out: Outbox): void {
     this.#yieldLost(now, out);
     this.#upkeep.review(now, out);
-    this.#spokesman.review(now, out);
+    this.#hubStatePublisher.review(now, out);
     this.#sponsor.review(now, out);
     this.#adoption.review(now);
     this.#handBack.review(now);

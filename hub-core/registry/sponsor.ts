@@ -9,8 +9,8 @@ import type { Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import { isGone, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
+import { sayOf, wordOf } from "./hub-state-publisher.ts";
 import type { OwnLog } from "./own-log.ts";
-import { sayOf, wordOf } from "./spokesman.ts";
 import type { Succession } from "./succession.ts";
 
 export interface SponsorOptions {

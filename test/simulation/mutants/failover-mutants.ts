@@ -38,7 +38,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "says nothing of the hubs that it speaks for as a stand-in",
-    file: "hub-core/registry/spokesman.ts",
+    file: "hub-core/registry/hub-state-publisher.ts",
     find: "for (const sibling of directory.childrenOf(parent)) subjects.add(sibling);",
     replace: "if (directory.isMember(parent)) subjects.delete(parent);",
     scenario: lost("silent-death"),

@@ -9,7 +9,7 @@ import type { Catalog } from "./catalog.ts";
 import type { OwnLog } from "./own-log.ts";
 import type { Succession } from "./succession.ts";
 
-export interface SpokesmanOptions {
+export interface HubStatePublisherOptions {
   readonly self: HubIdentity;
   readonly catalog: Catalog;
   readonly log: OwnLog;
@@ -18,13 +18,13 @@ export interface SpokesmanOptions {
   readonly childGraceMs: DurationMs;
 }
 
-export class Spokesman {
-  readonly #o: SpokesmanOptions;
+export class HubStatePublisher {
+  readonly #o: HubStatePublisherOptions;
   #startedAt: Millis = Number.POSITIVE_INFINITY;
   #seenHubs = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(options: SpokesmanOptions) {
+  constructor(options: HubStatePublisherOptions) {
     this.#o = options;
   }
 
