@@ -40,6 +40,7 @@ import { IdempotentWrites } from "./idempotent-writes.ts";
 import { maxRecordsPerOrigin, maxTombstones, maxWithdrawals } from "./limits.ts";
 import { getService, listClusters, listServices } from "./listing.ts";
 import { LogRecovery } from "./log-recovery.ts";
+import { OrphanRegionProber } from "./orphan-region-prober.ts";
 import { isDurable, type LatencyShortage, OwnLog, readStoredLog } from "./own-log.ts";
 import { isLoaded, withoutLoad } from "./owned-cluster.ts";
 import { OwnedClusters } from "./owned-clusters.ts";
@@ -48,7 +49,6 @@ import { RecordStore } from "./record-store.ts";
 import type { RegistryRequest } from "./registry-requests.ts";
 import { formAt } from "./scoped-store.ts";
 import { SelfRecords } from "./self-records.ts";
-import { Sponsor } from "./sponsor.ts";
 import type { StateReader } from "./state-reader.ts";
 import { Succession } from "./succession.ts";
 import { Upkeep } from "./upkeep.ts";
@@ -94,7 +94,7 @@ export class Registry {
   readonly #evacuation: Evacuation;
   readonly #handedOver: HandedOver;
   readonly #hubStatePublisher: HubStatePublisher;
-  readonly #sponsor: Sponsor;
+  readonly #orphanProber: OrphanRegionProber;
   readonly #upkeep: Upkeep;
   readonly idempotentWrites: IdempotentWrites;
   readonly #recovery: LogRecovery;
@@ -158,7 +158,7 @@ export class Registry {
       succession,
       childGraceMs: adoptAfterMs + CHILD_GRACE_MS,
     });
-    this.#sponsor = new Sponsor({
+    this.#orphanProber = new OrphanRegionProber({
       self,
       catalog,
       log,
@@ -275,7 +275,7 @@ export class Registry {
 
   /** A hub outside the own groups, dialled for a visit, has answered or has not. */
   visited(hubId: HubId, wasAnswered: boolean, now: Millis, out: Outbox): void {
-    this.#sponsor.visited(hubId, wasAnswered, now, out);
+    this.#orphanProber.visited(hubId, wasAnswered, now, out);
     this.#settle(now, out);
   }
 
@@ -369,7 +369,7 @@ export class Registry {
       this.#handBack.nextDeadline(),
       this.#evacuation.nextDeadline(),
       this.#hubStatePublisher.nextDeadline(),
-      this.#sponsor.nextDeadline(),
+      this.#orphanProber.nextDeadline(),
       this.#upkeep.nextDeadline(),
     );
   }
@@ -382,7 +382,7 @@ export class Registry {
     this.#handBack.tick(now, out);
     this.#evacuation.tick(now, out);
     this.#hubStatePublisher.tick(now, out);
-    this.#sponsor.tick(now, out);
+    this.#orphanProber.tick(now, out);
     this.#upkeep.tick(now, out);
     this.selfRecords.tick(now, out);
     this.#settle(now, out);
@@ -408,7 +408,7 @@ export class Registry {
     this.#yieldLost(now, out);
     this.#upkeep.review(now, out);
     this.#hubStatePublisher.review(now, out);
-    this.#sponsor.review(now, out);
+    this.#orphanProber.review(now, out);
     this.#adoption.review(now);
     this.#handBack.review(now);
     this.#evacuation.review(now);

@@ -15,7 +15,7 @@ export class Succession {
   }
 
   /** The living regional or global hub nearest to a region whose own regional hub is gone. */
-  sponsorOf(regional: HubView): HubId | undefined {
+  proberOf(regional: HubView): HubId | undefined {
     return nearestTo(
       regional.coordinates,
       this.#others(({ tier, hubId }) => tier !== "local" && hubId !== regional.hubId),
@@ -65,7 +65,7 @@ export class Succession {
     if (coordinator) return coordinator.hubId === this.#self.hubId;
     if (upGroupOf(this.#self) === region) return this.standsInFor(regional);
     const view = this.#catalog.hub(regional);
-    return view !== undefined && this.isRegionGone(region) && this.sponsorOf(view) === this.#self.hubId;
+    return view !== undefined && this.isRegionGone(region) && this.proberOf(view) === this.#self.hubId;
   }
 
   #others(which: (hub: HubView) => boolean): HubView[] {

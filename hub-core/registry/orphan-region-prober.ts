@@ -13,7 +13,7 @@ import { sayOf, wordOf } from "./hub-state-publisher.ts";
 import type { OwnLog } from "./own-log.ts";
 import type { Succession } from "./succession.ts";
 
-export interface SponsorOptions {
+export interface OrphanRegionProberOptions {
   readonly self: HubIdentity;
   readonly catalog: Catalog;
   readonly log: OwnLog;
@@ -43,12 +43,12 @@ const MISSES_TO_FAIL = 2;
 /** A dial that fails later than this was not refused. */
 const REFUSED_WITHIN_MS = 1_000;
 
-export class Sponsor {
-  readonly #o: SponsorOptions;
+export class OrphanRegionProber {
+  readonly #o: OrphanRegionProberOptions;
   readonly #visits = new Map<HubId, Visits>();
   #seenHubs = -1;
 
-  constructor(options: SponsorOptions) {
+  constructor(options: OrphanRegionProberOptions) {
     this.#o = options;
   }
 
@@ -129,7 +129,7 @@ export class Sponsor {
       if (
         regional.hubId === self.hubId ||
         catalog.directory.hasStandIn(regional.hubId) ||
-        succession.sponsorOf(regional) !== self.hubId
+        succession.proberOf(regional) !== self.hubId
       )
         continue;
       for (const child of catalog.directory.childrenOf(regional.hubId)) {
