@@ -6,7 +6,7 @@ import type { Metrics } from "../../hub-core/common/metrics.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { Millis } from "../../hub-core/common/types.ts";
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
-import { type AgentAct, AgentDesk, type AgentId, type AgentSession } from "../../hub-core/registry/index.ts";
+import { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "../../hub-core/registry/index.ts";
 import { closeQuietly } from "../links/index.ts";
 
 /** A path that no peer's request has: only the edge in front of this hub can ask for it. */
@@ -39,14 +39,14 @@ export function agentRequest(visitor: Visitor): Request {
 
 export class AgentSockets {
   readonly #o: AgentSocketsOptions;
-  readonly #desk: AgentDesk;
+  readonly #agentSessions: AgentSessions;
   readonly #agents = new Map<WebSocket, { readonly agent: AgentId; readonly caller: Caller }>();
   readonly #sockets = new Map<AgentId, WebSocket>();
   #lastAgent = 0;
 
   constructor(options: AgentSocketsOptions) {
     this.#o = options;
-    this.#desk = new AgentDesk(options.maxAgents);
+    this.#agentSessions = new AgentSessions(options.maxAgents);
     options.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair("ping", "pong"));
   }
 
@@ -75,7 +75,7 @@ export class AgentSockets {
     if (!known) return false;
     this.#o.metrics.count("federation_socket_messages_total");
     const text = typeof data === "string" ? data : new TextDecoder().decode(data);
-    this.#perform(this.#desk.heard(known.agent, text, Date.now()));
+    this.#perform(this.#agentSessions.heard(known.agent, text, Date.now()));
     return true;
   }
 
@@ -87,14 +87,14 @@ export class AgentSockets {
     this.#agents.delete(socket);
     this.#sockets.delete(known.agent);
     closeQuietly(socket, 1000, "");
-    const hint = this.#desk.closed(known.agent);
+    const hint = this.#agentSessions.closed(known.agent);
     if (hint) void this.#o.ask(hint);
     return true;
   }
 
   /** The hub has left. */
   dismiss(): void {
-    this.#perform(this.#desk.dismissed());
+    this.#perform(this.#agentSessions.dismissed());
   }
 
   #open(socket: WebSocket, { caller, session }: Attachment): void {
@@ -104,7 +104,7 @@ export class AgentSockets {
     this.#agents.set(socket, { agent, caller });
     this.#sockets.set(agent, socket);
     socket.serializeAttachment({ caller, session } satisfies Attachment);
-    this.#perform(this.#desk.opened(agent, session));
+    this.#perform(this.#agentSessions.opened(agent, session));
   }
 
   #perform(acts: readonly AgentAct[]): void {
@@ -114,7 +114,9 @@ export class AgentSockets {
       if (!socket || !caller) continue;
       switch (act.kind) {
         case "ask":
-          void this.#o.ask({ ...act.request, caller }).then((reply) => this.#perform(this.#desk.answered(act, reply)));
+          void this.#o
+            .ask({ ...act.request, caller })
+            .then((reply) => this.#perform(this.#agentSessions.answered(act, reply)));
           break;
         case "say":
           if (!said(socket, act.text)) this.ended(socket);

@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
 import { answered, refused } from "../common/problem.ts";
-import { type AgentAct, AgentDesk, type Asking } from "./agent-desk.ts";
+import { type AgentAct, AgentSessions, type Asking } from "./agent-sessions.ts";
 
 const CLUSTER = { cluster_id: "a", endpoints: [{ url: "http://a.example" }], services: [{ name: "web" }] };
 const REGISTERED = answered({ cluster_id: "a", hub_id: "h", catalog_version: 1, ttl_ms: null }, 201);
 const fresh = { clusterId: null, expiresAt: null };
 
-function deskOf(maxAgents = 10) {
-  const desk = new AgentDesk(maxAgents);
-  const says = (agent: number, message: unknown, now = 0) => desk.heard(agent, JSON.stringify(message), now);
+function sessionsOf(maxAgents = 10) {
+  const sessions = new AgentSessions(maxAgents);
+  const says = (agent: number, message: unknown, now = 0) => sessions.heard(agent, JSON.stringify(message), now);
   const register = (agent: number, cluster = CLUSTER) => {
     const [asking] = says(agent, { type: "register", seq: 1, cluster });
-    return desk.answered(asking as unknown as Asking, REGISTERED);
+    return sessions.answered(asking as unknown as Asking, REGISTERED);
   };
-  return { desk, says, register };
+  return { sessions, says, register };
 }
 
 const kinds = (acts: readonly AgentAct[]) => acts.map(({ kind }) => kind);
@@ -25,8 +25,8 @@ const closings = (acts: readonly AgentAct[]) =>
   acts.flatMap((act) => (act.kind === "close" ? [[act.agent, act.code]] : []));
 
 test("AGENT-1: messages are the requests of the HTTP API, and answers have the seq, the status and the body", () => {
-  const { desk, says, register } = deskOf();
-  desk.opened(1, fresh);
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, fresh);
   expect(says(1, { type: "register", seq: 1, cluster: { ...CLUSTER, ttl_ms: 5_000 } })).toMatchObject([
     { kind: "ask", request: { kind: "cluster-register", cluster: { clusterId: "a", ttlMs: 5_000 } } },
   ]);
@@ -39,10 +39,10 @@ test("AGENT-1: messages are the requests of the HTTP API, and answers have the s
 });
 
 test("AGENT-1: metadata keeps the digits that the agent sent", () => {
-  const { desk, says } = deskOf();
-  desk.opened(1, fresh);
+  const { sessions, says } = sessionsOf();
+  sessions.opened(1, fresh);
   const registering = (metadata: string) =>
-    desk.heard(
+    sessions.heard(
       1,
       JSON.stringify({ type: "register", seq: 1, cluster: { ...CLUSTER, metadata: 0 } }).replace(
         '"metadata":0',
@@ -62,18 +62,20 @@ test("AGENT-1: metadata keeps the digits that the agent sent", () => {
 });
 
 test("AGENT-1: what is no message is refused with what is wrong in it, and reaches nobody", () => {
-  const { desk, says } = deskOf();
-  desk.opened(1, fresh);
-  expect(told(desk.heard(1, "{", 0))).toMatchObject([{ seq: null, status: 400, body: { code: "invalid_request" } }]);
+  const { sessions, says } = sessionsOf();
+  sessions.opened(1, fresh);
+  expect(told(sessions.heard(1, "{", 0))).toMatchObject([
+    { seq: null, status: 400, body: { code: "invalid_request" } },
+  ]);
   const wrong = says(1, { type: "register", seq: 7, cluster: { ...CLUSTER, services: [] } });
   expect(told(wrong)).toMatchObject([{ seq: 7, status: 400, body: { errors: [{ path: "cluster.services" }] } }]);
   expect(told(says(1, { type: "dance" }))).toMatchObject([{ status: 400 }]);
-  expect(desk.heard(2, "{}", 0)).toEqual([]);
+  expect(sessions.heard(2, "{}", 0)).toEqual([]);
 });
 
 test("AGENT-1: a socket speaks for the one cluster that it has registered", () => {
-  const { desk, says, register } = deskOf();
-  desk.opened(1, fresh);
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, fresh);
   expect(told(says(1, { type: "heartbeat" }))).toMatchObject([{ status: 409, body: { code: "not_registered" } }]);
   register(1);
   const another = says(1, { type: "register", cluster: { ...CLUSTER, cluster_id: "b" } });
@@ -81,91 +83,94 @@ test("AGENT-1: a socket speaks for the one cluster that it has registered", () =
 });
 
 test("AGENT-2: the end of a socket has its cluster checked, and nothing else is concluded from it", () => {
-  const { desk, register } = deskOf();
-  desk.opened(1, fresh);
-  desk.opened(2, fresh);
+  const { sessions, register } = sessionsOf();
+  sessions.opened(1, fresh);
+  sessions.opened(2, fresh);
   register(1);
-  expect(desk.closed(1)).toEqual({ kind: "cluster-check", clusterId: "a" });
-  expect(desk.closed(1)).toBeNull();
-  expect(desk.closed(2)).toBeNull();
+  expect(sessions.closed(1)).toEqual({ kind: "cluster-check", clusterId: "a" });
+  expect(sessions.closed(1)).toBeNull();
+  expect(sessions.closed(2)).toBeNull();
 });
 
 test("AGENT-2: who leaves needs no check", () => {
-  const { desk, says, register } = deskOf();
-  desk.opened(1, fresh);
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, fresh);
   register(1);
   const [leaving] = says(1, { type: "leave" });
-  expect(closings(desk.answered(leaving as unknown as Asking, answered(null, 204)))).toEqual([[1, 1000]]);
-  expect(desk.closed(1)).toBeNull();
+  expect(closings(sessions.answered(leaving as unknown as Asking, answered(null, 204)))).toEqual([[1, 1000]]);
+  expect(sessions.closed(1)).toBeNull();
 });
 
 test("AGENT-3: the latest socket speaks for a cluster; an older one is closed, and its end means nothing", () => {
-  const { desk, register } = deskOf();
-  desk.opened(1, fresh);
-  desk.opened(2, fresh);
+  const { sessions, register } = sessionsOf();
+  sessions.opened(1, fresh);
+  sessions.opened(2, fresh);
   register(1);
   expect(closings(register(2))).toEqual([[1, 4409]]);
-  expect(desk.closed(1)).toBeNull();
-  expect(desk.closed(2)).toMatchObject({ clusterId: "a" });
+  expect(sessions.closed(1)).toBeNull();
+  expect(sessions.closed(2)).toMatchObject({ clusterId: "a" });
 });
 
 test("AGENT-4: an agent whose cluster is another hub's is told which, and comes there as one that was sent", () => {
-  const { desk, says, register } = deskOf();
-  desk.opened(1, fresh);
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, fresh);
   register(1);
   const [asking] = says(1, { type: "heartbeat", seq: 5 });
-  const acts = desk.answered(asking as unknown as Asking, refused(421, "redirect", "…", { hub_id: "h2", region: "r" }));
+  const acts = sessions.answered(
+    asking as unknown as Asking,
+    refused(421, "redirect", "…", { hub_id: "h2", region: "r" }),
+  );
   expect(told(acts)).toMatchObject([{ seq: 5, status: 421, body: { code: "redirect", hub_id: "h2" } }]);
   expect(closings(acts)).toEqual([[1, 4421]]);
-  expect(desk.closed(1)).toBeNull();
-  desk.opened(2, fresh);
+  expect(sessions.closed(1)).toBeNull();
+  sessions.opened(2, fresh);
   expect(says(2, { type: "register", cluster: CLUSTER, redirects: 1 })).toMatchObject([
     { request: { assigned: true, redirects: 1 } },
   ]);
 });
 
 test("AGENT-4: a hub that has left lets its agents go", () => {
-  const { desk, says, register } = deskOf();
-  desk.opened(1, fresh);
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, fresh);
   register(1);
   const [asking] = says(1, { type: "heartbeat" });
-  expect(closings(desk.answered(asking as unknown as Asking, refused(503, "hub_left", "…")))).toEqual([[1, 1012]]);
-  expect(desk.closed(1)).toBeNull();
+  expect(closings(sessions.answered(asking as unknown as Asking, refused(503, "hub_left", "…")))).toEqual([[1, 1012]]);
+  expect(sessions.closed(1)).toBeNull();
 });
 
 test("AGENT-4: a hub that has left lets also those agents go that say nothing, and asks nobody about their clusters", () => {
-  const { desk, register } = deskOf();
-  desk.opened(1, fresh);
-  desk.opened(2, fresh);
+  const { sessions, register } = sessionsOf();
+  sessions.opened(1, fresh);
+  sessions.opened(2, fresh);
   register(1);
-  const acts = desk.dismissed();
+  const acts = sessions.dismissed();
   expect(told(acts)).toMatchObject([1, 2].map(() => ({ seq: null, status: 503, body: { code: "hub_left" } })));
   expect(closings(acts)).toEqual([
     [1, 1012],
     [2, 1012],
   ]);
-  expect([desk.closed(1), desk.closed(2)]).toEqual([null, null]);
-  expect(desk.dismissed()).toEqual([]);
+  expect([sessions.closed(1), sessions.closed(2)]).toEqual([null, null]);
+  expect(sessions.dismissed()).toEqual([]);
 });
 
 test("AGENT-5: messages are bounded in size and rate, and sockets in number, where those that speak for a cluster stay", () => {
-  const { desk, says, register } = deskOf(2);
-  desk.opened(1, fresh);
+  const { sessions, says, register } = sessionsOf(2);
+  sessions.opened(1, fresh);
   register(1);
-  expect(closings(desk.heard(1, " ".repeat(65_537), 0))).toEqual([[1, 1009]]);
+  expect(closings(sessions.heard(1, " ".repeat(65_537), 0))).toEqual([[1, 1009]]);
   const flood = Array.from({ length: 200 }, () => says(1, { type: "heartbeat" }));
   expect(flood.filter((acts) => kinds(acts).includes("ask")).length).toBeLessThanOrEqual(100);
   expect(closings(flood.at(-1) ?? [])).toEqual([[1, 1008]]);
-  expect(desk.opened(2, fresh)).toEqual([]);
-  expect(closings(desk.opened(3, fresh))).toEqual([[2, 1013]]);
+  expect(sessions.opened(2, fresh)).toEqual([]);
+  expect(closings(sessions.opened(3, fresh))).toEqual([[2, 1013]]);
 });
 
 test("AGENT-6: what a socket speaks for outlives the hub's memory, and ends with its token", () => {
-  const { desk, says, register } = deskOf();
-  desk.opened(1, { clusterId: null, expiresAt: 1_000 });
+  const { sessions, says, register } = sessionsOf();
+  sessions.opened(1, { clusterId: null, expiresAt: 1_000 });
   const kept = register(1).flatMap((act) => (act.kind === "keep" ? [act.session] : []));
   expect(kept).toEqual([{ clusterId: "a", expiresAt: 1_000 }]);
-  const next = new AgentDesk(10);
+  const next = new AgentSessions(10);
   for (const session of kept) next.opened(9, session);
   const heartbeat = JSON.stringify({ type: "heartbeat", seq: 3 });
   expect(next.heard(9, heartbeat, 999)).toMatchObject([{ kind: "ask", request: { clusterId: "a" } }]);

@@ -49,7 +49,7 @@ const CLOSE = {
 const MESSAGES_PER_SECOND = 10;
 const BURST_MS: DurationMs = 10_000;
 
-export class AgentDesk {
+export class AgentSessions {
   /** Oldest first. */
   readonly #sessions = new Map<AgentId, AgentSession>();
   readonly #maxAgents: number;
