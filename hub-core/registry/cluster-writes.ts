@@ -10,7 +10,6 @@ import type { Catalog } from "./catalog.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
 import { MAX_RECORD_BYTES } from "./limits.ts";
 import { shortfalls } from "./maintenance-safety.ts";
-import { mistakeIn } from "./mistakes.ts";
 import { recordSize } from "./own-log.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import { hasRoom, nearestFirst } from "./placement.ts";
@@ -18,6 +17,7 @@ import { redirect } from "./redirect.ts";
 import { recordOf } from "./registration.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 import { shortageOf } from "./shortage.ts";
+import { validateRegistration } from "./validation.ts";
 
 export interface ClusterWritesOptions {
   readonly self: HubIdentity;
@@ -114,7 +114,7 @@ export class ClusterWrites {
   #register(write: Register, now: Millis, out: Outbox): Reply {
     const { self, config, catalog, owned } = this.#o;
     const { cluster } = write;
-    const mistake = mistakeIn(cluster, { self, config, catalog });
+    const mistake = validateRegistration(cluster, { self, config, catalog });
     if (mistake) return mistake;
     const known = owned.record(cluster.clusterId);
     const former = known ?? catalog.cluster(cluster.clusterId)?.record;

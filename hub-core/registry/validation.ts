@@ -11,7 +11,7 @@ interface Surroundings {
   readonly catalog: Catalog;
 }
 
-export function mistakeIn({ clusterId, region }: ClusterRegistration, around: Surroundings): Reply | null {
+export function validateRegistration({ clusterId, region }: ClusterRegistration, around: Surroundings): Reply | null {
   const { self, config, catalog } = around;
   const isHub = clusterId === self.hubId || config.seeds.some(({ hubId }) => hubId === clusterId);
   if (isHub || catalog.hub(clusterId)) {
