@@ -6,7 +6,7 @@
 /** Past this part of its capacity, a cluster passes clients of its own on. */
 export const OWN_UP_TO = 0.92;
 /** Up to this part it has room for strangers. */
-export const STRANGERS_UP_TO = 0.9;
+export const OVERFLOW_UP_TO = 0.9;
 /** Of a cluster that has none but strangers: 0 would say that nobody knows. */
 export const LEAST_DEMAND = 0.01;
 

@@ -50,9 +50,9 @@ export class ClusterLoad {
   }
 
   /** `serves`: clients are sent to it, all who would come. `hasStrangers`: of a service, by its name. */
-  passTime(serves: boolean, hasStrangers: (service: string) => boolean, now: Millis): void {
+  passTime(serves: boolean, hasOverflow: (service: string) => boolean, now: Millis): void {
     for (const { name, load, demand } of this.#services) {
-      if (serves) demand.observe(Math.max(load, this.#load), hasStrangers(name), now);
+      if (serves) demand.observe(Math.max(load, this.#load), hasOverflow(name), now);
       else demand.pause(now);
     }
   }

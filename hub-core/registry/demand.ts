@@ -3,7 +3,7 @@
  * measured where loads are heard, and told, so that all who decide go by one figure that changes slowly. By loads alone they would all
  * leave a busy cluster at once, and all return when it is idle.
  */
-import { LEAST_DEMAND, OWN_UP_TO, partKept, STRANGERS_UP_TO } from "../common/fullness.ts";
+import { LEAST_DEMAND, OVERFLOW_UP_TO, OWN_UP_TO, partKept } from "../common/fullness.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 
 /** Of one's own clients: what comes and goes within seconds is chance. */
@@ -29,14 +29,14 @@ export class Demand {
   }
 
   /** `load`: as it has been since the last time. `withStrangers`: more may come of clients that others passed on, and it is not what is asked of this one. */
-  observe(load: number, withStrangers: boolean, now: Millis): void {
+  observe(load: number, withOverflow: boolean, now: Millis): void {
     const span = Math.max(0, now - this.#at);
     this.#at = now;
     const pressure = 1 + PRESSURE * Math.max(0, load - OWN_UP_TO);
     const asked = Math.min(MOST, (load / partKept(this.#value)) * pressure);
-    if (this.#value === 0) this.#value = withStrangers ? Math.min(asked, LEAST_DEMAND) : asked;
-    const isPressed = asked > this.#value && asked > STRANGERS_UP_TO;
-    if (withStrangers && asked > this.#value && !isPressed) return;
+    if (this.#value === 0) this.#value = withOverflow ? Math.min(asked, LEAST_DEMAND) : asked;
+    const isPressed = asked > this.#value && asked > OVERFLOW_UP_TO;
+    if (withOverflow && asked > this.#value && !isPressed) return;
     this.#value += (asked - this.#value) * (1 - Math.exp(-span / (isPressed ? PRESSED_MS : CALM_MS)));
   }
 

@@ -267,10 +267,10 @@ export class OwnedCluster {
     now: Millis,
     hubLateAt: Millis,
     pacer: LoadPacer,
-    hasStrangers: (service: string) => boolean,
+    hasOverflow: (service: string) => boolean,
   ): Announcement | null {
     const { state, rampUntil } = this.record;
-    this.#load.passTime(!this.#isLoadUnknown && carries(state) && now >= (rampUntil ?? 0), hasStrangers, now);
+    this.#load.passTime(!this.#isLoadUnknown && carries(state) && now >= (rampUntil ?? 0), hasOverflow, now);
     this.#passTime(now, hubLateAt);
     const verdict = this.#health.verdict(this.#services);
     if (verdict.state !== "critical") this.#criticalSince = null;

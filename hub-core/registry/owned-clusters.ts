@@ -9,10 +9,10 @@ import type { Catalog } from "./catalog.ts";
 import { asLastAsked } from "./last-asked.ts";
 import { endOfLifetime, startOfLifetime } from "./lifetime.ts";
 import { LoadPacer } from "./load-pacer.ts";
+import { OverflowTraffic } from "./overflow-traffic.ts";
 import type { OwnLog } from "./own-log.ts";
 import { type Announcement, type HeartbeatReport, OwnedCluster } from "./owned-cluster.ts";
 import { hasSameEnds, type Trip } from "./round-trip.ts";
-import { Strangers } from "./strangers.ts";
 
 export interface OwnedClustersOptions {
   readonly config: HubConfig;
@@ -34,7 +34,7 @@ export class OwnedClusters {
   readonly #clusters = new Map<ClusterId, OwnedCluster>();
   /** Round trips of clusters that went to other hubs: when they come back, what those measured from elsewhere is no use. */
   readonly #measured = new Map<ClusterId, Trip>();
-  readonly #strangers: Strangers;
+  readonly #overflowTraffic: OverflowTraffic;
   readonly #pacer = new LoadPacer();
   #lateAt: Millis = Number.NEGATIVE_INFINITY;
   #checkToken = 0;
@@ -44,7 +44,7 @@ export class OwnedClusters {
 
   constructor(options: OwnedClustersOptions) {
     this.#o = options;
-    this.#strangers = new Strangers(options.catalog);
+    this.#overflowTraffic = new OverflowTraffic(options.catalog);
   }
 
   get size(): number {
@@ -92,7 +92,7 @@ export class OwnedClusters {
     if (known) known.replace(record, now);
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
-    const settled = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#strangers.of(service, now));
+    const settled = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#overflowTraffic.of(service, now));
     this.#tell(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, now, out);
     this.#work(now, out);
   }
@@ -237,7 +237,7 @@ export class OwnedClusters {
   #settle(cluster: OwnedCluster, now: Millis, out: Outbox): void {
     this.#wakeAt = null;
     const before = cluster.record.state;
-    const news = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#strangers.of(service, now));
+    const news = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#overflowTraffic.of(service, now));
     if (!news) return;
     this.#tell(news, now, out);
     if (news.record.state === before) return;

@@ -3,7 +3,7 @@
  * (load, state, ramp, weight) is written in place, row by row; what shapes the arrays (who is in, where, under which traits) is not.
  */
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
-import { partKept, STRANGERS_UP_TO } from "../common/fullness.ts";
+import { OVERFLOW_UP_TO, partKept } from "../common/fullness.ts";
 import { hash32 } from "../common/random.ts";
 import type { ClusterId, Coordinates, Millis } from "../common/types.ts";
 import type { OfferedService } from "../wire/catalog.ts";
@@ -150,7 +150,7 @@ export function writeRow(table: CandidateTable, row: number, candidate: Candidat
   const carried = serves ? 0 : effectiveLoad(cluster, offered);
   table.asked[row] = inFlight(capacity * Math.max(demand, carried));
   const isUnlimited = offered.capacity === null && demand === 0;
-  table.room[row] = isUnlimited ? UNLIMITED : inFlight(capacity * Math.max(0, STRANGERS_UP_TO - demand));
+  table.room[row] = isUnlimited ? UNLIMITED : inFlight(capacity * Math.max(0, OVERFLOW_UP_TO - demand));
   table.keeps[row] = partKept(demand);
   table.rampFrom[row] = record.rampUntil ? record.stateSince : 0;
   table.rampUntil[row] = record.rampUntil ?? 0;

@@ -2,7 +2,7 @@
  * Clients of each region ask for one service, as many as its clusters can carry in part, by way of edges that decide from mirrored
  * catalogs. Regions are lost and come back meanwhile, and no cluster may have to carry more than it can while others have room.
  */
-import { STRANGERS_UP_TO } from "../../../hub-core/common/fullness.ts";
+import { OVERFLOW_UP_TO } from "../../../hub-core/common/fullness.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
 import { plainQuestion } from "../../../hub-core/routing/testing/question.ts";
 import { Violation } from "../failure.ts";
@@ -18,7 +18,7 @@ const SAMPLES = 100;
 /** What is judged is the mean over so many moments, as chance alone fills a cluster for shorter. */
 const JUDGED = 40;
 /** Fuller than this on average, clusters have no room for others: `hub-core/common/fullness.ts`. */
-const ROOM = STRANGERS_UP_TO;
+const ROOM = OVERFLOW_UP_TO;
 /** After there was none, clusters get used to having room again. */
 const RELIEF_MS: DurationMs = 120_000;
 const SERVERS_PER_REGION = 2;

@@ -7,7 +7,7 @@ import type { DurationMs, Millis } from "../common/types.ts";
 const LOOK_EVERY_MS: DurationMs = 2_000;
 const MAX_SERVICES = 1_000;
 
-export class Strangers {
+export class OverflowTraffic {
   readonly #catalog: Pick<CatalogView, "clustersOffering">;
   readonly #known = new Map<string, { readonly at: Millis; readonly there: boolean }>();
 
