@@ -5,9 +5,9 @@ import type { ClusterId, Millis } from "../common/types.ts";
 import type { Catalog } from "./catalog.ts";
 import type { ClusterWrites } from "./cluster-writes.ts";
 import { IdempotencyTable, type KeyedWrite } from "./idempotency.ts";
+import { RecentRedirects } from "./recent-redirects.ts";
 import { redirectedTo } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
-import { SentOn } from "./sent-on.ts";
 
 export interface IdempotentWritesOptions {
   readonly catalog: Catalog;
@@ -18,7 +18,7 @@ export interface IdempotentWritesOptions {
 export class IdempotentWrites {
   readonly #o: IdempotentWritesOptions;
   readonly #idempotency: IdempotencyTable;
-  readonly #sentOn = new SentOn();
+  readonly #recentRedirects = new RecentRedirects();
 
   constructor(options: IdempotentWritesOptions) {
     this.#o = options;
@@ -54,14 +54,14 @@ export class IdempotentWrites {
   /** Where the registration of a cluster that is not known here yet has gone. */
   whereSent(clusterId: ClusterId, now: Millis): Reply | undefined {
     if (this.#o.catalog.claims.winner(clusterId)) return undefined;
-    const reply = this.#sentOn.find(clusterId, now);
+    const reply = this.#recentRedirects.find(clusterId, now);
     return reply && !this.#leadsNowhere(reply) ? reply : undefined;
   }
 
   #answerAnew(write: ClusterWrite, now: Millis, out: Outbox): Reply {
     const reply = this.#o.writes.answer(write, now, out);
     if (write.kind === "cluster-register") {
-      if (redirectedTo(reply) !== null) this.#sentOn.note(write.cluster.clusterId, reply, now);
+      if (redirectedTo(reply) !== null) this.#recentRedirects.note(write.cluster.clusterId, reply, now);
       return reply;
     }
     const isUnknown = !reply.ok && reply.problem.code === "cluster_unknown";

@@ -9,7 +9,7 @@ import type { ClusterId, DurationMs, Millis } from "../common/types.ts";
 const REMEMBERED_MS: DurationMs = 10_000;
 const MAX_SENT_ON = 1_000;
 
-export class SentOn {
+export class RecentRedirects {
   /** Oldest first. */
   readonly #redirects = new Map<ClusterId, { readonly reply: Reply; readonly at: Millis }>();
 
