@@ -21,7 +21,7 @@ import { MAX_MEMBERS, Roster } from "./roster.ts";
 import { Seeker } from "./seeker.ts";
 import { type DialFailure, type MembershipOptions, passengers, type Shared, tellDoubt } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
-import { Tribunal } from "./tribunal.ts";
+import { SuspicionTracker } from "./suspicion-tracker.ts";
 import { type Greeted, noticeTwin } from "./twins.ts";
 import { isPlausible, Vivaldi } from "./vivaldi.ts";
 
@@ -37,7 +37,7 @@ export class Membership {
   readonly #own: OwnStanding;
   readonly #merge: Merge;
   readonly #detector: Detector;
-  readonly #tribunal: Tribunal;
+  readonly #suspicionTracker: SuspicionTracker;
   readonly #relay: Relay;
   readonly #exchange: Exchange;
   readonly #seeker: Seeker;
@@ -64,11 +64,11 @@ export class Membership {
     this.#own = new OwnStanding(shared);
     this.#merge = new Merge(shared, {
       aboutSelf: (update, via, now, out) => this.#own.hear(update, via, now, out),
-      suspected: (now) => this.#tribunal.suspected(now),
+      suspected: (now) => this.#suspicionTracker.suspected(now),
       settled: (hub) => this.#detector.drop(hub),
     });
     this.#detector = new Detector(shared, (...accusation) => this.#merge.accuse(...accusation));
-    this.#tribunal = new Tribunal(shared, this.#detector, (...verdict) => this.#merge.fail(...verdict));
+    this.#suspicionTracker = new SuspicionTracker(shared, this.#detector, (...verdict) => this.#merge.fail(...verdict));
     this.#relay = new Relay(shared);
     this.#exchange = new Exchange(shared);
     this.#seeker = new Seeker(shared);
@@ -109,7 +109,7 @@ export class Membership {
     if (peer.hubId === selfId) return this.#own.met(peer.address, incarnation, instance, now, out);
     noticeTwin(this.#shared, met, now, out);
     links.set(peer.hubId, new PeerLink(instance, peer));
-    if (isolation.linked()) for (const id of this.#tribunal.solitary()) this.#merge.withdraw(id, now, out);
+    if (isolation.linked()) for (const id of this.#suspicionTracker.solitary()) this.#merge.withdraw(id, now, out);
     const known = roster.get(peer.hubId);
     const joining = !known || !isLive(known.state);
     this.#merge.apply({ ...met, kind: "alive", joining, coordinate: null }, null, now, out);
@@ -191,7 +191,7 @@ export class Membership {
     if (refusal && now >= refusal.retryAt) this.#own.retry(now, out);
     this.#relay.tick(now, out);
     this.#detector.tick(now, out);
-    this.#tribunal.tick(now, out);
+    this.#suspicionTracker.tick(now, out);
     this.#exchange.tick(this.#own.state === "joining", now, out);
     this.#seeker.tick(this.#own.state === "alive", now, out);
     this.#reclaim(now, out);
@@ -203,7 +203,7 @@ export class Membership {
     if (this.#own.state === "left") return Number.POSITIVE_INFINITY;
     return Math.min(
       this.#detector.nextDeadline(),
-      this.#tribunal.nextDeadline(),
+      this.#suspicionTracker.nextDeadline(),
       this.#relay.nextDeadline(),
       this.#exchange.nextDeadline(),
       this.#seeker.nextDeadline(),
@@ -295,7 +295,7 @@ export class Membership {
 
   status(): MembershipStatus {
     const maxima = { members: MAX_MEMBERS, neighbours: this.#neighbours.max, queuedUpdates: MAX_QUEUED };
-    return statusOf(this.#shared, this.#own, this.#tribunal, this.neighbours(), maxima, this.#now);
+    return statusOf(this.#shared, this.#own, this.#suspicionTracker, this.neighbours(), maxima, this.#now);
   }
 
   // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -375,7 +375,7 @@ export class Membership {
     for (const { identity } of roster.all()) roster.heard(identity.hubId, now);
     this.#detector.reset(now);
     this.#relay.stop();
-    this.#tribunal.postpone(gapMs + 2 * options.config.probeIntervalMs);
+    this.#suspicionTracker.postpone(gapMs + 2 * options.config.probeIntervalMs);
   }
 
   #reclaim(now: Millis, out: Outbox): void {

@@ -3,7 +3,7 @@ import type { Millis } from "../common/types.ts";
 import type { MemberState } from "../wire/catalog.ts";
 import type { OwnStanding } from "./own-standing.ts";
 import type { Shared } from "./shared.ts";
-import type { Tribunal } from "./tribunal.ts";
+import type { SuspicionTracker } from "./suspicion-tracker.ts";
 
 export interface MembershipStatus {
   readonly group: string;
@@ -51,7 +51,7 @@ export interface Maxima {
 export function statusOf(
   shared: Shared,
   own: OwnStanding,
-  tribunal: Tribunal,
+  suspicionTracker: SuspicionTracker,
   neighbours: readonly string[],
   maxima: Maxima,
   now: Millis,
@@ -94,7 +94,7 @@ export function statusOf(
           accusers: suspicion.accusers,
           closed: suspicion.closedCount(),
           silent_since_at: iso(suspicion.silentSince),
-          fails_at: iso(tribunal.deadlineOf(member, now)),
+          fails_at: iso(suspicionTracker.deadlineOf(member, now)),
         },
       };
     }),

@@ -28,7 +28,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "fails a member that paused for less than the tolerance",
-    file: "hub-core/membership/tribunal.ts",
+    file: "hub-core/membership/suspicion-tracker.ts",
     find: "const minMs = pauseToleranceMs + PAUSE_MARGIN_MS;",
     replace: "const minMs = pauseToleranceMs / 8;",
     scenario: calm("--exactly", "--faults", "pause"),
@@ -44,7 +44,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "never fails anyone",
-    file: "hub-core/membership/tribunal.ts",
+    file: "hub-core/membership/suspicion-tracker.ts",
     find: "if (deadline <= now) this.#fail(suspect.identity.hubId, now, out);",
     replace: "if (deadline < 0) this.#fail(suspect.identity.hubId, now, out);",
     scenario: struck("silent-death,crash"),

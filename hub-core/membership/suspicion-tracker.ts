@@ -16,7 +16,7 @@ const SOONEST_LOOK_MS: DurationMs = 25;
 /** A wave of accusations is gone through together. */
 const SOONEST_DUTY_MS: DurationMs = 50;
 
-export class Tribunal {
+export class SuspicionTracker {
   readonly #shared: Shared;
   readonly #detector: Detector;
   readonly #fail: (suspect: HubId, now: Millis, out: Outbox) => void;
