@@ -16,9 +16,9 @@ import { MAX_QUEUED, News } from "./news.ts";
 import { OwnStanding } from "./own-standing.ts";
 import { OwnTime } from "./own-time.ts";
 import { PeerLink } from "./peer-link.ts";
+import { Reconnector } from "./reconnector.ts";
 import { Relay } from "./relay.ts";
 import { MAX_MEMBERS, Roster } from "./roster.ts";
-import { Seeker } from "./seeker.ts";
 import { type DialFailure, type MembershipOptions, passengers, type Shared, tellDoubt } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
 import { SuspicionTracker } from "./suspicion-tracker.ts";
@@ -40,7 +40,7 @@ export class Membership {
   readonly #suspicionTracker: SuspicionTracker;
   readonly #relay: Relay;
   readonly #exchange: Exchange;
-  readonly #seeker: Seeker;
+  readonly #reconnector: Reconnector;
   readonly ownTime: OwnTime;
   readonly #neighbours: Neighbours;
   #reclaimAt: Millis = Number.POSITIVE_INFINITY;
@@ -71,7 +71,7 @@ export class Membership {
     this.#suspicionTracker = new SuspicionTracker(shared, this.#detector, (...verdict) => this.#merge.fail(...verdict));
     this.#relay = new Relay(shared);
     this.#exchange = new Exchange(shared);
-    this.#seeker = new Seeker(shared);
+    this.#reconnector = new Reconnector(shared);
     this.ownTime = new OwnTime(options.config.probeIntervalMs);
   }
 
@@ -87,7 +87,7 @@ export class Membership {
     // The parent is the one that others join: it waits for nobody.
     const isParent = known.some((hub) => hub.parent === selfId);
     this.#own.become(contacts.size > 0 && !isParent ? "joining" : "alive", now, out);
-    this.#seeker.start(now, out);
+    this.#reconnector.start(now, out);
     this.#settle(now, out);
   }
 
@@ -193,7 +193,7 @@ export class Membership {
     this.#detector.tick(now, out);
     this.#suspicionTracker.tick(now, out);
     this.#exchange.tick(this.#own.state === "joining", now, out);
-    this.#seeker.tick(this.#own.state === "alive", now, out);
+    this.#reconnector.tick(this.#own.state === "alive", now, out);
     this.#reclaim(now, out);
     this.#settle(now, out);
   }
@@ -206,7 +206,7 @@ export class Membership {
       this.#suspicionTracker.nextDeadline(),
       this.#relay.nextDeadline(),
       this.#exchange.nextDeadline(),
-      this.#seeker.nextDeadline(),
+      this.#reconnector.nextDeadline(),
       this.#shared.news.nextDeadline(),
       this.#own.refusal?.retryAt ?? Number.POSITIVE_INFINITY,
       this.#reclaimAt,
@@ -392,7 +392,7 @@ export class Membership {
       this.#reclaimAt = now + Math.max(1_000, Math.min(RECLAIM_EVERY_MS, options.config.reclaimAfterMs / 10));
     this.#detector.schedule(now);
     this.#exchange.schedule(this.#own.state === "joining", now);
-    this.#seeker.schedule(now);
+    this.#reconnector.schedule(now);
     this.ownTime.due(this.nextDeadline(), now);
   }
 }

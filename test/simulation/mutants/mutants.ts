@@ -52,7 +52,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "does not redial members that it failed",
-    file: "hub-core/membership/seeker.ts",
+    file: "hub-core/membership/reconnector.ts",
     find: "if (id !== undefined) this.#seek(id, now, out);",
     replace: "if (id === options.self.hubId) this.#seek(id, now, out);",
     scenario: struck("partition"),

@@ -11,7 +11,7 @@ import { type Shared, tellDoubt } from "./shared.ts";
 export const FIRST_DIALS = 3;
 const FIRST_BACKOFF_MS: DurationMs = 250;
 
-export class Seeker {
+export class Reconnector {
   readonly #shared: Shared;
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #backoffMs: DurationMs = FIRST_BACKOFF_MS;
