@@ -7,7 +7,7 @@ import type { Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { isLive } from "./member.ts";
 import { MAX_MEMBERS } from "./roster.ts";
-import { type Accuse, passengers, type Shared } from "./shared.ts";
+import { type Accuse, piggyback, type Shared } from "./shared.ts";
 
 export const MAX_CHECKS = 64;
 const MAX_PINGS = 256;
@@ -221,7 +221,7 @@ export class Detector {
 
   #ping(target: HubId, now: Millis, out: Outbox): void {
     const seq = this.#ask(target, false, now);
-    out.send(target, { kind: "ping", seq, ...passengers(this.#shared, target, now) });
+    out.send(target, { kind: "ping", seq, ...piggyback(this.#shared, target, now) });
   }
 
   /** Helpers near the target in the overlay are likely to have a link with it. */

@@ -19,7 +19,7 @@ import { PeerLink } from "./peer-link.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Relay } from "./relay.ts";
 import { MAX_MEMBERS, Roster } from "./roster.ts";
-import { type DialFailure, type MembershipOptions, passengers, type Shared, tellDoubt } from "./shared.ts";
+import { type DialFailure, type MembershipOptions, piggyback, type Shared, tellDoubt } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
 import { SuspicionTracker } from "./suspicion-tracker.ts";
 import { type Greeted, noticeTwin } from "./twins.ts";
@@ -305,7 +305,7 @@ export class Membership {
       case "ping":
         this.#locate(from, message.coordinate);
         this.#hearAll(message.updates, from, now, out);
-        out.send(from, { kind: "ack", seq: message.seq, ...passengers(this.#shared, from, now) });
+        out.send(from, { kind: "ack", seq: message.seq, ...piggyback(this.#shared, from, now) });
         return;
       case "ack":
         this.#locate(from, message.coordinate);

@@ -1,7 +1,7 @@
 /** Indirect probes on behalf of others: ask the target, dial it when there is no link, and report either way. Bounded. */
 import type { Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
-import { passengers, type Shared } from "./shared.ts";
+import { piggyback, type Shared } from "./shared.ts";
 
 export const MAX_ERRANDS = 64;
 const UNLINKED_PATIENCE_MS: DurationMs = 450;
@@ -34,7 +34,7 @@ export class Relay {
     const link = links.get(target);
     const linked = link !== undefined && out.connected(target);
     // The answer is not matched by its number, since every frame from the target will do.
-    if (linked) out.send(target, { kind: "ping", seq: 0, ...passengers(this.#shared, target, now) });
+    if (linked) out.send(target, { kind: "ping", seq: 0, ...piggyback(this.#shared, target, now) });
     else out.dial(target);
     const patience = linked ? link.quality.timeoutMs(options.config.probeTimeoutMs) : UNLINKED_PATIENCE_MS;
     this.#errands.push({ origin, seq, target, until: now + patience });

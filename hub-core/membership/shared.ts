@@ -60,7 +60,7 @@ export interface Shared {
 export type Accuse = (suspect: HubId, evidence: Evidence, silentSince: Millis, now: Millis, out: Outbox) => void;
 
 /** What rides on a probe, its answer, or a repair to `peer`: our coordinate when due, and news. */
-export function passengers(
+export function piggyback(
   { roster, links, news, vivaldi }: Shared,
   peer: HubId,
   now: Millis,
