@@ -20,7 +20,7 @@ import {
   variant,
 } from "./codec.ts";
 import { remembered } from "./remembered.ts";
-import { contribution, MAX_GRAVES_TOLD, STATE_SINCE } from "./state-records.ts";
+import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 
 export const ID_BYTES = 128;
 export const URL_BYTES = 2_048;
@@ -238,7 +238,7 @@ const stateRecord = variant(10, {
 
 /** Dead eventual keys of which the origin has all that was ever said, each as a hash over the key and its clocks. */
 const stateGraves = variant(11, {
-  graves: list(uint, MAX_GRAVES_TOLD),
+  graves: list(uint, MAX_TOMBSTONES_PUBLISHED),
   /** A hash over the hubs that it knows of, those that left aside. */
   census: uint,
 });

@@ -15,7 +15,7 @@ export const MAX_FIELD_BYTES = 256;
 /** Of a key as users name it. */
 export const MAX_KEY_BYTES = 256;
 /** Dead keys that one hub tells of at a time. */
-export const MAX_GRAVES_TOLD = 1_024;
+export const MAX_TOMBSTONES_PUBLISHED = 1_024;
 
 const SLOTS = ["lww", "mv", "set", "field", "field-set"] as const;
 const field = text(MAX_FIELD_BYTES);

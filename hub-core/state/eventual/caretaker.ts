@@ -10,11 +10,11 @@ import { MAX_CONTRIBUTION_BYTES } from "../../wire/state-records.ts";
 import { covers, type KeyState } from "../types/key-state.ts";
 import { sizeOf, toContribution } from "./contribution.ts";
 import { type EventualKey, isOnBehalf, type Source, said } from "./eventual-key.ts";
-import type { Graves } from "./graves.ts";
 import type { KeyTable } from "./key-table.ts";
 import { KEYS_PER_ROUND, ROUND_MS } from "./limits.ts";
 import type { Presence } from "./presence.ts";
 import type { Surroundings } from "./surroundings.ts";
+import type { TombstoneCollector } from "./tombstone-collector.ts";
 
 /** A hub that fails may be back soon, and what it said is still with everyone. */
 const TAKE_OVER_AFTER_MS: DurationMs = 30_000;
@@ -31,18 +31,18 @@ const BURY_AFTER_MS: DurationMs = 20_000;
 export class Caretaker {
   readonly #around: Surroundings;
   readonly #table: KeyTable;
-  readonly #graves: Graves;
+  readonly #tombstones: TombstoneCollector;
   readonly #presence: Presence;
   /** Keys to look at, and when. */
   readonly #due = new Map<string, Millis>();
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #nextRoundAt: Millis = 0;
 
-  constructor(around: Surroundings, table: KeyTable, graves: Graves, presence: Presence) {
+  constructor(around: Surroundings, table: KeyTable, graves: TombstoneCollector, presence: Presence) {
     this.#around = around;
     this.#presence = presence;
     this.#table = table;
-    this.#graves = graves;
+    this.#tombstones = graves;
   }
 
   nextDeadline(): Millis {
@@ -67,7 +67,7 @@ export class Caretaker {
       this.#retireCopies(found, now, out);
       if (!found.isForgotten) continue;
       this.#table.forget(key);
-      this.#graves.changed(now);
+      this.#tombstones.changed(now);
     }
     this.#nextAt = Math.min(...this.#due.values(), Number.POSITIVE_INFINITY);
   }
@@ -111,8 +111,8 @@ export class Caretaker {
     for (const source of own) {
       if (!covers(said([source]), key.state)) this.#say(source.recordKey, key.state, now, out);
     }
-    this.#graves.changed(now);
-    if (!this.#graves.isSettled(key) || !this.#graves.isKnownToAll(key)) return;
+    this.#tombstones.changed(now);
+    if (!this.#tombstones.isSettled(key) || !this.#tombstones.isKnownToAll(key)) return;
     for (const { recordKey } of own) this.#retire(recordKey, now + config.registry.tombstoneTtlMs, now, out);
     this.#around.metrics.count("state_keys_forgotten_total");
   }

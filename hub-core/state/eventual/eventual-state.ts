@@ -12,13 +12,13 @@ import { Caretaker } from "./caretaker.ts";
 import { Conflicts } from "./conflicts.ts";
 import { newestStamp } from "./contribution.ts";
 import { isOnBehalf, type Source } from "./eventual-key.ts";
-import { Graves } from "./graves.ts";
 import { KeyTable } from "./key-table.ts";
 import { DEFAULT_PAGE, MAX_CONFLICTS, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
 import { Presence } from "./presence.ts";
 import { read } from "./reading.ts";
 import { Skew } from "./skew.ts";
 import type { Surroundings } from "./surroundings.ts";
+import { TombstoneCollector } from "./tombstone-collector.ts";
 import { keyUnknown, Writer } from "./writer.ts";
 
 export class EventualState {
@@ -27,7 +27,7 @@ export class EventualState {
   readonly #clock = new HybridLogicalClock();
   readonly #skew: Skew;
   readonly #conflicts: Conflicts;
-  readonly #graves: Graves;
+  readonly #tombstones: TombstoneCollector;
   readonly #caretaker: Caretaker;
   readonly #presence: Presence;
   readonly #writer: Writer;
@@ -38,8 +38,8 @@ export class EventualState {
     this.#skew = new Skew(config.state, metrics);
     this.#conflicts = new Conflicts(config.state, metrics);
     this.#presence = new Presence(around);
-    this.#graves = new Graves(around, this.#table);
-    this.#caretaker = new Caretaker(around, this.#table, this.#graves, this.#presence);
+    this.#tombstones = new TombstoneCollector(around, this.#table);
+    this.#caretaker = new Caretaker(around, this.#table, this.#tombstones, this.#presence);
     this.#writer = new Writer(around, this.#table, this.#clock);
   }
 
@@ -75,7 +75,7 @@ export class EventualState {
   }
 
   changed(origin: HubId, recordKey: string, body: RecordBody | null, now: Millis): void {
-    if (recordKey === recordKeys.stateGraves) return this.#heardOfGraves(origin, body, now);
+    if (recordKey === recordKeys.stateGraves) return this.#receivedTombstones(origin, body, now);
     const named = readStateKey(recordKey);
     if (!named) return;
     if (body?.kind === "state" && body.contribution !== null)
@@ -115,14 +115,14 @@ export class EventualState {
 
   nextDeadline(): Millis {
     if (this.#presence.hasNews || this.#skew.hasNews) return 0;
-    return Math.min(this.#caretaker.nextDeadline(), this.#graves.nextDeadline());
+    return Math.min(this.#caretaker.nextDeadline(), this.#tombstones.nextDeadline());
   }
 
   tick(now: Millis, out: Outbox): void {
     const late = this.#skew.takeNews();
     if (late) out.log("warn", "state_clock_skew", { hub: late.hub, ahead_ms: late.aheadMs });
     if (this.#presence.hasNews) this.#reviewPresence(now, out);
-    this.#graves.tick(now, out);
+    this.#tombstones.tick(now, out);
     this.#caretaker.tick(now, out);
   }
 
@@ -161,8 +161,8 @@ export class EventualState {
     if (key.isDead || isAway || isOwnCopy || saysLess) this.#caretaker.lookAt(name, now);
   }
 
-  #heardOfGraves(origin: HubId, body: RecordBody | null, now: Millis): void {
-    this.#graves.heard(origin, body?.kind === "state-graves" ? body : null);
+  #receivedTombstones(origin: HubId, body: RecordBody | null, now: Millis): void {
+    this.#tombstones.heard(origin, body?.kind === "state-graves" ? body : null);
     for (const key of this.#table.all()) if (key.isDead) this.#caretaker.lookAt(key.key, now);
   }
 
@@ -170,7 +170,7 @@ export class EventualState {
     const { changed, wasAloneFor } = this.#presence.review(now);
     if (wasAloneFor !== null && wasAloneFor >= this.#around.config.registry.tombstoneTtlMs) this.awayTooLong(now, out);
     if (changed.size === 0) return;
-    this.#graves.changed(now);
+    this.#tombstones.changed(now);
     for (const key of this.#table.all()) {
       if (key.isDead || [...key.sources].some(({ origin }) => changed.has(origin)))
         this.#caretaker.lookAt(key.key, now);

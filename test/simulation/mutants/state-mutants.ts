@@ -27,7 +27,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "forgets a removed key before all have heard of it",
-    file: "hub-core/state/eventual/graves.ts",
+    file: "hub-core/state/eventual/tombstone-collector.ts",
     find: 'if (hubId !== self && state !== "left" && !tells(this.#told.get(hubId))) return false;',
     replace: 'if (hubId !== self && state === "joining" && !tells(this.#told.get(hubId))) return false;',
     scenario: written("isolation,partition", "--minutes", "4"),

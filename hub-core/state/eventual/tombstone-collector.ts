@@ -8,7 +8,7 @@ import type { Outbox } from "../../common/outbox.ts";
 import { hash32 } from "../../common/random.ts";
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { recordKeys } from "../../wire/catalog.ts";
-import { MAX_GRAVES_TOLD } from "../../wire/state-records.ts";
+import { MAX_TOMBSTONES_PUBLISHED } from "../../wire/state-records.ts";
 import { covers } from "../types/key-state.ts";
 import { type EventualKey, said } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
@@ -24,7 +24,7 @@ interface Told {
 
 const NOTHING: Told = { graves: new Set(), census: 0 };
 
-export class Graves {
+export class TombstoneCollector {
   readonly #around: Surroundings;
   readonly #table: KeyTable;
   readonly #told = new Map<HubId, Told>();
@@ -86,7 +86,7 @@ export class Graves {
     this.#toldAt = now;
     const graves: number[] = [];
     for (const key of this.#table.all()) {
-      if (graves.length < MAX_GRAVES_TOLD && this.isSettled(key)) graves.push(key.fingerprint);
+      if (graves.length < MAX_TOMBSTONES_PUBLISHED && this.isSettled(key)) graves.push(key.fingerprint);
     }
     graves.sort((a, b) => a - b);
     const own = this.#own;
