@@ -8,12 +8,12 @@ import { type HubId, type Millis, unreachable } from "../../common/types.ts";
 import { type RecordBody, type Rumor, readStateKey, recordKeys, type StateRecord } from "../../wire/catalog.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import type { Conflict, EventualStatus, EventualValue, StateRequest } from "../requests.ts";
-import { Caretaker } from "./caretaker.ts";
 import { Conflicts } from "./conflicts.ts";
 import { newestStamp } from "./contribution.ts";
 import { isOnBehalf, type Source } from "./eventual-key.ts";
 import { KeyTable } from "./key-table.ts";
 import { DEFAULT_PAGE, MAX_CONFLICTS, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
+import { OrphanedStateKeeper } from "./orphaned-state-keeper.ts";
 import { Presence } from "./presence.ts";
 import { read } from "./reading.ts";
 import { Skew } from "./skew.ts";
@@ -28,7 +28,7 @@ export class EventualState {
   readonly #skew: Skew;
   readonly #conflicts: Conflicts;
   readonly #tombstones: TombstoneCollector;
-  readonly #caretaker: Caretaker;
+  readonly #orphanKeeper: OrphanedStateKeeper;
   readonly #presence: Presence;
   readonly #writer: Writer;
 
@@ -39,7 +39,7 @@ export class EventualState {
     this.#conflicts = new Conflicts(config.state, metrics);
     this.#presence = new Presence(around);
     this.#tombstones = new TombstoneCollector(around, this.#table);
-    this.#caretaker = new Caretaker(around, this.#table, this.#tombstones, this.#presence);
+    this.#orphanKeeper = new OrphanedStateKeeper(around, this.#table, this.#tombstones, this.#presence);
     this.#writer = new Writer(around, this.#table, this.#clock);
   }
 
@@ -90,7 +90,7 @@ export class EventualState {
     const known = this.#table.get(named.key);
     if (!known) return;
     known.silence(origin, recordKey, now);
-    this.#caretaker.lookAt(named.key, now);
+    this.#orphanKeeper.lookAt(named.key, now);
   }
 
   /** What was removed while this hub was away may have been forgotten, so that its own words would bring it back. */
@@ -115,7 +115,7 @@ export class EventualState {
 
   nextDeadline(): Millis {
     if (this.#presence.hasNews || this.#skew.hasNews) return 0;
-    return Math.min(this.#caretaker.nextDeadline(), this.#tombstones.nextDeadline());
+    return Math.min(this.#orphanKeeper.nextDeadline(), this.#tombstones.nextDeadline());
   }
 
   tick(now: Millis, out: Outbox): void {
@@ -123,7 +123,7 @@ export class EventualState {
     if (late) out.log("warn", "state_clock_skew", { hub: late.hub, ahead_ms: late.aheadMs });
     if (this.#presence.hasNews) this.#reviewPresence(now, out);
     this.#tombstones.tick(now, out);
-    this.#caretaker.tick(now, out);
+    this.#orphanKeeper.tick(now, out);
   }
 
   // ── What it says of itself ─────────────────────────────────────────────────────────────────────────────────────────
@@ -158,12 +158,12 @@ export class EventualState {
     this.#conflicts.review(name, key.state, contribution.entries, now);
     const isOwnCopy = isOnBehalf(source) && origin === this.#around.self;
     const isAway = this.#presence.goneSince(source) !== null;
-    if (key.isDead || isAway || isOwnCopy || saysLess) this.#caretaker.lookAt(name, now);
+    if (key.isDead || isAway || isOwnCopy || saysLess) this.#orphanKeeper.lookAt(name, now);
   }
 
   #receivedTombstones(origin: HubId, body: RecordBody | null, now: Millis): void {
     this.#tombstones.heard(origin, body?.kind === "state-graves" ? body : null);
-    for (const key of this.#table.all()) if (key.isDead) this.#caretaker.lookAt(key.key, now);
+    for (const key of this.#table.all()) if (key.isDead) this.#orphanKeeper.lookAt(key.key, now);
   }
 
   #reviewPresence(now: Millis, out: Outbox): void {
@@ -173,7 +173,7 @@ export class EventualState {
     this.#tombstones.changed(now);
     for (const key of this.#table.all()) {
       if (key.isDead || [...key.sources].some(({ origin }) => changed.has(origin)))
-        this.#caretaker.lookAt(key.key, now);
+        this.#orphanKeeper.lookAt(key.key, now);
     }
   }
 

@@ -28,7 +28,7 @@ const SETTLED_AFTER_MS: DurationMs = 10_000;
 /** A removed key may be written again at once, and most are not. */
 const BURY_AFTER_MS: DurationMs = 20_000;
 
-export class Caretaker {
+export class OrphanedStateKeeper {
   readonly #around: Surroundings;
   readonly #table: KeyTable;
   readonly #tombstones: TombstoneCollector;
