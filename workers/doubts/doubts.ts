@@ -3,7 +3,7 @@
  * given again: who is still asked there fails again. A quiet edge says nothing.
  */
 import type { ClusterId, DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
-import { Gathering } from "../gathering.ts";
+import { Coalescer } from "../coalescer.ts";
 
 const GATHER_MS: DurationMs = 50;
 /** An owner looks no more often than that. */
@@ -17,18 +17,18 @@ export type Tell = (owner: HubId, clusters: readonly ClusterId[]) => Promise<unk
 export class Doubts {
   readonly #toldAt = new Map<ClusterId, Millis>();
   #waiting = new Map<ClusterId, HubId>();
-  readonly #gathering = new Gathering(GATHER_MS);
+  readonly #coalescer = new Coalescer(GATHER_MS);
 
   /** @returns the telling, when this is the first of a batch: whose request it is lets it end. */
   add(cluster: ClusterId, owner: HubId, tell: Tell, now: Millis): Promise<void> | null {
     if (now - (this.#toldAt.get(cluster) ?? -Infinity) < AGAIN_AFTER_MS) return null;
-    if (!this.#gathering.isUnderWay(now)) this.#waiting.clear();
+    if (!this.#coalescer.isUnderWay(now)) this.#waiting.clear();
     if (this.#waiting.size >= MAX_DOUBTS_AT_ONCE) return null;
     this.#toldAt.delete(cluster);
     this.#toldAt.set(cluster, now);
     if (this.#toldAt.size > MAX_TOLD) this.#toldAt.delete(this.#toldAt.keys().next().value as ClusterId);
     this.#waiting.set(cluster, owner);
-    return this.#gathering.begin(now, () => this.#tell(tell));
+    return this.#coalescer.begin(now, () => this.#tell(tell));
   }
 
   async #tell(tell: Tell): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { MadeDecision } from "../../hub-core/replay/index.ts";
-import { Gathering } from "../gathering.ts";
+import { Coalescer } from "../coalescer.ts";
 import type { HubsBehind } from "./edge-router.ts";
 
 const GATHER_MS: DurationMs = 250;
@@ -13,14 +13,14 @@ const MAX_AT_ONCE = 64;
 export class OwnDecisions {
   #made: MadeDecision[] = [];
   #from: HubId = "";
-  readonly #gathering = new Gathering(GATHER_MS);
+  readonly #coalescer = new Coalescer(GATHER_MS);
 
   add(decision: MadeDecision, from: HubId, hubs: HubsBehind): void {
     if (this.#from !== from) this.#made = [];
     this.#from = from;
     this.#made.push(decision);
     if (this.#made.length > 2 * MAX_AT_ONCE) this.#made = this.#made.slice(-MAX_AT_ONCE);
-    const told = this.#gathering.begin(decision.at, () => this.tell(hubs));
+    const told = this.#coalescer.begin(decision.at, () => this.tell(hubs));
     if (told) hubs.keep(told);
   }
 

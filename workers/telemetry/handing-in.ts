@@ -5,14 +5,14 @@
  */
 import type { Metrics } from "../../hub-core/common/metrics.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
-import { Gathering } from "../gathering.ts";
+import { Coalescer } from "../coalescer.ts";
 import type { StubOf } from "../hubs/index.ts";
 
 export const GATHER_MS: DurationMs = 2_000;
 
 export class HandingIn {
   readonly #metrics: Metrics;
-  readonly #gathering = new Gathering(GATHER_MS);
+  readonly #coalescer = new Coalescer(GATHER_MS);
 
   constructor(metrics: Metrics) {
     this.#metrics = metrics;
@@ -20,7 +20,7 @@ export class HandingIn {
 
   /** For `waitUntil`: those who count meanwhile are part of it. */
   soon(now: Millis, handIn: () => Promise<void>): Promise<void> | null {
-    return this.#gathering.begin(now, handIn);
+    return this.#coalescer.begin(now, handIn);
   }
 
   /** To the first that takes them; if none does they stay for the next time. */

@@ -6,7 +6,7 @@ import type { DurationMs, Millis } from "../hub-core/common/types.ts";
 
 const LOST_AFTER_MS: DurationMs = 1_000;
 
-export class Gathering {
+export class Coalescer {
   readonly #gatherMs: DurationMs;
   #begunAt: Millis = Number.NEGATIVE_INFINITY;
 
