@@ -36,7 +36,7 @@ import {
 import { type Isolate, isolateOf } from "./isolate.ts";
 import { clientPosition, coordinatesOf, networkPosition } from "./position/index.ts";
 import { type HubsBehind, plainRoute } from "./routing/index.ts";
-import { continued, count, HandingIn, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry/index.ts";
+import { CounterFlush, continued, count, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry/index.ts";
 
 /** The open-source runtime makes the address of a request from its `Host`, whatever that contains. RFC 9112 §3.2 asks for 400. */
 const INVALID_HOST = invalid([{ path: "header.host", message: "expected a host name or an IP address, and a port" }]);
@@ -71,7 +71,7 @@ async function answer(request: Request, env: Env, isolate: Isolate, ctx: Executi
   const telemetry = telemetryOf(env, caller, deployment.federation.settings.monitoring.logLevel);
   const stubOf = stubsFor(env, isolate, ctx);
   // Whatever becomes of this request, it is counted.
-  const handedIn = handingIn.soon(startedAt, () => handIn(isolate, stubOf));
+  const handedIn = counterFlush.soon(startedAt, () => handIn(isolate, stubOf));
   if (handedIn) ctx.waitUntil(handedIn);
   if (!URL.canParse(request.url)) {
     count(telemetry, caller, { method: request.method, route: "none", status: INVALID_HOST.status, startedAt });
@@ -99,10 +99,10 @@ async function answer(request: Request, env: Env, isolate: Isolate, ctx: Executi
 }
 
 /** Counts are of the isolate. */
-const handingIn = new HandingIn(isolateMetrics);
+const counterFlush = new CounterFlush(isolateMetrics);
 
 function handIn({ here, deployment }: Isolate, stubOf: StubOf): Promise<void> {
-  return handingIn.now(nearestFirst(here, deployment.region.coordinates), stubOf);
+  return counterFlush.now(nearestFirst(here, deployment.region.coordinates), stubOf);
 }
 
 interface Surroundings {

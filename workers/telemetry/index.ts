@@ -1,4 +1,4 @@
-export { HandingIn } from "./handing-in.ts";
+export { CounterFlush } from "./counter-flush.ts";
 export { count, observed } from "./observed.ts";
 export { isolateLog, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry.ts";
 export { continued, handTraceOn, TRACEPARENT } from "./trace-context.ts";

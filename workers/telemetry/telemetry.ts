@@ -11,7 +11,7 @@ export interface Telemetry {
   readonly metrics: Metrics;
 }
 
-/** Of this isolate, until a hub has them: see `handing-in.ts`. */
+/** Of this isolate, until a hub has them: see `counter-flush.ts`. */
 export const isolateMetrics = new Metrics();
 
 let newestLog: Log = () => undefined;

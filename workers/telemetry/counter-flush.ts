@@ -10,7 +10,7 @@ import type { StubOf } from "../hubs/index.ts";
 
 export const GATHER_MS: DurationMs = 2_000;
 
-export class HandingIn {
+export class CounterFlush {
   readonly #metrics: Metrics;
   readonly #coalescer = new Coalescer(GATHER_MS);
 
