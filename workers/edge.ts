@@ -35,7 +35,7 @@ import {
 } from "./hubs/index.ts";
 import { type Isolate, isolateOf } from "./isolate.ts";
 import { clientPosition, coordinatesOf, networkPosition } from "./position/index.ts";
-import { type HubsBehind, plainRoute } from "./routing/index.ts";
+import { type HubClient, plainRoute } from "./routing/index.ts";
 import { CounterFlush, continued, count, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry/index.ts";
 
 /** The open-source runtime makes the address of a request from its `Host`, whatever that contains. RFC 9112 §3.2 asks for 400. */
@@ -129,7 +129,7 @@ function stubsFor({ HUB }: Env, { deployment, calls, arrivals, router }: Isolate
 /** Hubs that are asked for their catalog, one after the other: each may take seconds to be given up. */
 const MAX_MIRRORED = 3;
 
-function behindOf({ isolate: { widest }, stubOf, telemetry, ctx }: Surroundings): HubsBehind {
+function behindOf({ isolate: { widest }, stubOf, telemetry, ctx }: Surroundings): HubClient {
   return {
     ask: async (first, question) => {
       const order = first === null ? widest : [first, ...widest.filter((id) => id !== first)];
@@ -145,7 +145,7 @@ function networkOf({ cf }: Request, { handover, isolate }: Surroundings): Positi
   return networkPosition({ cf: cf ?? null, forwarded: handover.client, region: deployment.region }, findPlace);
 }
 
-function bindingsOf(about: Surroundings, network: Position, behind: HubsBehind): EdgeBindings {
+function bindingsOf(about: Surroundings, network: Position, behind: HubClient): EdgeBindings {
   const { search, hub, handover, isolate, stubOf, caller, telemetry, ctx } = about;
   const { deployment, here, findPlace, handovers, tokenKeys, peerKeys, router, widest, catalogFeeds, doubts } = isolate;
   const { otherRegions } = isolate;

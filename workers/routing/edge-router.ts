@@ -24,7 +24,7 @@ export interface Decided {
   readonly sure: boolean;
 }
 
-export interface HubsBehind {
+export interface HubClient {
   /** The hub that is named, when it answers; else another of the region. */
   ask(first: HubId | null, request: HubRequest): Promise<Reply>;
   /** This hub and no other; if it does not hear it, nobody does. */
@@ -69,7 +69,7 @@ export class EdgeRouter {
   }
 
   /** Null while nothing is mirrored. */
-  async decide(asked: RouteQuestion, hubs: HubsBehind): Promise<Decided | null> {
+  async decide(asked: RouteQuestion, hubs: HubClient): Promise<Decided | null> {
     const { intervalMs } = this.#settings.gossip;
     const now = Date.now();
     if (now - this.#askedAt >= intervalMs / REFRESHES) this.#refresh(hubs, now);
@@ -91,7 +91,7 @@ export class EdgeRouter {
     return { reply: withSynced(reply, synced), hubId: mirror.hubId, sure };
   }
 
-  #refresh(hubs: HubsBehind, now: Millis): void {
+  #refresh(hubs: HubClient, now: Millis): void {
     if (this.#refreshing && now - this.#askedAt < GIVE_UP_MS) return;
     this.#askedAt = now;
     const refreshing = this.#follow(hubs, now).finally(() => {
@@ -102,7 +102,7 @@ export class EdgeRouter {
   }
 
   /** A refusal leaves all as it is: the hubs are away, or of a build of before there were mirrors. */
-  async #follow(hubs: HubsBehind, begunAt: Millis): Promise<void> {
+  async #follow(hubs: HubClient, begunAt: Millis): Promise<void> {
     for (let isCurrent = false; !isCurrent; ) {
       const askedAt = Date.now();
       const request = { kind: "mirror", ...this.#follower.request } as const;

@@ -1,5 +1,5 @@
 export { decisionOf, outsideNamespaces } from "./decision.ts";
-export type { HubsBehind } from "./edge-router.ts";
+export type { HubClient } from "./edge-router.ts";
 export { PlainQueries } from "./plain-queries.ts";
 export { plainRoute } from "./plain-route.ts";
 export { questionOf, routingRoutes } from "./routes.ts";

@@ -5,7 +5,7 @@
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { MadeDecision } from "../../hub-core/replay/index.ts";
 import { Coalescer } from "../coalescer.ts";
-import type { HubsBehind } from "./edge-router.ts";
+import type { HubClient } from "./edge-router.ts";
 
 const GATHER_MS: DurationMs = 250;
 const MAX_AT_ONCE = 64;
@@ -15,7 +15,7 @@ export class OwnDecisions {
   #from: HubId = "";
   readonly #coalescer = new Coalescer(GATHER_MS);
 
-  add(decision: MadeDecision, from: HubId, hubs: HubsBehind): void {
+  add(decision: MadeDecision, from: HubId, hubs: HubClient): void {
     if (this.#from !== from) this.#made = [];
     this.#from = from;
     this.#made.push(decision);
@@ -24,7 +24,7 @@ export class OwnDecisions {
     if (told) hubs.keep(told);
   }
 
-  async tell(hubs: HubsBehind): Promise<void> {
+  async tell(hubs: HubClient): Promise<void> {
     const decisions = this.#made.slice(-MAX_AT_ONCE);
     this.#made = [];
     if (decisions.length > 0) await hubs.tell(this.#from, { kind: "decisions-made", decisions });

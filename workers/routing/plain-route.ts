@@ -11,7 +11,7 @@ import { HUB_HEADER } from "../hubs/index.ts";
 import { clientPosition, type PlaceFinder, withPlaceTaken } from "../position/index.ts";
 import { count, type Telemetry, TRACEPARENT } from "../telemetry/index.ts";
 import { countDecision } from "./decision.ts";
-import type { EdgeRouter, HubsBehind } from "./edge-router.ts";
+import type { EdgeRouter, HubClient } from "./edge-router.ts";
 import type { PlainQueries } from "./plain-queries.ts";
 import { questionOf } from "./routes.ts";
 
@@ -28,7 +28,7 @@ export interface Surroundings {
     readonly router: EdgeRouter;
   };
   readonly network: () => Position;
-  readonly behind: HubsBehind;
+  readonly behind: HubClient;
 }
 
 /** Null: ask the route. */
