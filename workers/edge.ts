@@ -6,7 +6,7 @@ import type { Caller } from "../hub-core/hub/index.ts";
 import type { Position } from "../hub-core/routing/index.ts";
 import { tooManyRequests } from "./admission.ts";
 import { app } from "./app.ts";
-import { anyone, strangerWhenOff } from "./auth/index.ts";
+import { anyone, refuseRemoteWhenAuthIsOff } from "./auth/index.ts";
 import type { Tell } from "./doubts/doubts.ts";
 import { tellOwner } from "./doubts/tell-owner.ts";
 import type { EdgeBindings } from "./edge-env.ts";
@@ -212,7 +212,9 @@ async function elsewhere(request: Request, hub: HubId, env: Env, isolate: Isolat
   const { security } = federation.settings;
   // The edge that it goes to sees a request of this machine.
   const isFirst = security.method === "none" && bindings.handover.passed.length === 0;
-  const stranger = isFirst ? strangerWhenOff(request, security, !["GET", "HEAD"].includes(request.method)) : null;
+  const stranger = isFirst
+    ? refuseRemoteWhenAuthIsOff(request, security, !["GET", "HEAD"].includes(request.method))
+    : null;
   if (stranger) return refusal(caller, stranger);
   const hubs = new Hubs({ candidates: widest, stubOf: namespaceStubs(env.HUB, region), telemetry });
   const to = await whereabouts(hub, deployment, hubs);

@@ -5,7 +5,7 @@ import type { Problem } from "../../hub-core/common/problem.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 import { identified } from "./caller.ts";
-import { strangerWhenOff } from "./off.ts";
+import { refuseRemoteWhenAuthIsOff } from "./off.ts";
 import { includes, type Role } from "./roles.ts";
 import { identify, type User } from "./user-token.ts";
 import { roleWithin, verbOf } from "./verbs.ts";
@@ -25,7 +25,8 @@ export async function refusalFor(
   const { security } = c.env.deployment.federation.settings;
   if (security.method === "none") {
     // Another edge has looked before it handed the request on.
-    const stranger = c.env.handover.passed.length > 0 ? null : strangerWhenOff(c.req.raw, security, role !== "viewer");
+    const stranger =
+      c.env.handover.passed.length > 0 ? null : refuseRemoteWhenAuthIsOff(c.req.raw, security, role !== "viewer");
     return stranger ? sendProblem(c, stranger) : letIn(c);
   }
   const token = bearerToken(c.req.header("authorization"));

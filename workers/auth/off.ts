@@ -19,7 +19,7 @@ export const saysWhenOff: MiddlewareHandler<EdgeEnv> = async (c, next) => {
  * Whoever reaches the edge may do all. A page in a browser here could reach it by a name of its own; or by the right one, as browsers
  * send also what a page may not read the answer of, and there is no token that it lacks. Null: go on.
  */
-export function strangerWhenOff(
+export function refuseRemoteWhenAuthIsOff(
   { url, headers }: Request,
   { cors }: Federation["settings"]["security"],
   isWrite: boolean,
