@@ -12,13 +12,13 @@ import type { Target } from "./candidates.ts";
 import { CONSTRAINT_HEADERS, constraintsOf, faultsOf } from "./constraints.ts";
 import { CANDIDATES, Destinations } from "./destinations.ts";
 import { isFinalStatus, mayRepeat } from "./ending.ts";
-import { experienceOf } from "./experience.ts";
 import { type AttemptEnd, firstAnswer, type Outcome } from "./failover.ts";
 import { locationOf } from "./header-bytes.ts";
 import { findListener } from "./listener.ts";
 import { bodyOf, payloadOf } from "./payload.ts";
 import { requestedPath } from "./requested-path.ts";
 import { RetryBudget } from "./retry-budget.ts";
+import { statsOf } from "./service-stats.ts";
 import { clientAnswer, type Provenance, provenanceHeaders } from "./upstream-answer.ts";
 import { isWebSocket, MAX_PASSES, passesOf, upstreamHeaders, upstreamUrl } from "./upstream-request.ts";
 import { Ways } from "./ways.ts";
@@ -86,7 +86,7 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
   const [best, ...others] = destinations.named;
   if (!best) return sendProblem(c, unaddressed(decision));
   const headers = upstreamHeaders(request, new URL(request.url), { requestId: caller.requestId, tokens: security });
-  const { outliers, times } = experienceOf(service);
+  const { outliers, times } = statsOf(service);
   const isSentOnce = payload.kind === "stream" || !mayRepeat(request.method, "broken");
   let hasBroken = false;
   const outcome = await firstAnswer([best, ...others], {

@@ -2,16 +2,16 @@
 import { AnswerTimes } from "./hedging.ts";
 import { Outliers } from "./outliers.ts";
 
-export interface Experience {
+export interface ServiceStats {
   readonly outliers: Outliers;
   readonly times: AnswerTimes;
 }
 
 const MAX_SERVICES = 256;
-const of = new Map<string, Experience>();
+const of = new Map<string, ServiceStats>();
 
 /** `service`: one that clusters offer, for clients may make names up. */
-export function experienceOf(service: string): Experience {
+export function statsOf(service: string): ServiceStats {
   const known = of.get(service);
   if (known) return known;
   if (of.size >= MAX_SERVICES) of.delete(of.keys().next().value as string);
