@@ -4,5 +4,5 @@ export { withPermissions } from "./described.ts";
 export { keysOutside, prefixOutside } from "./keys-within.ts";
 export { refuseRemoteWhenAuthIsOff, saysWhenOff } from "./off.ts";
 export { forEveryone, forPeers, opens, permissionOf, requires } from "./permissions.ts";
-export { refusalOfRevoked, revocationOf } from "./standing.ts";
+export { refusalOfRevoked, revocationOf } from "./revocation-check.ts";
 export { type TokenKeys, tokenKeysOf } from "./token-keys.ts";

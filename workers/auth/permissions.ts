@@ -6,8 +6,8 @@ import type { MiddlewareHandler } from "hono";
 import type { OpenPath } from "../../hub-core/config/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type Reach, refusalFor } from "./admission.ts";
+import { refusalOfRevoked } from "./revocation-check.ts";
 import type { Role } from "./roles.ts";
-import { refusalOfRevoked } from "./standing.ts";
 
 /** `public`: anyone, unless the configuration closes the path; then it takes a viewer. `peer`: hubs of the federation. */
 export type Permission = "public" | Role | "peer";
