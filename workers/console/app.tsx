@@ -4,7 +4,7 @@ import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
 import { place } from "./address.ts";
 import { answer, api, troubleOf } from "./api.ts";
-import { followChanges } from "./chronicle.ts";
+import { followChanges } from "./event-history.ts";
 import { Frame } from "./frame.tsx";
 import { forgetAll } from "./live.ts";
 import { Empty } from "./parts/empty.tsx";

@@ -2,7 +2,7 @@
 import type { InferResponseType } from "hono/client";
 import { useMemo } from "preact/hooks";
 import { answer, api } from "./api.ts";
-import { latestEvent } from "./chronicle.ts";
+import { latestEvent } from "./event-history.ts";
 import { isGone } from "./hub-state.ts";
 import { type Live, useLive } from "./live.ts";
 import { reports } from "./situation/polling.ts";

@@ -1,4 +1,4 @@
-import { changes } from "../../chronicle.ts";
+import { changes } from "../../event-history.ts";
 import { isGone } from "../../hub-state.ts";
 import { now } from "../../live.ts";
 import { linksOf, type Planet } from "../../planet.ts";

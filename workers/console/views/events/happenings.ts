@@ -1,5 +1,5 @@
 /** One form for what changed and for who asked for it. */
-import type { Change } from "../../chronicle.ts";
+import type { Change } from "../../event-history.ts";
 
 export const KINDS = ["hubs", "clusters", "keys", "audit"] as const;
 

@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { linkTo, said, say } from "../../address.ts";
 import { admin, answer } from "../../api.ts";
-import { changes } from "../../chronicle.ts";
+import { changes } from "../../event-history.ts";
 import { useShortcut } from "../../keys.ts";
 import { useLive } from "../../live.ts";
 import { Badge } from "../../parts/badge.tsx";

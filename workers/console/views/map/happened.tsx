@@ -1,6 +1,6 @@
 /** What became of hubs and clusters since this page was opened, or shortly before. */
 import { linkTo } from "../../address.ts";
-import { changes } from "../../chronicle.ts";
+import { changes } from "../../event-history.ts";
 import { now } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
 import { Badge, toneOf } from "../../parts/badge.tsx";

@@ -1,7 +1,7 @@
 /** The states that a hub was in, as a strip of time. */
 
 import type { VNode } from "preact";
-import { lives } from "../../chronicle.ts";
+import { lives } from "../../event-history.ts";
 import { now } from "../../live.ts";
 import { ago } from "../../parts/ago.tsx";
 import { toneOf } from "../../parts/badge.tsx";

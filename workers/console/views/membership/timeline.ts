@@ -1,5 +1,5 @@
 /** Divides a span of time into the states of one hub, without gaps. */
-import type { Stretch } from "../../chronicle.ts";
+import type { Stretch } from "../../event-history.ts";
 
 export interface Period extends Stretch {
   readonly until: number;
