@@ -9,8 +9,8 @@ import { Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
 import { AgentSockets } from "./agents/index.ts";
 import { AwakeTime } from "./awake-time.ts";
 import { CheckQueue, httpCheck } from "./checks/index.ts";
+import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf } from "./deployment/index.ts";
-import { leaveLastWords, takeLastWords } from "./last-words.ts";
 import { MAX_POST_BYTES, PeerLinks, PeerTokens, peerUrl, ReplayGuard, type Way } from "./links/index.ts";
 import { type Log, recentLinesOf } from "./logs/index.ts";
 import { Runner, type World } from "./runner.ts";
@@ -55,7 +55,7 @@ export class HubProcess {
     const now = Date.now();
     this.#o = options;
     this.#store = new Store(ctx.storage, now);
-    const before = takeLastWords(config.hub.hubId);
+    const before = takeCrashReport(config.hub.hubId);
     const isLost = options.env.MPREG_LOST_HUBS?.split(",").includes(config.hub.hubId) ?? false;
     const stored = { ...this.#store.load(), isLost, ...(before && { counts: before.counts }) };
     const databaseBytes = (): number => ctx.storage.sql.databaseSize;
@@ -246,7 +246,7 @@ export class HubProcess {
     });
     if (cause === "storage") metrics.count("storage_errors_total", 1, { operation: "write" });
     metrics.count("federation_crashes_total", 1, { cause });
-    leaveLastWords(config.hub.hubId, { crash: { cause, at }, counts: { at, counts: metrics.counts() } });
+    saveCrashReport(config.hub.hubId, { crash: { cause, at }, counts: { at, counts: metrics.counts() } });
     ctx.abort("the hub broke an invariant, or could not store what it must");
   }
 

@@ -3,19 +3,19 @@ import type { StoredCounts } from "../hub-core/common/outbox.ts";
 import type { HubId } from "../hub-core/common/types.ts";
 import type { Crash } from "../hub-core/hub/contract.ts";
 
-export interface LastWords {
+export interface CrashReport {
   readonly crash: Crash;
   readonly counts: StoredCounts;
 }
 
-const said = new Map<HubId, LastWords>();
+const said = new Map<HubId, CrashReport>();
 
-export function leaveLastWords(hub: HubId, words: LastWords): void {
+export function saveCrashReport(hub: HubId, words: CrashReport): void {
   said.set(hub, words);
 }
 
 /** Once: the run that takes them stores them. */
-export function takeLastWords(hub: HubId): LastWords | null {
+export function takeCrashReport(hub: HubId): CrashReport | null {
   const words = said.get(hub) ?? null;
   said.delete(hub);
   return words;
