@@ -12,7 +12,7 @@ export interface Batch {
 }
 
 /** What one end posts, and what it is answered. */
-export interface Letter {
+export interface PostedBatch {
   readonly batch: Batch;
   /** Its sender has closed the link. */
   readonly isLast: boolean;
@@ -54,7 +54,7 @@ const OBJECT_BYTES = 128;
 /** What one end hears, in the order in which the other said it. */
 export class InOrder {
   readonly #maxEarlyBytes: number;
-  readonly #early = new Map<number, Letter>();
+  readonly #early = new Map<number, PostedBatch>();
   #earlyBytes = 0;
   #next = 0;
   #isOver = false;
@@ -70,7 +70,7 @@ export class InOrder {
   }
 
   /** @returns what can be heard now; null when more waits for what is missing than may. */
-  take(letter: Letter): readonly Uint8Array[] | null {
+  take(letter: PostedBatch): readonly Uint8Array[] | null {
     const { number, frames } = letter.batch;
     if (number < this.#next || this.#early.has(number)) return [];
     this.#early.set(number, letter);

@@ -2,16 +2,16 @@
 import type { PeerRefusal } from "../../hub-core/common/peer-refusal.ts";
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { DialFailure, PeerProof } from "../../hub-core/hub/contract.ts";
-import type { Letter } from "./batch.ts";
+import type { PostedBatch } from "./batch.ts";
 import { failureOfError, failureOfStatus } from "./dial-failure.ts";
 import { PEER_TOKEN_HEADER, type PeerTokens, type Verified } from "./peer-token.ts";
-import { LINK_HEADER, letterOf, SESSION_HEADER } from "./posted-link.ts";
+import { LINK_HEADER, postedBatchOf, SESSION_HEADER } from "./posted-link.ts";
 import { closeQuietly } from "./socket-table.ts";
 
 export type Dialled =
   | { readonly kind: "open"; readonly socket: WebSocket; readonly proof: PeerProof }
   /** A link without a socket; `said` is what the peer began it with. */
-  | { readonly kind: "posted"; readonly session: string; readonly said: Letter; readonly proof: PeerProof }
+  | { readonly kind: "posted"; readonly session: string; readonly said: PostedBatch; readonly proof: PeerProof }
   | { readonly kind: "failed"; readonly reason: DialFailure; readonly detail: string }
   /** Who answered is not the peer, or cannot show it. */
   | { readonly kind: "refused"; readonly reason: PeerRefusal };
@@ -92,7 +92,7 @@ async function connectByPosts(options: DialOptions, signal: AbortSignal): Promis
     await response.body?.cancel();
     return { kind: "refused", reason: verified.reason };
   }
-  const said = letterOf(await response.arrayBuffer(), response.headers);
+  const said = postedBatchOf(await response.arrayBuffer(), response.headers);
   if (!said) return { kind: "failed", reason: "refused", detail: "what it answered is no batch of frames" };
   return { kind: "posted", session, said, proof: verified.claims };
 }

@@ -6,7 +6,7 @@
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { AwakeTime } from "../awake-time.ts";
 import { withDeadline } from "../deadline.ts";
-import { type Batch, InOrder, type Letter, packBatch, unpackBatch } from "./batch.ts";
+import { type Batch, InOrder, type PostedBatch, packBatch, unpackBatch } from "./batch.ts";
 import type { Dialler } from "./dial.ts";
 import type { Socket } from "./socket-table.ts";
 
@@ -72,14 +72,14 @@ export class PostedLink implements Socket {
 
   /** The peer has posted: what is said at once goes with the response. */
   posted(body: ArrayBuffer, headers: Headers): Response | null {
-    const letter = letterOf(body, headers);
+    const letter = postedBatchOf(body, headers);
     if (!letter) return null;
     this.#met = true;
     return this.#answer(() => this.hear(letter));
   }
 
   /** Also what the peer answered when it accepted the link. */
-  hear(letter: Letter): void {
+  hear(letter: PostedBatch): void {
     const frames = this.#inOrder.take(letter);
     for (const frame of frames ?? []) if (!this.#over) this.#o.received(frame);
     if (!frames || this.#inOrder.isOver) this.#end();
@@ -120,14 +120,14 @@ export class PostedLink implements Socket {
   }
 
   /** Null: the link is no more. */
-  async #exchange(letter: Letter): Promise<Letter | null> {
+  async #exchange(letter: PostedBatch): Promise<PostedBatch | null> {
     const { url, through, session } = this.#o;
     const headers = { authorization: `Bearer ${session}`, ...headersOf(letter) };
     try {
       return await withDeadline(POST_TIMEOUT_MS, async (signal) => {
         const init = { method: "POST", headers, body: packBatch(letter.batch), signal, redirect: "manual" } as const;
         const response = await through(new Request(url, init));
-        if (response.ok) return letterOf(await response.arrayBuffer(), response.headers);
+        if (response.ok) return postedBatchOf(await response.arrayBuffer(), response.headers);
         await response.body?.cancel();
         return null;
       });
@@ -161,11 +161,11 @@ export class PostedLink implements Socket {
   }
 }
 
-function headersOf({ isLast }: Letter): Record<string, string> {
+function headersOf({ isLast }: PostedBatch): Record<string, string> {
   return isLast ? { [LINK_HEADER]: "closed" } : {};
 }
 
-export function letterOf(body: ArrayBuffer, headers: Headers): Letter | null {
+export function postedBatchOf(body: ArrayBuffer, headers: Headers): PostedBatch | null {
   const batch = unpackBatch(body);
   return batch && { batch, isLast: headers.get(LINK_HEADER) === "closed" };
 }
