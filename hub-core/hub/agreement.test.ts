@@ -4,7 +4,7 @@ import { briefly, inside } from "../state/strong/operations.test-helper.ts";
 import type { HubRecord, Rumor } from "../wire/catalog.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
-import type { Request } from "./requests.ts";
+import type { Request } from "./requests/requests.ts";
 
 const PLANET: readonly WorldHub[] = [
   { id: "g", region: "east", tier: "global", parent: null },

@@ -27,6 +27,7 @@ import {
   type RosterMember,
 } from "../consensus/index.ts";
 import type { Coordination, Led } from "../coordination/index.ts";
+import { Relay } from "../links/relay.ts";
 import type { Registry } from "../registry/index.ts";
 import { StrongKeyValues } from "../state/strong/index.ts";
 import { isGone } from "../wire/catalog.ts";
@@ -37,8 +38,7 @@ import { isRevocation } from "./decisions/revocations.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";
-import { Relay } from "./relay.ts";
-import { asFarAsKnown } from "./starting.ts";
+import { asFarAsKnown } from "./requests/starting.ts";
 
 export interface AgreementOptions {
   readonly config: HubConfig;

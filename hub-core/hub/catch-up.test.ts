@@ -4,7 +4,7 @@ import { FIRST_RUN_PATIENCE_MS, PATIENCE_MS } from "./catch-up.ts";
 import type { StoredState } from "./contract.ts";
 import { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
-import type { Request } from "./requests.ts";
+import type { Request } from "./requests/requests.ts";
 
 const PLANET: readonly WorldHub[] = [
   { id: "g", region: "east", tier: "global", parent: null },

@@ -23,7 +23,7 @@ import type {
 import type { Reply } from "../common/problem.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis, RegionId, Tier } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
-import type { Caller, Request } from "./requests.ts";
+import type { Caller, Request } from "./requests/requests.ts";
 
 export type { CheckOutcome, DialFailure, StoredLog };
 

@@ -1,11 +1,11 @@
 /** A message of a peer, to the machine that it is for. */
 import { type HubId, type Millis, unreachable } from "../common/types.ts";
+import type { LinkEvent } from "../links/link-types.ts";
 import type { Message } from "../wire/messages.ts";
 import { addresseeOf } from "./addressee.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Hub } from "./hub.ts";
-import type { LinkEvent } from "./link-surroundings.ts";
 
 export function deliver(
   hub: Hub,

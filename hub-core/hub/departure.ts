@@ -7,12 +7,12 @@
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import { isConsensusRequest, isWrite } from "../consensus/index.ts";
-import { answerNow } from "./answer.ts";
 import type { HubEvent } from "./contract.ts";
 import { hasHandedOver, missedBy } from "./draining.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Hub } from "./hub.ts";
-import type { Request } from "./requests.ts";
+import { answerNow } from "./requests/answer.ts";
+import type { Request } from "./requests/requests.ts";
 
 /** RFC 6455 §7.4.1: "going away". */
 const GOING_AWAY = 1001;

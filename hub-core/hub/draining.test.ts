@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from "vitest";
 import type { HubId } from "../common/types.ts";
 import type { DrainAnswer } from "./draining.ts";
-import type { Health } from "./health.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS, type WorldHub } from "./hub-world.test-helper.ts";
+import type { Health } from "./reports/health.ts";
 
 let world: HubWorld;
 

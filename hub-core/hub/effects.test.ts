@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
+import type { Links } from "../links/links.ts";
 import { StepEffects } from "./effects.ts";
-import type { Links } from "./links.ts";
 
 test("all that a step writes is one transaction, before anything else; a step that writes nothing is none", () => {
   const metrics = new Metrics();

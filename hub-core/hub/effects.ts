@@ -5,12 +5,12 @@ import type { Check, Notice, Outbox, StoredWrite } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import { traceOf } from "../common/trace.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
+import type { LinkOutbox } from "../links/link-types.ts";
+import type { Links } from "../links/links.ts";
 import type { Message } from "../wire/messages.ts";
 import type { AuditTrail } from "./audit/trail.ts";
 import type { Effect, LinkId, TimerName } from "./contract.ts";
-import type { LinkOutbox } from "./link-surroundings.ts";
-import type { Links } from "./links.ts";
-import type { Caller } from "./requests.ts";
+import type { Caller } from "./requests/requests.ts";
 
 export class StepEffects implements Outbox, LinkOutbox {
   readonly notices: Notice[] = [];

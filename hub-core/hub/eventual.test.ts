@@ -3,7 +3,7 @@ import type { Reply } from "../common/problem.ts";
 import type { EventualValue } from "../state/index.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
-import { statusOf } from "./status.ts";
+import { statusOf } from "./reports/status.ts";
 
 const PLANET: readonly WorldHub[] = [
   { id: "g", region: "east", tier: "global", parent: null },

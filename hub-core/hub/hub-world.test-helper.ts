@@ -4,7 +4,7 @@ import type { HubId, HubIdentity, Millis, Tier } from "../common/types.ts";
 import { type Federation, hubConfigOf, parseFederationFile } from "../config/index.ts";
 import type { Effect, HubEvent, HubOptions, LinkId, StoredState } from "./contract.ts";
 import { Hub } from "./hub.ts";
-import type { Question } from "./requests.ts";
+import type { Question } from "./requests/requests.ts";
 
 const HOP_MS = 5;
 export const EMPTY: StoredState = {

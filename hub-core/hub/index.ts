@@ -9,6 +9,6 @@ export {
 } from "./decisions/keys.ts";
 export { isRevocation } from "./decisions/revocations.ts";
 export { Hub } from "./hub.ts";
-export type { MetricsSnapshot } from "./measured.ts";
-export type { Caller, HubLocation, NotedAction, Question, Request } from "./requests.ts";
+export type { MetricsSnapshot } from "./reports/metrics.ts";
+export type { Caller, HubLocation, NotedAction, Question, Request } from "./requests/requests.ts";
 export { needsRoom } from "./storage-standing.ts";

@@ -1,10 +1,10 @@
 /** What the links report, told to those whom it concerns. */
 import { type Millis, unreachable } from "../common/types.ts";
+import type { LinkEvent } from "../links/link-types.ts";
 import { clearPeerRejection, notePeerRejection } from "./decisions/enforce.ts";
 import { deliver } from "./deliver.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Hub } from "./hub.ts";
-import type { LinkEvent } from "./link-surroundings.ts";
 
 export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: StepEffects): void {
   const { groupLookup } = hub;

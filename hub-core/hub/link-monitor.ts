@@ -2,10 +2,10 @@
 import { Beat } from "../common/beat.ts";
 import type { Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
+import { LinkLoad, measureEvery } from "../links/link-load.ts";
 import { cutOffSince } from "./cut-off.ts";
 import type { StepEffects } from "./effects.ts";
 import type { Hub } from "./hub.ts";
-import { LinkLoad, measureEvery } from "./link-load.ts";
 
 /** Past its time by this much, it is the look of a hub that was paused. */
 const LATE_MS = 1_000;

@@ -2,11 +2,11 @@ import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
 import type { DurationMs } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
+import { Links } from "../links/links.ts";
 import { OLDEST_VERSION } from "../wire/versions.ts";
 import type { ActingCoordinator } from "./acting-coordinator.ts";
 import type { GroupLookup } from "./group-lookup.ts";
 import type { Identity } from "./identity.ts";
-import { Links } from "./links.ts";
 
 /** Four round trips to the other side of the planet, for TCP, TLS and the upgrade. */
 const SHORTEST_DIAL_MS = 2_000;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { healthOf } from "./health.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
-import type { Request } from "./requests.ts";
+import { healthOf } from "./reports/health.ts";
+import type { Request } from "./requests/requests.ts";
 
 const SETTLED_MS = 15_000;
 /** A global, a regional and a local hub. */

@@ -1,6 +1,6 @@
 /** The storage under a hub, as its runner judges it. */
 import { type Reply, refused } from "../common/problem.ts";
-import type { Request } from "./requests.ts";
+import type { Request } from "./requests/requests.ts";
 
 /**
  * Requests that need more storage than they free. All others go on: deletions make room, locks are kept by renewing them, and a

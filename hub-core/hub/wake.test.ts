@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
+import type { Links } from "../links/links.ts";
 import { StepEffects } from "./effects.ts";
-import type { Links } from "./links.ts";
 import { Wake } from "./wake.ts";
 
 /** When the timer is set to, after the wake was armed for each deadline in turn; null where it was left as it was. */

@@ -7,8 +7,8 @@ import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString, writeHeapSnapshot } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { Hub } from "../../hub-core/hub/index.ts";
-import { memoryOf } from "../../hub-core/hub/limits.ts";
-import type { Request } from "../../hub-core/hub/requests.ts";
+import { memoryOf } from "../../hub-core/hub/reports/limits.ts";
+import type { Request } from "../../hub-core/hub/requests/requests.ts";
 import { federation, realHubs, type SimHub, Trace, World } from "../simulation/index.ts";
 import { printReport, thisMachine } from "./table.ts";
 

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { sections } from "../../hub-core/config/sections.ts";
 import type { Hub } from "../../hub-core/hub/index.ts";
-import { limitsOf } from "../../hub-core/hub/limits.ts";
+import { limitsOf } from "../../hub-core/hub/reports/limits.ts";
 import { ALERTS, RECORDINGS } from "../../infra/monitoring/files.test-helper.ts";
 import { read } from "../../infra/monitoring/promql.test-helper.ts";
 import { federation, realHubs, World } from "../simulation/index.ts";

@@ -3,8 +3,8 @@ import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
 import { timingOf } from "../../hub-core/hub/agreement.ts";
 import { dialTimeout } from "../../hub-core/hub/link-setup.ts";
-import { longestPatience, silenceAfter } from "../../hub-core/hub/link-silence.ts";
-import { DETOUR_MS } from "../../hub-core/hub/relay.ts";
+import { longestPatience, silenceAfter } from "../../hub-core/links/link-silence.ts";
+import { DETOUR_MS } from "../../hub-core/links/relay.ts";
 
 /** The most that a message takes to cross a group over its links, relays and repairs included. */
 const SPREAD_MS = 2_000;

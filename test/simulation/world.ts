@@ -5,7 +5,7 @@ import type { Reply } from "../../hub-core/common/problem.ts";
 import { hash32, Random } from "../../hub-core/common/random.ts";
 import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } from "../../hub-core/common/types.ts";
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
-import type { Request } from "../../hub-core/hub/requests.ts";
+import type { Request } from "../../hub-core/hub/requests/requests.ts";
 import type { MemberState } from "../../hub-core/wire/catalog.ts";
 import { CheckSlots } from "./check-slots.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";

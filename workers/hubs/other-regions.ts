@@ -1,5 +1,5 @@
 /**
- * While the hubs of this region have just started, a hub of another region answers for them: see hub-core/hub/starting.ts. The hub that
+ * While the hubs of this region have just started, a hub of another region answers for them: see hub-core/hub/requests/starting.ts. The hub that
  * is asked is named in the path, and an edge looks no further for a request that names its hub, so nothing is passed on in circles.
  */
 import type { Context } from "hono";

@@ -1,5 +1,5 @@
 /** What each request changes, in the words of the audit trail. A kind of request that has no line here does not compile. */
-import type { Request } from "../requests.ts";
+import type { Request } from "../requests/requests.ts";
 
 export interface Change {
   readonly action: string;

@@ -3,7 +3,7 @@ import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
 import type { AuditRecord } from "../../wire/audit-records.ts";
-import type { AuditFilter } from "../requests.ts";
+import type { AuditFilter } from "../requests/requests.ts";
 
 const DEFAULT_PAGE = 100;
 const MAX_PAGE = 1_000;

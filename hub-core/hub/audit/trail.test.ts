@@ -5,7 +5,7 @@ import type { HubId } from "../../common/types.ts";
 import { MAX_AUDITED } from "../../wire/audit-records.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { AuditFilter, Caller, Request } from "../requests.ts";
+import type { AuditFilter, Caller, Request } from "../requests/requests.ts";
 import type { AuditEntry, AuditPage } from "./listing.ts";
 import { type AuditStore, AuditTrail, SINGLY, WINDOW_MS } from "./trail.ts";
 

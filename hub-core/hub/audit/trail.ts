@@ -9,7 +9,7 @@ import type { Reply } from "../../common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../wire/audit-records.ts";
 import type { Asked } from "../contract.ts";
-import type { Caller } from "../requests.ts";
+import type { Caller } from "../requests/requests.ts";
 import { type Change, changeOf } from "./changes.ts";
 
 /** Of one caller and action, so many have a record each within the window; the last of them counts those that follow. */

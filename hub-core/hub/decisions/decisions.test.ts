@@ -1,11 +1,11 @@
 import { beforeEach, expect, test, vi } from "vitest";
 import type { HubId, Json } from "../../common/types.ts";
+import type { Link } from "../../links/link.ts";
 import { encodeFrames } from "../../wire/frame.ts";
 import { NEWEST_VERSION } from "../../wire/versions.ts";
-import { healthOf } from "../health.ts";
 import type { Hub } from "../hub.ts";
 import { EMPTY, HubWorld } from "../hub-world.test-helper.ts";
-import type { Link } from "../link.ts";
+import { healthOf } from "../reports/health.ts";
 import { maxOpen } from "./keys.ts";
 
 let world: HubWorld;

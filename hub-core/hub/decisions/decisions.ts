@@ -6,7 +6,7 @@ import type { HubConfig } from "../../config/hub-config.ts";
 import type { Consensus } from "../../consensus/index.ts";
 import { GLOBAL_GROUP, type OperationOf } from "../../wire/log.ts";
 import type { Hub } from "../hub.ts";
-import { isNeeded } from "../survives.ts";
+import { isNeeded } from "../reports/survives.ts";
 import { type Decided, DecidedKeys } from "./decided-keys.ts";
 import { CONFIG_KEY, malformed, REGIONS, regionDecision } from "./keys.ts";
 import { Revocations } from "./revocations.ts";

@@ -1,7 +1,7 @@
 /** Tokens that count no more though they have not expired: one by its id, or all that a subject had been issued by a moment. */
 import { type Reply, refused } from "../../common/problem.ts";
 import type { Millis } from "../../common/types.ts";
-import type { Caller } from "../requests.ts";
+import type { Caller } from "../requests/requests.ts";
 import type { Decided } from "./decided-keys.ts";
 import { REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation, revocation } from "./keys.ts";
 

@@ -1,6 +1,6 @@
 /** A cluster that serves requests. It carries whatever comes, says from time to time how busy it was, and refuses all while it is down. */
 import type { Coordinates, DurationMs, HubId } from "../../../hub-core/common/types.ts";
-import type { Request } from "../../../hub-core/hub/requests.ts";
+import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import { converse } from "../workload/conversation.ts";
 import type { World } from "../world.ts";
 

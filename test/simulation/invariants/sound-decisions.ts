@@ -5,7 +5,7 @@
 
 import type { ClusterView } from "../../../hub-core/common/catalog-view.ts";
 import type { Effect } from "../../../hub-core/hub/contract.ts";
-import type { Request } from "../../../hub-core/hub/requests.ts";
+import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import { Violation } from "../failure.ts";
 import type { Insight } from "../machine.ts";
 import type { Invariant } from "./invariant.ts";

@@ -36,7 +36,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "keeps a link on which its peer does not answer",
-    file: "hub-core/hub/links.ts",
+    file: "hub-core/links/links.ts",
     find: "link.closeAt = this.#times.answeredBy(now, this.#patience.with(peer, this.#o.rttMs(peer), now));",
     replace: "link.closeAt = Number.POSITIVE_INFINITY;",
     scenario: ["--hubs", "8", "--minutes", "2", "--every", "4", "--exactly", "--faults", "mute-link"],
@@ -92,7 +92,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "opens links past its limit",
-    file: "hub-core/hub/links.ts",
+    file: "hub-core/links/links.ts",
     find: "if (this.#byPeer.size < this.#o.network.maxConnections) return true;",
     replace: "if (this.#byPeer.size < 10_000) return true;",
     scenario: ["--group", "40", "--minutes", "0.5", "--clusters", "2", "--faults", "none"],

@@ -1,6 +1,6 @@
 /** The questions that tenants and clients ask. */
 import type { Coordinates } from "../../../hub-core/common/types.ts";
-import type { Request } from "../../../hub-core/hub/requests.ts";
+import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import { plainQuestion } from "../../../hub-core/routing/testing/question.ts";
 import type { Tenant } from "./tenant.ts";
 

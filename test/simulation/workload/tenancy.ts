@@ -1,6 +1,6 @@
 /** What one tenant does: registers, says that it is there, falls ill, drains, leaves, comes back. */
 import type { Random } from "../../../hub-core/common/random.ts";
-import type { Request } from "../../../hub-core/hub/requests.ts";
+import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 import { type Answer, converse } from "./conversation.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { inMillionths } from "../common/required-votes.ts";
-import type { Hub } from "./hub.ts";
-import { HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
+import { inMillionths } from "../../common/required-votes.ts";
+import type { Hub } from "../hub.ts";
+import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
 import { type GroupSurvives, survives } from "./survives.ts";
 
 const REGIONS = ["a", "b", "c", "d"];

@@ -1,13 +1,13 @@
 /** What a hub says of itself: `GET /health`, `GET /api/status`, `GET /metrics`. */
-import type { Millis } from "../common/types.ts";
-import { MEMBER_STATES, type MemberState } from "../wire/catalog.ts";
+import type { Millis } from "../../common/types.ts";
+import { MEMBER_STATES, type MemberState } from "../../wire/catalog.ts";
+import type { Group } from "../group.ts";
+import type { Hub } from "../hub.ts";
 import { consensusOf } from "./agreement-status.ts";
 import { describeConfig } from "./config-view.ts";
 import { coordinationOf } from "./coordination-status.ts";
 import { type CostEstimate, estimateCost } from "./cost.ts";
-import type { Group } from "./group.ts";
 import { healthOf } from "./health.ts";
-import type { Hub } from "./hub.ts";
 import { childrenOf, limitsOf } from "./limits.ts";
 
 export function statusOf(hub: Hub, now: Millis): Record<string, unknown> {

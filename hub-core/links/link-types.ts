@@ -5,11 +5,11 @@ import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
 import type { DurationMs, HubId, HubIdentity } from "../common/types.ts";
 import type { NetworkConfig } from "../config/hub-config.ts";
+import type { DialFailure, HubEvent, LinkId } from "../hub/contract.ts";
 import type { Greeted } from "../membership/index.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import type { Message } from "../wire/messages.ts";
 import type { VersionRange } from "../wire/versions.ts";
-import type { DialFailure, HubEvent, LinkId } from "./contract.ts";
 
 /** What happened on the links, for the Hub to hand on. */
 export type LinkEvent =

@@ -1,9 +1,9 @@
-import { downGroupOf, type GroupId, type HubId, type RegionId } from "../common/types.ts";
-import { survivalOf } from "../config/index.ts";
-import { isGone } from "../wire/catalog.ts";
-import { GLOBAL_GROUP } from "../wire/log.ts";
-import type { Group } from "./group.ts";
-import type { Hub } from "./hub.ts";
+import { downGroupOf, type GroupId, type HubId, type RegionId } from "../../common/types.ts";
+import { survivalOf } from "../../config/index.ts";
+import { isGone } from "../../wire/catalog.ts";
+import { GLOBAL_GROUP } from "../../wire/log.ts";
+import type { Group } from "../group.ts";
+import type { Hub } from "../hub.ts";
 
 export interface GroupSurvives {
   readonly group: GroupId;

@@ -4,12 +4,12 @@ import { beforeEach, expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity } from "../common/types.ts";
+import { StepEffects } from "../hub/effects.ts";
 import { encode } from "../wire/codec.ts";
 import { encodeFrames } from "../wire/frame.ts";
 import { type Message, message } from "../wire/messages.ts";
 import { partsOf } from "../wire/parts.ts";
-import { StepEffects } from "./effects.ts";
-import type { LinkEvent, LinkOutbox } from "./link-surroundings.ts";
+import type { LinkEvent, LinkOutbox } from "./link-types.ts";
 import { Links } from "./links.ts";
 
 const MAX_BYTES = 32_768;

@@ -2,8 +2,8 @@
  * What a hub says that has not caught up since its start. It may answer with what it knows. That something does not exist it cannot
  * say, since the records may still be on their way: it refuses with `hub_starting`, and whoever asked goes to another hub.
  */
-import { type Reply, refused } from "../common/problem.ts";
-import type { HubId } from "../common/types.ts";
+import { type Reply, refused } from "../../common/problem.ts";
+import type { HubId } from "../../common/types.ts";
 import type { Request } from "./requests.ts";
 
 /** Nobody else can know these, so waiting would not help. */

@@ -5,7 +5,7 @@ import type { Leadership } from "../wire/catalog.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import { negotiate, STAND_IN_SINCE } from "../wire/versions.ts";
 import type { Greeting, Link } from "./link.ts";
-import type { LinkOutbox, LinksOptions } from "./link-surroundings.ts";
+import type { LinkOutbox, LinksOptions } from "./link-types.ts";
 
 export type Judgement =
   | { readonly kind: "welcome"; readonly greeting: Greeting }

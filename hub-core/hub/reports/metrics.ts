@@ -1,12 +1,12 @@
 /** `GET /metrics`: what was counted, and how things stand. */
-import type { Labelled, MetricName } from "../common/metric-catalog/index.ts";
-import type { HistogramSample, Sample } from "../common/metrics.ts";
-import type { Millis } from "../common/types.ts";
-import type { Consensus } from "../consensus/index.ts";
-import { MEMBER_STATES } from "../wire/catalog.ts";
-import type { Group } from "./group.ts";
+import type { Labelled, MetricName } from "../../common/metric-catalog/index.ts";
+import type { HistogramSample, Sample } from "../../common/metrics.ts";
+import type { Millis } from "../../common/types.ts";
+import type { Consensus } from "../../consensus/index.ts";
+import { MEMBER_STATES } from "../../wire/catalog.ts";
+import type { Group } from "../group.ts";
+import type { Hub } from "../hub.ts";
 import { type CheckStatus, healthOf } from "./health.ts";
-import type { Hub } from "./hub.ts";
 import { limitsOf, memoryOf } from "./limits.ts";
 import { costOf } from "./status.ts";
 

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from "vitest";
-import type { HubId, Json } from "../common/types.ts";
-import { MAX_REVOCATIONS } from "./decisions/revocations.ts";
-import type { Hub } from "./hub.ts";
-import { HubWorld } from "./hub-world.test-helper.ts";
+import type { HubId, Json } from "../../common/types.ts";
+import { MAX_REVOCATIONS } from "../decisions/revocations.ts";
+import type { Hub } from "../hub.ts";
+import { HubWorld } from "../hub-world.test-helper.ts";
 import type { Caller } from "./requests.ts";
 
 let world: HubWorld;

@@ -1,7 +1,7 @@
 import { encodeFrames } from "../wire/frame.ts";
 import { OLDEST_VERSION } from "../wire/versions.ts";
 import type { Link } from "./link.ts";
-import type { LinkOutbox, LinksOptions } from "./link-surroundings.ts";
+import type { LinkOutbox, LinksOptions } from "./link-types.ts";
 
 /** Turns what is queued on a link into frames, in the version it has settled on; a hello goes in the oldest. */
 export function sendQueued(

@@ -3,19 +3,19 @@
  * Of two hubs the one with the lower id dials; the other waits a moment before it tries itself.
  */
 import { type HubId, type Millis, unreachable } from "../common/types.ts";
+import type { DialFailure, LinkId } from "../hub/contract.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { DecodeError } from "../wire/codec.ts";
 import { decodeFrame } from "../wire/frame.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
-import type { DialFailure, LinkId } from "./contract.ts";
 import { dial } from "./dial.ts";
 import { Dials } from "./dials.ts";
+import { admitted, credentials, judge, refuseSilent } from "./handshake.ts";
 import { canRead, type GoodbyeReason, type Greeting, type Link, longestUnheard, newLink, survivor } from "./link.ts";
 import { sendQueued } from "./link-frames.ts";
-import { admitted, credentials, judge, refuseSilent } from "./link-greeting.ts";
 import { asked, isSilent, Patience } from "./link-silence.ts";
-import { helloOf, type LinkEvent, type LinkOutbox, type LinksOptions, type Opened } from "./link-surroundings.ts";
 import { LinkTimes } from "./link-times.ts";
+import { helloOf, type LinkEvent, type LinkOutbox, type LinksOptions, type Opened } from "./link-types.ts";
 
 /** A link that a machine asked for stays this long after the last request. */
 const LINGER_MS = 30_000;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { clusterRecord } from "../registry/records.test-helper.ts";
-import { recordKeys } from "../wire/catalog.ts";
-import type { Hub } from "./hub.ts";
-import { HubWorld } from "./hub-world.test-helper.ts";
+import { clusterRecord } from "../../registry/records.test-helper.ts";
+import { recordKeys } from "../../wire/catalog.ts";
+import type { Hub } from "../hub.ts";
+import { HubWorld } from "../hub-world.test-helper.ts";
 import { limitsOf } from "./limits.ts";
 import { BYTES_PER_RECORD } from "./memory.ts";
 

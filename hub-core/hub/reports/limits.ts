@@ -1,6 +1,6 @@
 /** How much of each limit is in use. docs/LIMITS.md says what happens at each, and which test shows it. */
-import type { HubId, Millis } from "../common/types.ts";
-import type { Hub } from "./hub.ts";
+import type { HubId, Millis } from "../../common/types.ts";
+import type { Hub } from "../hub.ts";
 import { estimateMemory, type MemoryEstimate } from "./memory.ts";
 
 export interface Usage {

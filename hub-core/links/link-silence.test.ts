@@ -2,12 +2,12 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity } from "../common/types.ts";
+import type { LinkId } from "../hub/contract.ts";
 import { encodeFrames } from "../wire/frame.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
-import type { LinkId } from "./contract.ts";
 import { newLink } from "./link.ts";
 import { asked, isSilent, Patience, silenceAfter } from "./link-silence.ts";
-import type { LinkEvent, LinkOutbox, LinksOptions } from "./link-surroundings.ts";
+import type { LinkEvent, LinkOutbox, LinksOptions } from "./link-types.ts";
 import { Links } from "./links.ts";
 
 const options: LinksOptions = {

@@ -2,9 +2,9 @@
  * `GET /health`: three checks, each with what it found. Degraded: the hub answers, and something is missing that is being mended, or
  * that others can do. Unhealthy: nobody should be sent here. A hub that is alone as it should be is healthy.
  */
-import type { DurationMs, HubId, Millis, RegionId, Tier } from "../common/types.ts";
-import type { Group } from "./group.ts";
-import type { Hub } from "./hub.ts";
+import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../common/types.ts";
+import type { Group } from "../group.ts";
+import type { Hub } from "../hub.ts";
 
 export type CheckStatus = "healthy" | "degraded" | "unhealthy";
 

@@ -6,9 +6,9 @@
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
+import { addresseeOf } from "../hub/addressee.ts";
 import { DecodeError, decode, encode } from "../wire/codec.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../wire/messages.ts";
-import { addresseeOf } from "./addressee.ts";
 
 /** Who relays knows nothing of the addressee's version: consensus messages are as they came with this one, and later ones go by links alone. */
 const RELAYED_VERSION = 2;

@@ -1,7 +1,7 @@
 /** One dial, if there is a place for it and an address to go to. */
 import type { HubId, Millis } from "../common/types.ts";
 import type { Dials } from "./dials.ts";
-import type { LinkOutbox, LinksOptions } from "./link-surroundings.ts";
+import type { LinkOutbox, LinksOptions } from "./link-types.ts";
 
 /** False when no dial is under way for it after this. */
 export function dial(dials: Dials, o: LinksOptions, peer: HubId, now: Millis, out: LinkOutbox): boolean {

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import type { HubConfig } from "../config/hub-config.ts";
-import { encodeFrames } from "../wire/frame.ts";
-import { NEWEST_VERSION } from "../wire/versions.ts";
-import type { Crash, HubOptions } from "./contract.ts";
+import type { HubConfig } from "../../config/hub-config.ts";
+import type { Link } from "../../links/link.ts";
+import { encodeFrames } from "../../wire/frame.ts";
+import { NEWEST_VERSION } from "../../wire/versions.ts";
+import type { Crash, HubOptions } from "../contract.ts";
+import type { Hub } from "../hub.ts";
+import { EMPTY, HubWorld, TWO_REGIONS } from "../hub-world.test-helper.ts";
 import { type Health, healthOf } from "./health.ts";
-import type { Hub } from "./hub.ts";
-import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
-import type { Link } from "./link.ts";
 
 const SETTLED_MS = 15_000;
 

@@ -1,7 +1,7 @@
 /** The configuration that a hub uses now, as people are shown it. */
-import type { HubId } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
-import type { Hub } from "./hub.ts";
+import type { HubId } from "../../common/types.ts";
+import type { HubConfig } from "../../config/hub-config.ts";
+import type { Hub } from "../hub.ts";
 
 export interface ConfigAnswer {
   readonly hub_id: HubId;

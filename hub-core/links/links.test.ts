@@ -2,10 +2,10 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity, Millis } from "../common/types.ts";
+import type { LinkId } from "../hub/contract.ts";
 import { decodeFrame, encodeFrames } from "../wire/frame.ts";
 import type { Message } from "../wire/messages.ts";
-import type { LinkId } from "./contract.ts";
-import type { LinkEvent, LinkOutbox } from "./link-surroundings.ts";
+import type { LinkEvent, LinkOutbox } from "./link-types.ts";
 import { Links } from "./links.ts";
 
 const MAX_BYTES = 65_536;

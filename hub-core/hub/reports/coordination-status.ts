@@ -1,6 +1,6 @@
 /** Who coordinates this hub's groups, for `/api/status`. */
-import type { HubId } from "../common/types.ts";
-import type { Hub } from "./hub.ts";
+import type { HubId } from "../../common/types.ts";
+import type { Hub } from "../hub.ts";
 
 export interface CoordinationStatus {
   /** Null while nobody is known to. */

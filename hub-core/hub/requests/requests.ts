@@ -1,14 +1,14 @@
 /** What an edge may ask of a hub. Each area's requests and answers are defined by the machine that answers them. */
-import type { LogQuery } from "../common/log-events.ts";
-import type { Namespaces } from "../common/namespaces.ts";
-import type { DurationMs, HubId, Millis, RegionId } from "../common/types.ts";
-import type { ConsensusRequest } from "../consensus/index.ts";
-import type { GossipRequest } from "../gossip/index.ts";
-import type { MirrorRequest } from "../mirror/index.ts";
-import type { RegistryRequest } from "../registry/index.ts";
-import type { MadeDecision } from "../replay/index.ts";
-import type { RoutingRequest } from "../routing/index.ts";
-import type { StateRequest } from "../state/index.ts";
+import type { LogQuery } from "../../common/log-events.ts";
+import type { Namespaces } from "../../common/namespaces.ts";
+import type { DurationMs, HubId, Millis, RegionId } from "../../common/types.ts";
+import type { ConsensusRequest } from "../../consensus/index.ts";
+import type { GossipRequest } from "../../gossip/index.ts";
+import type { MirrorRequest } from "../../mirror/index.ts";
+import type { RegistryRequest } from "../../registry/index.ts";
+import type { MadeDecision } from "../../replay/index.ts";
+import type { RoutingRequest } from "../../routing/index.ts";
+import type { StateRequest } from "../../state/index.ts";
 
 export type Request = ConsensusRequest | GossipRequest | RegistryRequest | RoutingRequest | StateRequest | HubRequest;
 

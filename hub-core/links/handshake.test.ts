@@ -2,11 +2,11 @@ import { beforeEach, expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity, Tier } from "../common/types.ts";
+import type { PeerProof } from "../hub/contract.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { decodeFrame, encodeFrames } from "../wire/frame.ts";
 import type { Message } from "../wire/messages.ts";
-import type { PeerProof } from "./contract.ts";
-import type { LinkEvent, LinksOptions } from "./link-surroundings.ts";
+import type { LinkEvent, LinksOptions } from "./link-types.ts";
 import { Links } from "./links.ts";
 
 const MAX_BYTES = 65_536;

@@ -1,9 +1,9 @@
 /** How fast one caller may change things at this hub, so that a loop gone wild leaves the hub to the others. */
-import { isoTime } from "../common/iso-time.ts";
-import { type Reply, refused } from "../common/problem.ts";
-import { RateLimit } from "../common/rate-limit.ts";
-import type { DurationMs, Millis } from "../common/types.ts";
-import type { LimitsConfig } from "../config/hub-config.ts";
+import { isoTime } from "../../common/iso-time.ts";
+import { type Reply, refused } from "../../common/problem.ts";
+import { RateLimit } from "../../common/rate-limit.ts";
+import type { DurationMs, Millis } from "../../common/types.ts";
+import type { LimitsConfig } from "../../config/hub-config.ts";
 import type { Caller, Request } from "./requests.ts";
 
 /** Long enough for a deployment that registers all its clusters at once. */

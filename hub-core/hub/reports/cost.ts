@@ -1,6 +1,6 @@
 /** What this hub would cost on the platform if the next 30 days were like the time since it started. */
-import type { DurationMs } from "../common/types.ts";
-import { type BillLine, cents, type HubWork, hubUsage, type Meter, PRICES, usdOf } from "../config/index.ts";
+import type { DurationMs } from "../../common/types.ts";
+import { type BillLine, cents, type HubWork, hubUsage, type Meter, PRICES, usdOf } from "../../config/index.ts";
 
 /** Before this much uptime a rate says more about starting than about running. */
 const SETTLED_MS = 60_000;

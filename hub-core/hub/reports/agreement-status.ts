@@ -1,7 +1,7 @@
 /** What the hub says of its groups' consensus: in `/api/status`. */
-import type { Millis } from "../common/types.ts";
-import type { GroupStatus } from "../consensus/index.ts";
-import type { Hub } from "./hub.ts";
+import type { Millis } from "../../common/types.ts";
+import type { GroupStatus } from "../../consensus/index.ts";
+import type { Hub } from "../hub.ts";
 import { type GroupSurvives, survives } from "./survives.ts";
 
 export function consensusOf(hub: Hub, now: Millis): Record<string, GroupStatus & { survives: GroupSurvives }> {

@@ -1,11 +1,11 @@
 /** What a hub refuses because of who asks: only it knows which tokens were revoked, and to whom a cluster belongs now. */
-import { covers, coversKey, type Namespaces } from "../common/namespaces.ts";
-import { type Reply, refused } from "../common/problem.ts";
-import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../common/types.ts";
-import type { Asked } from "./contract.ts";
-import { complaint, RESERVED, revocation } from "./decisions/keys.ts";
-import { isRevocation, MAX_REVOCATIONS } from "./decisions/revocations.ts";
-import type { Hub } from "./hub.ts";
+import { covers, coversKey, type Namespaces } from "../../common/namespaces.ts";
+import { type Reply, refused } from "../../common/problem.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
+import type { Asked } from "../contract.ts";
+import { complaint, RESERVED, revocation } from "../decisions/keys.ts";
+import { isRevocation, MAX_REVOCATIONS } from "../decisions/revocations.ts";
+import type { Hub } from "../hub.ts";
 import type { Caller, Request } from "./requests.ts";
 
 /** Null: it may be answered. */

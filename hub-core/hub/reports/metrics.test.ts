@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
-import { metricsOf } from "./measured.ts";
+import { EMPTY, HubWorld, TWO_REGIONS } from "../hub-world.test-helper.ts";
+import { metricsOf } from "./metrics.ts";
 
 test("two builds of one version are told apart, as during an update", () => {
   const world = new HubWorld(TWO_REGIONS);
