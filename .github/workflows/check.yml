@@ -32,6 +32,7 @@ jobs:
           - npm run test:install
           - npm run test:console
           - npm run test:monitoring
+          - npm run test:neighbours
           - npm run explore -- two-terms-restarts shrinking-again
           - npm run mutants
           - npm run simulate -- --seeds 6 --hubs 12 --minutes 3 --faults all
@@ -45,4 +46,6 @@ jobs:
       - run: npm ci --no-audit --no-fund
       - if: matrix.step == 'npm run test:monitoring'
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends prometheus
+      - if: matrix.step == 'npm run test:neighbours'
+        run: sudo --preserve-env=HOME test/neighbours/install
       - run: ${{ matrix.step }}
