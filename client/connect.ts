@@ -1,4 +1,4 @@
-/** What a service uses of a federation: where to go, how to get there, and what changes. */
+/** The client API: route to a service, call it through the proxy, and watch for changes. */
 import type { ClientResponse } from "hono/client";
 import { Edges, type EdgesOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
@@ -7,10 +7,10 @@ import { type ExactNumber, readJson } from "./numbers.ts";
 import { SERVICE_WITHIN_MS } from "./patience.ts";
 import { type Decision, type EdgeApi, PATHS_ONLY, typed } from "./typed.ts";
 
-/** As `GET /api/route` takes it. */
+/** Query parameters of `GET /api/route`. */
 export interface RouteQuestion {
   readonly service: string;
-  /** A city, an IATA code, a cloud region or a hub id; without it and `lat`, `lon`: where the network says this client is. */
+  /** A city, IATA code, cloud region or hub id. Without `from` or `lat` and `lon`, the edge geolocates the client. */
   readonly from?: string;
   readonly lat?: number;
   readonly lon?: number;
@@ -19,7 +19,7 @@ export interface RouteQuestion {
   readonly namespace?: string;
   readonly jurisdiction?: string;
   readonly exclude?: readonly string[];
-  /** Requests with the same key go to the same cluster while it is there. */
+  /** Requests with the same key go to the same cluster for as long as it is eligible. */
   readonly sticky?: string;
   readonly strategy?: "best" | "nearest" | "least_loaded" | "weighted";
   readonly limit?: number;
@@ -35,7 +35,7 @@ type Named<Kind extends string, Key extends string> =
   | ({ readonly kind: Kind; readonly type: "delete" } & { readonly [K in Key]: string })
   | ({ readonly kind: Kind } & Put & { readonly [K in Key]: string });
 
-/** `complete`: all there was to begin with has been told. */
+/** A watch event. The kind `complete` marks the end of the initial snapshot. */
 export type Change =
   | Named<"hubs", "hub_id">
   | Named<"clusters", "cluster_id">
@@ -44,17 +44,17 @@ export type Change =
 
 export interface WatchOptions extends FollowOptions {
   readonly kinds: readonly ("hubs" | "clusters" | "state")[];
-  /** "0" begins with all the hubs and clusters there are; without it, it begins now. */
+  /** Position to resume from. "0" starts with a snapshot of all hubs and clusters. Default: future changes only. */
   readonly since?: string;
-  /** Of keys. */
+  /** Watch only state keys with this prefix. */
   readonly prefix?: string;
   readonly scope?: string;
 }
 
 export interface ConnectOptions extends EdgesOptions {
   /**
-   * Makes a value of each number in an answer or a change that a JavaScript number would not write again, such as 1234567890123456789.
-   * Without it such numbers are rounded, as `JSON.parse` does.
+   * Converts JSON numbers that a JavaScript number cannot represent exactly, such as 1234567890123456789. By default
+   * they are rounded, as in `JSON.parse`.
    * @example (digits) => (/^-?\d+$/.test(digits) ? BigInt(digits) : digits)
    */
   readonly exactNumber?: ExactNumber;
@@ -65,13 +65,16 @@ type BodyOf<R> =
   R extends ClientResponse<infer T, infer Status, string> ? ([Status] extends [Good] ? T : never) : never;
 
 export interface Client {
-  /** Where to go for a service, and why. Throws `ProblemError` with `no_eligible_cluster` when nobody can serve it. */
+  /** Returns the best cluster for a service. Throws `ProblemError` with `no_eligible_cluster` if there is none. */
   route(question: RouteQuestion): Promise<Decision>;
-  /** A request to the service itself, which the edge carries to the best cluster, and past one that fails. The answer is the service's. */
+  /** Calls the service through the edge's proxy, which picks the best cluster and fails over. */
   fetch(service: string, path: string, init?: RequestInit): Promise<Response>;
-  /** Each change once, in order; a stream that ends is taken up where it was. */
+  /** Yields each change once, in order. An interrupted stream resumes where it stopped. */
   watch(options: WatchOptions): AsyncGenerator<Change, void>;
-  /** Any call of the API, with its types: `call((edge) => edge.api.clusters.$get({ query: {} }))`. Throws `ProblemError` when it is refused. */
+  /**
+   * Makes any API call with types: `call((edge) => edge.api.clusters.$get({ query: {} }))`. Throws `ProblemError` for
+   * an error response.
+   */
   call<R extends ClientResponse<unknown, number, string>>(made: (edge: EdgeApi) => Promise<R>): Promise<BodyOf<R>>;
 }
 
@@ -104,7 +107,7 @@ async function* changes(edges: Edges, path: string, options: ReadOptions): Async
     yield { ...(data as object), kind: event } as Change;
 }
 
-/** So that a write may be sent again: whoever knows the key applies it once. */
+/** Adds an Idempotency-Key to a POST, so that it can be retried safely. */
 function withKey(init: RequestInit = {}): RequestInit {
   if (init.method?.toUpperCase() !== "POST") return init;
   const headers = new Headers(init.headers);

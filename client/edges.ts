@@ -1,4 +1,4 @@
-/** Requests to whichever edge answers: the preferred one, and when it does not, the next. */
+/** Sends requests to the preferred edge, with retries and failover to the other edges. */
 import { problemOf, UnreachableError } from "./errors.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./patience.ts";
 import { mayPass, mayRepeat, neverLeft, type Sent, waitBefore } from "./repeat.ts";
@@ -8,20 +8,23 @@ type Token = string | null | undefined;
 export interface EdgesOptions {
   /** Base URLs of edges, the preferred first. */
   readonly edges: readonly string[];
-  /** A token, or who gives the present one. */
+  /** A bearer token, or a function that returns the current one. */
   readonly token?: Token | (() => Token | Promise<Token>);
-  /** How long one attempt may take, beside what sending it does: 15 s, and 100 s for one to a service, whose clusters the edge tries in turn. */
+  /**
+   * Timeout per attempt, excluding upload time. Default: 15 s, or 100 s for proxied requests, because the edge may try
+   * several clusters.
+   */
   readonly timeoutMs?: number;
-  /** How often a request is sent at most: 4 times. */
+  /** Maximum attempts per request. Default: 4. */
   readonly attempts?: number;
 }
 
 export interface SendOptions {
-  /** Where the caller's own options say nothing. */
+  /** Timeout to use if `EdgesOptions.timeoutMs` is not set. */
   readonly withinMs?: number;
-  /** The time is over when the answer begins, and what follows may take as long as it likes. */
+  /** If true, the timeout ends when the response headers arrive, and the body is not buffered. */
   readonly isStream?: boolean;
-  /** Whoever answered decides what an answer of 5xx is worth: a service behind the proxy. */
+  /** Return 429 and 5xx responses without retrying. Used for proxied requests, whose status comes from the service. */
   readonly anyAnswer?: boolean;
 }
 
@@ -29,7 +32,7 @@ type Outcome =
   | { readonly kind: "answered"; readonly response: Response }
   | { readonly kind: "silent"; readonly error: unknown };
 
-/** After this the preferred edge is tried again. */
+/** Time after a failover until the preferred edge is tried again. */
 const BACK_AFTER_MS = 30_000;
 
 export class Edges {
@@ -46,7 +49,10 @@ export class Edges {
     this.#o = options;
   }
 
-  /** The answer, whatever it says; a refusal that may pass is waited for. Throws `UnreachableError`, or what `signal` was aborted with. */
+  /**
+   * Retries transient errors and returns the last response, whatever its status. Throws `UnreachableError`, or the
+   * abort reason of `signal`.
+   */
   async send(path: string, init: RequestInit = {}, options: SendOptions = {}): Promise<Response> {
     const headers = new Headers(init.headers);
     const { method = "GET", body = null } = init;
@@ -68,7 +74,7 @@ export class Edges {
     }
   }
 
-  /** While there are edges that were not asked yet, the next one is asked at once. */
+  /** Delay before the next attempt. Back-off starts only after every edge has been tried. */
   #waitAfter(outcome: Outcome, attempt: number): number | null {
     const response = outcome.kind === "answered" ? outcome.response : null;
     if (attempt < this.#edges.length && response?.status !== 429) return 0;
@@ -92,7 +98,7 @@ export class Edges {
         method: sent.method,
         headers,
         signal: signal ? AbortSignal.any([signal, late.signal]) : late.signal,
-        // Without it Node refuses a body that streams.
+        // Node requires `duplex` for a streaming body.
         ...(sent.body instanceof ReadableStream && { duplex: "half" }),
       });
       if (options.isStream) return { kind: "answered", response };
@@ -116,7 +122,7 @@ export class Edges {
     return this.#first;
   }
 
-  /** Unless another request has done so meanwhile. */
+  /** Fails over to the next edge, unless a concurrent request already has. */
   #passOver(edge: number): void {
     if (this.#first !== edge) return;
     this.#first = (edge + 1) % this.#edges.length;

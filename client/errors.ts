@@ -1,18 +1,18 @@
-/** How a call can fail: an edge said no, or none answered. */
+/** Client errors: an edge returned an error response, or no edge was reachable. */
 
 export interface Problem {
   readonly status: number;
-  /** Stable machine word, as docs/API.md lists them. */
+  /** Stable error code, listed in docs/API.md. */
   readonly code: string;
-  /** What is wrong, and what to do about it. */
+  /** Human-readable cause and remedy. */
   readonly detail: string;
   readonly title?: string;
-  /** For bad input: each mistake and where it is. */
+  /** Validation errors, each with the path of the invalid field. */
   readonly errors?: readonly { readonly path: string; readonly message: string }[];
   readonly [more: string]: unknown;
 }
 
-/** An edge refused the call, and says why (RFC 9457). */
+/** An error response from an edge, with its problem details (RFC 9457). */
 export class ProblemError extends Error {
   override readonly name = "ProblemError";
   readonly status: number;
@@ -27,7 +27,7 @@ export class ProblemError extends Error {
   }
 }
 
-/** No edge answered. `cause` is what became of the last attempt. */
+/** No edge responded. `cause` is the error of the last attempt. */
 export class UnreachableError extends Error {
   override readonly name = "UnreachableError";
   readonly edges: readonly string[];
@@ -38,7 +38,7 @@ export class UnreachableError extends Error {
   }
 }
 
-/** Also of an answer that something else than an edge gave. */
+/** Reads the problem details of a response. Any other body, such as a proxy's error page, gets the code `no_edge`. */
 export async function problemOf(response: Response): Promise<Problem> {
   const text = await response.text();
   const { status } = response;
@@ -46,12 +46,12 @@ export async function problemOf(response: Response): Promise<Problem> {
     const said = JSON.parse(text) as Partial<Problem> | null;
     if (typeof said?.code === "string" && typeof said.detail === "string") return { ...said, status } as Problem;
   } catch {
-    // Told below.
+    // The body is not JSON, so it does not come from an edge.
   }
   return { status, code: "no_edge", detail: "something that is no edge answered" };
 }
 
-/** The cause that `fetch` hides. */
+/** Extracts the underlying reason from a `fetch` error, whose own message is only "fetch failed". */
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error.name === "TimeoutError") return "no answer in time";

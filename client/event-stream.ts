@@ -1,4 +1,4 @@
-/** Server-Sent Events of an edge, taken up again where they broke off. */
+/** Reads Server-Sent Events from an edge and resumes the stream after an interruption. */
 import type { Edges } from "./edges.ts";
 import { type Problem, ProblemError, problemOf, reasonOf } from "./errors.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
@@ -16,9 +16,9 @@ export interface Told {
 
 export interface FollowOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Hears why a stream that had begun is being taken up again. */
+  /** Called with the reason before an interrupted stream reconnects. */
   readonly interrupted?: (reason: string) => void;
-  /** A stream that says nothing for so long is given up, and taken up again: 45 s, as edges speak every 15 s at least. */
+  /** Reconnect after this long without data. Default: 45 s, because edges send a keep-alive every 15 s. */
   readonly silenceMs?: number;
 }
 
@@ -28,7 +28,10 @@ export interface ReadOptions extends FollowOptions {
 
 const AGAIN_MS = 1_000;
 
-/** Until `signal` is aborted. Throws what an edge refuses, now or later, and `UnreachableError` when none answers to begin with. */
+/**
+ * Yields events until `signal` is aborted. Throws `ProblemError` if an edge rejects the watch, and `UnreachableError`
+ * if the first connection fails.
+ */
 export async function* follow(
   edges: Pick<Edges, "send">,
   path: string,
@@ -49,7 +52,7 @@ export async function* follow(
       }
     } catch (error) {
       if (signal?.aborted) return;
-      // The first time is for whoever asked; later, an edge was there, and will be again.
+      // The caller handles client errors and a failed first connection. Other failures are transient.
       if (!hasBegun || (error instanceof ProblemError && error.status < 500)) throw error;
       interrupted(error instanceof ProblemError ? error.message : reasonOf(error));
     }
@@ -64,7 +67,7 @@ async function open(edges: Pick<Edges, "send">, path: string, last: string | nul
   return response.body;
 }
 
-/** By a reader, as Safari cannot iterate over streams. */
+/** Yields chunks with an idle timeout. Uses a reader because Safari cannot iterate over streams. */
 async function* heard(stream: ReadableStream<Uint8Array>, silenceMs: number): AsyncGenerator<Uint8Array> {
   const reader = stream.getReader();
   let clock: ReturnType<typeof setTimeout> | undefined;
@@ -80,7 +83,7 @@ async function* heard(stream: ReadableStream<Uint8Array>, silenceMs: number): As
     }
   } finally {
     clearTimeout(clock);
-    // Of a stream that has broken nobody wants to hear why once more.
+    // Cancelling a failed stream rejects with the error that was already thrown.
     await reader.cancel().catch(() => undefined);
   }
 }

@@ -1,4 +1,4 @@
-/** `import { connect } from "mpreg/client"`. */
+/** Public exports of `mpreg/client`. */
 export {
   type Change,
   type Client,

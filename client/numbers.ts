@@ -1,12 +1,15 @@
-/** JSON with numbers that a JavaScript number cannot hold. */
+/** Parses JSON without losing the digits of large or precise numbers. */
 
-/** Gets the text of such a number, as 1234567890123456789 or 2.10, and gives what the program is to have instead. */
+/** Converts the text of a number that would not survive a round trip, such as 1234567890123456789 or 2.10. */
 export type ExactNumber = (digits: string) => unknown;
 
 /** A string, or a number. Strings are matched so that digits inside them stay as they are. */
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 
-/** Without `exactNumber` as `JSON.parse` does it, which rounds. In Node 20 a reviver does not get the text of a number. */
+/**
+ * Like `JSON.parse`, but passes inexact numbers to `exactNumber`. It scans the text itself, because a reviver in Node
+ * 20 does not receive a number's source text.
+ */
 export function readJson(text: string, exactNumber: ExactNumber | undefined): unknown {
   if (exactNumber === undefined) return JSON.parse(text);
   const found: string[] = [];

@@ -1,12 +1,12 @@
-/** How long an edge is waited for before it is passed over. */
+/** Timeouts after which the client fails over to another edge. */
 
 export const ANSWER_WITHIN_MS = 15_000;
-/** An edge gives a cluster 30 s and asks three by default: it has told the client by then how that went. */
+/** Timeout for proxied requests. By default an edge tries three clusters for 30 s each. */
 export const SERVICE_WITHIN_MS = 100_000;
-/** As the proxy reckons. */
+/** Slowest expected upload rate. The proxy uses the same value. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
-/** What sending it may add. Null for what streams: only who sends it knows when that ends. */
+/** Extra time allowed for uploading `body`. Null for a stream, whose length is unknown. */
 export function uploadMs(body: unknown): number | null {
   const bytes = bytesOf(body);
   return bytes === null ? null : (bytes / LEAST_BYTES_PER_SECOND) * 1_000;

@@ -1,8 +1,8 @@
-/** Every call of the HTTP API with the types of its own routes. */
+/** A typed HTTP client, derived from the edge's route definitions. */
 import { hc, type InferResponseType } from "hono/client";
 import type { Api } from "../workers/app.ts";
 
-/** Whoever calls says where: `hc` only builds the path. */
+/** Placeholder origin. Hono's client only builds the path, and the caller picks the edge. */
 export const PATHS_ONLY = "http://edge";
 
 export const typed = (through: typeof fetch) => hc<Api>(PATHS_ONLY, { fetch: through });
