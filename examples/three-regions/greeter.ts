@@ -1,4 +1,4 @@
-/** The toy service: says where it is, and how many requests it has in flight. */
+/** A toy service that reports its city and its number of requests in flight. */
 import { createServer } from "node:http";
 
 const { CITY = "nowhere", PORT = "3000" } = process.env;

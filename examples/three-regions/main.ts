@@ -64,7 +64,7 @@ try {
   await end();
 }
 
-/** The service, and the agent that speaks for it. */
+/** Starts the service and its agent. */
 async function deploy(region: Region): Promise<ChildProcess[]> {
   const env = { ...process.env, CITY: CITIES[region], PORT: await freePort() };
   const config = join(import.meta.dirname, "cluster.yaml");
@@ -84,7 +84,7 @@ async function greeting(client: Client): Promise<string> {
   return text;
 }
 
-/** Those that a client may be sent to. */
+/** Counts the clusters that are eligible for routing. */
 async function clusters(client: Client): Promise<number> {
   const { explain } = await client.route({ service: "greeter", explain: true }).catch(() => ({ explain: undefined }));
   return explain?.candidates.filter(({ eligible }) => eligible).length ?? 0;
@@ -108,7 +108,7 @@ async function freePort(): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as AddressInfo;
   await new Promise((resolve) => server.close(resolve));
-  // The planet's other ports follow its first.
+  // Leave room above the port, because the planet also uses the following ones.
   return port > 60_000 ? freePort() : String(port);
 }
 
