@@ -1,6 +1,6 @@
 /**
- * What runs beside services: registers their cluster, says how they are for as long as they run, and takes them out of traffic before
- * they stop. All over one socket; when that breaks, the next edge is tried, and the cluster stays where it is meanwhile.
+ * The agent runs beside services. It registers their cluster, reports health and load, and drains the cluster on
+ * shutdown. If its WebSocket breaks, it reconnects through the next edge while the cluster stays registered.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
@@ -11,32 +11,32 @@ import { inFlightOf, isNews, type Look, lookAt, type Report, reportOf } from "./
 
 export interface AgentOptions {
   readonly file: ClusterFile;
-  /** Base URLs, the preferred first. */
+  /** Base URLs of edges, in order of preference. */
   readonly edges: readonly string[];
-  /** Asked at each connection: tokens expire. */
+  /** Called for every connection, because tokens expire. */
   readonly token: () => Promise<string | null>;
-  /** `line` is for people, the rest for machines. */
+  /** Logs an event. `line` is the human-readable form, and `event` and `fields` are for JSON output. */
   readonly tell: (event: string, line: string, fields?: object) => void;
-  /** Aborted: drain, and come to an end. */
+  /** Aborting this signal drains the cluster and stops the agent. */
   readonly stop: AbortSignal;
 }
 
 const LONGEST_WAIT_MS = 30_000;
 const PING_EVERY_MS = 10_000;
-/** Also when nothing has changed, so that an agent hears that its cluster belongs to another hub now. */
+/** Heartbeat interval when nothing changes. The reply shows whether the cluster has moved to another hub. */
 const BEAT_MS = 60_000;
 const MAX_REDIRECTS = 3;
-/** Until all edges have heard that the cluster drains. */
+/** Minimum drain time, so that the drain reaches all edges. */
 const SETTLE_MS = 3_000;
-/** Where no service says what it has in flight. */
+/** Drain time if no service reports its requests in flight. */
 const UNKNOWN_IN_FLIGHT_MS = 10_000;
-/** Of each attempt: whoever stops an agent waits for half a minute, as a rule. */
+/** Timeout per HTTP attempt during shutdown. Supervisors typically allow only 30 s in total. */
 const LAST_WORDS_MS = 3_000;
 const REPLACED = 4409;
-/** How often an agent that was replaced looks whether it is needed again. */
+/** How often a replaced agent checks whether it must take over again. */
 const STAND_BY_MS = 2_000;
 
-/** The hub that an agent was sent to. */
+/** The hub that the agent was redirected to. */
 interface Sent {
   readonly hub: string;
   readonly redirects: number;
@@ -63,7 +63,7 @@ export class Agent {
     return `/api/clusters/${encodeURIComponent(this.#o.file.clusterId)}`;
   }
 
-  /** Until the cluster has left. Throws `ProblemError` when it is refused for good. */
+  /** Runs until the cluster is deregistered. Throws `ProblemError` if the registration is permanently rejected. */
   async run(): Promise<void> {
     const { stop, tell, file } = this.#o;
     await this.#untilHealthy();
@@ -89,7 +89,7 @@ export class Agent {
     if (this.#wasRegistered) await this.#leave();
   }
 
-  /** A service that is still starting gets no traffic yet. */
+  /** Delays registration until a service is healthy, so that it gets no traffic while it starts. */
   async #untilHealthy(): Promise<void> {
     const { file, stop, tell } = this.#o;
     for (let isFirst = true; !stop.aborted; isFirst = false) {
@@ -100,7 +100,7 @@ export class Agent {
     }
   }
 
-  /** Whoever took its place may be the first to leave: a release that was taken back. */
+  /** Waits until the cluster is deregistered. The agent that replaced this one may stop first, as in a rollback. */
   async #untilGone(): Promise<void> {
     const { edges, token, stop } = this.#o;
     const edge = new Edges({ edges, token });
@@ -112,7 +112,10 @@ export class Agent {
     }
   }
 
-  /** Registered, and then as long as the socket holds. Null: there was none, or it is of no more use. */
+  /**
+   * Registers and sends heartbeats over one socket. Returns the close reason, or null if connecting failed or the agent
+   * abandoned the socket.
+   */
   async #serve(): Promise<Closing | null> {
     const socket = await this.#connect();
     if (!socket) return null;
@@ -121,7 +124,7 @@ export class Agent {
       if (await this.#register(socket)) await this.#report(socket);
       return socket.closing;
     } finally {
-      // Whoever is to stop says its last words on it.
+      // On shutdown the socket is still needed to drain and deregister.
       if (!this.#o.stop.aborted) socket.close();
     }
   }
@@ -154,7 +157,7 @@ export class Agent {
     const where = latitude === undefined ? "" : `?lat=${latitude}&lon=${longitude}`;
     const path = `${this.#sent ? `/hubs/${encodeURIComponent(this.#sent.hub)}` : ""}/api/agent`;
     const bearer = await token().catch((error: unknown) => {
-      // To begin with it is a mistake that somebody must mend; later it is away for a moment, and comes back.
+      // At startup, a missing token is a configuration error. Later it is probably just being rotated.
       if (!this.#wasRegistered) throw error;
       tell("unreachable", `no token for ${edge}: ${reasonOf(error)}`, { edge });
     });
@@ -175,13 +178,13 @@ export class Agent {
     const answer = await socket.ask("register", { cluster: file.registration, redirects });
     if (answer.status >= 400) {
       this.#refused(answer);
-      // Of what is wrong with the file another try is as wrong.
+      // These statuses mean that the cluster file is wrong, so a retry would fail too.
       if ([400, 403, 409, 413, 422].includes(answer.status)) throw new ProblemError(problemIn(answer));
       return false;
     }
     this.#sent = null;
     this.#failures = 0;
-    // An agent that starts puts its cluster into service, also when the one before was killed while it drained.
+    // The previous agent may have been killed while draining, so undrain on the first registration.
     if (!this.#wasRegistered) await socket.ask("undrain");
     this.#wasRegistered = true;
     const hub = String(answer.body?.hub_id);
@@ -198,7 +201,7 @@ export class Agent {
       if (!this.#sent) this.#failed();
       return;
     }
-    // Its token has ended: there may be a new one, and whoever lets it in says so if not.
+    // Reconnecting fixes both errors: it reads a fresh token and registers again.
     if (problem.code === "cluster_unknown" || problem.code === "unauthenticated") return;
     this.#o.tell("refused", `${problem.status} ${problem.code}: ${problem.detail}`, { problem });
     this.#failed();
@@ -210,7 +213,7 @@ export class Agent {
     this.#edge = (this.#edge + 1) % this.#o.edges.length;
   }
 
-  /** None while there is an edge that was not tried, or a hub that it was sent to; then longer each time, at random. */
+  /** Waits before reconnecting: briefly after a redirect or while untried edges remain, otherwise with back-off. */
   async #pause(): Promise<void> {
     const round = Math.floor(this.#failures / this.#o.edges.length);
     const waitMs = this.#sent || round === 0 ? 100 : Math.min(LONGEST_WAIT_MS, 500 * 2 ** round);
@@ -222,7 +225,7 @@ export class Agent {
     for (const look of looks) {
       const before = this.#looks.get(look.name);
       this.#looks.set(look.name, look);
-      // What nobody asks about is taken for healthy, and not told as if it were known.
+      // Log only changes. A service without a health URL is merely assumed healthy, so it is not logged.
       if (before ? before.healthy === look.healthy : !look.isAsked) continue;
       const how = look.healthy ? "healthy" : `not healthy (${look.reason})`;
       this.#o.tell("service", `${look.name} is ${how}`, { service: look.name, healthy: look.healthy });
@@ -248,7 +251,7 @@ export class Agent {
     tell("left", `${file.clusterId} has left`);
   }
 
-  /** Over the socket, and when that is just broken by HTTP, at whichever edge answers. */
+  /** Sends the command over the socket, or falls back to HTTP through any reachable edge. */
   async #say(what: "drain" | "leave"): Promise<void> {
     const answer = await this.#socket?.ask(what).catch(() => null);
     if (answer && answer.status < 400) return;
@@ -267,7 +270,7 @@ const problemIn = ({ status, body }: Answer): Problem => ({
   status,
 });
 
-/** A WebSocket that does not open says nothing of the reason; the same address does when it is asked by HTTP. */
+/** Finds out why a WebSocket failed to open by repeating the request over HTTP, which exposes the error. */
 async function whyNot(edge: string, path: string, token: string | null): Promise<string> {
   try {
     const response = await new Edges({ edges: [edge], token, attempts: 1 }).send(path);

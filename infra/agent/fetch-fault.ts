@@ -1,4 +1,4 @@
-/** What Node's `fetch` hides in the cause of its error, as a health check calls it. */
+/** Maps errors of Node's `fetch` to health check faults. */
 import type { CheckFault } from "../../hub-core/common/check-outcome.ts";
 
 const FAULTS: Readonly<Record<string, CheckFault>> = {
@@ -17,7 +17,7 @@ const FAULTS: Readonly<Record<string, CheckFault>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: "certificate_untrusted",
 };
 
-/** Null for an error that came from somewhere else than the connection. */
+/** Returns null if the error is not a connection error. */
 export function fetchFault(error: unknown): CheckFault | null {
   const { cause } = error instanceof Error ? error : {};
   if (!(cause instanceof Error && "code" in cause)) return null;

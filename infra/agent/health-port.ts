@@ -1,4 +1,4 @@
-/** The agent's own health, for a container's health check. */
+/** Serves the agent's own health status for container health checks. */
 import { createServer } from "node:http";
 import { listen } from "../local/listen.ts";
 

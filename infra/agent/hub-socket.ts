@@ -1,4 +1,4 @@
-/** One WebSocket to a hub, as docs/API.md has it: each message is answered, by its number. */
+/** The agent's WebSocket to a hub (see docs/API.md). Replies are matched to requests by sequence number. */
 import { setTimeout as sleep } from "node:timers/promises";
 
 export interface Answer {
@@ -11,7 +11,7 @@ export interface Closing {
   readonly reason: string;
 }
 
-/** The hub has closed it, or it broke. */
+/** Thrown when the hub closes the socket or the connection breaks. */
 export class SocketClosed extends Error {
   readonly closing: Closing;
 
@@ -23,11 +23,11 @@ export class SocketClosed extends Error {
 
 const ANSWER_WITHIN_MS = 10_000;
 const PING = 0;
-/** Of the IANA registry of close codes. */
+/** WebSocket close code from the IANA registry. */
 const SERVICE_RESTART = 1012;
 
 export class HubSocket {
-  /** Why it is over; null while it is open. */
+  /** The close code and reason, or null while the socket is open. */
   closing: Closing | null = null;
   readonly #socket: WebSocket;
   readonly #waiting = new Map<number, (answer: Answer) => void>();
@@ -40,9 +40,9 @@ export class HubSocket {
     socket.addEventListener("close", ({ code, reason }) => this.#over({ code, reason }));
   }
 
-  /** Null when there is no socket: whoever wants to know why asks by HTTP. */
+  /** Returns null if the socket does not open. The WebSocket API does not expose the reason. */
   static async open(url: string, token: string | null): Promise<HubSocket | null> {
-    // Node's takes headers, which the standard's, and so its type, does not.
+    // Node's WebSocket accepts headers, but the standard type does not declare them.
     const Connect = WebSocket as unknown as new (url: string, options: object) => WebSocket;
     const headers = token === null ? {} : { authorization: `Bearer ${token}` };
     const socket = new Connect(url.replace(/^http/, "ws"), { headers });
@@ -56,7 +56,7 @@ export class HubSocket {
     return null;
   }
 
-  /** Aborted when the socket is over. */
+  /** Aborted when the socket closes. */
   get ended(): AbortSignal {
     return this.#ended.signal;
   }
@@ -86,7 +86,7 @@ export class HubSocket {
     over.abort();
     this.#waiting.delete(seq);
     if (said) return said;
-    // A connection that swallows what is sent never says that it is over.
+    // The reply timed out. A half-open connection never fires a close event, so close it here.
     this.#socket.close();
     this.#over({ code: 1006, reason: "the hub does not answer any more" });
     throw new SocketClosed(this.closing as unknown as Closing);
@@ -95,7 +95,7 @@ export class HubSocket {
   #heard(text: string): void {
     if (text === "pong") return this.#waiting.get(PING)?.({ status: 200, body: null });
     const { seq, status, body } = JSON.parse(text) as Answer & { readonly seq: number | null };
-    // Nobody asked: the hub leaves. The connection itself may take seconds to end.
+    // An unsolicited message means that the hub is shutting down. The close event may take seconds to follow.
     if (seq === null) return this.#over({ code: SERVICE_RESTART, reason: String(body?.detail) });
     this.#waiting.get(seq)?.({ status, body });
   }

@@ -1,16 +1,16 @@
-/** How the services are, asked from beside them. */
+/** Probes the health and load of the local services. */
 import { type CheckOutcome, checkProblem, MAX_CHECK_BYTES } from "../../hub-core/common/check-outcome.ts";
 import type { OfferedService } from "../../hub-core/config/index.ts";
 import { fetchFault } from "./fetch-fault.ts";
 
 export interface Look {
   readonly name: string;
-  /** The file names an address for it. */
+  /** True if the cluster file has a health URL for the service. */
   readonly isAsked: boolean;
   readonly healthy: boolean;
-  /** Of a service that is not healthy. */
+  /** Why the service is unhealthy. Null if it is healthy. */
   readonly reason: string | null;
-  /** What it says of itself, or its requests in flight by its capacity; null: it says neither. */
+  /** The load that the service reports, or else requests in flight divided by capacity. Null if unknown. */
   readonly load: number | null;
   readonly inFlight: number | null;
 }
@@ -24,7 +24,7 @@ export interface Report {
 
 const TIMEOUT_MS = 2_000;
 const MAX_ANSWER_CHARS = 65_536;
-/** What hubs tell each other of at once. */
+/** Smallest load change that triggers a heartbeat. Hubs use the same threshold for gossip. */
 const LOAD_STEP = 0.05;
 
 export async function lookAt(service: OfferedService): Promise<Look> {
@@ -47,7 +47,7 @@ export function reportOf(looks: readonly Look[]): Report {
   };
 }
 
-/** Null: none of them says. */
+/** Total requests in flight, or null if no service reports them. */
 export function inFlightOf(looks: readonly Look[]): number | null {
   const known = looks.flatMap(({ inFlight }) => (inFlight === null ? [] : [inFlight]));
   return known.length === 0 ? null : known.reduce((sum, each) => sum + each, 0);
@@ -61,7 +61,7 @@ export function isNews(report: Report, told: Report): boolean {
 }
 
 interface Answer {
-  /** In the words that hubs use for their own checks. */
+  /** Why the check failed, worded like the hubs' own health checks. */
   readonly fault: string | null;
   readonly text: string;
 }
@@ -88,7 +88,7 @@ async function check(url: string): Promise<{ readonly outcome: CheckOutcome; rea
   }
 }
 
-/** Null: longer than a check reads. */
+/** Reads the body. Returns null if it exceeds `MAX_CHECK_BYTES`. */
 async function textOf({ body }: Response): Promise<string | null> {
   const parts: Uint8Array[] = [];
   let bytes = 0;
@@ -100,7 +100,7 @@ async function textOf({ body }: Response): Promise<string | null> {
   return Buffer.concat(parts).toString("utf8");
 }
 
-/** `{"in_flight": 12}` or `{"load": 0.4}`, with whatever else is there. */
+/** Parses `{"in_flight": 12}` or `{"load": 0.4}` and ignores other fields. */
 function loadIn(text: string, capacity: number | null): Pick<Look, "load" | "inFlight"> {
   const said = text.length > MAX_ANSWER_CHARS ? null : parsed(text);
   const inFlight = numberOr(said?.in_flight);

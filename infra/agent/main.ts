@@ -1,4 +1,4 @@
-/** The agent without the rest of this repository: what other projects install, and containers run. */
+/** Entry point of the standalone agent, which ships in the client package and in containers. */
 import { Command, CommanderError } from "commander";
 import "../bin/npm-shell.js";
 import { agentCommand } from "../cli/commands/agent.ts";

@@ -1,9 +1,9 @@
-/** A token that nobody renews ends some day, and with it all that the agent may say. */
+/** Warns about a static token that is about to expire, because the agent could then no longer report. */
 import { decodeJwt } from "jose";
 
 const SOON_MS = 7 * 86_400_000;
 
-/** What to tell at the start; null where there is time, or the token does not say. */
+/** Returns a startup warning if the token expires within a week, otherwise null. */
 export function endsSoon(token: string, now: number): string | null {
   const end = endOf(token);
   if (end === null || end - now > SOON_MS) return null;
@@ -16,7 +16,7 @@ function endOf(token: string): number | null {
     const { exp } = decodeJwt(token);
     return exp === undefined ? null : exp * 1_000;
   } catch {
-    // Whether it is any good the edge will say.
+    // Leave it to the edge to reject a malformed token.
     return null;
   }
 }
