@@ -1,4 +1,4 @@
-/** One region: its code, the secrets that it lacks, and then its health. */
+/** Deploys one region: uploads the code, sets missing secrets and waits until its hubs are healthy. */
 import { awaitRegion, type Wanted } from "../rollout/region-health.ts";
 import { secretValues } from "./secrets.ts";
 import type { RegionStep } from "./survey.ts";
@@ -9,7 +9,7 @@ export interface DeployOptions {
   readonly wanted: Wanted;
   readonly withinMs: number;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Set these anew, whether they are there or not. */
+  /** Secrets to set even if the region already has them. */
   readonly renewSecrets: readonly string[];
   readonly progress: (doing: string) => void;
 }

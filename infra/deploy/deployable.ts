@@ -1,4 +1,4 @@
-/** A federation file as something to deploy: read, checked for what only a deployment needs, and the secrets that it waits for. */
+/** Reads a federation file, checks that it can be deployed, and lists the secrets that it needs. */
 import {
   type ConfigError,
   type Federation,
@@ -14,15 +14,15 @@ import { InvalidTopology } from "../local/topology.ts";
 export interface Deployable {
   readonly file: string;
   readonly federation: Federation;
-  /** What is bundled with the code: the file as JSON, without its clusters and latencies. */
+  /** The federation file as it is bundled with the code: JSON, without clusters and latencies. */
   readonly bundled: BundledFederation;
-  /** What the deployment is given and no file holds: names of environment variables. */
+  /** Names of the environment variables that are deployed as secrets. */
   readonly secrets: readonly string[];
-  /** Of these, the one that signs users' tokens; null: keys of the users' own do. */
+  /** Name of the secret that signs user tokens. Null if tokens are verified with a JWKS only. */
   readonly userKey: string | null;
-  /** Of the secrets, those that sign tokens, of users or of hubs. */
+  /** Names of the secrets that sign user or hub tokens. */
   readonly keys: readonly string[];
-  /** What keeps it from being deployed as it is. */
+  /** Problems that must be fixed before deploying. */
   readonly obstacles: readonly string[];
 }
 
@@ -48,9 +48,9 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const PEER_KEY = "MPREG_PEER_KEY";
 const USER_KEY = "JWT_SECRET_KEY";
-/** One that has no default, as a default would be deployed with the code. */
+/** Matches a lone `${VARIABLE}` without a default. A default would be deployed with the code. */
 const ONLY_VARIABLE = /^\s*\$\{\w+(:?\?.*)?\}\s*$/s;
-/** Long enough for every secret that a file may name; it is never used as one. */
+/** Placeholder for secrets during validation, long enough to pass every length check. */
 const STAND_IN = "x".repeat(64);
 /** Host names from documentation: those that RFC 2606 reserves for it, and the workers.dev subdomain `example`. */
 const PLACEHOLDER = /(^|\.)(example(\.(com|net|org|workers\.dev))?|invalid)\.?$/;
@@ -60,8 +60,8 @@ export async function readDeployable(file: string): Promise<Deployable> {
 }
 
 /**
- * Throws `InvalidTopology`. Variables that the file names are filled in where it runs, so they need not be set here. One that has a
- * default is deployed when it is set.
+ * Throws `InvalidTopology`. Variables in the file are substituted at run time, so they need not be set here. A variable
+ * with a default is deployed only if it is set.
  */
 export function deployable(text: string, file: string, env: Environment = {}): Deployable {
   const whole = writtenFederation(text);
@@ -69,7 +69,7 @@ export function deployable(text: string, file: string, env: Environment = {}): D
   const named = [...new Set(variables.filter((each) => each.isNeeded || env[each.name]).map(({ name }) => name))];
   const standIns = Object.fromEntries(named.map((name) => [name, STAND_IN]));
   const withStandIns = parseFederationFile(text, standIns);
-  // A stand-in is no port and no latitude: these have to be set.
+  // The placeholder is invalid as a port or a latitude, so retry with the real environment.
   const parsed = withStandIns.ok ? withStandIns : parseFederationFile(text, { ...standIns, ...env });
   if (!parsed.ok) throw new InvalidTopology(file, parsed.errors);
   const federation = parsed.value;
@@ -107,7 +107,7 @@ function withoutAddress({ regions }: Federation): string[] {
   ];
 }
 
-/** A part of a host name, with what stands before it in the script's name. */
+/** A script name must be a valid DNS label, because it becomes part of the workers.dev host name. */
 const SCRIPT_NAME = /^[a-z0-9-]{1,63}$/;
 
 function obstaclesOf({ id, url }: FederationRegion): string[] {

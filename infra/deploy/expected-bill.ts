@@ -1,4 +1,4 @@
-/** What a federation costs in a month: what its hubs do by themselves, and what its clients ask. */
+/** Estimates a federation's monthly bill from idle hub activity and client traffic. */
 import {
   type Bill,
   type Federation,
@@ -12,14 +12,14 @@ import measured from "./measured.json" with { type: "json" };
 
 const HOUR_MS = 3_600_000;
 const MONTH_SECONDS = 30 * 24 * 3_600;
-/** `crons` of wrangler.toml: a region's edge calls each of its hubs. */
+/** Cron invocations per month (see `crons` in wrangler.toml). Each one calls every hub of the region. */
 const WAKING_CALLS = MONTH_SECONDS / 300;
 
-/** What others ask of a federation. */
+/** External load on a federation. */
 export interface Traffic {
-  /** Questions of clients and heartbeats of clusters each second, all regions together. */
+  /** Client requests and cluster heartbeats per second, across all regions. */
   readonly rps: number;
-  /** Between two looks of Prometheus at all edges, in seconds; 0: there is none. */
+  /** Prometheus scrape interval in seconds. 0 means no scraping. */
   readonly scrapeInterval: number;
 }
 
@@ -27,7 +27,7 @@ export function expectedBill(federation: Federation, profile: BilledProfile, tra
   const { regions, hubs } = federation;
   const idle = federation.hubs.map((hub): Usage => {
     const work = idleWork(federation, hub, profile);
-    // Hubs of other regions come by the edge; a local hub has no peers there.
+    // Requests from other regions pass through the edge. A local hub has no peers in other regions.
     const outside = hub.tier === "local" ? 0 : (work.requests * MONTH_SECONDS) / 3_600;
     return { ...hubUsage(work, HOUR_MS), edge_requests: outside };
   });
@@ -43,13 +43,13 @@ function waking(regions: number, hubs: number): Usage {
   return { edge_requests: regions * WAKING_CALLS, hub_requests: hubs * WAKING_CALLS };
 }
 
-/** An edge asks each of its hubs, which stores what it told. */
+/** Usage from scrapes: an edge queries each of its hubs, and each hub persists its counters. */
 function scraped(regions: number, hubs: number, interval: number): Usage {
   const times = interval === 0 ? 0 : MONTH_SECONDS / interval;
   return { edge_requests: regions * times, hub_requests: hubs * times, rows_written: hubs * times };
 }
 
-/** Each is handed to one hub; under load an edge hands over many at once, which costs less. */
+/** Usage from clients, at one hub request each. This is an upper bound, because a busy edge batches them. */
 function asked(rps: number): Usage {
   const questions = rps * MONTH_SECONDS;
   return {

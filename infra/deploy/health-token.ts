@@ -6,8 +6,8 @@ import type { Deployable } from "./deployable.ts";
 const HOLDS_MS = 60_000;
 
 /**
- * For regions whose configuration closes `/health`: signed at each use with the key that they are given. Undefined: the environment
- * has no such key.
+ * Returns a token source for regions whose `/health` requires authentication, or undefined if the signing key is not in
+ * the environment.
  */
 export function healthToken(
   { federation, userKey }: Pick<Deployable, "federation" | "userKey">,

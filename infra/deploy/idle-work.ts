@@ -1,6 +1,6 @@
 /**
- * What a hub does in an hour when nobody asks anything: from the spans of its profile, the sizes of its groups, the ways between
- * their regions, and the clusters that it checks. `npm run hub-hours` holds it against what hubs count on the real runtime.
+ * Models the billable work of an idle hub per hour, from its profile, group sizes, latencies and health checks. `npm
+ * run hub-hours` compares the model with counts from the real runtime.
  */
 import { KEEP_COUNTS_EVERY_MS, MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
@@ -12,20 +12,20 @@ export type BilledProfile = "responsive" | "economy";
 type FederationHub = Federation["hubs"][number];
 
 const HOUR_MS = 3_600_000;
-/** Links of a hub in one group: everyone, in a group small enough. */
+/** Maximum links of a hub within one group. Smaller groups are fully meshed. */
 const MOST_LINKS = 7;
-/** Of an object that is awake for good. */
+/** Watchdog alarms per hour of a Durable Object that never hibernates. */
 const SAFETY_NETS = 60;
-/** What the renewal of a link takes at each of its ends on average, beside the way. It comes with a beat; one end remembers the token. */
+/** Average cost of one link renewal at each end. Only one end stores the token, hence the fractions. */
 const RENEWAL = { requests: 2.5, rows: 1.5 } as const;
-/** What two objects and the edge between them take, beside the way. */
+/** Processing time of one exchange between two hubs, excluding network latency. */
 const TURN_MS: DurationMs = 20;
-/** A cluster nearby: the connection, the question, and the answer. */
+/** Duration of one health check of a nearby cluster, including the connection setup. */
 const CHECK_MS: DurationMs = 50;
-/** Between two beats a connection to another region is closed for idleness: one round trip opens it again, one is the request. */
+/** Round trips per request to another region: one to reopen the idle connection, and one for the request. */
 const TRIPS = 2;
 
-/** `clusters`: how many it checks, as often as the profile has it. */
+/** `clusters` is the number of clusters that the hub health-checks, at the profile's interval. */
 export function idleWork(
   federation: Federation,
   hub: FederationHub,
@@ -36,25 +36,28 @@ export function idleWork(
   const { network, registry } = profileValues(profile);
   if (network.restMs === 0) return awake(groups, profile);
   const work = resting(federation, hub, groups, profile);
-  // They come with a beat, and take no alarm of their own.
+  // Health checks run when the hub wakes up anyway, so they need no extra alarm.
   const checks = Math.ceil(clusters / MAX_CHECKS_AT_ONCE) * CHECK_MS * (HOUR_MS / registry.healthCheckIntervalMs);
   return { ...work, awakeMs: Math.round(work.awakeMs + checks) };
 }
 
-/** Those of a region are shared by its hubs. */
+/** Average number of clusters per hub in the hub's region. */
 function clustersOf({ clusters, hubs }: Federation, { region }: FederationHub): number {
   const here = (each: { readonly region: string | null }): boolean => each.region === region;
   return clusters.filter(here).length / hubs.filter(here).length;
 }
 
-/** Others of each group that the hub is in. */
+/** The hub's peers in each of its groups. */
 function groupsOf({ hubs }: Federation, hub: FederationHub): FederationHub[][] {
   const up = hubs.filter(({ id, parent }) => id === hub.parent || (hub.parent !== null && parent === hub.parent));
   const down = hubs.filter(({ parent }) => parent === hub.id);
   return [up, down].map((group) => group.filter(({ id }) => id !== hub.id)).filter((group) => group.length > 0);
 }
 
-/** Each hub probes its successor, and every other time another that it has not heard. Two alone wake together, and ask each other. */
+/**
+ * A hub probes its ring successor in every period, and one more peer in every second period. In a group of two there is
+ * only the successor.
+ */
 function probesPerTurn(others: number): number {
   return others > 1 ? 1.5 : 1;
 }
@@ -75,7 +78,7 @@ function resting(
   for (const others of groups) {
     const links = Math.min(others.length, MOST_LINKS);
     const probes = probesPerTurn(others.length);
-    // Views and catalogs are compared with one peer, which is often asked on that beat anyway.
+    // Anti-entropy of membership and catalog often shares a request with a probe of the same peer.
     const comparisons = HOUR_MS / (gossip.antiEntropyIntervalMs + network.restMs / 2) + HOUR_MS / 90_000;
     requests += beats * probes + comparisons * Math.max(0, 1 - probes / links) + RENEWAL.requests * renewals * links;
     rows += RENEWAL.rows * renewals * links;
@@ -98,7 +101,7 @@ function resting(
 function awake(groups: FederationHub[][], profile: BilledProfile): HubWork {
   const turns = HOUR_MS / profileValues(profile).membership.probeIntervalMs;
   let messages = 0;
-  // Each probe is one message here and its answer another there.
+  // Each probe costs two messages: the ping and the ack.
   for (const { length } of groups) messages += 2 * turns * Math.min(1.5, 0.75 + 0.125 * length);
   return {
     awakeMs: HOUR_MS,

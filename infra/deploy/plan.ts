@@ -1,4 +1,4 @@
-/** What `mpreg plan` tells of a federation: where it would run, how near it is to its limits, and what it would cost. */
+/** Builds the report of `mpreg plan`: placement, use of limits and expected cost. */
 import { type Bill, type Federation, scriptOf } from "../../hub-core/config/index.ts";
 import type { Deployable } from "./deployable.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";
@@ -9,7 +9,7 @@ import { type Secret, secretStates } from "./secrets.ts";
 export interface PlannedRegion {
   readonly region: string;
   readonly script: string;
-  /** Null: the file does not say enough. */
+  /** Null if the file has neither a URL for the region nor a workers_subdomain. */
   readonly url: string | null;
   readonly hubs: readonly string[];
   readonly location_hint: string | null;
@@ -20,7 +20,7 @@ export interface PlannedLimit {
   readonly limit: string;
   readonly used: number;
   readonly max: number;
-  /** The hub or federation that is nearest to it. */
+  /** The hub or federation that is closest to the limit. */
   readonly of: string;
 }
 
@@ -29,12 +29,12 @@ export interface Plan {
   readonly topology: string;
   readonly profile: string | null;
   readonly regions: readonly PlannedRegion[];
-  /** In which they are updated. */
+  /** Region ids in rollout order. */
   readonly order: readonly string[];
   readonly secrets: readonly Secret[];
   readonly limits: readonly PlannedLimit[];
   readonly obstacles: readonly string[];
-  /** That the bills include: questions of clients each second, and seconds between two looks of Prometheus (0: none). */
+  /** Client requests per second that the bills assume. They also assume `scrape_interval` (seconds, 0 for none). */
   readonly rps: number;
   readonly scrape_interval: number;
   readonly bills: Readonly<Partial<Record<BilledProfile, Bill>>>;

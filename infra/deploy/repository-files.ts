@@ -13,7 +13,7 @@ export const REPOSITORY = IS_BUILT ? process.cwd() : ROOT;
 
 const FEDERATION = IS_BUILT ? "wrangler.federation.json" : "durable-objects/deployment/federation.json";
 
-/** By path within the repository. */
+/** Returns file contents, keyed by path within the repository. */
 export function repositoryFiles(deployable: Deployable): Readonly<Record<string, string>> {
   // In a clone, npm supplies a Node that runs TypeScript.
   const command = IS_BUILT

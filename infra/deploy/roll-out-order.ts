@@ -1,9 +1,10 @@
-/** Which region is changed first, and which last. */
+/** The order in which regions are deployed. */
 import type { Federation } from "../../hub-core/config/index.ts";
 import type { RegionStep } from "./survey.ts";
 
 /**
- * The smallest first, as the canary, and the one with the global hub last; unless that one is new: the others' hubs look for it.
+ * Sorts the canary first, then by size. The global hub's region goes last, unless it is new: then it goes early,
+ * because the other hubs join through it.
  */
 export function inOrder<Step extends Pick<RegionStep, "id" | "hubs" | "change">>(
   steps: readonly Step[],

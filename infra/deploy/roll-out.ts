@@ -1,4 +1,4 @@
-/** Region after region, each well before the next; the first that fails ends it. */
+/** Deploys regions one at a time, waits for each to be healthy, and stops at the first failure. */
 import { awaitRegion, type RegionAddress } from "../rollout/region-health.ts";
 import { type DeployOptions, deployRegion } from "./deploy-region.ts";
 import type { RegionStep } from "./survey.ts";
@@ -6,12 +6,12 @@ import type { RegionStep } from "./survey.ts";
 export interface RollOut {
   readonly deployed: readonly string[];
   readonly failed: { readonly region: string; readonly error: unknown } | null;
-  /** Not come to, as one before them failed. */
+  /** Regions skipped because an earlier one failed. */
   readonly untouched: readonly string[];
 }
 
 export interface RollOutOptions extends Omit<DeployOptions, "progress"> {
-  /** Of a federation that is founded: the regions that must have found each other in the end. */
+  /** On a first deployment, the regions that must have joined each other by the end. */
   readonly founding: readonly RegionAddress[];
   readonly progress: (region: string, doing: string) => void;
   readonly done: (region: string) => void;

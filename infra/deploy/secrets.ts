@@ -1,4 +1,4 @@
-/** Secrets as the environment has them: told by name, never shown. */
+/** Reads deployment secrets from the environment. Reports contain only their names. */
 import { bareKey } from "../../hub-core/common/shared-key.ts";
 import { LEAST_KEY_LENGTH } from "../../hub-core/config/hub-config.ts";
 
@@ -9,19 +9,19 @@ export interface Secret {
   readonly state: "set" | "missing" | "too short";
 }
 
-/** `keys`: those of the names that sign tokens. */
+/** `keys` names the secrets that sign tokens, which have a minimum length. */
 export function secretStates(names: readonly string[], keys: readonly string[], env: Environment): Secret[] {
   const stateOf = (name: string, value: string): Secret["state"] =>
     value === "" ? "missing" : keys.includes(name) && value.length < LEAST_KEY_LENGTH ? "too short" : "set";
   return names.map((name) => ({ name, state: stateOf(name, bareKey(env[name] ?? "")) }));
 }
 
-/** While a key is replaced, the one before it is good as well. */
+/** Name of the variable for the previous key, which stays valid during a rotation. */
 export function previousOf(name: string): string {
   return `${name}_PREVIOUS`;
 }
 
-/** Those that are set, with the ones before them. */
+/** Values of the named secrets and of their `_PREVIOUS` variants. Unset variables are omitted. */
 export function secretValues(names: readonly string[], env: Environment): Readonly<Record<string, string>> {
   const all = names.flatMap((name) => [name, previousOf(name)]);
   return Object.fromEntries(

@@ -1,4 +1,4 @@
-/** Looks at what is deployed, and says what there is to do, in which order. */
+/** Inspects the deployed regions and returns the deployment steps in order. */
 import type { Federation } from "../../hub-core/config/index.ts";
 import { type RegionAddress, troubles, type Wanted } from "../rollout/region-health.ts";
 import { hubsOf } from "./plan.ts";
@@ -6,7 +6,7 @@ import { inOrder } from "./roll-out-order.ts";
 import { secretsThere, type Wrangler } from "./wrangler.ts";
 
 export interface RegionStep extends RegionAddress {
-  /** `new`: nothing is deployed there yet; `current`: it runs this build, and is well. */
+  /** `new`: nothing is deployed yet. `current`: the region runs this build and is healthy. */
   readonly change: "new" | "update" | "current";
   readonly missingSecrets: readonly string[];
 }
@@ -16,15 +16,15 @@ export interface SurveyOptions {
   readonly wanted: Wanted;
   readonly secrets: readonly string[];
   readonly token: RegionAddress["token"];
-  /** Null: all. */
+  /** Regions to deploy. Null means all. */
   readonly only: readonly string[] | null;
-  /** The region to go first; null: the smallest. */
+  /** Region to deploy first. Null means the smallest. */
   readonly canary: string | null;
 }
 
 /**
- * While the global hub does not answer, or has nobody to agree with, a federation is being founded: its first regions miss the others,
- * and all that can be asked of a hub is that it is up.
+ * Whether the global hub is healthy. Until then the federation is bootstrapping: its first regions have no quorum, so a
+ * deployment can only require that hubs are up.
  */
 export async function isFounded({ hubs, regions }: Federation, token: RegionAddress["token"]): Promise<boolean> {
   const center = hubs.find(({ tier }) => tier === "global");

@@ -1,4 +1,4 @@
-/** What is deployed, written down: a configuration for wrangler, and the federation that it bundles with the code. */
+/** Writes the files for a deployment: wrangler.toml and the bundled federation. */
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { renderWranglerToml } from "./wrangler-toml.ts";
 
 export interface Workspace {
   readonly config: string;
-  /** Of the code, the console and the federation: the same when all are. */
+  /** Hash of the code, the console and the federation. */
   readonly build: string;
 }
 

@@ -13,7 +13,7 @@ export interface Placed {
   readonly federation: string;
   /** Runs `before-wrangler.ts`. Absent for `mpreg deploy`, which checks and builds by itself and needs no development environment. */
   readonly command?: string;
-  /** What hubs say that they run. */
+  /** The build id that hubs report. */
   readonly build?: string;
 }
 
@@ -73,14 +73,17 @@ function pathFrom(directory: string, file: string): string {
   return JSON.stringify(relative(directory, file));
 }
 
-/** Counters are told apart by a number that is the federation's alone in its account (FNV-1a, 31 bits). */
+/**
+ * Derives a rate limit namespace id from the federation's name (FNV-1a, 31 bits), so that federations in one account do
+ * not share counters.
+ */
 function numberOf(name: string): number {
   let hash = 0x811c9dc5;
   for (const character of name) hash = Math.imul(hash ^ (character.codePointAt(0) ?? 0), 0x01000193);
   return hash >>> 1;
 }
 
-/** The platform gives a script its workers.dev address by itself; a host name of the account's own is bound to it here. */
+/** Cloudflare assigns workers.dev addresses automatically. A custom domain needs a route. */
 function address(url: string | undefined): string {
   const host = url === undefined ? null : new URL(url).hostname;
   if (host === null || host.endsWith(".workers.dev")) return "workers_dev = true\n";

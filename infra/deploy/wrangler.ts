@@ -1,19 +1,19 @@
-/** `wrangler`, for the environment of one region. Secrets go in by its standard input, and stay out of its environment. */
+/** Runs `wrangler` for one region. Secrets are passed on standard input and removed from its environment. */
 import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import { delimiter, dirname, join } from "node:path";
 import { REPOSITORY } from "./repository-files.ts";
 
 export interface Wrangler {
-  /** The configuration that it deploys. */
+  /** Path of wrangler.toml. */
   readonly config: string;
-  /** Names of variables that it must not see. */
+  /** Environment variables to hide from wrangler. */
   readonly hidden: readonly string[];
 }
 
 export class WranglerFailed extends Error {}
 
-/** Enough for what went wrong, which it says last. */
+/** Trailing output lines to quote in an error. Wrangler prints the cause last. */
 const TOLD_LINES = 20;
 
 /** Null when this Node can run wrangler. Otherwise, what is missing and how to get it. */
@@ -40,7 +40,7 @@ export async function wrangler(
     out.push(chunk);
   });
   child.stderr.on("data", (chunk: Buffer) => said.push(chunk));
-  // It may end without having read what it is given; its exit code says more.
+  // Ignore EPIPE if wrangler exits without reading its input. The exit code reports the failure.
   child.stdin.on("error", () => undefined);
   child.stdin.end(input);
   const code = await new Promise<number | null>((resolve, reject) => {
@@ -54,14 +54,14 @@ export async function wrangler(
   throw new WranglerFailed([`wrangler ${command.join(" ")} --env ${region} ended with ${code}:`, ...lines].join("\n"));
 }
 
-/** The packages' own is found last, so that `npx`, or an operator's PATH, may choose another. */
+/** The installed wrangler comes last on PATH, so that `npx` or the operator can choose another. */
 function environment(hidden: readonly string[]): NodeJS.ProcessEnv {
   const visible = Object.entries(process.env).filter(([name]) => !hidden.includes(name));
   // npm installs wrangler inside this package or in a folder above it.
   const installed = (createRequire(import.meta.url).resolve.paths("wrangler") ?? []).map((folder) =>
     join(folder, ".bin"),
   );
-  // The Node that runs this comes first: the machine's own may be too old for wrangler.
+  // Put the running Node first, because the system's Node may be too old for wrangler.
   const path = [dirname(process.execPath), process.env.PATH, ...installed].filter(Boolean).join(delimiter);
   return {
     ...Object.fromEntries(visible),
@@ -72,11 +72,11 @@ function environment(hidden: readonly string[]): NodeJS.ProcessEnv {
   };
 }
 
-/** By default, objects that run keep the code that they have for up to 5 minutes, and a bad deployment would look well as long. */
+/** By default, running Durable Objects keep their old code for up to 5 minutes, which would hide a bad deployment. */
 export const AT_ONCE = ["--durable-objects-code-update-mode", "immediate"] as const;
 export const DEPLOY = ["deploy", ...AT_ONCE] as const;
 
-/** The version that a region runs; of several, the one that most requests go to. */
+/** The version that receives most of the region's traffic. */
 export async function liveVersion(options: Wrangler, region: string): Promise<string> {
   const said = JSON.parse(await wrangler(options, region, ["deployments", "status", "--json"])) as {
     readonly versions: readonly { readonly version_id: string; readonly percentage: number }[];
@@ -86,7 +86,7 @@ export async function liveVersion(options: Wrangler, region: string): Promise<st
   return live.version_id;
 }
 
-/** Names of the secrets that a region has; null: nothing is deployed there. */
+/** Names of the region's secrets, or null if the region is not deployed. */
 export async function secretsThere(options: Wrangler, region: string): Promise<readonly string[] | null> {
   try {
     const listed = JSON.parse(await wrangler(options, region, ["secret", "list"])) as readonly { name: string }[];
