@@ -1,7 +1,7 @@
 /**
- * How long the platform bills the object for: while it waits for something that it could not find again after hibernating, be it
- * a timer in memory, a request under way or a socket that it dialled. Idle and free to hibernate it costs nothing, in memory or not.
- * What it computes meanwhile is not seen from inside, where the clock stands still: a millisecond for an event or so.
+ * Measures the object's billed duration. The platform bills while something prevents hibernation: an in-memory timer, a
+ * request in flight or an outgoing socket. CPU time (about a millisecond per event) is not included, because the
+ * Workers clock does not advance during execution.
  */
 import type { DurationMs, Millis } from "../hub-core/common/types.ts";
 
@@ -13,19 +13,19 @@ export class AwakeTime {
   #since: Millis = 0;
   #working = 0;
 
-  /** `count` is told each span once; `workDone`, when no request is under way any more. */
+  /** `count` receives each billed span once. `workDone` is called when the last request in flight completes. */
   constructor(now: () => Millis, count: (span: DurationMs) => void, workDone: () => void) {
     this.#now = now;
     this.#count = count;
     this.#workDone = workDone;
   }
 
-  /** Whether requests are under way: as long as they are, waiting in memory costs nothing more. */
+  /** True while requests are in flight. During that time an in-memory timer adds no cost. */
   get isWorking(): boolean {
     return this.#working > 0;
   }
 
-  /** Something keeps the object awake until the answer is called. */
+  /** Counts the object as awake until the returned function is called. */
   hold(): () => void {
     if (this.#held === 0) this.#since = this.#now();
     this.#held += 1;
@@ -50,7 +50,7 @@ export class AwakeTime {
     }
   }
 
-  /** Counts what has passed of a span that is not over. */
+  /** Reports the awake time accumulated so far, without ending the current span. */
   settle(): void {
     if (this.#held === 0) return;
     const now = this.#now();

@@ -1,6 +1,6 @@
 /**
- * A call between an edge and a hub copies its arguments and its result (structured clone), and what `JSON.rawJSON` makes cannot be
- * copied. A message with such a number travels as JSON text.
+ * RPC between an edge and a hub uses structured clone, which cannot copy `JSON.rawJSON` values. A message that contains
+ * such an exact number is sent as JSON text instead.
  */
 import { hasExactNumber, parseExactly } from "../hub-core/common/exact-json.ts";
 

@@ -1,4 +1,4 @@
-/** What a run that broke off leaves to the next one in the same isolate: its storage may have been what failed. */
+/** Passes a crash report to the restarted hub through isolate memory, because storage may have caused the crash. */
 import type { StoredCounts } from "../hub-core/common/outbox.ts";
 import type { HubId } from "../hub-core/common/types.ts";
 import type { Crash } from "../hub-core/hub/contract.ts";
@@ -14,7 +14,7 @@ export function saveCrashReport(hub: HubId, words: CrashReport): void {
   said.set(hub, words);
 }
 
-/** Once: the run that takes them stores them. */
+/** Returns the report and removes it. The restarted hub persists the counts. */
 export function takeCrashReport(hub: HubId): CrashReport | null {
   const words = said.get(hub) ?? null;
   said.delete(hub);

@@ -1,6 +1,6 @@
 /**
- * Runs what takes a signal, and aborts it after `timeoutMs`. Not `AbortSignal.timeout`: its timer outlives the work, and keeps the
- * object awake until it fires.
+ * Runs `work` and aborts it after `timeoutMs`. Avoids `AbortSignal.timeout`, whose timer outlives the work and keeps
+ * the object awake until it fires.
  */
 import type { DurationMs } from "../hub-core/common/types.ts";
 

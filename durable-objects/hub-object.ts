@@ -1,4 +1,4 @@
-/** The Durable Object: one hub. All it does itself is to hand what the platform brings to its `HubProcess`. */
+/** The Durable Object that hosts one hub. It only forwards platform events to its `HubProcess`. */
 import { DurableObject } from "cloudflare:workers";
 import type { LogLevel } from "../hub-core/common/log-events.ts";
 import type { Counts } from "../hub-core/common/metrics.ts";
@@ -11,7 +11,7 @@ import { HubProcess } from "./hub-process.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 
 export class HubObject extends DurableObject<Env> {
-  /** Null when the object's name is no hub of this deployment: it then keeps nothing and answers nothing. */
+  /** Null if the object is not a hub of this deployment. It then stores nothing and rejects all requests. */
   #process: HubProcess | null = null;
 
   constructor(ctx: DurableObjectState, env: Env) {
@@ -19,7 +19,7 @@ export class HubObject extends DurableObject<Env> {
     ctx
       .blockConcurrencyWhile(async () => {
         const deployment = readDeployment(env);
-        // By its id: an object that was opened by that, as from the dashboard, is not told its name.
+        // Compare ids, because an object opened by id (for example from the dashboard) does not know its name.
         const hubId = deployment.hosted.find((id) => hubObject(env.HUB, deployment.region, id).id.equals(ctx.id));
         const config = hubId === undefined ? null : deployment.hubConfig(hubId);
         if (!config) return;
@@ -29,17 +29,17 @@ export class HubObject extends DurableObject<Env> {
         this.#process = new HubProcess({ ctx, env, deployment, config, alarmAt, log });
         this.#process.start();
       })
-      // The platform resets the object and fails its callers; the reason would be lost.
+      // Log the error here, because the platform resets the object without recording the cause.
       .catch((error: unknown) => logFor(ctx.id.name, env)("error", "hub_not_started", { error: String(error) }));
   }
 
-  /** Not named after anything that the platform owns (`fetch`, `connect`, `queue`). */
+  /** RPC entry point for one request. Names such as `fetch`, `connect` and `queue` are reserved by the platform. */
   async ask(question: Sent<Question>): Promise<Sent<Reply>> {
     const [reply] = await this.askAll([question]);
     return reply as Sent<Reply>;
   }
 
-  /** Many clients' questions in one call: a reply to each, in their order, when all are answered. */
+  /** Handles a batch of requests. Resolves when all are answered, with the replies in request order. */
   async askAll(questions: readonly Sent<Question>[]): Promise<Sent<Reply>[]> {
     if (!this.#process) return questions.map(() => this.#unknown());
     return (await this.#process.ask(questions.map(received<Question>))).map(sent);
@@ -51,12 +51,12 @@ export class HubObject extends DurableObject<Env> {
     return { ok: true, status: 202, value: { introduced: hubs.length } };
   }
 
-  /** What an isolate of the edge has counted since it last said so. */
+  /** Adds the metric counts that an edge isolate has accumulated since its last flush. */
   gather(counts: Counts): void {
     this.#process?.gather(counts);
   }
 
-  /** Sockets, and what peers post: everything else comes by `ask`. */
+  /** Handles WebSocket upgrades and POSTs from peers. All other requests arrive through `ask`. */
   override async fetch(request: Request): Promise<Response> {
     if (!this.#process) return Response.json({ code: "hub_unknown" }, { status: 404 });
     return this.#process.agents.accept(request) ?? this.#process.links.accept(request);
@@ -83,7 +83,7 @@ export class HubObject extends DurableObject<Env> {
   }
 }
 
-/** Before the deployment is read, the tier is not known. */
+/** The tier is "unknown" until the deployment has been read. */
 function logFor(hubId = "(unnamed)", env: Env, tier: Tier | "unknown" = "unknown", level?: LogLevel): Log {
   const context = { node_id: hubId, region: env.MPREG_REGION, hub_tier: tier };
   return consoleLog(logLevelOf(env.MPREG_LOG_LEVEL, level), context, recentLinesOf(hubId));

@@ -1,4 +1,4 @@
-/** One run of one hub: its machines, tables, timers, links and checks, put together. */
+/** Connects a running `Hub` to storage, timers, peer links and health checks. */
 import { connect } from "cloudflare:sockets";
 import type { Counts } from "../hub-core/common/metrics.ts";
 import type { StoredWrite } from "../hub-core/common/outbox.ts";
@@ -18,9 +18,9 @@ import { Room, Store } from "./storage/index.ts";
 import { HubTimers } from "./timers/index.ts";
 import { SOFTWARE_VERSION } from "./version.ts";
 
-/** A cluster's agent, and the one that takes its place. */
+/** Allows a cluster's agent and its replacement to be connected at the same time. */
 const AGENTS_PER_CLUSTER = 2;
-/** Sockets being greeted, replaced or let go, over and above the links that count. */
+/** Leaves room for sockets that are in the handshake, being replaced or closing. */
 const SOCKETS_PER_CONNECTION = 4;
 
 export interface HubProcessOptions {
@@ -28,7 +28,7 @@ export interface HubProcessOptions {
   readonly env: Env;
   readonly deployment: Deployment;
   readonly config: HubConfig;
-  /** When the alarm of an earlier run will ring. */
+  /** Time of the alarm that was set before this start, if any. */
   readonly alarmAt: Millis | null;
   readonly log: Log;
 }
@@ -45,7 +45,7 @@ export class HubProcess {
   readonly #awake: AwakeTime;
   readonly #room: Room;
   #shortage: string | null = null;
-  /** By the id under which the hub was asked. Some wait for news, or for other hubs. */
+  /** Resolvers of unanswered requests, by request id. Long polls and consensus requests are answered later. */
   readonly #pending = new Map<string, (reply: Reply) => void>();
   #lastRequest = 0;
   #storageFailed = false;
@@ -88,13 +88,13 @@ export class HubProcess {
   }
 
   start(): void {
-    // Sockets that outlived the object's memory are those of the new run.
+    // Take over the sockets that survived hibernation.
     const sockets = this.#o.ctx.getWebSockets();
     this.#runner.feed({ kind: "start", kept: PeerLinks.peersOf(sockets) });
     for (const socket of sockets) this.agents.adopt(socket) || this.links.adopt(socket);
   }
 
-  /** @returns a reply for each, in their order. */
+  /** Returns one reply per request, in request order. */
   async ask(questions: readonly Question[]): Promise<Reply[]> {
     if (questions.some((question) => question.kind === "health" || needsRoom(question))) await this.#lookForRoom();
     if (this.#hub.departure.state === "left" && questions.some((each) => this.#bringsBack(each))) this.#startAgain();
@@ -102,7 +102,7 @@ export class HubProcess {
       this.#lastRequest += 1;
       return { id: String(this.#lastRequest), request, ...(caller && { caller }) };
     });
-    // Whoever asks may ask for that.
+    // Update the awake-time metric first, because one of the requests may read it.
     this.#awake.settle();
     const replies = asked.map(({ id, request }) => {
       const reply = new Promise<Reply>((resolve) => this.#pending.set(id, resolve));
@@ -111,10 +111,10 @@ export class HubProcess {
         allowed.ok ? answered(recentLinesOf(this.#hub.self.hubId).read(request)) : allowed,
       );
     });
-    // Whoever waits for an answer keeps the object awake.
+    // A pending request keeps the object awake.
     const all = this.#awake.during(Promise.all(replies));
     this.#runner.feed({ kind: "requests", asked });
-    // Whoever has it leave asks until it has.
+    // Checking here is enough, because the caller of a shutdown polls until the hub has left.
     if (this.#hub.departure.state === "left") this.agents.dismiss();
     return all;
   }
@@ -157,14 +157,14 @@ export class HubProcess {
     });
   }
 
-  /** Hubs of the same deployment are reached without leaving it: a Worker cannot fetch its own address. */
+  /** Hubs of the same deployment are reached through their stubs, because a Worker cannot fetch its own URL. */
   #reach(peer: HubIdentity): Way | null {
     const { env, deployment } = this.#o;
     if (deployment.hosted.includes(peer.hubId)) {
       const hub = hubObject(env.HUB, deployment.region, peer.hubId);
       return { url: `https://hub/peer/${encodeURIComponent(peer.hubId)}`, through: (request) => hub.fetch(request) };
     }
-    // A region's edge answers for the hubs of the deployment; one that joined later is an edge of its own.
+    // Hubs in the federation file are behind their region's edge. A hub that joined later has its own edge.
     const named = deployment.federation.hubs.some(({ id }) => id === peer.hubId);
     const url = peerUrl(peer.hubId, (named ? deployment.regionUrls.get(peer.region) : undefined) ?? peer.address);
     return url === null ? null : { url, through: (request) => fetch(request) };
@@ -254,14 +254,14 @@ export class HubProcess {
     return kind === "undrain" && !(caller && this.#hub.decisions.revocations.refusal(caller, Date.now()));
   }
 
-  /** Whoever asked asks again, and the next run answers. */
+  /** Resets the object. The caller retries its request, and the restarted hub answers it. */
   #startAgain(): void {
     const { ctx, log } = this.#o;
     log("info", "hub_started_again");
     ctx.abort("the hub had left, and is to take part again");
   }
 
-  /** What the edge in front of this hub has counted. */
+  /** Adds metric counts from the edge in front of this hub. */
   gather(counts: Counts): void {
     this.#hub.metrics.absorb(counts);
   }
@@ -272,7 +272,7 @@ export class HubProcess {
   }
 }
 
-/** 48 random bits: what a double holds, with room. */
+/** Returns 48 random bits, which fit exactly in a double. */
 function freshSeed(): number {
   const [high, low] = crypto.getRandomValues(new Uint32Array(2));
   return ((high ?? 0) & 0xffff) * 0x1_0000_0000 + (low ?? 0);

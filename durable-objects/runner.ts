@@ -1,6 +1,6 @@
 /**
- * Feeds events to a hub, one at a time, and carries out what comes back in the order that the contract demands:
- * everything durable first, then everything that others can see, then the timers.
+ * Feeds events to a hub one at a time and executes the resulting effects in the required order: storage writes first,
+ * then externally visible effects, then timers.
  */
 import type { Check, StoredWrite } from "../hub-core/common/outbox.ts";
 import type { Reply } from "../hub-core/common/problem.ts";
@@ -12,21 +12,21 @@ export interface Machine {
   step(event: HubEvent, now: Millis): Effect[];
 }
 
-/** The world as a hub's effects touch it. */
+/** The I/O operations needed to execute a hub's effects. */
 export interface World {
   now(): Millis;
-  /** All of the writes or none; throws when it cannot. */
+  /** Stores the writes atomically. Throws on failure. */
   persist(writes: readonly StoredWrite[]): void;
   send(link: LinkId, bytes: Uint8Array<ArrayBuffer>): void;
   openLink(peer: HubIdentity, timeoutMs: DurationMs): void;
   closeLink(link: LinkId, code: number, reason: string): void;
   setTimer(timer: string, at: Millis, token: number): void;
-  /** After a batch of `setTimer`. */
+  /** Called once after a batch of `setTimer` calls. */
   timersSet(): void;
   check(check: Check): void;
   reply(id: string, reply: Reply): void;
   readonly log: Log;
-  /** The run cannot go on: memory may be ahead of storage. */
+  /** Stops the hub, because its memory may hold state that was never stored. */
   crash(cause: unknown): void;
 }
 
@@ -42,7 +42,7 @@ export class Runner {
     this.#world = world;
   }
 
-  /** Takes the event now, or, when an effect raised it, as soon as the present step is carried out. */
+  /** Processes the event immediately. An event raised by an effect is queued until the current step completes. */
   feed(event: HubEvent): void {
     if (this.#crashed) return;
     this.#events.push(event);

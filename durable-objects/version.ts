@@ -1,2 +1,2 @@
-/** The same as in package.json; a test compares. */
+/** Must match package.json, which a test verifies. */
 export const SOFTWARE_VERSION = "0.1.0";

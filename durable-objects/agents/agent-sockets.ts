@@ -1,6 +1,6 @@
 /**
- * The sockets of clusters' agents, which hibernate: an idle one costs nothing, as the platform itself answers its pings. What is said
- * on them is the desk's to understand, and the hub's to answer.
+ * WebSockets of cluster agents. They hibernate, and the platform answers their pings, so an idle agent costs nothing.
+ * The agent protocol itself is implemented by `AgentSessions`.
  */
 import type { Metrics } from "../../hub-core/common/metrics.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
@@ -9,7 +9,7 @@ import type { Caller, Question } from "../../hub-core/hub/index.ts";
 import { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "../../hub-core/registry/index.ts";
 import { closeQuietly } from "../links/index.ts";
 
-/** A path that no peer's request has: only the edge in front of this hub can ask for it. */
+/** Peer requests never have this path, so only the edge in front of this hub can open an agent socket. */
 const AGENT_URL = "https://hub/agent";
 const CALLER_HEADER = "x-mpreg-caller";
 
@@ -18,7 +18,7 @@ interface Visitor {
   readonly expiresAt: Millis | null;
 }
 
-/** Survives hibernation with its socket. */
+/** State stored with the socket, so that it survives hibernation. */
 interface Attachment {
   readonly caller: Caller;
   readonly session: AgentSession;
@@ -31,7 +31,7 @@ export interface AgentSocketsOptions {
   readonly ask: (question: Question) => Promise<Reply>;
 }
 
-/** How an edge hands an agent on that it has let in. */
+/** Builds the request with which an edge passes an authenticated agent to the hub. */
 export function agentRequest(visitor: Visitor): Request {
   const said = encodeURIComponent(JSON.stringify(visitor));
   return new Request(AGENT_URL, { headers: { upgrade: "websocket", [CALLER_HEADER]: said } });
@@ -50,7 +50,7 @@ export class AgentSockets {
     options.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair("ping", "pong"));
   }
 
-  /** Null when it is no agent's request. */
+  /** Returns null if the request is not from an agent. */
   accept(request: Request): Response | null {
     const said = request.url === AGENT_URL ? request.headers.get(CALLER_HEADER) : null;
     if (said === null) return null;
@@ -61,7 +61,7 @@ export class AgentSockets {
     return new Response(null, { status: 101, webSocket: client });
   }
 
-  /** Of sockets that outlived the object's memory. False when it is no agent's. */
+  /** Restores a socket that survived hibernation. Returns false if it does not belong to an agent. */
   adopt(socket: WebSocket): boolean {
     const attachment = socket.deserializeAttachment() as Partial<Attachment> | null;
     if (!attachment?.session || !attachment.caller) return false;
@@ -69,7 +69,7 @@ export class AgentSockets {
     return true;
   }
 
-  /** False when it is no agent's. */
+  /** Returns false if the socket does not belong to an agent. */
   received(socket: WebSocket, data: ArrayBuffer | string): boolean {
     const known = this.#agents.get(socket);
     if (!known) return false;
@@ -79,7 +79,7 @@ export class AgentSockets {
     return true;
   }
 
-  /** False when it is no agent's. */
+  /** Returns false if the socket does not belong to an agent. */
   ended(socket: WebSocket): boolean {
     const known = this.#agents.get(socket);
     if (!known) return false;
@@ -92,7 +92,7 @@ export class AgentSockets {
     return true;
   }
 
-  /** The hub has left. */
+  /** Disconnects all agents after the hub has left the federation. */
   dismiss(): void {
     this.#perform(this.#agentSessions.dismissed());
   }
@@ -133,7 +133,7 @@ export class AgentSockets {
   }
 }
 
-/** The platform throws when the socket has begun to close. */
+/** Returns false if the socket is closing, in which case the platform's `send` throws. */
 function said(socket: WebSocket, text: string): boolean {
   try {
     socket.send(text);

@@ -1,11 +1,14 @@
 /**
- * Active health checks, a few at a time. The hub asks for no more than that of its own clusters; a check too many, as of
- * one that was removed meanwhile, waits in order, and a newer one of the same cluster takes the place of the waiting one.
+ * Limits the number of concurrent health checks. The hub observes the same limit, but can exceed it, for example when a
+ * cluster is removed during its check. Excess checks are queued, and a newer check replaces a queued one for the same
+ * cluster.
  */
 import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
 import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
 
-/** A hub's clusters and those that it may adopt. Past it a check is answered at once, as timed out: nobody could tell. */
+/**
+ * Enough for a hub's own and adopted clusters. When the queue is full, a check is reported as timed out immediately.
+ */
 export const MAX_CHECKS_WAITING = 1_024;
 
 export type CheckRunner = (check: Check) => Promise<CheckOutcome>;

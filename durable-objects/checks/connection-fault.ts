@@ -1,18 +1,18 @@
 /**
- * Why `fetch` got no answer. The runtime reports a connection that was refused, one that broke and an answer that is no HTTP with the same
- * words, and a bad certificate and an unknown host as "internal error". So one more connection is made, and a TLS greeting sent: what comes
- * back shows what listens there.
+ * Diagnoses a failed `fetch`. The runtime gives the same error for a refused connection, a broken connection and a
+ * non-HTTP response, and reports bad certificates and unknown hosts as "internal error". To distinguish them, we open
+ * another connection, send a TLS ClientHello and inspect the reply.
  */
 import type { CheckFault } from "../../hub-core/common/check-outcome.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { withDeadline } from "../deadline.ts";
 
-/** As `cloudflare:sockets` has it: it reaches no address that `fetch` may not reach. */
+/** `connect` from `cloudflare:sockets`, which has the same address restrictions as `fetch`. */
 export type Connect = (address: string) => Socket;
 
 type Greeted = "refused" | "tls" | "http" | "other" | "closed" | "silent";
 
-/** Null: nothing listens there. */
+/** Returns the cause of the failure, or null if nothing listens on the port. */
 export async function faultOf(
   { url, error }: { readonly url: string; readonly error: unknown },
   connect: Connect,
@@ -24,7 +24,7 @@ export async function faultOf(
   const greeted = await greet(connect, address, withinMs);
   switch (greeted) {
     case "refused":
-      // Only a connection that was made, or refused, can be lost.
+      // The runtime reports a lost connection only if it reached the host.
       return isLostConnection(error) ? null : "not_reachable";
     case "tls":
       return isSecure ? "tls_failed" : "tls_expected";
@@ -39,14 +39,14 @@ export async function faultOf(
   }
 }
 
-/** Workers mark errors after which the same request may succeed, and no others. */
+/** The Workers runtime marks connection errors as `retryable`. */
 function isLostConnection(error: unknown): boolean {
   return error instanceof Error && "retryable" in error && error.retryable === true;
 }
 
 async function greet(connect: Connect, address: string, withinMs: DurationMs): Promise<Greeted> {
   const socket = connect(address);
-  // Both fail as the connection does.
+  // Avoid an unhandled rejection: `closed` also rejects when the connection fails.
   socket.closed.catch(() => undefined);
   try {
     return await withDeadline(Math.max(1, withinMs), (signal) => Promise.race([firstWord(socket), ended(signal)]));
@@ -74,7 +74,7 @@ function ended(signal: AbortSignal): Promise<Greeted> {
   return new Promise((resolve) => signal.addEventListener("abort", () => resolve("silent")));
 }
 
-/** A TLS server begins with an alert or a handshake record (RFC 8446 §5.1), whatever it thinks of the greeting. */
+/** A TLS server answers any ClientHello with an alert or a handshake record (RFC 8446 §5.1). */
 function protocolOf(bytes: Uint8Array): Greeted {
   const [type = 0, version = 0] = bytes;
   if ((type === ALERT || type === HANDSHAKE) && (version === 3 || bytes.length === 1)) return "tls";

@@ -1,10 +1,10 @@
-/** One health check over HTTP. A redirect is an answer like any other: following it would check another place. */
+/** Runs one HTTP health check. Redirects are not followed, because that would check a different endpoint. */
 import { type BodyFault, type CheckOutcome, MAX_CHECK_BYTES } from "../../hub-core/common/check-outcome.ts";
 import type { Check } from "../../hub-core/common/outbox.ts";
 import { withDeadline } from "../deadline.ts";
 import { type Connect, faultOf } from "./connection-fault.ts";
 
-/** Never rejects: every end is an outcome. The search for a cause is over when the check's time is up, too. */
+/** Never rejects; failures are returned as outcomes. The check's timeout includes diagnosing a failure. */
 export async function httpCheck({ url, timeoutMs }: Check, connect: Connect): Promise<CheckOutcome> {
   const startedAt = Date.now();
   try {
@@ -23,7 +23,7 @@ export async function httpCheck({ url, timeoutMs }: Check, connect: Connect): Pr
   }
 }
 
-/** The body of an answer that is an error anyway does not matter. */
+/** Verifies that the response body can be read. The body of an error response is ignored. */
 async function bodyFault({ body, headers, status }: Response): Promise<BodyFault | null> {
   if (!body) return null;
   const reader = body.getReader();
@@ -38,7 +38,7 @@ async function bodyFault({ body, headers, status }: Response): Promise<BodyFault
   } catch (error) {
     return isTimeout(error) ? "unfinished" : "broken_off";
   } finally {
-    // Rejects after a read that failed.
+    // `cancel` rejects after a failed read.
     reader.cancel().catch(() => undefined);
   }
 }

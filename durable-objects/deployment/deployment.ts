@@ -1,4 +1,7 @@
-/** Which federation this is, which part of it lives here, and where the rest is. Shared by the edge and the hubs. */
+/**
+ * Reads the federation, the locally hosted hubs and the regions' URLs from the environment. Used by the edge and the
+ * hubs.
+ */
 import type { HubId, RegionId } from "../../hub-core/common/types.ts";
 import {
   type Federation,
@@ -20,17 +23,17 @@ export class DeploymentError extends Error {
 export interface Deployment {
   readonly federation: Federation;
   readonly region: FederationRegion;
-  /** Ids of the hubs that live here, in the order of the federation file. */
+  /** Ids of the hubs that this deployment hosts, in the order of the federation file. */
   readonly hosted: readonly HubId[];
-  /** Base URL of a region's edge as seen from here; the peers' own word is used where there is none. */
+  /** Base URL of each region's edge. For a region without an entry, its hubs' advertised addresses are used. */
   readonly regionUrls: ReadonlyMap<RegionId, string>;
-  /** The newest protocol version that hubs here speak. */
+  /** Highest wire protocol version that the hubs of this deployment use. */
   readonly protocolVersion: number;
-  /** Null when the federation does not name the hub. */
+  /** Returns null if the hub is not in the federation file. */
   hubConfig(id: HubId): HubConfig | null;
 }
 
-/** Throws `DeploymentError` naming what is wrong. */
+/** Throws `DeploymentError` if the environment is invalid. */
 export function readDeployment(env: Env): Deployment {
   const federation = federationOf(env);
   const region = federation.regions.find(({ id }) => id === env.MPREG_REGION);
@@ -56,7 +59,7 @@ export function readDeployment(env: Env): Deployment {
   };
 }
 
-/** Objects and requests of one isolate share it. */
+/** Caches the parsed federation for all objects and requests of the isolate. */
 let lastRead: { readonly text: string; readonly federation: Federation } | null = null;
 
 function federationOf(env: Env): Federation {
@@ -65,7 +68,7 @@ function federationOf(env: Env): Federation {
   return lastRead.federation;
 }
 
-/** Null when the text is not JSON, or not of the resolved kind: then it is a file, to be parsed and checked. */
+/** Returns null unless `text` is the JSON of an already resolved `Federation`. */
 function resolvedFederation(text: string): Federation | null {
   if (!text.trimStart().startsWith("{")) return null;
   const value = json("MPREG_FEDERATION", text);
@@ -90,7 +93,10 @@ function urlsOf(federation: Federation, env: Env): Map<RegionId, string> {
   return urls;
 }
 
-/** The file was checked with the URLs that it names; what the deployment says may be others. */
+/**
+ * Rejects public URLs when authentication is off. The file was already validated, but the environment can override its
+ * URLs.
+ */
 function refuseOpen({ settings }: Federation, regionUrls: ReadonlyMap<RegionId, string>): void {
   if (settings.security.method !== "none") return;
   for (const url of regionUrls.values()) {

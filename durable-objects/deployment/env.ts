@@ -1,4 +1,4 @@
-/** What a deployment is given: bindings, variables, secrets. */
+/** Bindings, variables and secrets of a deployment. */
 import { bareKey } from "../../hub-core/common/shared-key.ts";
 import type { HubObject } from "../hub-object.ts";
 
@@ -7,49 +7,49 @@ export interface Env {
   /** The region that this deployment serves. */
   readonly MPREG_REGION: string;
   /**
-   * The federation file's text (YAML or JSON), or the JSON of a `Federation` that was resolved elsewhere. When not given, the
-   * federation that was bundled with the code: the platform takes 5 KB in one variable, and a large one needs more.
+   * Text of the federation file (YAML or JSON), or the JSON of a resolved `Federation`. Defaults to the federation
+   * bundled with the code, because a large one exceeds the platform's limit of 5 KB per variable.
    */
   readonly MPREG_FEDERATION?: string;
-  /** JSON: region → base URL of its edge as seen from here. Wins over what the federation and the hubs themselves say. */
+  /** JSON map from region to the base URL of its edge. Overrides the federation file and advertised addresses. */
   readonly MPREG_REGION_URLS?: string;
-  /** Comma-separated ids: the hubs of the region that live here, when others live elsewhere. */
+  /** Comma-separated ids of the hubs to host here. Defaults to all hubs of the region. */
   readonly MPREG_HUBS?: string;
-  /** Comma-separated ids: hubs of which the storage was lost, so that what is stored now is not all that they knew. */
+  /** Comma-separated ids of hubs that lost their storage, so that their stored state may be incomplete. */
   readonly MPREG_LOST_HUBS?: string;
-  /** A writable directory on the disk that holds the hubs' storage, where the open-source runtime serves: see `storage/room.ts`. */
+  /** Self-hosted only: a writable directory on the hubs' storage disk, used by `storage/room.ts`. */
   readonly DISK?: Pick<Fetcher, "fetch">;
-  /** The platform's counter of requests by client; without it each isolate counts for itself. */
+  /** The platform's per-client rate limiter. Without it, each isolate counts requests separately. */
   readonly CLIENT_RATE?: RateLimit;
-  /** The console's files. */
+  /** Static files of the web console. */
   readonly ASSETS?: Pick<Fetcher, "fetch">;
-  /** The network in which the proxy looks for clusters, where the open-source runtime serves; the platform has one for all. */
+  /** Self-hosted only: the network through which the proxy reaches clusters. */
   readonly CLUSTERS?: Fetcher;
   readonly MPREG_LOG_LEVEL?: string;
-  /** The newest protocol version that the hubs speak: set while a federation is updated, to hold them back. */
+  /** Caps the hubs' wire protocol version during a rolling update. */
   readonly MPREG_PROTOCOL_VERSION?: string;
-  /** Names the build that is deployed, for `GET /health` to tell: a rollout waits until it is what runs. */
+  /** Build id reported by `GET /health`. A rollout waits until the new id appears there. */
   readonly MPREG_BUILD?: string;
-  /** HS256 key by which hubs of one federation know each other. */
+  /** HS256 key with which the hubs of a federation authenticate each other. */
   readonly MPREG_PEER_KEY: string;
-  /** The one before, while the key is being changed. */
+  /** The previous peer key, set during a key rotation. */
   readonly MPREG_PEER_KEY_PREVIOUS?: string;
-  /** HS256 key of user tokens, when the federation's security section names none. */
+  /** HS256 key for user tokens, used if the federation's `security` section has no key. */
   readonly JWT_SECRET_KEY?: string;
-  /** Those before it, one a line: what they signed is good until it expires. */
+  /** Previous user token keys, one per line. Tokens signed with them stay valid until they expire. */
   readonly JWT_SECRET_KEY_PREVIOUS?: string;
 }
 
 /**
- * Newest first; none when the deployment was given none, and then it has no peers. Hubs of the first release know a key only as it
- * is written, and verify the first two signatures.
+ * Returns the peer keys, newest first. Without a key the deployment cannot connect to peers. The verbatim keys precede
+ * the trimmed ones, because hubs of the first release do not trim keys and verify only the first two signatures.
  */
 export function peerKeysOf(env: Env): readonly string[] {
   const written = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS].filter((key): key is string => Boolean(key));
   return [...new Set([...written, ...written.map(bareKey)])];
 }
 
-/** The variables among the bindings. */
+/** Returns the string-valued entries of `env`. */
 export function variables(env: Env): Record<string, string> {
   return Object.fromEntries(
     Object.entries(env).filter((entry): entry is [string, string] => typeof entry[1] === "string"),

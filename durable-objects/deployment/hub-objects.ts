@@ -1,4 +1,4 @@
-/** Where the objects of a region's hubs are, for the edge and for the hubs among themselves. */
+/** Looks up the Durable Object of a hub in this region. */
 import type { HubId } from "../../hub-core/common/types.ts";
 import type { FederationRegion } from "../../hub-core/config/index.ts";
 import type { Env } from "./env.ts";
@@ -6,8 +6,8 @@ import type { Env } from "./env.ts";
 export type HubStub = ReturnType<Env["HUB"]["get"]>;
 
 /**
- * The hint counts when an object is first created, and never again. A jurisdiction is part of the object's id: a hub of the same name
- * in another one is another hub, with nothing of what this one keeps.
+ * The location hint applies only when the object is first created. The jurisdiction is part of the object's id, so
+ * changing it yields a different object with empty storage.
  */
 export function hubObject(
   all: Env["HUB"],

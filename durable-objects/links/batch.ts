@@ -1,20 +1,20 @@
 /**
- * Frames in the body of a request or an answer: the number of the batch, then each frame behind its length, all four bytes,
- * big-endian. An answer may overtake a request that left before it; the numbers put them in order again.
+ * Encodes frames in an HTTP body: a batch number, then each frame with a length prefix. Both are 32-bit big-endian
+ * integers. A response can overtake an earlier request, so the receiver orders batches by number.
  */
 
 const WORD_BYTES = 4;
 
 export interface Batch {
-  /** Of those of one end of a link, from 0. */
+  /** Sequence number, counted from 0 for each direction of a link. */
   readonly number: number;
   readonly frames: readonly Uint8Array[];
 }
 
-/** What one end posts, and what it is answered. */
+/** Content of one POST request or response. */
 export interface PostedBatch {
   readonly batch: Batch;
-  /** Its sender has closed the link. */
+  /** True if the sender has closed the link. */
   readonly isLast: boolean;
 }
 
@@ -32,7 +32,7 @@ export function packBatch({ number, frames }: Batch): Uint8Array<ArrayBuffer> {
   return body;
 }
 
-/** Null when it is no such body. */
+/** Returns null if the body is malformed. */
 export function unpackBatch(body: ArrayBuffer): Batch | null {
   if (body.byteLength < WORD_BYTES) return null;
   const view = new DataView(body);
@@ -48,10 +48,10 @@ export function unpackBatch(body: ArrayBuffer): Batch | null {
   return { number: view.getUint32(0), frames };
 }
 
-/** In memory, beside its bytes: of a batch, and of each frame. */
+/** Estimated memory overhead per batch and per frame. */
 const OBJECT_BYTES = 128;
 
-/** What one end hears, in the order in which the other said it. */
+/** Delivers received batches in the order in which they were sent. */
 export class InOrder {
   readonly #maxEarlyBytes: number;
   readonly #early = new Map<number, PostedBatch>();
@@ -59,17 +59,17 @@ export class InOrder {
   #next = 0;
   #isOver = false;
 
-  /** While one request is under way, any number of answers may overtake it: what they hold is bounded, not how many they are. */
+  /** Any number of responses can overtake one request, so the buffer is limited by bytes instead of by count. */
   constructor(maxEarlyBytes: number) {
     this.#maxEarlyBytes = maxEarlyBytes;
   }
 
-  /** The last that the other said has been heard, and all before it. */
+  /** True once the peer's final batch and all earlier ones have been delivered. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  /** @returns what can be heard now; null when more waits for what is missing than may. */
+  /** Returns the frames that can now be delivered, or null if the buffer has overflowed. */
   take(letter: PostedBatch): readonly Uint8Array[] | null {
     const { number, frames } = letter.batch;
     if (number < this.#next || this.#early.has(number)) return [];

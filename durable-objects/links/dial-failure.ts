@@ -1,16 +1,16 @@
-/** Why a dial came to nothing, from what the platform tells: a status, or an error with little more than a message. */
+/** Classifies a failed dial by its HTTP status or error message. */
 import type { DialFailure } from "../../hub-core/hub/contract.ts";
 
-/** The other end, or a gateway before it, answered with something other than 101. */
+/** Classifies a response other than 101 from the peer or from a gateway in front of it. */
 export function failureOfStatus(status: number): DialFailure {
   if (status === 401 || status === 403) return "unauthorized";
   if (status === 408 || status === 504 || status === 522 || status === 524) return "timeout";
-  // A gateway that could not reach the hub, as against a hub (or edge) that will not have us.
+  // These statuses mean that a gateway could not reach the hub, not that the hub rejected us.
   if (status === 502 || (status >= 520 && status <= 530)) return "unreachable";
   return "refused";
 }
 
-/** `fetch` itself failed. */
+/** Classifies an error thrown by `fetch`. */
 export function failureOfError(error: unknown): DialFailure {
   if (!(error instanceof Error)) return "unreachable";
   if (error.name === "TimeoutError" || error.name === "AbortError") return "timeout";

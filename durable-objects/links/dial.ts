@@ -1,4 +1,4 @@
-/** One outgoing link: connect, prove who we are, and see that the other end is who it should be. */
+/** Opens an outgoing link to a peer, with mutual authentication. */
 import type { PeerRefusal } from "../../hub-core/common/peer-refusal.ts";
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { DialFailure, PeerProof } from "../../hub-core/hub/contract.ts";
@@ -10,13 +10,13 @@ import { closeQuietly } from "./socket-table.ts";
 
 export type Dialled =
   | { readonly kind: "open"; readonly socket: WebSocket; readonly proof: PeerProof }
-  /** A link without a socket; `said` is what the peer began it with. */
+  /** A link over HTTP POST instead of a WebSocket, with the first batch that the peer sent. */
   | { readonly kind: "posted"; readonly session: string; readonly said: PostedBatch; readonly proof: PeerProof }
   | { readonly kind: "failed"; readonly reason: DialFailure; readonly detail: string }
-  /** Who answered is not the peer, or cannot show it. */
+  /** The responder could not prove that it is the expected peer. */
   | { readonly kind: "refused"; readonly reason: PeerRefusal };
 
-/** How to reach the peer: over the network, or through the namespace when it lives in the same deployment. */
+/** Sends a request to the peer, over the network or through its Durable Object stub. */
 export type Dialler = (request: Request) => Promise<Response>;
 
 export interface DialOptions {
@@ -26,20 +26,20 @@ export interface DialOptions {
   readonly timeoutMs: DurationMs;
   readonly tokens: PeerTokens;
   readonly through: Dialler;
-  /** Whoever aborts it gives the dial up before its time. */
+  /** Aborting this controller cancels the dial. */
   readonly attempt: AbortController;
-  /** Ask for a link without a socket first. */
+  /** Try a link over HTTP POST before a WebSocket. */
   readonly posts: boolean;
 }
 
-/** Of a peer that knows no links without sockets, or cannot post back: the platform's and its edges' words for it. */
+/** Statuses that mean that the peer does not support links over HTTP POST, or cannot POST back to us. */
 const ONLY_SOCKETS: ReadonlySet<number> = new Set([404, 405, 426]);
 
 const UNPROVEN: Verified = { ok: false, reason: "unauthenticated" };
 
-/** Never throws: every end is an outcome. */
+/** Never throws; failures are returned as outcomes. */
 export async function dial(options: DialOptions): Promise<Dialled> {
-  // Not AbortSignal.timeout: it would go on to end the socket that came of the request.
+  // Avoid AbortSignal.timeout, which would later close the established socket.
   const { attempt, timeoutMs } = options;
   const clock = setTimeout(() => attempt.abort(), timeoutMs);
   try {
@@ -74,7 +74,7 @@ async function connect(options: DialOptions, signal: AbortSignal): Promise<Diall
   return { kind: "open", socket, proof: verified.claims };
 }
 
-/** Null when the peer takes only sockets. */
+/** Returns null if the peer accepts only WebSockets. */
 async function connectByPosts(options: DialOptions, signal: AbortSignal): Promise<Dialled | null> {
   const { peer, url, tokens, through } = options;
   const { token, jti } = await tokens.issue(peer, crypto.randomUUID(), Date.now());
@@ -97,7 +97,7 @@ async function connectByPosts(options: DialOptions, signal: AbortSignal): Promis
   return { kind: "posted", session, said, proof: verified.claims };
 }
 
-/** What the peer shows must be its own, and made for this dial. */
+/** Verifies that the response's token is from the expected peer and was issued for this dial. */
 async function proofIn({ headers }: Response, jti: string, { peer, tokens }: DialOptions): Promise<Verified> {
   const proof = headers.get(PEER_TOKEN_HEADER);
   const verified = proof === null ? UNPROVEN : await tokens.verify(proof, Date.now());

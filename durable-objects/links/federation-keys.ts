@@ -1,18 +1,18 @@
 /**
- * The key that only the edges and hubs of one federation know (HS256, RFC 7519), and the one before while it is being changed.
- * What they say is signed with each, and good when either fits: so a key changes hub by hub, in any order, and nobody is refused.
+ * The shared secret of a federation's edges and hubs (HS256, RFC 7519), plus the previous one during a rotation. Tokens
+ * are signed with every key and accepted if any signature matches, so hubs can switch keys in any order.
  */
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, type SignJWT } from "jose";
 
-/** Of a token68 (RFC 9110 §11.2), and of no JWT. */
+/** "~" is legal in a bearer token (RFC 9110 §11.2) but never occurs in a JWT, so it can separate two JWTs. */
 const SEPARATOR = "~";
-/** The present one and the one before, each as it is written and without what an editor put round it. */
+/** The current and the previous key, each verbatim and trimmed. */
 const MAX_KEYS = 4;
 
 export class FederationKeys {
   readonly #keys: readonly Uint8Array[];
 
-  /** Newest first. Without any nothing can be said, and nothing is believed. */
+  /** `keys` are ordered newest first. Without a key, no token can be signed or verified. */
   constructor(keys: readonly string[]) {
     this.#keys = keys.slice(0, MAX_KEYS).map((key) => new TextEncoder().encode(key));
   }
@@ -25,7 +25,7 @@ export class FederationKeys {
     return (await Promise.all(this.#keys.map((key) => token.sign(key)))).join(SEPARATOR);
   }
 
-  /** Throws a `JOSEError`: of a token whose signature is good, what else is wrong with it. */
+  /** Throws a `JOSEError`. If any signature is valid, the error describes the invalid claim. */
   async verify(signed: string, rules: Omit<JWTVerifyOptions, "algorithms">): Promise<JWTPayload> {
     let fault: unknown = new errors.JWSSignatureVerificationFailed();
     for (const token of signed.split(SEPARATOR, MAX_KEYS)) {

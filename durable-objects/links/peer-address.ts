@@ -1,9 +1,9 @@
-/** Where a hub's edge is, from what is said of it. */
+/** Derives URLs from a hub's advertised address. */
 import type { HubId } from "../../hub-core/common/types.ts";
 
 /**
- * Base URL of an edge, without a slash at its end, user, query or fragment. WebSocket schemes are for people: the platform's
- * `fetch` upgrades http and https. Null for what is no such URL.
+ * Normalizes an address to a base URL without trailing slash, credentials, query or fragment. Maps ws(s) to http(s),
+ * which the platform's `fetch` requires for upgrades. Returns null for an invalid address.
  */
 export function edgeUrl(address: string): string | null {
   const base = URL.parse(address);
@@ -13,7 +13,7 @@ export function edgeUrl(address: string): string | null {
   return `${protocol}//${base.host}${base.pathname.replace(/\/+$/, "")}`;
 }
 
-/** The hub's `/peer/{hub_id}` at the edge with that address. */
+/** Returns the URL of `/peer/{hub_id}` at the edge with the given address. */
 export function peerUrl(hub: HubId, address: string): string | null {
   const base = edgeUrl(address);
   return base === null ? null : `${base}/peer/${encodeURIComponent(hub)}`;

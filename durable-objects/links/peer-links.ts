@@ -1,6 +1,6 @@
 /**
- * The links of one hub: sockets that it accepted (they hibernate) or dialled (they do not), some of them found again after a wake,
- * and, where hubs may rest, links without a socket.
+ * The transports of a hub's peer links: accepted WebSockets (which hibernate), dialled WebSockets (which do not), and
+ * links over HTTP POST for hubs that are configured to hibernate.
  */
 import type { Metrics } from "../../hub-core/common/metrics.ts";
 import { type PeerRefusal, refusePeer } from "../../hub-core/common/peer-refusal.ts";
@@ -23,13 +23,13 @@ export interface PeerLinksOptions {
   readonly ctx: DurableObjectState;
   readonly tokens: PeerTokens;
   readonly guard: ReplayGuard;
-  /** Makes an accepted token's use durable. */
+  /** Persists an accepted token's id, so that it cannot be replayed after a restart. */
   readonly remember: (claims: PeerClaims) => void;
-  /** Where a peer is and how to get there; null: nowhere that can be dialled. */
+  /** Returns the URL and transport for a peer, or null if its address cannot be dialled. */
   readonly reach: (peer: HubIdentity) => Way | null;
-  /** The way to a peer that the federation names; null: of that one nothing is known but what it says. */
+  /** Like `reach`, but by hub id. Returns null if the hub is not in the federation file. */
   readonly reachNamed: (peer: HubId) => Way | null;
-  /** Dial links without a socket, where the peer knows them. */
+  /** Use links over HTTP POST with peers that support them. */
   readonly posts: boolean;
   readonly awake: AwakeTime;
   readonly maxSockets: number;
@@ -39,35 +39,35 @@ export interface PeerLinksOptions {
   readonly emit: (event: HubEvent) => void;
 }
 
-/** Survives hibernation with its socket. */
+/** State stored with the socket, so that it survives hibernation. */
 interface Attachment {
   readonly peer: HubId;
-  /** An older build kept none. */
+  /** Missing on sockets that an older build accepted. */
   readonly proof?: PeerProof;
 }
 
 export class PeerLinks {
   readonly #o: PeerLinksOptions;
   readonly #sockets = new SocketTable<WebSocket | PostedLink>();
-  /** Links without a socket, by what names them. */
+  /** Links over HTTP POST, by session id. */
   readonly #posted = new Map<string, PostedLink>();
-  /** For each socket that this hub dialled, what ends its hold on the object. */
+  /** For each dialled socket, the function that stops counting it as awake time. */
   readonly #dialled = new Map<WebSocket | PostedLink, () => void>();
-  /** The attempt under way to each peer. */
+  /** Dials in progress, by peer. */
   readonly #dialling = new Map<HubId, AbortController>();
 
   constructor(options: PeerLinksOptions) {
     this.#o = options;
   }
 
-  /** Whose they are, of those that outlived the object's memory. */
+  /** Returns the peers whose sockets are still open after hibernation. */
   static peersOf(sockets: readonly WebSocket[]): HubId[] {
     return sockets
       .filter(({ readyState }) => readyState === WebSocket.OPEN)
       .flatMap((socket) => (socket.deserializeAttachment() as Partial<Attachment> | null)?.peer ?? []);
   }
 
-  /** A socket that outlived the object's memory is a link of the new run. */
+  /** Restores the link of a socket that survived hibernation. */
   adopt(socket: WebSocket): void {
     const attachment = socket.deserializeAttachment() as Attachment | null;
     if (attachment) this.#opened(socket, attachment.peer, "in", attachment.proof);
@@ -199,7 +199,7 @@ export class PeerLinks {
     this.#release(this.#sockets.close(link, code, reason));
   }
 
-  /** A peer that sends what is no frame at all, or one over the limit, loses its link. */
+  /** Closes the link if the peer sends a text message or an oversized frame. */
   received(socket: WebSocket, data: unknown): void {
     this.#o.metrics.count("federation_socket_messages_total");
     const open = this.#sockets.find(socket);
@@ -216,7 +216,7 @@ export class PeerLinks {
   ended(socket: WebSocket | PostedLink): void {
     const open = this.#sockets.ended(socket);
     this.#release(socket);
-    // Answering the close completes the handshake where the platform does not do it by itself.
+    // Close our side too, because the platform does not always complete the closing handshake.
     closeQuietly(socket, 1000, "");
     if (open) this.#o.emit({ kind: "link-closed", link: open.link });
   }
@@ -250,14 +250,14 @@ export class PeerLinks {
     const verified = await this.#o.tokens.verify(token, now);
     if (!verified.ok) return verified;
     const { claims } = verified;
-    // An answer is no question, and a question opens one link.
+    // A response token cannot open a link, and a dial token is valid only once.
     const isFresh = claims.answers === null && this.#o.guard.accept(claims.jti, claims.acceptableUntil, now);
     if (!isFresh) return { ok: false, reason: "replayed" };
     this.#o.remember(claims);
     return verified;
   }
 
-  /** `peer`: null when nobody can say who it was. */
+  /** `peer` is null if the caller could not be identified. */
   #refuse(reason: PeerRefusal, peer: HubId | null): void {
     refusePeer(reason, { peer }, this.#o.metrics, this.#o.log);
   }

@@ -1,7 +1,7 @@
 /**
- * How two hubs prove to each other that they are of one federation: tokens signed with the federation's key, each naming one
- * sender, one receiver and one moment. The dialler's goes in `Authorization`, the answer in the 101 response and names the token
- * it answers, so that neither can be used for another dial.
+ * Mutual authentication of hubs with short-lived tokens, signed with the federation's key and bound to one sender and
+ * one receiver. The dialler sends its token in `Authorization`. The token in the 101 response refers to the dialler's
+ * token, so neither can be reused for another dial.
  */
 import { errors, type JWTPayload, SignJWT } from "jose";
 import type { PeerRefusal } from "../../hub-core/common/peer-refusal.ts";
@@ -19,7 +19,7 @@ export interface PeerClaims extends PeerProof {
   readonly from: HubId;
   readonly to: HubId;
   readonly jti: string;
-  /** Until when a replay would otherwise pass. */
+  /** Expiry plus clock tolerance. The replay guard must remember the token until then. */
   readonly acceptableUntil: Millis;
   /** The `jti` of the token that this one answers. */
   readonly answers: string | null;
@@ -31,12 +31,12 @@ export type Verified =
 
 export interface PeerTokensOptions {
   readonly federation: string;
-  /** Newest first: see `FederationKeys`. */
+  /** Signing keys, newest first. See `FederationKeys`. */
   readonly keys: readonly string[];
   readonly self: HubId;
   readonly region: RegionId;
   readonly tier: Tier;
-  /** What the federation file says of a hub; undefined when it does not name it. */
+  /** Looks up a hub's region and tier in the federation file. */
   readonly named?: (hub: HubId) => { readonly region: RegionId; readonly tier: Tier } | undefined;
 }
 
@@ -54,7 +54,7 @@ export class PeerTokens {
     this.#keys = new FederationKeys(options.keys);
   }
 
-  /** `answers`: the `jti` of the peer's token, when this is the accepting side's proof. */
+  /** The accepting side passes the `jti` of the dialler's token as `answers`. */
   async issue(to: HubId, jti: string, now: Millis, answers?: string): Promise<IssuedToken> {
     const issuedAt = Math.floor(now / 1_000);
     const { self, region, tier, federation } = this.#options;
@@ -71,7 +71,7 @@ export class PeerTokens {
     return { token, jti };
   }
 
-  /** Good is a token of a peer of this federation, for this hub, of this minute, that says of the peer what is known of it. */
+  /** Checks the signature, issuer, audience and age, and that the peer's region and tier match the federation file. */
   async verify(token: string, now: Millis): Promise<Verified> {
     if (token.length > MAX_PEER_TOKEN_BYTES) return refused("unauthenticated");
     try {
@@ -112,7 +112,7 @@ function isTier(claim: unknown): claim is Tier | null {
   return claim === null || TIERS.some((tier) => tier === claim);
 }
 
-/** Only what is signed with the federation's key gets a reason of its own. */
+/** Only tokens with a valid signature get a specific refusal reason. */
 function reasonOf(error: errors.JOSEError): PeerRefusal {
   if (error instanceof errors.JWTExpired) return "expired";
   if (!(error instanceof errors.JWTClaimValidationFailed)) return "unauthenticated";

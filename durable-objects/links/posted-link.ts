@@ -1,7 +1,7 @@
 /**
- * A link without a socket: frames go as requests, and what the peer says in answer at once comes back with the response. A socket
- * keeps the object that dialled it awake for as long as it is open; a request does so for its round trip. The price is that
- * an end is noticed only when something is next said.
+ * A link over HTTP POST. Frames travel in request bodies, and the peer's immediate replies in the response. An outgoing
+ * WebSocket keeps the object awake while it is open, but a request does so only for one round trip. In exchange, a
+ * broken link is detected only on the next send.
  */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { AwakeTime } from "../awake-time.ts";
@@ -10,14 +10,14 @@ import { type Batch, InOrder, type PostedBatch, packBatch, unpackBatch } from ".
 import type { Dialler } from "./dial.ts";
 import type { Socket } from "./socket-table.ts";
 
-/** What a link asks for, or tells, beside its frames. */
+/** Header that opens or closes a link. */
 export const LINK_HEADER = "x-mpreg-link";
-/** Names an open link: random, and known to its two ends alone. */
+/** Header with the link's random session id, which only its two ends know. */
 export const SESSION_HEADER = "x-mpreg-session";
 
-/** Of one request, unless one frame alone has more: an edge takes 256 KiB. */
+/** Maximum frame bytes per request, below the edge's body limit of 256 KiB. A larger frame is sent alone. */
 export const MAX_POST_BYTES = 196_608;
-/** Of frames that wait for a request under way, at either end; past it the link is lost, as the peer cannot keep up. */
+/** Limit of the send queue and of the reorder buffer. Exceeding it closes the link, because the peer cannot keep up. */
 export const MAX_WAITING_BYTES = 8_388_608;
 const POST_TIMEOUT_MS: DurationMs = 10_000;
 
@@ -27,7 +27,7 @@ export interface PostedLinkOptions {
   readonly session: string;
   readonly awake: AwakeTime;
   readonly received: (frame: Uint8Array) => void;
-  /** Once, however it came about. */
+  /** Called exactly once when the link ends, for any reason. */
   readonly over: () => void;
 }
 
@@ -37,7 +37,7 @@ export class PostedLink implements Socket {
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #batches = 0;
-  /** The peer may not know yet that the link is there: until it has posted, everything waits for its request. */
+  /** On the accepting side, false until the peer's first POST. Frames are queued until then. */
   #met: boolean;
   #posting = false;
   #answering = false;
@@ -57,20 +57,20 @@ export class PostedLink implements Socket {
     void this.#post();
   }
 
-  /** What was said before still goes. */
+  /** Closes the link after sending the queued frames. */
   close(): void {
     this.#closing = true;
-    // To one who may not know of the link there is nothing to say.
+    // A peer that has never used the link needs no close message.
     if (this.#met || this.#answering) void this.#post();
     else this.#end();
   }
 
-  /** The peer has opened the link, and `begin` tells so: what is said at once is the answer. */
+  /** Accepts a link that the peer opened. Frames sent during `begin` go into the response. */
   opened(begin: () => void): Response {
     return this.#answer(begin);
   }
 
-  /** The peer has posted: what is said at once goes with the response. */
+  /** Handles a POST from the peer. Frames sent while it is processed go into the response. */
   posted(body: ArrayBuffer, headers: Headers): Response | null {
     const letter = postedBatchOf(body, headers);
     if (!letter) return null;
@@ -78,7 +78,7 @@ export class PostedLink implements Socket {
     return this.#answer(() => this.hear(letter));
   }
 
-  /** Also what the peer answered when it accepted the link. */
+  /** Delivers a batch from the peer, in sequence order. */
   hear(letter: PostedBatch): void {
     const frames = this.#inOrder.take(letter);
     for (const frame of frames ?? []) if (!this.#over) this.#o.received(frame);
@@ -89,7 +89,7 @@ export class PostedLink implements Socket {
     this.#answering = true;
     listen();
     this.#answering = false;
-    // While a request is under way the peer must still find the link: the next request closes it.
+    // Our request in flight must still find the link at the peer, so leave the close to the next request.
     const letter = { batch: this.#write(), isLast: this.#hasSaidAll && !this.#posting };
     const headers = { "content-type": "application/octet-stream", ...headersOf(letter) };
     if (letter.isLast) this.#end();
@@ -100,7 +100,7 @@ export class PostedLink implements Socket {
   async #post(): Promise<void> {
     if (this.#posting || !this.#met || !this.#hasMore) return;
     this.#posting = true;
-    // All that one step says goes together.
+    // Yield once, so that all frames of the current step go into one request.
     await Promise.resolve();
     while (this.#hasMore) {
       const letter = { batch: this.#write(), isLast: this.#hasSaidAll };
@@ -119,7 +119,7 @@ export class PostedLink implements Socket {
     return this.#closing && this.#waiting.length === 0;
   }
 
-  /** Null: the link is no more. */
+  /** Posts one batch and returns the peer's response, or null if the link has failed. */
   async #exchange(letter: PostedBatch): Promise<PostedBatch | null> {
     const { url, through, session } = this.#o;
     const headers = { authorization: `Bearer ${session}`, ...headersOf(letter) };
@@ -132,7 +132,7 @@ export class PostedLink implements Socket {
         return null;
       });
     } catch {
-      // Refused, cut or silent: as with a socket, the hub finds out why.
+      // Treat any network error like a closed socket. The hub's failure detector takes it from there.
       return null;
     }
   }

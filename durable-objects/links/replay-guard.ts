@@ -1,4 +1,4 @@
-/** A peer token opens one link. Tokens live for a minute, so this many is far more than a hub's dials. */
+/** A peer token is valid once and expires after a minute. A hub accepts far fewer dials than this in that time. */
 import type { Millis } from "../../hub-core/common/types.ts";
 
 export const MAX_REMEMBERED_TOKENS = 4_096;
@@ -6,12 +6,12 @@ export const MAX_REMEMBERED_TOKENS = 4_096;
 export class ReplayGuard {
   readonly #until: Map<string, Millis>;
 
-  /** `used`: what an earlier run accepted, by `jti`, with the end of its lifetime. */
+  /** `used` maps the `jti` of each token accepted before the restart to its expiry. */
   constructor(used: ReadonlyMap<string, Millis>) {
     this.#until = new Map(used);
   }
 
-  /** True the first time. Full of tokens that are still alive, it accepts no more: it fails closed. */
+  /** Returns true for the first use of a token. Fails closed when the table is full of unexpired tokens. */
   accept(jti: string, acceptableUntil: Millis, now: Millis): boolean {
     if (this.#until.has(jti)) return false;
     if (this.#until.size >= MAX_REMEMBERED_TOKENS) this.#prune(now);

@@ -1,9 +1,9 @@
-/** Which socket is which link: numbered here, closed once here. */
+/** Assigns link ids to sockets and ensures that each link is closed only once. */
 
 import type { HubId } from "../../hub-core/common/types.ts";
 import type { LinkId } from "../../hub-core/hub/contract.ts";
 
-/** What the table needs of a WebSocket. */
+/** The subset of `WebSocket` that the table uses. */
 export interface Socket {
   send(bytes: Uint8Array<ArrayBuffer>): void;
   close(code: number, reason: string): void;
@@ -16,7 +16,7 @@ export interface OpenLink<S extends Socket> {
   readonly socket: S;
 }
 
-/** Of a close frame, RFC 6455 §5.5.1. */
+/** Maximum length of the reason in a close frame (RFC 6455 §5.5.1). */
 const MAX_REASON_BYTES = 123;
 
 export class SocketTable<S extends Socket> {
@@ -40,7 +40,7 @@ export class SocketTable<S extends Socket> {
     return this.#bySocket.get(socket);
   }
 
-  /** False when the link is gone already, or its socket takes nothing more; the caller then reports it closed. */
+  /** Returns false if the link is unknown or the send fails. The caller then reports the link as closed. */
   send(link: LinkId, bytes: Uint8Array<ArrayBuffer>): boolean {
     const open = this.#byLink.get(link);
     if (!open) return false;
@@ -48,12 +48,12 @@ export class SocketTable<S extends Socket> {
       open.socket.send(bytes);
       return true;
     } catch {
-      // The platform throws when the socket has begun to close; its close event may come late or, after an eviction, never.
+      // `send` throws on a closing socket. Its close event may arrive late or, after an eviction, never.
       return false;
     }
   }
 
-  /** @returns its socket, unless it was closed before. */
+  /** Returns the link's socket, or undefined if the link was already closed. */
   close(link: LinkId, code: number, reason: string): S | undefined {
     const open = this.#byLink.get(link);
     if (!open) return undefined;
@@ -62,7 +62,9 @@ export class SocketTable<S extends Socket> {
     return open.socket;
   }
 
-  /** The other end, or the platform, ended it. Answers with the link the first time only: close and error may both come. */
+  /**
+   * Removes a socket that was closed remotely. Returns its link only once, because both `close` and `error` may fire.
+   */
   ended(socket: S): OpenLink<S> | undefined {
     const open = this.#bySocket.get(socket);
     if (open) this.#remove(open);
@@ -75,12 +77,12 @@ export class SocketTable<S extends Socket> {
   }
 }
 
-/** Ends a socket whatever state it is in. */
+/** Closes a socket in any state without throwing. */
 export function closeQuietly(socket: Socket, code: number, reason: string): void {
   try {
     socket.close(code, truncate(reason));
   } catch {
-    // Closed already by the other end: what was wanted.
+    // The peer has already closed the socket.
   }
 }
 

@@ -1,4 +1,4 @@
-/** One JSON object per line, filtered by level; what a fault could repeat without end is thinned out. */
+/** Structured logging: one JSON object per line, filtered by level and rate-limited per event. */
 import {
   LOG_LEVELS,
   type Log,
@@ -10,7 +10,7 @@ import type { RecentLines } from "./recent-lines.ts";
 import { redacted } from "./redacted.ts";
 import { Throttle } from "./throttle.ts";
 
-/** On every line. */
+/** Fields included in every log line. */
 export interface LogContext extends LogFields {
   /** A hub's id; an edge is `edge/<region>`. */
   readonly node_id: string;
@@ -18,7 +18,7 @@ export interface LogContext extends LogFields {
   readonly hub_tier: string;
 }
 
-/** Whoever keeps the log has every change; how many there can be is limited where they are asked for. */
+/** Audit events are never filtered or throttled. The API's rate limits bound their volume. */
 const NEVER_LEFT_OUT: LogEvent = "change_made";
 
 interface Sink {
@@ -27,7 +27,7 @@ interface Sink {
   readonly throttle: Throttle;
 }
 
-/** A field of the same name as one of the line's own is kept under `field_<name>`. */
+/** A field whose name collides with a standard field is logged as `field_<name>`. */
 export function jsonLog(minimum: LogLevel, context: LogContext, { write, now, throttle }: Sink): Log {
   return (level, event, fields = {}) => {
     const isKept = event === NEVER_LEFT_OUT;
@@ -58,7 +58,7 @@ export function consoleLog(minimum: LogLevel, context: LogContext, recent?: Rece
   return jsonLog(minimum, context, { ...CONSOLE, write });
 }
 
-/** `MPREG_LOG_LEVEL` of the deployment, in any letter case, wins over the federation file; a word that is no level is ignored. */
+/** `MPREG_LOG_LEVEL` (case-insensitive) overrides the federation file. An invalid value is ignored. */
 export function logLevelOf(variable: string | undefined, configured: LogLevel = "info"): LogLevel {
   return LOG_LEVELS.find((level) => level === variable?.trim().toLowerCase()) ?? configured;
 }

@@ -1,4 +1,4 @@
-/** So many lines of one event within a span; the first after it tells how many were left out. */
+/** Maximum lines per event and time span. The first line of the next span reports how many were suppressed. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
 export const LINES_PER_SPAN = 100;
@@ -14,7 +14,7 @@ interface Span {
 export class Throttle {
   readonly #spans = new Map<string, Span>();
 
-  /** Null: leave the line out. */
+  /** Returns null if the line must be suppressed. */
   admit(key: string, now: Millis): { readonly suppressed: number } | null {
     const span = this.#spans.get(key);
     if (span && now < span.until) {

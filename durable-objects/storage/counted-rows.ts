@@ -1,6 +1,6 @@
-/** A database that counts the rows that each statement writes, those of indexes included: the platform bills by it. */
+/** Wraps the database to count written rows, including index rows, because the platform bills per row. */
 
-/** What drizzle and the migrator use of an object's storage. */
+/** The subset of the object's storage that drizzle and the migrator use. */
 type Database = Pick<DurableObjectStorage, "transactionSync"> & {
   readonly sql: Pick<DurableObjectStorage["sql"], "exec">;
 };
@@ -18,7 +18,7 @@ export class CountedRows {
       sql: {
         exec: (query, ...bindings) => {
           const cursor = storage.sql.exec(query, ...bindings);
-          // What writes and answers nothing has run by now.
+          // A write without a result set has already completed, so its count is final.
           if (cursor.rowsWritten > 0) this.#tell(cursor.rowsWritten);
           return cursor as never;
         },
@@ -26,7 +26,7 @@ export class CountedRows {
     };
   }
 
-  /** Told at once of those before. */
+  /** Sets the listener and immediately reports the rows written so far. */
   tell(written: (rows: number) => void): void {
     written(this.#before);
     this.#tell = written;

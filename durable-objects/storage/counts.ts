@@ -1,6 +1,6 @@
 /**
- * One row: what the hub had counted by then. No migration makes this table: builds from before it start on no database with a
- * migration that they do not know.
+ * A single row with the hub's saved metric counters. The table is created outside the migrations, because older builds
+ * refuse to open a database with an unknown migration.
  */
 import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
 import type { Counts } from "../../hub-core/common/metrics.ts";

@@ -1,14 +1,14 @@
-/** Brings an object's tables to the newest shape, synchronously, each migration whole or not at all. */
+/** Migrates an object's database synchronously, with one transaction per migration. */
 
 export interface Migration {
   readonly tag: string;
-  /** As drizzle-kit writes it: statements with `--> statement-breakpoint` between them. */
+  /** Statements separated by `--> statement-breakpoint`, the format of drizzle-kit. */
   readonly sql: string;
-  /** Builds from before it cannot use the tables any more: something went, or means something else. */
+  /** Set if the migration removes or redefines data that older builds need. */
   readonly breaksOlderBuilds?: true;
 }
 
-/** What the migrator needs of `DurableObjectStorage`. */
+/** The subset of `DurableObjectStorage` that the migrator uses. */
 export interface SqlDatabase {
   readonly sql: { exec(query: string, ...bindings: (string | number)[]): { toArray(): Record<string, unknown>[] } };
   transactionSync<T>(closure: () => T): T;
@@ -19,9 +19,9 @@ export class MigrationError extends Error {
 }
 
 /**
- * Applies what is missing and returns the tags applied. What a newer build has added stays, and is nothing to this one, so that a
- * deploy can be rolled back. Throws `MigrationError` when a statement fails (that migration leaves no trace) or when a newer build
- * has said that older ones cannot use the tables.
+ * Applies the missing migrations and returns their tags. Migrations of a newer build are ignored, so that a deploy can
+ * be rolled back. Throws `MigrationError` if a statement fails (that migration is rolled back) or if an unknown
+ * migration was marked `breaksOlderBuilds`.
  */
 export function migrate(database: SqlDatabase, migrations: readonly Migration[], now: number): string[] {
   database.sql.exec(

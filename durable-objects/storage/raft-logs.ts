@@ -1,4 +1,4 @@
-/** Consensus on disk: of each group the vote, the entries, and the newest snapshot in parts. */
+/** Stores each group's Raft state: the vote, the log entries and the latest snapshot. */
 import { and, asc, type Column, eq, gte, lte, type SQL, sql } from "drizzle-orm";
 import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
 import type { StoredVote, StoredWrite } from "../../hub-core/common/outbox.ts";
@@ -6,7 +6,7 @@ import { type GroupId, unreachable } from "../../hub-core/common/types.ts";
 import type { StoredLog } from "../../hub-core/hub/contract.ts";
 import { raftEntries, raftSnapshots, raftVotes } from "./schema.ts";
 
-/** A row, with all its values, holds 2 MB at most. */
+/** Snapshots are split into parts, because the platform limits a row to 2 MB. */
 const PART_BYTES = 1_048_576;
 
 type RaftWrite = Extract<StoredWrite, { table: `raft-${string}` }>;
@@ -55,7 +55,7 @@ export class RaftLogs {
     );
   }
 
-  /** Within the transaction of the caller: a snapshot takes several statements. */
+  /** Must run inside the caller's transaction, because storing a snapshot takes several statements. */
   apply(write: RaftWrite): void {
     switch (write.table) {
       case "raft-vote":

@@ -1,23 +1,24 @@
 /**
- * Whether there is room for what a hub is to store. A transaction that does not fit cannot be caught: its commit comes after the
- * event, and when it fails, the runtime resets the object (workerd, `ActorSqlite::startImplicitTxn`). So the hub finds out before.
+ * Detects a storage shortage before a write. A failed commit cannot be caught, because it happens after the event and
+ * resets the object (workerd, `ActorSqlite::startImplicitTxn`).
  *
- * On the platform an object has its own limit. The open-source runtime has the limit of the disk. There, whoever runs the hub keeps a
- * file as a reserve (`infra/local/disk-reserve.ts`). While that file is empty, the disk is full, and hubs live on what it gave free.
+ * On Cloudflare each object has a size limit. When self-hosted, the disk is the limit, and the supervisor keeps a
+ * reserve file (`infra/local/disk-reserve.ts`). An empty reserve file means that the disk is full and that the hubs are
+ * using the space it released.
  */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import { withDeadline } from "../deadline.ts";
 
-/** Of one object: developers.cloudflare.com/durable-objects/platform/limits. */
+/** Storage limit per Durable Object (developers.cloudflare.com/durable-objects/platform/limits). */
 const MAX_DATABASE_BYTES = 10_000_000_000;
 const FULL_FROM = 0.95 * MAX_DATABASE_BYTES;
 
 const RESERVE = "http://disk/reserve";
 const PROBE = "http://disk/probe";
-/** More than most transactions take. */
+/** Size of the test write, which is larger than most transactions. */
 const PROBE_BYTES = 262_144;
 const LOOK_AGAIN_MS: DurationMs = 100;
-/** Writes wait for the answer. */
+/** Timeout of the disk probe. It is short because writes wait for the result. */
 const ANSWERS_WITHIN_MS: DurationMs = 1_000;
 
 export interface RoomOptions {
@@ -35,7 +36,7 @@ export class Room {
     this.#o = options;
   }
 
-  /** Why there is none; null: there is room, as far as anyone can tell. */
+  /** Returns a description of the storage shortage, or null if none was detected. */
   shortage(): Promise<string | null> {
     const { databaseBytes, disk, now } = this.#o;
     if (databaseBytes() > FULL_FROM)
@@ -61,11 +62,11 @@ async function isFull(disk: NonNullable<RoomOptions["disk"]>, signal: AbortSigna
     const reserve = await disk.fetch(RESERVE, { method: "HEAD", signal });
     if (reserve.ok && reserve.headers.get("content-length") === "0") return true;
     if (await isWritten(PROBE, new Uint8Array(PROBE_BYTES))) return false;
-    // Not later: the next thing that a hub must store may not fit.
+    // Release the reserve immediately, because the hub's next write may not fit.
     if (reserve.ok) await isWritten(RESERVE, new Uint8Array(0));
     return true;
   } catch {
-    // The directory cannot be asked. That says nothing of the disk.
+    // A failure to reach the disk service does not mean that the disk is full.
     return false;
   }
 }

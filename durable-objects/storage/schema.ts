@@ -1,34 +1,34 @@
-/** What a hub must find again after an eviction. All else is rebuilt from its peers. */
+/** Tables for the state that must survive an eviction. A hub rebuilds everything else from its peers. */
 import { customType, integer, primaryKey, sqliteTable, text } from "drizzle-orm/sqlite-core";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import type { StoredOutcome } from "../../hub-core/common/outbox.ts";
 import type { HubIdentity } from "../../hub-core/common/types.ts";
 
-/** The stock blob column wants Node's Buffer, which the platform has only in compatibility mode. */
+/** Drizzle's blob column needs Node's Buffer, which the platform offers only in compatibility mode. */
 const bytes = customType<{ data: Uint8Array; driverData: ArrayBuffer | Uint8Array }>({
   dataType: () => "blob",
   toDriver: (value) => value,
   fromDriver: (value) => new Uint8Array(value),
 });
 
-/** The stock JSON column rounds numbers that a cluster's metadata may have. */
+/** Drizzle's JSON column would round high-precision numbers in a cluster's metadata. */
 const outcomeJson = customType<{ data: StoredOutcome; driverData: string }>({
   dataType: () => "text",
   toDriver: (value) => JSON.stringify(value),
   fromDriver: (text) => parseExactly(text) as unknown as StoredOutcome,
 });
 
-/** One row. */
+/** This table has a single row. */
 export const identity = sqliteTable("identity", {
   id: integer().primaryKey(),
   incarnation: integer().notNull(),
   seqCeiling: integer("seq_ceiling").notNull(),
   firstStartedAt: integer("first_started_at").notNull(),
-  /** 0: of before there were replica numbers; the hub draws one. */
+  /** 0 in rows that predate replica ids. The hub then generates one. */
   replica: integer().notNull().default(0),
 });
 
-/** The hub's own log: encoded rumors by key. */
+/** The gossip records that this hub has published, encoded and indexed by key. */
 export const records = sqliteTable("records", {
   key: text().primaryKey(),
   bytes: bytes().notNull(),
@@ -39,25 +39,25 @@ export const peers = sqliteTable("peers", {
   identity: text({ mode: "json" }).$type<HubIdentity>().notNull(),
 });
 
-/** First answers of writes, by Idempotency-Key: a retry after a crash is still one. */
+/** Responses to writes, by Idempotency-Key, so that a retry is recognized after a crash. */
 export const outcomes = sqliteTable("outcomes", {
   key: text().primaryKey(),
   outcome: outcomeJson().notNull(),
 });
 
-/** Peer tokens that were accepted and have not expired: a restart must not make them good again. */
+/** Accepted peer tokens that have not expired. They are stored to prevent a replay after a restart. */
 export const usedTokens = sqliteTable("used_tokens", {
   jti: text().primaryKey(),
   expiresAt: integer("expires_at").notNull(),
 });
 
-/** Of consensus, by group: what Raft must find again (Raft figure 2). Without its row here a group has no log. */
+/** Persistent Raft state per group (Raft paper, figure 2). A group without a row here has no log. */
 export const raftVotes = sqliteTable("raft_votes", {
   group: text("group_id").primaryKey(),
   lineage: integer().notNull(),
   term: integer().notNull(),
   votedFor: text("voted_for"),
-  /** 0: nobody has the vote, or it was given before votes named replicas. */
+  /** 0 if no vote was cast, or if the vote predates replica ids. */
   votedReplica: integer("voted_replica").notNull().default(0),
 });
 
@@ -67,13 +67,13 @@ export const raftEntries = sqliteTable(
     group: text("group_id").notNull(),
     index: integer("entry_index").notNull(),
     bytes: bytes().notNull(),
-    /** Up to where the log was known to be committed when this was written. */
+    /** The commit index at the time this entry was written. */
     commit: integer("commit_index").notNull().default(0),
   },
   (table) => [primaryKey({ columns: [table.group, table.index] })],
 );
 
-/** The newest snapshot in parts, as a row holds 2 MB at most. */
+/** The latest snapshot, split into parts because the platform limits a row to 2 MB. */
 export const raftSnapshots = sqliteTable(
   "raft_snapshots",
   {

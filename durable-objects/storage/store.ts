@@ -1,4 +1,4 @@
-/** The hub's tables: read whole at the start, written in one transaction per step. */
+/** The hub's storage. It is read completely at startup and written in one transaction per step. */
 import { eq, gt, lte } from "drizzle-orm";
 import { type DrizzleSqliteDODatabase, drizzle } from "drizzle-orm/durable-sqlite";
 import type { StoredIdentity, StoredWrite } from "../../hub-core/common/outbox.ts";
@@ -11,7 +11,7 @@ import { migrate } from "./migrator.ts";
 import { RaftLogs } from "./raft-logs.ts";
 import { identity, outcomes, peers, records, usedTokens } from "./schema.ts";
 
-/** Of tables that hold one. */
+/** Primary key in single-row tables. */
 const ONLY_ROW = 1;
 
 export class Store {
@@ -59,7 +59,7 @@ export class Store {
     };
   }
 
-  /** All of them or none. */
+  /** Applies the writes atomically. */
   write(writes: readonly StoredWrite[]): void {
     this.#storage.transactionSync(() => {
       for (const write of writes) this.#apply(write);

@@ -1,15 +1,15 @@
-/** Runs a hub's timers on the object's two clocks. */
+/** Implements a hub's timers with `setTimeout` and the Durable Object alarm. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import { type DueTimer, TimerTable } from "./timer-table.ts";
 import { planWake } from "./wake-plan.ts";
 
-/** What it needs of the platform. */
+/** The platform functions that `HubTimers` uses. */
 export interface Clocks {
   now(): Millis;
   setAlarm(at: Millis): void;
-  /** Calls back after at least `delayMs`; the answer cancels. */
+  /** Calls `callback` after at least `delayMs`. Returns a function that cancels the call. */
   after(delayMs: number, callback: () => void): () => void;
-  /** How long the object may be idle as things stand; 0: it is awake anyway. */
+  /** How long the object may currently hibernate; 0 if it stays awake. */
   restMs(): DurationMs;
   isWorking(): boolean;
 }
@@ -21,14 +21,14 @@ export class HubTimers {
   #armedAt: Millis | null;
   #memory: { readonly at: Millis; readonly cancel: () => void } | null = null;
 
-  /** `armedAt`: when the alarm that an earlier run left behind will ring. */
+  /** `armedAt` is the time of the alarm that was set before this start, if any. */
   constructor(clocks: Clocks, armedAt: Millis | null, fire: (due: readonly DueTimer[]) => void) {
     this.#clocks = clocks;
     this.#armedAt = armedAt;
     this.#fire = fire;
   }
 
-  /** Call `replan` once after a batch of settings. */
+  /** Call `replan` once after a batch of `set` calls. */
   set(timer: string, at: Millis, token: number): void {
     this.#table.set(timer, at, token);
   }
@@ -46,7 +46,7 @@ export class HubTimers {
     this.#memory = memoryAt === null ? null : this.#arm(memoryAt);
   }
 
-  /** The platform's alarm rang: late, early or twice is all the same. */
+  /** Handles the platform's alarm. Late, early and duplicate alarms are harmless. */
   rang(): void {
     this.#armedAt = null;
     this.#run();

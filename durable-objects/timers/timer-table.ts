@@ -1,4 +1,4 @@
-/** One name, one time: the newest setting of a timer replaces the earlier one. */
+/** Named timers. Setting a timer again replaces its deadline. */
 import type { Millis } from "../../hub-core/common/types.ts";
 
 export interface DueTimer {
@@ -6,7 +6,7 @@ export interface DueTimer {
   readonly token: number;
 }
 
-/** A hub names its timers from a closed set, one or two per machine; more is a defect, and is refused loudly. */
+/** A hub uses one or two timers per state machine. Exceeding this limit indicates a bug and throws. */
 export const MAX_TIMERS = 256;
 
 export class TimerTable {
@@ -23,14 +23,14 @@ export class TimerTable {
     this.#timers.set(timer, { at, token });
   }
 
-  /** When the earliest is due; infinity when there is none. */
+  /** Deadline of the earliest timer, or Infinity if there is none. */
   get earliest(): Millis {
     let earliest = Number.POSITIVE_INFINITY;
     for (const { at } of this.#timers.values()) earliest = Math.min(earliest, at);
     return earliest;
   }
 
-  /** Takes out what is due, earliest first, equal times by name. */
+  /** Removes and returns the due timers, ordered by deadline and then by name. */
   takeDue(now: Millis): DueTimer[] {
     const due = [...this.#timers].filter(([, { at }]) => at <= now);
     due.sort(([a, x], [b, y]) => x.at - y.at || (a < b ? -1 : 1));

@@ -1,19 +1,22 @@
 /**
- * Which of the two clocks wakes the object. A timer in memory is free but dies with the object, and keeps it awake, which is
- * billed; the alarm survives, and each setting of it is billed as a row written.
+ * Chooses between an in-memory timer and the alarm. An in-memory timer is lost on eviction and keeps the object awake,
+ * which is billed. The alarm survives eviction, but setting it is billed as a written row.
  *
- * An object that is awake anyway runs its timers in memory, with the alarm behind them as the safety net. One that may rest leaves
- * them to the alarm, unless waiting costs less than an alarm would.
+ * An object that stays awake uses in-memory timers, with the alarm as a fallback. An object that may hibernate uses the
+ * alarm, unless the wait is so short that staying awake is cheaper.
  */
 import { Beat } from "../../hub-core/common/beat.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
-/** Of an object that is awake anyway: so much later at most it is back, should it be thrown out of memory. */
+/** Delay of the fallback alarm, which restarts an always-awake object after an eviction. */
 export const SAFETY_NET_MS: DurationMs = 60_000;
 
-/** An alarm and its ringing cost as much as this long in memory: a row (1 USD a million) and a request (0.15), against 12.50 a million GB-s. */
+/**
+ * Staying awake for this long (12.50 USD per million GB-s) costs as much as one alarm, which is billed as a written row
+ * (1 USD per million) and a request (0.15 USD per million).
+ */
 export const NEAR_MS: DurationMs = 750;
-/** An alarm that is set already and late by no more than this will do. */
+/** An existing alarm is kept if it fires at most this much too late. */
 export const LATE_MS: DurationMs = 1_000;
 
 export interface WakePlan {
@@ -23,15 +26,14 @@ export interface WakePlan {
   readonly alarmAt: Millis | null;
 }
 
-/** What there is to wake for. */
 export interface WakeNeeds {
-  /** When the first timer is due; infinity: there is none. */
+  /** Deadline of the earliest timer, or Infinity if there is none. */
   readonly earliest: Millis;
-  /** When the alarm will ring; null: it is not set. */
+  /** Time of the current alarm, or null if none is set. */
   readonly armedAt: Millis | null;
-  /** The longest that the object may be idle; 0: it is awake anyway. */
+  /** How long the object may hibernate; 0 if it stays awake. */
   readonly restMs: DurationMs;
-  /** Requests are under way, for which the object is awake anyway for a moment. */
+  /** True while requests in flight keep the object awake. */
   readonly isWorking: boolean;
 }
 
@@ -51,7 +53,8 @@ function awake({ earliest, armedAt }: WakeNeeds, now: Millis): WakePlan {
 function resting({ earliest, armedAt, restMs, isWorking }: WakeNeeds, now: Millis): WakePlan {
   if (armedAt !== null && armedAt <= earliest) return { memoryAt: null, alarmAt: null };
   const isNear = earliest <= now + (isWorking ? restMs : NEAR_MS);
-  // On a beat, or each alarm would ring as much before its beat as the last one did, and the object would wait that long in memory.
+  // Align the alarm with a tick. Otherwise every alarm would fire early, and the object would stay awake until the
+  // tick.
   const wanted = isNear ? new Beat(restMs).from(now + NEAR_MS + 1) : Math.min(earliest, now + restMs);
   return {
     memoryAt: isNear ? earliest : null,
