@@ -1,4 +1,4 @@
-/** From what an edge asks to what goes into the log, and from the state to what it is told. */
+/** Converts client requests into log operations, and the group's state into replies. */
 import { answered, type Reply } from "../common/problem.ts";
 import { hash32 } from "../common/random.ts";
 import { inMillionths } from "../common/required-votes.ts";
@@ -43,13 +43,13 @@ export function isWrite(request: ConsensusRequest): request is WriteRequest {
   return writes.has(request.kind);
 }
 
-/** What only the hub knows. */
+/** Hub-local inputs needed to turn a request into an operation. */
 export interface Naming {
-  /** A name that nothing else has. */
+  /** Generates a unique id with the given prefix. */
   readonly fresh: (prefix: string) => string;
   readonly self: string;
   readonly proposalTimeoutMs: number;
-  /** Pending at most, for one of this key to be taken. */
+  /** Limit on the group's pending proposals that applies to a new proposal for `key`. */
   readonly maxProposals: (key: string) => number;
 }
 
@@ -94,7 +94,10 @@ export function operationOf(request: WriteRequest, naming: Naming): Operation {
   }
 }
 
-/** What a request asks for, without the names that each attempt draws afresh. */
+/**
+ * Returns the Idempotency-Key and a fingerprint of the request. The fingerprint excludes generated ids, which differ
+ * between retries.
+ */
 export function idempotencyOf(request: WriteRequest): Command["idempotency"] {
   const key = "idempotencyKey" in request ? request.idempotencyKey : undefined;
   if (key === undefined) return null;
@@ -103,7 +106,10 @@ export function idempotencyOf(request: WriteRequest): Command["idempotency"] {
   return { key, request: `${hash32(text).toString(16)}${hash32(text, 1).toString(16)}${text.length.toString(16)}` };
 }
 
-/** Every name in it, at any depth: `JSON.stringify` leaves out, and orders by, what such a list says. */
+/**
+ * Collects the property names at every depth. Passed to `JSON.stringify` as a sorted list, they give a canonical key
+ * order.
+ */
 function flatten(value: unknown, names: Record<string, true> = {}): Record<string, true> {
   if (typeof value !== "object" || value === null) return names;
   for (const [name, inner] of Object.entries(value)) {
@@ -113,7 +119,7 @@ function flatten(value: unknown, names: Record<string, true> = {}): Record<strin
   return names;
 }
 
-/** Stored replies leave out what the request said: it need not be in every hub's memory. */
+/** Adds the user's value to a reply. Stored replies omit it to save memory on every replica. */
 export function completed(request: WriteRequest, reply: Reply, state: GroupState): Reply {
   switch (request.kind) {
     case "proposal-create":

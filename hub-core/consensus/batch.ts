@@ -1,11 +1,14 @@
-/** How many commands go into one entry, or into one message: by number, and by bytes, for an entry is stored as one row. */
+/**
+ * A batch of commands for one log entry or message. It is limited by count and by size, because an entry is stored as
+ * one SQLite row.
+ */
 import type { Command } from "../wire/log.ts";
 
 export const MAX_BATCH = 256;
-/** Well below what an entry may be (`ENTRY_BYTES`), also when relayed. One command alone always fits. */
+/** Batch size limit. It stays well below `ENTRY_BYTES` to leave room for relaying. A single command always fits. */
 export const BATCH_BYTES = 393_216;
 
-/** What is not text, at most. */
+/** Upper bound on the encoded size of a command's non-string fields. */
 const REST_BYTES = 1_024;
 const UTF8_BYTES_PER_UNIT = 3;
 
@@ -13,7 +16,7 @@ export class Batch {
   readonly commands: Command[] = [];
   #bytes = 0;
 
-  /** False: it is full. */
+  /** Returns false if the batch is full. */
   add(command: Command): boolean {
     const bytes = bytesAtMost(command);
     const fits = this.commands.length < MAX_BATCH && this.#bytes + bytes <= BATCH_BYTES;

@@ -1,4 +1,4 @@
-/** A disk and an outbox, for one replica in a test. */
+/** A fake disk and outbox for testing one replica. */
 import type { Notice, StoredLog, StoredVote, StoredWrite } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import type { GroupId, HubId } from "../common/types.ts";
@@ -25,12 +25,12 @@ export function votersOf(voters: readonly HubId[], parts: ConfigurationParts = {
   return { voters: each(voters), outgoing: outgoing && each(outgoing), learners: each(learners), threshold };
 }
 
-/** As SQLite keeps it: what is written replaces what was. */
+/** In-memory storage that behaves like the SQLite tables: a write replaces the existing row. */
 export class Disk {
   vote: StoredVote = { lineage: 0, term: 0, votedFor: null };
   snapshot: Uint8Array | null = null;
   readonly entries = new Map<number, Uint8Array>();
-  /** With which each entry was written. */
+  /** The commit index stored with each entry. */
   readonly commits = new Map<number, number>();
 
   write(write: StoredWrite): void {
@@ -72,17 +72,17 @@ export class Disk {
 
 export interface LogSetup {
   readonly configuration: Configuration;
-  /** Of the entries from 1 on, as in the figures of the paper. */
+  /** Terms of the entries from index 1, as in the figures of the Raft paper. */
   readonly terms?: readonly number[];
   readonly term?: number;
-  /** Its first replica. */
+  /** The vote goes to replica 1 of this hub. */
   readonly votedFor?: HubId | null;
   readonly at?: number;
-  /** Of the state before the first entry. */
+  /** Encoded state before the first entry. */
   readonly data?: Uint8Array;
 }
 
-/** A disk with a log of empty entries; the configuration stands before the first, in a snapshot of nothing. */
+/** Creates a disk with a log of no-op entries. The configuration is in a snapshot at index 0. */
 export function diskWith(setup: LogSetup): Disk {
   const {
     configuration,
@@ -118,7 +118,7 @@ export class TestOutbox implements ConsensusOutbox {
   readonly disk: Disk;
   readonly sent: Sent[] = [];
   readonly written: StoredWrite[] = [];
-  /** Written after something was sent in the same step. */
+  /** Writes that were persisted after a message had been sent in the same step. */
   readonly late: StoredWrite[] = [];
   readonly logged: string[] = [];
   readonly replies = new Map<string, Reply>();
@@ -165,7 +165,7 @@ export class TestOutbox implements ConsensusOutbox {
     this.replies.set(id, reply);
   }
 
-  /** What was sent since it was last asked. */
+  /** Returns the messages sent since the last call. */
   take(): Sent[] {
     return this.sent.splice(0);
   }

@@ -1,6 +1,6 @@
 /**
- * Consensus of one group on one hub: Raft, the state that its log builds, the clients that wait for it, and the duties of a
- * leader and of a voter. A hub that is no replica of the group yet waits for its leader to find it.
+ * Consensus for one group on one hub. Combines Raft, the replicated state machine, waiting client requests and
+ * background maintenance. A hub that is not yet a replica of the group waits for the leader to add it.
  */
 import type { Metrics } from "../common/metrics.ts";
 import type { Outbox, StoredLog } from "../common/outbox.ts";
@@ -34,24 +34,27 @@ import { revisionUnknown, Watchers } from "./watchers.ts";
 import { noQuorum } from "./writers.ts";
 
 export interface ConsensusConfig {
-  /** 0…1 */
+  /** Fraction of the voters that must agree, from 0 to 1. */
   readonly threshold: number;
   readonly proposalTimeoutMs: DurationMs;
-  /** Pending at most, for a proposal of this key to be taken. */
+  /** Limit on the group's pending proposals that applies to a new proposal for `key`. */
   readonly maxProposals: (key: string) => number;
 }
 
 export interface ConsensusOptions {
   readonly group: GroupId;
   readonly self: HubId;
-  /** The configured coordinator. */
+  /** The group's configured coordinator, which bootstraps the group and is its preferred leader. */
   readonly parent: HubId;
-  /** Hubs that configuration names in the group, this one included. */
+  /** The configured members of the group, including this hub. */
   readonly expected: readonly HubId[];
   readonly replica: number;
   readonly incarnation: number;
   readonly stored: StoredLog | undefined;
-  /** False for a hub that has lost its storage: the group may have a log that no other hub has told it of. */
+  /**
+   * Whether this hub may bootstrap the group. False after it lost its storage, because a log may already exist on other
+   * hubs.
+   */
   readonly mayFound?: boolean;
   readonly state: GroupState;
   readonly config: ConsensusConfig;
@@ -63,7 +66,7 @@ export interface ConsensusOptions {
 
 export interface ConsensusOutbox extends Outbox {
   reply(id: string, reply: Reply): void;
-  /** `traceparent` of the request that is being taken up. */
+  /** `traceparent` of the request being handled. */
   readonly trace?: string | null;
 }
 
@@ -72,9 +75,9 @@ export interface GroupLeader {
   readonly term: number;
 }
 
-/** Whoever says that has this replica in its configuration. */
+/** Message kinds that prove that the sender has this replica in its Raft configuration. */
 const INVITES: ReadonlySet<ConsensusMessage["kind"]> = new Set(["raft-append", "raft-snapshot", "raft-vote"]);
-/** What was sent to a leader and is not answered is sent again: well within the time-out of a proposal. */
+/** Longest wait before an unanswered request to the leader is retried. It is well below the proposal timeout. */
 const MAX_RETRY_MS: DurationMs = 4_000;
 
 export class Consensus {
@@ -94,7 +97,7 @@ export class Consensus {
   #replies: ConsensusOutbox | null = null;
 
   constructor(options: ConsensusOptions) {
-    // The stored log may take megabytes, and is not read again.
+    // Drop the reference to the stored log, which can take megabytes and is only needed here.
     this.options = { ...options, stored: undefined };
     this.group = options.group;
     this.state = options.state;
@@ -116,17 +119,17 @@ export class Consensus {
     return this.replication.raft;
   }
 
-  /** This run of the hub has been in touch with the group. */
+  /** True once this hub has seen a leader since it started. */
   get hasKnownLeader(): boolean {
     return this.#known !== null;
   }
 
-  /** Of the log that this hub has of the group; 0: none yet. */
+  /** Id of the group log that this hub replicates, or 0 if it has none yet. */
   get lineage(): number {
     return this.raft.state.lineage;
   }
 
-  /** Whom this replica takes for the coordinator; null while there is none. */
+  /** The current leader and term as this replica sees them, or null if no leader is known. */
   get led(): GroupLeader | null {
     const { leader, term } = this.raft.state;
     return leader === null ? null : { leader, term };
@@ -166,26 +169,26 @@ export class Consensus {
     this.settle(now, out);
   }
 
-  /** Membership takes it for dead, or not any more; or its link has just closed. */
+  /** Records whether `hubId` is suspected to be down (by membership, or because its link closed). */
   doubt(hubId: HubId, doubted: boolean, now: Millis, out: ConsensusOutbox): void {
     if (!doubted) this.#startupLiveness.met(hubId);
     this.raft.doubt(hubId, doubted, now, out);
     this.settle(now, out);
   }
 
-  /** It is there, and may not know who leads. */
+  /** Called when a peer becomes reachable. A leader sends it an append, because the peer may not know the leader. */
   met(hubId: HubId, now: Millis, out: ConsensusOutbox): void {
     this.raft.leadership?.remind(hubId, now, out);
     this.settle(now, out);
   }
 
-  /** The members or what is known of them may have changed. */
+  /** Called when the group's members or their records may have changed. */
   rosterChanged(now: Millis, out: ConsensusOutbox): void {
     this.#maintenance.rosterChanged();
     this.settle(now, out);
   }
 
-  /** Those of one step go into the log together: `settle` follows the last of them. */
+  /** Queues a request. Call `settle` after the last request of a step, so that its writes are batched. */
   request(id: string, request: GroupRequest, now: Millis, out: ConsensusOutbox): void {
     this.#begin(now, out);
     const finish = (reply: Reply): void => out.reply(id, reply);
@@ -197,7 +200,7 @@ export class Consensus {
   tick(now: Millis, out: ConsensusOutbox): void {
     this.#begin(now, out);
     const missed = this.#startupLiveness.missed(now);
-    // A leader hears its followers, or doubts itself.
+    // A leader skips this, because check-quorum already detects silent followers.
     if (!this.raft.leadership) for (const hubId of missed) this.raft.doubt(hubId, true, now, out);
     if (this.raft.nextDeadline() <= now) this.raft.tick(now, out);
     const quorum = this.raft.quorum(now);
@@ -219,28 +222,28 @@ export class Consensus {
     );
   }
 
-  /** Leadership goes to another voter that has caught up, as soon as there is one, and again should this hub be elected. */
+  /** Transfers leadership to another voter as soon as one has caught up, and again whenever this hub is re-elected. */
   handOver(now: Millis, out: ConsensusOutbox): void {
     this.#maintenance.handOver(now, out);
     this.settle(now, out);
   }
 
-  /** Takes a hand-over back. */
+  /** Cancels `handOver`, so that this hub may lead again. */
   mayLead(): void {
     this.#maintenance.takeBack();
   }
 
-  /** Clients that wait for the group to agree. */
+  /** Number of pending writes and linearizable reads. */
   get inFlight(): number {
     return this.#forwarding.writers.waiting + this.#reading.readers.waiting;
   }
 
-  /** Of a hub that drains: whether another is about to take over its part. */
+  /** True while the group still needs this draining hub as a leader or voter, until another hub has taken over. */
   get isMissed(): boolean {
     return this.#maintenance.isMissed;
   }
 
-  /** Who waits for a change is told that there is none: it may go on waiting at another hub. */
+  /** Ends all long polls with an empty result, so that their clients can continue at another hub. */
   dismissWatchers(now: Millis, out: ConsensusOutbox): void {
     this.#begin(now, out);
     this.#watchers.expire(Number.POSITIVE_INFINITY);
@@ -251,12 +254,12 @@ export class Consensus {
     return statusOf(this, now);
   }
 
-  /** A command of this hub itself. */
+  /** Submits an internal command, such as this hub's vote or an expiry. */
   propose(operation: Command["operation"], deadline: Millis, finish: (reply: Reply) => void): void {
     this.#forwarding.writers.submit({ operation, idempotency: null, deadline, finish });
   }
 
-  /** All that follows from an event, until nothing more does. */
+  /** Applies committed entries and advances pending requests until a pass makes no progress. */
   settle(now: Millis, out: ConsensusOutbox): void {
     this.#begin(now, out);
     for (;;) {
@@ -287,7 +290,7 @@ export class Consensus {
     this.#replies = out;
   }
 
-  /** Answers come in a later step, through the outbox of that step. */
+  /** Returns a callback that replies to request `id` through the outbox of whichever step completes it. */
   #later(id: string): (reply: Reply) => void {
     return (reply) => this.#replies?.reply(id, reply);
   }
@@ -350,14 +353,20 @@ export class Consensus {
     this.#reading.readers.submit({ answer, deadline, finish: this.#later(id) });
   }
 
-  /** Of what was in the log when this run began, and may be committed, it cannot be said that it is not there. */
+  /**
+   * After a restart, entries at the tail of the log may be committed without this hub knowing, so a stale read must not
+   * answer 404.
+   */
   #asFarAsKnown(reply: Reply, now: Millis): Reply {
     const { unsettled } = this.raft.state;
     if (reply.ok || reply.problem.status !== 404 || unsettled === 0) return reply;
     return cannotTell(this.group, unsettled, this.raft.quorum(now));
   }
 
-  /** A revision that this hub has not reached is to come, or of a log that is no more: the group can tell. */
+  /**
+   * Starts a watch. If `since` is ahead of this replica, a linearizable read determines whether the replica lags or the
+   * revision does not exist.
+   */
   #watch(id: string, page: Extract<GroupRequest, { kind: "state-watch" }>, now: Millis): void {
     const { keyValues } = this.state;
     const finish = this.#later(id);
@@ -381,7 +390,7 @@ export class Consensus {
     this.#watchers.applied();
   }
 
-  /** The group's lineage is in the hub record: true once after it has changed. */
+  /** Returns true once after the lineage (log id) has changed, so that the hub republishes its record. */
   takeLineageNews(): boolean {
     const news = this.lineage !== this.#toldLineage;
     this.#toldLineage = this.lineage;
@@ -392,7 +401,7 @@ export class Consensus {
     return inMillionths(this.options.config.threshold);
   }
 
-  /** For requests about a group that this hub is no replica of. */
+  /** The error reply for a group of which this hub is not yet a replica. */
   notReady(now: Millis): Reply<never> {
     return noQuorum(this.group, this.raft.quorum(now));
   }

@@ -1,4 +1,4 @@
-/** Commands on their way from the hubs that wait for them to the log: a follower's side, and a leader's. */
+/** The write path: followers forward commands to the leader, and the leader batches them into log entries. */
 import type { Outbox } from "../common/outbox.ts";
 import { traceOf } from "../common/trace.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
@@ -10,14 +10,14 @@ import { Intake } from "./intake.ts";
 import type { QuorumView, Raft } from "./raft/index.ts";
 import { Writers } from "./writers.ts";
 
-/** Entries that may be on their way: under load commands wait for company, alone they do not. */
+/** Maximum number of uncommitted entries in flight. Further commands are batched into the next entry. */
 const PIPELINE = 4;
 
 export interface ForwardingOptions {
   readonly group: GroupId;
   readonly self: HubId;
   readonly incarnation: number;
-  /** What was handed and has not come back by then is handed again. */
+  /** A forwarded command without a result after this time is forwarded again. */
   readonly retryMs: DurationMs;
   readonly raft: Raft;
   readonly state: GroupState;
@@ -41,13 +41,16 @@ export class Forwarding {
   tick(now: Millis, quorum: QuorumView): void {
     if (this.#retryAt <= now) {
       this.#retryAt = Number.POSITIVE_INFINITY;
-      // A leader has its own in its log.
+      // A leader need not retry, because its own commands are already in its log.
       if (!this.#o.raft.leadership) this.writers.handAgain();
     }
     this.writers.expire(now, quorum);
   }
 
-  /** What waits goes to the log, or to the leader; or is told that nobody could take it. */
+  /**
+   * Appends pending commands (leader) or forwards them (follower). If quorum is lost, commands that reached no leader
+   * fail.
+   */
   settle(loss: QuorumView | null, now: Millis, out: Outbox): void {
     const { raft } = this.#o;
     const { state, leadership } = raft;
@@ -58,7 +61,7 @@ export class Forwarding {
       return;
     }
     this.#intake.clear();
-    // Whoever is not handed a command can be told for certain that nothing was written.
+    // Keep commands back while no leader is reachable, so that they can fail with a definite "not written".
     if (state.leader !== null && !raft.isLeaderless) this.#forward(state.leader, now, out);
   }
 
@@ -66,7 +69,7 @@ export class Forwarding {
     this.#intake.applied(session);
   }
 
-  /** A leader's side. */
+  /** Leader side: queues or rejects the commands that a follower forwarded. */
   forwarded(
     from: HubId,
     { commands, term, from: replica }: MessageOf<"raft-forward">,
@@ -89,9 +92,9 @@ export class Forwarding {
         commands.filter((one) => !this.#intake.offer(one)),
         "busy",
       );
-    // The votes may be back in a moment: the commands are handed over again until then.
+    // The quorum may return in a moment. "busy" makes the follower retry.
     if (!loss) return refuse(commands, "busy");
-    // What is in the log, or was, may be applied yet: only of the others it can be said that they never will.
+    // A command that reached the log may still be applied, so only the other commands can be rejected for certain.
     const untaken = commands.filter(
       ({ session }) => !this.#intake.hasTaken(session) && state.outcome(session) === undefined,
     );
@@ -99,7 +102,7 @@ export class Forwarding {
     refuse(untaken, "no-quorum");
   }
 
-  /** A follower's side. */
+  /** Follower side: handles the leader's rejection of forwarded commands. */
   refused(from: HubId, message: MessageOf<"raft-forward-refused">, now: Millis): void {
     const { incarnation, raft } = this.#o;
     const { sessions, term, reason, have, need } = message;
@@ -110,10 +113,11 @@ export class Forwarding {
     if (reason === "not-leader" && from === raft.state.leader && term === raft.state.term) raft.leaderGone(now);
   }
 
-  /** While fewer than a few entries are on their way: what is proposed meanwhile goes together in the next. */
+  /** Appends batches of pending commands while fewer than `PIPELINE` entries are uncommitted. */
   #append(now: Millis, out: Outbox): void {
     const { state, leadership } = this.#o.raft;
-    // Of a log that has just been founded nobody else may have heard: what waits is not in it, and can be told so.
+    // A newly bootstrapped log may never reach a quorum. Keep commands out until its first commit, so that they can
+    // fail as "not written".
     if (state.commit === 0) return;
     while (leadership?.mayPropose && state.log.lastIndex - state.commit < PIPELINE) {
       const batch = new Batch();
@@ -145,7 +149,7 @@ export class Forwarding {
     }
   }
 
-  /** A leader's side: what it was forwarded just before is for these requests. */
+  /** Leader side: logs the trace ids of the commands that were forwarded just before. */
   traced(from: HubId, { traces }: MessageOf<"raft-traced">, out: Outbox): void {
     if (this.#o.raft.leadership) this.#logTraces(from, traces, out);
   }

@@ -1,4 +1,7 @@
-/** What a hub does for its group unasked: found it, follow the roster, end what is past its time, vote, give leadership back. */
+/**
+ * Background work for a group: bootstrapping, configuration changes, expiry of leases and proposals, automatic votes
+ * and leadership transfer.
+ */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Verdict } from "../wire/log.ts";
 import type { Consensus, ConsensusOutbox } from "./consensus.ts";
@@ -6,32 +9,38 @@ import { LeadershipReturn } from "./leadership-return.ts";
 import type { Leadership } from "./raft/index.ts";
 import { foundingVoters, isMissed, nextConfiguration, nextLook, type RosterMember, type RosterView } from "./roster.ts";
 
-/** Between looks at the roster while something is under way. */
+/** Polling interval while a bootstrap, configuration change or leadership transfer is in progress. */
 const LOOK_AGAIN_MS: DurationMs = 250;
-/** A command of duty that was not applied by then is given again. */
+/** An internal command that is not applied within this time is submitted again. */
 const DUTY_TIMEOUT_MS: DurationMs = 10_000;
-/** One that was refused is not given again at once: what refused it is still so. */
+/** Delay before a rejected internal command is retried. An immediate retry would fail for the same reason. */
 const DUTY_RETRY_MS: DurationMs = 1_000;
 
 export class GroupMaintenance {
   readonly #c: Consensus;
   #startedAt: Millis = 0;
   #lookAt: Millis = Number.NEGATIVE_INFINITY;
-  /** Ballots that this hub has seen: when it gives its vote, by its own clock, or null once that is on its way. */
+  /** For each open proposal, the local time at which this hub will vote, or null while its vote is in flight. */
   readonly #votes = new Map<string, Millis | null>();
   #voteAt: Millis = Number.POSITIVE_INFINITY;
-  /** The index up to which ballots were judged. */
+  /** The applied index at which open proposals were last evaluated. */
   #judged = -1;
   #lapsing = false;
   #lapseAgainAt: Millis = Number.NEGATIVE_INFINITY;
-  /** The term that this hub leads, and since when. */
+  /** The latest term in which this hub was leader, and when that leadership began. */
   #leads = { term: 0, since: 0 };
-  /** How far commits were a while ago: who has that much is nearly there (thesis §4.2.1, rounds). */
+  /**
+   * Start time and commit index of the current catch-up round. A learner that reaches this index has caught up (Raft
+   * thesis §4.2.1).
+   */
   #round = { at: 0, commit: 0 };
   #handedOver = false;
   #transferAgainAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #return: LeadershipReturn;
-  /** The term in which this hub last gave leadership back. 0: none that it still leads. */
+  /**
+   * The term in which this hub last began a transfer to the configured coordinator, or 0. Still leading that term means
+   * that the transfer failed.
+   */
   #returnedIn = 0;
 
   constructor(consensus: Consensus) {
@@ -55,7 +64,7 @@ export class GroupMaintenance {
     this.#giveLeadership(now, out);
   }
 
-  /** Whether another is about to take over what this hub does for the group. */
+  /** True while the group still needs this draining hub for a leadership transfer, an election or its quorum. */
   get isMissed(): boolean {
     const { options, raft } = this.#c;
     const { leadership, state } = raft;
@@ -95,7 +104,7 @@ export class GroupMaintenance {
     this.#giveLeadership(now, out);
   }
 
-  /** Leading: what was known of the roster in another term may not be so. */
+  /** Resets the leader's bookkeeping at the start of its term, because data from an earlier term may be stale. */
   #begin(now: Millis): void {
     const { term, commit } = this.#c.raft.state;
     this.#leads = { term, since: now };
@@ -138,7 +147,7 @@ export class GroupMaintenance {
     const view: RosterView = {
       self: options.self,
       members: options.members(),
-      // A leader that starts anew may know of no commit: who has nothing has not caught up with it.
+      // A restarted leader's commit index may be 0. A learner with an empty log must not count as caught up then.
       caughtUp: (hubId) => leadership.matchOf(hubId) !== 0 && this.#hasCaughtUp(leadership, hubId),
       threshold: this.#c.threshold,
       since: this.#leads.since,
@@ -161,7 +170,7 @@ export class GroupMaintenance {
     else if (!this.#isParent) this.#returnLeadership(leadership, now, out);
   }
 
-  /** A leader that drains gives way to whoever has caught up, at once. */
+  /** Transfers leadership from a draining leader to the first successor that has caught up. */
   #handOn(leadership: Leadership, now: Millis, out: ConsensusOutbox): void {
     const heirs = this.#heirs(leadership);
     if (heirs.length === 0) return;
@@ -173,7 +182,9 @@ export class GroupMaintenance {
     this.#transfer(leadership, target, now, out);
   }
 
-  /** The configured coordinator leads again once that is likely to last, at a moment when no request is under way. */
+  /**
+   * Returns leadership to the configured coordinator once it has been stable, preferably while no request is in flight.
+   */
   #returnLeadership(leadership: Leadership, now: Millis, out: ConsensusOutbox): void {
     const { parent, timing } = this.#c.options;
     const { term } = this.#c.raft.state;
@@ -188,7 +199,7 @@ export class GroupMaintenance {
     }
     const dueAt = this.#return.dueAt(leadership.settled && leadership.isPrompt(parent, now), now);
     if (now < dueAt) return this.#lookAgain(Math.min(dueAt, now + timing.electionMs));
-    // Under constant load there is no such moment. Then requests wait for one election.
+    // Wait for an idle moment, but not forever, because constant load has none. Requests then wait for one election.
     if (!leadership.idle && now < dueAt + this.#return.waitMs) return this.#lookAgain(now + LOOK_AGAIN_MS);
     this.#lookAgain(now + LOOK_AGAIN_MS);
     if (this.#transfer(leadership, parent, now, out)) this.#returnedIn = term;
@@ -204,7 +215,7 @@ export class GroupMaintenance {
     this.#lookAt = Math.min(this.#lookAt, at);
   }
 
-  /** Voters that a leader which drains can give way to: the configured coordinator first, then whoever is furthest. */
+  /** Voters that can succeed a draining leader: the configured coordinator first, then by descending match index. */
   #heirs(leadership: Leadership): HubId[] {
     if (!this.#handedOver) return [];
     const { options, raft } = this.#c;
@@ -236,7 +247,10 @@ export class GroupMaintenance {
     });
   }
 
-  /** Judging is not free: it is done when the log has moved on, or a vote is due. */
+  /**
+   * Casts this hub's automatic votes. Evaluating proposals is costly, so it only happens after new entries or when a
+   * vote is due.
+   */
   #vote(now: Millis): void {
     const { options, raft, replication, state } = this.#c;
     if (this.#judged === replication.applied && now < this.#voteAt) return;

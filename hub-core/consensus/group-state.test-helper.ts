@@ -1,4 +1,4 @@
-/** A log as one reads it in a test: commands of named hubs at named times, and the state that they build. */
+/** A scripted log for tests: applies commands from given hubs at given times to a `GroupState`. */
 import type { Reply } from "../common/problem.ts";
 import type { HubId, Millis } from "../common/types.ts";
 import { StrongKeyValues } from "../state/strong/index.ts";
@@ -66,13 +66,13 @@ export class Log {
     return this.#index;
   }
 
-  /** One entry with one command, which nothing doubles. */
+  /** Applies one entry with one new command, and returns the reply. */
   run(operation: Operation, { hub = "a", key }: { hub?: HubId; key?: string } = {}): Reply {
     const idempotency = key === undefined ? null : { key, request: JSON.stringify(operation).slice(0, 128) };
     return this.append([this.command(operation, hub, idempotency)])[0]?.reply as Reply;
   }
 
-  /** The hub's next. */
+  /** Creates a command with the hub's next sequence number. */
   command(operation: Operation, hubId: HubId = "a", idempotency: Command["idempotency"] = null): Command {
     const seq = (this.#seqs.get(hubId) ?? 0) + 1;
     this.#seqs.set(hubId, seq);

@@ -1,4 +1,4 @@
-/** What the log of a group builds: its strong keys, its proposals, and how every command ended. */
+/** The replicated state machine of a group: strongly consistent keys, proposals and the results of commands. */
 
 import { parseExactly } from "../common/exact-json.ts";
 import { answered, type Reply } from "../common/problem.ts";
@@ -31,9 +31,9 @@ import { Proposals, type Validator } from "./proposals/proposals.ts";
 import { proposalUnknown } from "./proposals/refusals.ts";
 import { Sessions } from "./sessions.ts";
 
-/** Of the codec, in snapshots: fixed, or a hub of the version before would see another state. */
+/** Codec version for snapshots. It is fixed, so that hubs on the previous build decode the same state. */
 const CODEC_VERSION = 2;
-/** The first byte of a snapshot. Goes up when its form, or what an entry means, changes. */
+/** The first byte of a snapshot. Increment it when the snapshot layout or the meaning of an entry changes. */
 const STATE_FORMAT = 1;
 
 export interface GroupStateOptions {
@@ -44,7 +44,7 @@ export interface GroupStateOptions {
 
 export class GroupState implements ReplicatedState {
   readonly group: GroupId;
-  /** For reading: only the log writes. */
+  /** Exposed for reads only. All writes go through the log. */
   readonly keyValues: KeyValues;
   readonly proposals: Proposals;
   readonly #sessions = new Sessions();
@@ -94,7 +94,7 @@ export class GroupState implements ReplicatedState {
 
   #run(command: Command, context: ApplyContext): Applied {
     const reply = this.#reply(command, context);
-    // Not what a refusal says in words: that may differ between versions of the software, and nothing hangs on it.
+    // Hash the error code but not the message, whose wording may differ between builds.
     this.#chain(reply.ok ? reply.status : hash32(reply.problem.code));
     return { session: command.session, reply };
   }
@@ -150,7 +150,7 @@ export class GroupState implements ReplicatedState {
     return writer.finish();
   }
 
-  /** All or nothing: what cannot be read leaves everything as it was. */
+  /** Restores a snapshot atomically. If decoding throws, the state is unchanged. */
   restore(data: Uint8Array): void {
     const reader = new Reader(data, CODEC_VERSION);
     const format = reader.u8();
@@ -164,13 +164,16 @@ export class GroupState implements ReplicatedState {
 
   // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** 404 `proposal_unknown` */
+  /** Returns the proposal, or 404 `proposal_unknown`. */
   proposal(proposalId: string): Reply {
     const found = this.proposals.get(proposalId);
     return found ? answered(proposalAnswer(found, this.group)) : proposalUnknown(proposalId);
   }
 
-  /** A reply to `propose`, `vote` or `withdraw` is kept without the proposal's value: here it is again, while the proposal is kept. */
+  /**
+   * Stored replies to `propose`, `vote` and `withdraw` omit the proposal's value. This adds it back if the proposal is
+   * still retained.
+   */
   withValue(reply: Reply): Reply {
     if (!reply.ok) return reply;
     const { proposal_id: proposalId } = reply.value as { readonly proposal_id?: string };
@@ -178,7 +181,7 @@ export class GroupState implements ReplicatedState {
     return found ? { ...reply, value: { ...(reply.value as object), value: parseExactly(found.value) } } : reply;
   }
 
-  /** Used and limit, of everything that is bounded. */
+  /** Current usage and limit of each bounded resource. */
   usage() {
     return {
       ...this.keyValues.usage(),

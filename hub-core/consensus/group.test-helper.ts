@@ -1,4 +1,4 @@
-/** A group on stage that has its log already: every hub with one configuration entry, or as `terms` says. */
+/** Creates a test group that is already bootstrapped. Each hub has one log entry, or the entries given in `terms`. */
 import type { HubId } from "../common/types.ts";
 import { diskWith, votersOf } from "./consensus.test-helper.ts";
 import { freshState } from "./group-state.test-helper.ts";
@@ -17,7 +17,7 @@ export function groupOf(hubs: readonly HubId[], { terms, ...options }: GroupOpti
   return new Stage({ hubs, disks, ...options });
 }
 
-/** One leads, and all that are up have committed what it has. */
+/** True if there is a leader and every running hub has applied its whole log. */
 export function isSettled(stage: Stage): boolean {
   const leader = stage.leaders.at(-1);
   if (leader === undefined) return false;
@@ -27,7 +27,7 @@ export function isSettled(stage: Stage): boolean {
   );
 }
 
-/** Started, elected and at rest; the story begins after. */
+/** Starts a group, waits for a leader and clears the transcript. */
 export function settledGroup(
   hubs: readonly HubId[],
   options: GroupOptions = {},

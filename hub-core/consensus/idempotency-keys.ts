@@ -1,4 +1,6 @@
-/** First outcomes by the Idempotency-Keys of users: a retry gets the same answer from every hub of the group. */
+/**
+ * Stores the first result for each Idempotency-Key, so that a retry gets the same reply from every hub of the group.
+ */
 import { type Reply, refused } from "../common/problem.ts";
 import type { Millis } from "../common/types.ts";
 import type { Reader, Writer } from "../wire/bytes.ts";
@@ -12,7 +14,7 @@ type Idempotency = NonNullable<Command["idempotency"]>;
 interface Outcome {
   readonly key: string;
   readonly request: string;
-  /** As JSON. */
+  /** The reply, encoded as JSON. */
   readonly reply: string;
   readonly at: Millis;
 }
@@ -23,7 +25,7 @@ const stored = list(
 );
 
 export class IdempotencyKeys {
-  /** Oldest first: log time never goes back. */
+  /** Insertion order is oldest first, because log time is monotonic. */
   #outcomes = new Map<string, Outcome>();
   #bytes = 0;
 
@@ -35,7 +37,10 @@ export class IdempotencyKeys {
     return this.#bytes;
   }
 
-  /** The first reply; 422 `idempotency_key_reused` when the key came with another request; undefined when it is new. */
+  /**
+   * Returns the stored reply, 422 `idempotency_key_reused` if the key was used for a different request, or undefined
+   * for a new key.
+   */
   recall({ key, request }: Idempotency, at: Millis): Reply | undefined {
     const outcome = this.#outcomes.get(key);
     if (!outcome || at - outcome.at >= IDEMPOTENCY_TTL_MS) return undefined;
@@ -44,7 +49,7 @@ export class IdempotencyKeys {
     return refused(422, "idempotency_key_reused", detail);
   }
 
-  /** Refusals that another try may turn are no outcomes: the next try is a try. */
+  /** Stores a reply. Transient errors (429, 5xx) are not stored, so that a retry runs again. */
   record({ key, request }: Idempotency, reply: Reply, json: string, at: Millis): void {
     if (!reply.ok && (reply.problem.status >= 500 || reply.problem.status === 429)) return;
     this.#forget(key);

@@ -1,23 +1,24 @@
 /**
- * A leader's side of forwarded commands. What it has refused in its term it never takes in that term, however late a copy
- * arrives; and what it has taken it never refuses: who forwarded it tells its client what became of it.
+ * The leader's queue of forwarded commands. Within a term, a rejected command is never accepted later and an accepted
+ * one is never rejected, even if a duplicate arrives. The forwarding hub relies on this when it reports the outcome to
+ * its client.
  */
 import type { HubId } from "../common/types.ts";
 import type { Command, SessionName } from "../wire/log.ts";
 import type { Batch } from "./batch.ts";
 
-/** Commands that wait for the log to catch up, of all hubs. */
+/** Maximum number of forwarded commands, from all hubs, that wait to be appended. */
 export const MAX_QUEUED = 4_096;
-/** Remembered refusals: beyond it the oldest stand for all before them of their hub. */
+/** Maximum number of individually remembered rejections. Older ones are folded into a high-water mark per hub. */
 export const MAX_REFUSED = 1_024;
 
 export class Intake {
   #term = 0;
   #queue: Command[] = [];
-  /** Queued, or in the log and not applied yet. */
+  /** Commands that are queued, or appended but not yet applied. */
   readonly #taken = new Set<string>();
   readonly #refused = new Set<string>();
-  /** By hub and replica. */
+  /** High-water marks of rejected commands, keyed by hub and replica id. */
   readonly #refusedUpTo = new Map<string, { incarnation: number; seq: number }>();
 
   get queued(): number {
@@ -32,7 +33,10 @@ export class Intake {
     this.#refusedUpTo.clear();
   }
 
-  /** False: not now, or never in this term. One that was taken before is not taken twice. */
+  /**
+   * Queues a command unless it is a duplicate. Returns false if the queue is full or the command was rejected in this
+   * term.
+   */
   offer(command: Command): boolean {
     if (this.hasTaken(command.session)) return true;
     if (this.#wasRefused(command.session) || this.#queue.length >= MAX_QUEUED) return false;
@@ -45,7 +49,7 @@ export class Intake {
     return this.#taken.has(nameOf(session));
   }
 
-  /** For the rest of the term. */
+  /** Marks a command as rejected for the rest of the term. */
   refuse(session: SessionName): void {
     this.#refused.add(nameOf(session));
     if (this.#refused.size <= MAX_REFUSED) return;
@@ -63,12 +67,12 @@ export class Intake {
     this.#queue.splice(0, end === -1 ? this.#queue.length : end);
   }
 
-  /** From here on the state knows how it ended. */
+  /** Forgets an applied command. The session table detects its duplicates from now on. */
   applied(session: SessionName): void {
     this.#taken.delete(nameOf(session));
   }
 
-  /** Leadership has ended: who forwarded them hands them to the next. */
+  /** Drops the queue when leadership ends. Followers forward their commands to the next leader. */
   clear(): void {
     this.#queue = [];
     this.#taken.clear();

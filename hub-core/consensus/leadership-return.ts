@@ -1,14 +1,14 @@
 /**
- * When the configured coordinator of a group gets leadership back from the hub that was elected in its place. Requests wait during the
- * transfer, so it takes place only when it is likely to last: the coordinator must have been well for a while, and for twice as long
- * each time that it lost leadership again soon.
+ * Decides when leadership returns to the group's configured coordinator. A transfer delays requests, so the coordinator
+ * must first stay healthy for a waiting period. That period doubles whenever the coordinator loses leadership again
+ * soon afterwards.
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 
-/** In election time-outs. */
+/** Bounds of the waiting period, in election timeouts. */
 const SHORTEST_WAIT = 5;
 const LONGEST_WAIT = 160;
-/** In waits: a leadership that lasted this long was worth its transfer. */
+/** A leadership that lasts this many waiting periods counts as stable and resets the back-off. */
 const LASTING = 10;
 
 export class LeadershipReturn {
@@ -30,8 +30,8 @@ export class LeadershipReturn {
   }
 
   /**
-   * Every replica keeps account of the leaders, because each may be the next one to decide this. `hasHandedOver`: the coordinator
-   * drains, so it gave leadership away and did not lose it.
+   * Records the current leader. Every replica tracks this, because any of them may lead next. `hasHandedOver` is true
+   * if the coordinator gave up leadership to drain, which does not count as a failure.
    */
   leads(leader: HubId | null, now: Millis, hasHandedOver: () => boolean = () => false): void {
     if (leader === null || leader === this.#leader) return;
@@ -44,13 +44,13 @@ export class LeadershipReturn {
     this.#wellSince = null;
   }
 
-  /** The transfer came to nothing, or did not last. */
+  /** Doubles the waiting period after a failed transfer or a short-lived leadership. */
   failed(): void {
     this.#waitMs = Math.min(2 * this.#waitMs, LONGEST_WAIT * this.#electionMs);
     this.#wellSince = null;
   }
 
-  /** From when on the coordinator may lead again, if it stays as it is now. Infinity: it is not well. */
+  /** Returns the earliest time at which the coordinator may lead again, or Infinity while it is unhealthy. */
   dueAt(isWell: boolean, now: Millis): Millis {
     this.#wellSince = isWell ? (this.#wellSince ?? now) : null;
     return this.#wellSince === null ? Number.POSITIVE_INFINITY : this.#wellSince + this.#waitMs;

@@ -1,34 +1,46 @@
 /**
- * What a group's state keeps of commands and proposals at most, and what it does at each limit. A replica that counted to
- * another limit would answer the same log otherwise: these are part of the log's meaning, and never configured.
+ * Limits of the replicated state machine. They are not configurable, because replicas with different limits would
+ * compute different results from the same log.
  */
 import type { DurationMs } from "../common/types.ts";
 
-/** Hubs whose commands are remembered: more than a group has members. At the limit the one that wrote longest ago is forgotten. */
+/**
+ * Maximum number of sessions, well above the size of any group. At the limit, the least recently used session is
+ * evicted.
+ */
 export const MAX_SESSIONS = 1_024;
-/** Commands from a session's floor on. A command past it is refused. */
+/**
+ * Maximum distance between a command's sequence number and its session's oldest pending command. Commands beyond it are
+ * rejected.
+ */
 export const MAX_OUTSTANDING = 4_096;
-/** Replies of all sessions. At the limit the oldest of the session that wrote longest ago are settled. */
+/**
+ * Maximum total size of cached replies. At the limit, the oldest replies of the least recently used session are
+ * evicted.
+ */
 export const MAX_OUTCOME_BYTES = 8 * 1_024 * 1_024;
 
-/** Idempotency-Keys. At either limit the oldest is forgotten. */
+/** Limits on stored Idempotency-Keys. At either limit, the oldest key is evicted. */
 export const MAX_IDEMPOTENCY_KEYS = 8_192;
 export const MAX_IDEMPOTENCY_BYTES = 4 * 1_024 * 1_024;
-/** In log time. */
+/** Lifetime of an Idempotency-Key, measured by the timestamps of log entries. */
 export const IDEMPOTENCY_TTL_MS: DurationMs = 24 * 3_600_000;
 
-/** Pending proposals, whatever their proposers allow. At either limit a proposal is refused. */
+/** Hard limits on pending proposals, regardless of configuration. At either limit, new proposals are rejected. */
 export const MAX_PENDING = 10_000;
 export const MAX_PENDING_BYTES = 8 * 1_024 * 1_024;
 export const MAX_PROPOSAL_MS: DurationMs = 30 * 24 * 3_600_000;
-/** Decided proposals. At either limit the one decided first is forgotten. */
+/** Limits on retained decided proposals. At either limit, the oldest one is evicted. */
 export const MAX_DECIDED = 1_000;
 export const MAX_DECIDED_BYTES = 4 * 1_024 * 1_024;
-/** Hubs with a record of their votes. At the limit the one whose record changed longest ago is forgotten. */
+/** Maximum number of hubs with vote statistics. At the limit, the least recently updated record is evicted. */
 export const MAX_VOTERS_RECORDED = 128;
-/** Of one voter, for the median. */
+/** Number of vote latencies kept per voter to compute the median. */
 export const LATENCIES_KEPT = 101;
 
-/** Operators have a head start on their hubs' judgement of a ballot: half of its time, where that is enough for people. */
+/**
+ * Delay before a hub approves a ballot automatically, so that operators can vote first. For a ballot open longer than
+ * `PEOPLE_NEED_MS`, the delay is half of its duration.
+ */
 export const BALLOT_GRACE_MS: DurationMs = 1_000;
 export const PEOPLE_NEED_MS: DurationMs = 60_000;

@@ -1,6 +1,6 @@
 /**
- * Whether a group has lacked votes for long enough that requests should fail at once instead of waiting. A closed link, a pause or an
- * election makes hubs look absent that are back a moment later.
+ * Detects a lasting loss of quorum, after which requests fail immediately. A grace period applies, because a closed
+ * link, a pause or an election makes healthy hubs look down for a moment.
  */
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { QuorumView, Raft } from "./raft/index.ts";
@@ -15,7 +15,10 @@ export class QuorumLoss {
     this.#patienceMs = patienceOf(electionMs);
   }
 
-  /** The votes that there are, once they have been too few for long enough. Null: requests wait. */
+  /**
+   * Returns the vote counts once quorum has been missing for the whole grace period. Otherwise returns null, and
+   * requests keep waiting.
+   */
   check(raft: Raft, now: Millis): QuorumView | null {
     const quorum = raft.quorum(now);
     const isLacking = raft.leadership ? quorum.have < quorum.need : raft.isLeaderless;
@@ -25,7 +28,7 @@ export class QuorumLoss {
     return this.#isCertain ? quorum : null;
   }
 
-  /** When waiting requests have to be told. */
+  /** The end of the grace period, at which waiting requests must fail. */
   nextDeadline(): Millis {
     return this.#since === null || this.#isCertain ? Number.POSITIVE_INFINITY : this.#since + this.#patienceMs;
   }

@@ -1,4 +1,7 @@
-/** Linearizable reads of this hub: each waits for a read index of the leader, then until this hub has applied that far. */
+/**
+ * This hub's pending linearizable reads. Each waits for a read index from the leader, and then for that index to be
+ * applied locally.
+ */
 import { type Reply, refused } from "../common/problem.ts";
 import type { GroupId, HubId, Millis } from "../common/types.ts";
 import type { QuorumView } from "./raft/index.ts";
@@ -10,14 +13,14 @@ export interface ReadWanted {
 }
 
 interface Waiting extends ReadWanted {
-  /** The term whose leader was asked; 0: none, or the question may be lost. */
+  /** The term in which the read index was requested, or 0 if the request must be sent (again). */
   askedIn: number;
   askedAt: Millis;
   /** The read index. Null until a leader has given one. */
   index: number | null;
 }
 
-/** Why reads are still waiting at their deadline. */
+/** The group's condition, used to explain why a read timed out. */
 export interface ReadDelay {
   readonly quorum: QuorumView;
   readonly leader: HubId | null;
@@ -30,7 +33,7 @@ export class Readers {
   readonly #waiting = new Map<number, Waiting>();
   #lastId: number;
 
-  /** `firstId`: another for each run, so that no answer to an earlier run is taken for one to this. */
+  /** `firstId` must differ after each restart, so that a late response cannot match a new read. */
   constructor(group: GroupId, firstId: number) {
     this.#group = group;
     this.#lastId = firstId;
@@ -56,9 +59,9 @@ export class Readers {
   }
 
   /**
-   * Reads that the leader of `term` has to be asked for. A read keeps its id when it is asked again: every index that a leader
-   * confirmed after the read began is right for it, also one that comes late. An index of an earlier term is asked for again,
-   * because the entries up to it may have been truncated.
+   * Returns the reads that need an index from the leader of `term`, and marks them as requested. A retry keeps its id,
+   * because any index confirmed after the read began is valid. An index from an earlier term is requested again,
+   * because its entries may have been truncated.
    */
   unasked(term: number, limit: number, now: Millis): number[] {
     const ids: number[] = [];
@@ -72,14 +75,14 @@ export class Readers {
     return ids;
   }
 
-  /** Questions that were asked up to `askedBy` and are not answered may be lost. */
+  /** Marks unanswered requests sent at or before `askedBy` for a retry. */
   askAgain(askedBy: Millis): void {
     for (const read of this.#waiting.values()) {
       if (read.index === null && read.askedAt <= askedBy) read.askedIn = 0;
     }
   }
 
-  /** The leader says that nothing can be committed. */
+  /** Fails the given reads after the leader has reported that it lacks a quorum. */
   refusedBy(ids: readonly number[], quorum: QuorumView): void {
     for (const id of ids) {
       const read = this.#waiting.get(id);
@@ -104,7 +107,7 @@ export class Readers {
     }
   }
 
-  /** Those that no leader has vouched for: none can. */
+  /** Fails all reads that have no read index yet, because quorum is lost. */
   fail(quorum: QuorumView): void {
     for (const [id, { index, finish }] of this.#waiting) {
       if (index !== null) continue;
@@ -122,7 +125,7 @@ export class Readers {
   }
 }
 
-/** To a stale read. */
+/** The error for a stale read after a restart, when the key may be in entries whose commit status is unknown. */
 export function cannotTell(group: GroupId, unsettled: number, quorum: QuorumView): Reply<never> {
   const detail = `this hub has just started, and does not know yet whether the last entries of its log of group ${group} count (${unsettled} with commands): what you ask for may be among them. Ask another hub, or try again`;
   return refused(503, "no_quorum", detail, { group, quorum });

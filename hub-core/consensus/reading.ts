@@ -1,4 +1,4 @@
-/** Read indexes between the hubs that wait for them and the leader that vouches: a follower's side, and a leader's. */
+/** The linearizable read path: followers request read indexes, and the leader confirms them. */
 import type { Outbox } from "../common/outbox.ts";
 import { hash32 } from "../common/random.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
@@ -6,15 +6,15 @@ import type { MessageOf } from "../wire/messages.ts";
 import type { QuorumView, Raft } from "./raft/index.ts";
 import { Readers } from "./readers.ts";
 
-/** More than a run ever asks: their numbers are its own. */
+/** Size of the read id range for one incarnation, so that ids are not reused after a restart. */
 const READS_OF_A_RUN = 0x10_0000;
-/** Of one question. */
+/** Maximum number of reads in one read index request. */
 const MAX_READS = 1_024;
 
 export interface ReadingOptions {
   readonly group: GroupId;
   readonly incarnation: number;
-  /** A question that is not answered by then is asked again. */
+  /** A read index request without a response after this time is sent again. */
   readonly retryMs: DurationMs;
   readonly raft: Raft;
 }
@@ -43,7 +43,7 @@ export class Reading {
     this.readers.expire(now, { quorum, leader: this.#raft.state.leader });
   }
 
-  /** Questions go out, and what the leader vouched for is answered once this hub has `applied` that far. */
+  /** Requests missing read indexes, and completes the reads whose index is at most `applied`. */
   settle(applied: number, loss: QuorumView | null, now: Millis, out: Outbox): void {
     const raft = this.#raft;
     const { leadership, state } = raft;
@@ -61,7 +61,7 @@ export class Reading {
     this.readers.appliedUpTo(applied);
   }
 
-  /** A leader's side. */
+  /** Leader side: handles a follower's read index request. */
   asked(from: HubId, { ids, term }: MessageOf<"raft-read">, loss: QuorumView | null, now: Millis, out: Outbox): void {
     const raft = this.#raft;
     if (raft.leadership && term === raft.state.term && this.#mayConfirm(loss)) {
@@ -69,7 +69,9 @@ export class Reading {
     } else this.#answer(from, ids, null, now, out);
   }
 
-  /** A follower's side. A leader that cannot say is asked again in time, not at once. */
+  /**
+   * Follower side: handles the leader's response. If the leader was merely busy, the retry timer repeats the request.
+   */
   answered(from: HubId, { ids, index, have, need, term }: MessageOf<"raft-read-index">, now: Millis): void {
     const { state } = this.#raft;
     if (index !== null) this.readers.ready(ids, index);
@@ -95,7 +97,7 @@ export class Reading {
     out.send(leader, { kind: "raft-read", ...raft.state.envelope(0), ids });
   }
 
-  /** Without the votes of a commit, a read can only be confirmed while nothing waits to be committed. */
+  /** Without a commit quorum, reads can only be confirmed if the whole log is already committed. */
   #mayConfirm(loss: QuorumView | null): boolean {
     const { commit, log } = this.#raft.state;
     return loss === null || commit === log.lastIndex;

@@ -1,8 +1,7 @@
 /**
- * A group that has lost so many disks that no majority of its voters is left can elect no leader. While none of its hubs runs, the logs
- * that are left can be compared. If fewer voters have lost their disk than a commit takes, each committed entry is in one of these logs,
- * and then in the one that is most up to date (leader completeness, Raft §5.4.3). That replica goes on as the only voter. The other
- * hubs join it as any newcomer does.
+ * Offline recovery of a group that cannot elect a leader because too many voters lost their disks. If the lost voters
+ * are fewer than a commit quorum, the most up-to-date surviving log contains every committed entry (leader
+ * completeness, Raft §5.4.3). That replica becomes the only voter, and the other hubs rejoin as new members.
  */
 import type { StoredLog, StoredWrite } from "../common/outbox.ts";
 import type { GroupId, HubId } from "../common/types.ts";
@@ -15,16 +14,16 @@ export interface StoredReplica extends Replica {
 }
 
 export type Recovery =
-  /** A majority of the voters has its disk, some may run, or nobody has a log. */
+  /** Nothing to do: a majority still has its disks, a hub may be running, or no log exists. */
   | { readonly kind: "none" }
-  /** `survivor` leads once `writes` are in its storage, and nothing that was acknowledged is missing. */
+  /** No acknowledged write is lost. `survivor` can lead once `writes` are applied to its storage. */
   | { readonly kind: "safe"; readonly survivor: HubId; readonly writes: readonly StoredWrite[] }
-  /** What was acknowledged last may have been on the lost disks alone. */
+  /** The latest acknowledged writes may have existed only on the lost disks. */
   | { readonly kind: "unsafe"; readonly voters: number; readonly left: number };
 
 /**
- * `stored`: every replica of the group whose disk can be read. `stopped`: hubs that are known not to run, whatever their disks are like.
- * Throws when a log cannot be read.
+ * Plans the recovery. `stored` lists every replica with a readable disk, and `stopped` the hubs known not to be
+ * running. Throws if a log is corrupt.
  */
 export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], stopped: ReadonlySet<HubId>): Recovery {
   const logs = stored
@@ -32,7 +31,7 @@ export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], sto
     .map((replica) => ({ replica, log: loadLog(group, replica.log).log }))
     .sort((a, b) => compareLogs(b.log, a.log));
   const [best] = logs;
-  // Two groups of one name are nothing that can be put together.
+  // Logs with different lineages were bootstrapped separately and cannot be merged.
   if (!best || logs.some(({ replica }) => replica.log.vote.lineage !== best.replica.log.vote.lineage))
     return { kind: "none" };
   const { configuration } = best.log;
@@ -40,7 +39,7 @@ export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], sto
   const isLeft = (member: Replica): boolean =>
     logs.some(({ replica }) => replica.hubId === member.hubId && replica.replica === member.replica);
   if (configuration.voters.length === 0 || isMajority(configuration, isLeft)) return { kind: "none" };
-  // For each set of voters: those that have lost their disk could have committed something among themselves.
+  // Entries may be missing if the lost voters alone form a commit quorum of any voter set.
   const mayLack = voterSets(configuration).some((set) =>
     isCommitQuorum({ ...configuration, voters: set, outgoing: null }, (member) => !isLeft(member)),
   );
@@ -49,7 +48,7 @@ export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], sto
     return { kind: "unsafe", voters: voters.length, left: voters.filter(isLeft).length };
   }
   const { hubId, replica, log } = best.replica;
-  // No leader of any term before it is there any more.
+  // Use a term above all stored terms, so that the new entry supersedes every earlier leader.
   const term = 1 + Math.max(...logs.map((one) => one.replica.log.vote.term));
   const alone = { voters: [{ hubId, replica }], outgoing: null, learners: [], threshold: configuration.threshold };
   const bytes = encodeEntry({ term, at: best.log.lastAt, body: { kind: "configuration", configuration: alone } });
@@ -60,12 +59,12 @@ export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], sto
   return { kind: "safe", survivor: hubId, writes };
 }
 
-/** Throws when a stored log cannot be read: its hub would not start. */
+/** Throws if a stored log is corrupt, which would prevent its hub from starting. */
 export function checkLog(group: GroupId, log: StoredLog): void {
   loadLog(group, log);
 }
 
-/** As a voter compares a candidate's log with its own (Raft §5.4.1). */
+/** Orders logs by how up to date they are (Raft §5.4.1). */
 function compareLogs(a: RaftLog, b: RaftLog): number {
   return a.lastTerm - b.lastTerm || a.lastIndex - b.lastIndex;
 }

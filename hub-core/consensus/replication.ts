@@ -1,4 +1,4 @@
-/** The log of one group on this hub, from Raft to the state it builds: applying, restoring, compacting. */
+/** Connects Raft to the state machine: applies committed entries, restores snapshots and compacts the log. */
 import type { Outbox } from "../common/outbox.ts";
 import { invariant } from "../common/types.ts";
 import { DecodeError } from "../wire/codec.ts";
@@ -7,17 +7,17 @@ import type { GroupState } from "./group-state.ts";
 import type { RaftOptions } from "./raft/index.ts";
 import { Raft } from "./raft/index.ts";
 
-/** A log is compacted when it has grown past these, and past the size of what it compacts to. */
+/** The log is compacted when it reaches either limit. The byte limit is raised to the size of the last snapshot. */
 const MAX_LOG_ENTRIES = 2_000;
 const MAX_LOG_BYTES = 1_048_576;
-/** A follower that is behind may hold up its leader's compaction until the log is this many times too long. */
+/** A leader postpones compaction for a lagging follower until the log reaches this multiple of its limit. */
 const PATIENCE = 4;
 
 export class Replication {
   readonly raft: Raft;
   readonly #state: GroupState;
   #applied: number;
-  /** What stands before the log, encoded; null before the first compaction. */
+  /** The latest encoded snapshot, or null before the first compaction. */
   #snapshot: Uint8Array | null;
 
   constructor(options: RaftOptions, state: GroupState) {
@@ -37,7 +37,7 @@ export class Replication {
     return this.#applied;
   }
 
-  /** @returns how the commands of what is committed by now ended. */
+  /** Applies newly committed entries and returns the results of their commands. */
   apply(): Applied[] {
     const { log, commit } = this.raft.state;
     const all: Applied[] = [];
@@ -71,7 +71,7 @@ export class Replication {
     out.log("debug", "consensus_compacted", { group, index: head.index, bytes: bytes.length });
   }
 
-  /** A leader's snapshot takes the place of the log, unless it was written by a version of the software that this one is not. */
+  /** Restores the state from the leader's snapshot. Returns false if this build cannot decode it. */
   #restore(snapshot: Snapshot, encoded: Uint8Array): boolean {
     try {
       this.#state.restore(snapshot.data);

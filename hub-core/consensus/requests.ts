@@ -1,4 +1,4 @@
-/** What an edge may ask of a group's consensus, and of the state that it agrees on. */
+/** Requests that an edge sends to a hub for consensus and strongly consistent state. */
 
 import type { DurationMs, GroupId, Json } from "../common/types.ts";
 import type { LeasePage } from "../wire/key-values.ts";
@@ -19,19 +19,19 @@ export type ConsensusRequest =
   | { readonly kind: "consensus-status" }
   | (Write & {
       readonly kind: "proposal-create";
-      /** Default: `global` where this hub is a member of it, else its own region. */
+      /** Defaults to `global` if this hub is a member of that group, otherwise to its region's group. */
       readonly group?: GroupId;
       readonly proposalKind: "write" | "ballot";
       readonly key: string;
       readonly value: Json;
       readonly expect?: Expectation;
-      /** 0…1 */
+      /** Fraction of the voters that must agree, from 0 to 1. */
       readonly threshold?: number;
-      /** What was decided once, out of a backup: it may be about a region that is gone. */
+      /** Set when a past decision is restored from a backup. It may refer to a region that no longer exists. */
       readonly isRestored?: true;
       readonly timeoutMs?: DurationMs;
     })
-  /** Of all groups of this hub, newest first. */
+  /** Lists the proposals of this hub's groups, newest first. */
   | {
       readonly kind: "proposal-list";
       readonly group?: GroupId;
@@ -40,21 +40,21 @@ export type ConsensusRequest =
       readonly limit?: number;
     }
   | { readonly kind: "proposal-get"; readonly proposalId: string }
-  /** An operator votes for this hub. */
+  /** An operator casts this hub's vote. */
   | (Write & {
       readonly kind: "proposal-vote";
       readonly proposalId: string;
       readonly vote: Vote;
       readonly reason?: string;
     })
-  /** An operator ends it before it is decided. */
+  /** An operator withdraws a pending proposal. */
   | (Write & { readonly kind: "proposal-withdraw"; readonly proposalId: string })
   | { readonly kind: "vote-statistics"; readonly group?: GroupId }
   | StrongStateRequest;
 
-/** What a hub answers of all its groups together, as it knows them. */
+/** Requests that a hub answers from its local state, across all its groups. */
 export type OverviewRequest = Extract<ConsensusRequest, { kind: "proposal-list" | "vote-statistics" }>;
-/** What one group answers. */
+/** Requests that a single group handles. */
 export type GroupRequest = Exclude<ConsensusRequest, OverviewRequest | { kind: "consensus-status" }>;
 
 export function isOverview(request: ConsensusRequest): request is OverviewRequest {
@@ -78,7 +78,7 @@ export type StrongStateRequest =
       readonly expect?: Expectation;
       readonly fence?: Fence;
     })
-  /** The group's revision goes up to at least this, as when its keys are restored: no version is ever given again. */
+  /** Raises the group's revision to at least `revision`, so that no version is reused after a restore. */
   | (Write & { readonly kind: "state-advance"; readonly group: GroupId; readonly revision: number })
   | {
       readonly kind: "state-get";
@@ -94,7 +94,7 @@ export type StrongStateRequest =
       readonly limit?: number;
       readonly consistency: ReadConsistency;
     }
-  /** Changes of keys under `prefix` after revision `since`: at once when there are any, else when there are, or after `waitMs`. */
+  /** Long poll for changes under `prefix` after revision `since`. It waits up to `waitMs` for the first change. */
   | {
       readonly kind: "state-watch";
       readonly group: GroupId;

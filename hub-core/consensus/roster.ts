@@ -1,46 +1,49 @@
-/** Who should be in a group's configuration, as the catalog and membership show its hubs. The leader follows it step by step. */
+/**
+ * Computes a group's desired Raft configuration from the catalog and membership. The leader moves towards it one change
+ * at a time.
+ */
 import { chooseVoters } from "../common/choose-voters.ts";
 import { requiredVotes } from "../common/required-votes.ts";
 import type { DurationMs, HubId, Millis, RegionId } from "../common/types.ts";
 import { isGone, type MemberState } from "../wire/catalog.ts";
 import { type Configuration, MAX_VOTERS, type Replica } from "../wire/log.ts";
 
-/** A hub of the group, this one included. */
+/** A member of the group, which may be this hub itself. */
 export interface RosterMember {
   readonly hubId: HubId;
   readonly region: RegionId;
-  /** The configured coordinator of the group. */
+  /** True for the group's configured coordinator. */
   readonly isParent: boolean;
-  /** As its hub record says; 0: not known. */
+  /** The replica id from the member's hub record, or 0 if unknown. */
   readonly replica: number;
-  /** Of the group's log that it has; 0: none; null: not known. */
+  /** Id of the group log that the member holds: 0 if it has none, null if unknown. */
   readonly lineage: number | null;
   readonly state: MemberState;
   readonly stateSince: Millis;
   readonly draining: boolean;
 }
 
-/** A voter that is gone for this long gives its vote to a learner, when there is one. */
+/** A voter that is down for this long is replaced by a learner, if there is one. */
 export const REPLACE_AFTER_MS: DurationMs = 10_000;
 
-/** Fewer disks than this are no place for what is acknowledged. */
+/** Draining never shrinks a group below this size, so that acknowledged writes are on more than one disk. */
 const FEWEST_VOTERS = 2;
 
 export interface RosterView {
-  /** The leader, whose view this is. */
+  /** The leader that computes the configuration. */
   readonly self: HubId;
   readonly members: readonly RosterMember[];
-  /** Does a learner have, nearly, what the leader has? */
+  /** Whether a learner's log is close enough to the leader's for promotion. */
   readonly caughtUp: (hubId: HubId) => boolean;
   readonly threshold: number;
-  /** When this leader's term began: what membership has not told it by `REPLACE_AFTER_MS` later, it does not know. */
+  /** Start of this leader's term. A voter that membership has not reported `REPLACE_AFTER_MS` later counts as down. */
   readonly since: Millis;
   readonly now: Millis;
 }
 
 /**
- * The next configuration, or null when the present one is right. Newcomers learn first; a learner becomes a voter once
- * `caughtUp`. Nobody loses a vote for being away unless another takes it: a group never shrinks itself by a failure.
+ * Returns the next configuration, or null if no change is needed. New hubs join as learners and become voters once
+ * `caughtUp`. A failed voter is removed only if another replaces it, so failures never shrink a group.
  */
 export function nextConfiguration(present: Configuration, view: RosterView): Configuration | null {
   const byId = new Map(view.members.map((member) => [member.hubId, member]));
@@ -49,7 +52,7 @@ export function nextConfiguration(present: Configuration, view: RosterView): Con
     const member = byId.get(hubId);
     return member && isHere(member) && member.replica === replica && !member.draining && view.caughtUp(hubId);
   });
-  // A leader that drains hands over first.
+  // A draining leader removes no draining voters. It transfers leadership first.
   const staying = byId.get(view.self)?.draining ? still : withoutDraining([...still, ...rising], byId, view.threshold);
   const remaining = still.filter((voter) => staying.includes(voter));
   const seated = remaining.filter((voter) => !isAway(byId.get(voter.hubId), view));
@@ -78,8 +81,8 @@ export function nextConfiguration(present: Configuration, view: RosterView): Con
 }
 
 /**
- * When to look again, though no event tells: soon while a learner that is to vote catches up, then when a voter has been away
- * for long enough. Infinity: never.
+ * Returns when to recompute the configuration: soon while a future voter is catching up, otherwise when a failed voter
+ * becomes replaceable, or Infinity.
  */
 export function nextLook(present: Configuration, view: RosterView, soon: DurationMs): Millis {
   if (nextConfiguration(present, { ...view, caughtUp: () => true })) return view.now + soon;
@@ -93,8 +96,7 @@ export function nextLook(present: Configuration, view: RosterView, soon: Duratio
 }
 
 /**
- * Who drains is about to go. It keeps its vote while the others could commit without it; where they could not, and could as a
- * smaller group, they become that.
+ * Removes draining voters, but only if the others could not commit without them and could commit as a smaller group.
  */
 function withoutDraining(
   voters: readonly Replica[],
@@ -106,7 +108,7 @@ function withoutDraining(
   return staying.length >= FEWEST_VOTERS && canCommit(staying, byId, threshold) ? staying : voters;
 }
 
-/** Those of them that are here to stay. */
+/** True if the voters that are up and not draining form a commit quorum. */
 function canCommit(voters: readonly Replica[], byId: ReadonlyMap<HubId, RosterMember>, threshold: number): boolean {
   const steady = voters.filter(({ hubId }) => {
     const member = byId.get(hubId);
@@ -115,7 +117,7 @@ function canCommit(voters: readonly Replica[], byId: ReadonlyMap<HubId, RosterMe
   return steady.length >= requiredVotes(voters.length, threshold);
 }
 
-/** Whether the group is about to take the vote of a hub that drains: until then it would be missed. */
+/** True if a draining hub is still required for quorum and is about to be removed from the voters. */
 export function isMissed(
   { voters, threshold }: Configuration,
   members: readonly RosterMember[],
@@ -128,7 +130,7 @@ export function isMissed(
   );
 }
 
-/** The replica that it was, and not one that has left or has lost its storage since. */
+/** False if the voter has left the group, or has lost its storage and has a new replica id. */
 function isStill({ replica }: Replica, member: RosterMember | undefined): boolean {
   if (!member) return true;
   return member.state !== "left" && (member.replica === replica || member.replica === 0);
@@ -142,7 +144,7 @@ function isAway(member: RosterMember | undefined, view: RosterView): boolean {
   return view.now >= awayAt(member, view);
 }
 
-/** From when on its vote may go to another. */
+/** Returns the time from which this voter may be replaced. */
 function awayAt(member: RosterMember | undefined, { since }: RosterView): Millis {
   if (!member) return since + REPLACE_AFTER_MS;
   return isHere(member) ? Number.POSITIVE_INFINITY : member.stateSince + REPLACE_AFTER_MS;
@@ -160,12 +162,12 @@ function byHubId(a: Replica, b: Replica): number {
   return a.hubId < b.hubId ? -1 : a.hubId > b.hubId ? 1 : 0;
 }
 
-/** How long a parent waits for hubs that it has not heard of before it founds the group with the others. */
+/** How long the coordinator waits for all configured hubs before it bootstraps the group without the missing ones. */
 export const FOUND_PATIENCE_MS: DurationMs = 3_000;
 
 /**
- * A group begins once: at its parent, when enough of those that should be in it are there and say that they have no log of it. The voters
- * that it begins with, or null: not yet. `expected`: whom configuration names.
+ * Returns the initial voters of a new group, or null if it cannot be bootstrapped yet. Enough of the `expected`
+ * (configured) hubs must be up, and no hub may report an existing log.
  */
 export function foundingVoters(
   me: Replica,
@@ -179,7 +181,8 @@ export function foundingVoters(
   const here = members.filter((one) => one.hubId === me.hubId || (one.lineage === 0 && isHere(one)));
   const heard = new Set(here.map(({ hubId }) => hubId));
   const isAll = expected.every((hubId) => heard.has(hubId));
-  // What is acknowledged from the first moment on is to be on as many disks as if all had come.
+  // Require as many hubs as a commit quorum of the full configured group, so that early writes are not left on too few
+  // disks.
   const enough = requiredVotes(Math.min(MAX_VOTERS, expected.length), threshold);
   if (!isAll && (waited < FOUND_PATIENCE_MS || heard.size < enough)) return null;
   const chosen = new Set(chooseVoters(here));

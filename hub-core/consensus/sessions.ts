@@ -1,4 +1,4 @@
-/** Client sessions (Raft thesis §6.3): what is appended twice is applied once, whatever was lost or doubled on its way. */
+/** Client sessions (Raft thesis §6.3). A command is applied once, even if retries put it into the log several times. */
 import { type Reply, refused } from "../common/problem.ts";
 import type { HubId } from "../common/types.ts";
 import type { Reader, Writer } from "../wire/bytes.ts";
@@ -7,14 +7,17 @@ import { type Codec, list, struct, text, uint } from "../wire/codec.ts";
 import type { Session, SessionName } from "../wire/log.ts";
 import { MAX_OUTCOME_BYTES, MAX_OUTSTANDING, MAX_SESSIONS } from "./limits.ts";
 
-/** Of JSON. A reply holds no value of a user, so it is far smaller. */
+/** Size limit of a cached JSON reply. Real replies are far smaller, because they omit user values. */
 export const REPLY_BYTES = 262_144;
 
 interface HubSession {
   readonly hubId: HubId;
   readonly replica: number;
   readonly incarnation: number;
-  /** All below is settled: the hub wants no reply to it, so none is kept, and it is never applied any more. */
+  /**
+   * The lowest sequence number that the hub still waits for. Lower commands are no longer applied, and their replies
+   * are dropped.
+   */
   floor: number;
   /** Replies as JSON, by `seq`. */
   readonly outcomes: Map<number, string>;
@@ -35,7 +38,7 @@ interface StoredSession extends Pick<HubSession, "hubId" | "replica" | "incarnat
 }
 
 export class Sessions {
-  /** By hub and replica, the one that wrote longest ago first. */
+  /** Sessions keyed by hub and replica id, least recently used first. */
   #sessions = new Map<string, HubSession>();
   #bytes = 0;
 
@@ -48,8 +51,9 @@ export class Sessions {
   }
 
   /**
-   * How a command ended that is not to be applied: its first reply when it comes again, 409 `superseded` when its hub has started
-   * anew since, 504 `outcome_unknown` when it is settled, 429 `too_many_commands`. Undefined: apply it, then `settle`.
+   * Returns undefined for a new command, which the caller must apply and then `settle`. Otherwise returns the cached
+   * reply of a duplicate, 409 `superseded` if the hub has restarted, 504 `outcome_unknown` if the reply was dropped, or
+   * 429 `too_many_commands`.
    */
   begin({ hubId, replica, incarnation, seq, floor }: Session): Reply | undefined {
     const key = keyOf(hubId, replica);
@@ -65,11 +69,11 @@ export class Sessions {
     if (seq < session.floor) return settled(hubId);
     const first = session.outcomes.get(seq);
     if (first !== undefined) return JSON.parse(first) as Reply;
-    // By its own floor, so that a copy which comes later is refused as well.
+    // Compare with the command's own floor, not the session's, so that a later duplicate is also rejected.
     return seq - floor >= MAX_OUTSTANDING ? tooMany(hubId) : undefined;
   }
 
-  /** The reply to a command for which `begin` had none. */
+  /** Caches the reply to a newly applied command. */
   settle({ hubId, replica, seq }: Session, reply: string): void {
     const session = this.#sessions.get(keyOf(hubId, replica)) as HubSession;
     session.outcomes.set(seq, reply);
@@ -121,7 +125,7 @@ export class Sessions {
     }
   }
 
-  /** Its replies go, the lowest first, until there is room. */
+  /** Evicts the session's replies, lowest sequence number first, until the cache is within its limit. */
   #shrink(session: HubSession): void {
     for (const [seq] of bySeq(session)) {
       if (this.#bytes <= MAX_OUTCOME_BYTES) return;
@@ -140,7 +144,7 @@ export class Sessions {
   }
 }
 
-/** A Map keeps the order of the log, which commands may have reached out of turn. */
+/** Sorts replies by sequence number, because commands can reach the log out of order. */
 function bySeq({ outcomes }: HubSession): [number, string][] {
   return [...outcomes].sort(([a], [b]) => a - b);
 }

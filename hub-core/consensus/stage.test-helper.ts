@@ -1,4 +1,4 @@
-/** A few hubs with real `Consensus` on virtual time, what they say to each other, and what becomes of it, to be read. */
+/** Runs several `Consensus` instances on virtual time and records a readable transcript. */
 import { Metrics } from "../common/metrics.ts";
 import type { Reply } from "../common/problem.ts";
 import { Random } from "../common/random.ts";
@@ -17,20 +17,20 @@ import { told, toldConfiguration } from "./told.test-helper.ts";
 export interface Player {
   readonly id: HubId;
   disk: Disk;
-  /** 0: nobody has heard of it. */
+  /** The replica id, or 0 if the other hubs do not know this hub yet. */
   replica: number;
   incarnation: number;
   region: string;
   state: MemberState;
   stateSince: Millis;
   draining: boolean;
-  /** Null while it is down. */
+  /** Null while the hub is down. */
   consensus: Consensus | null;
 }
 
 export interface StageOptions {
   readonly hubs: readonly HubId[];
-  /** The configured coordinator; default: none of them. */
+  /** The configured coordinator. By default, none of the hubs is. */
   readonly parent?: HubId;
   readonly seed?: number;
   readonly threshold?: number;
@@ -60,7 +60,7 @@ export class Stage {
   readonly lines: string[] = [];
   readonly replies = new Map<string, Reply>();
   readonly cut = new Set<string>();
-  /** True: that message is lost. */
+  /** Return true to drop a message. */
   lose: (from: HubId, to: HubId, message: Message) => boolean = () => false;
   now: Millis = 0;
   readonly #options: StageOptions;
@@ -94,7 +94,7 @@ export class Stage {
     this.#chapter = this.now;
   }
 
-  /** What is said again and again with each heartbeat is told once. */
+  /** The transcript, with repeated heartbeats collapsed. */
   get story(): string {
     const story: string[] = [];
     let lately = new Set<string>();
@@ -120,7 +120,7 @@ export class Stage {
     this.rosterChanged();
   }
 
-  /** Membership tells a hub that starts who is there. */
+  /** Reports the live peers to a starting hub, as membership would. */
   #acquaint(id: HubId): void {
     for (const other of this.players.values()) {
       if (other.id === id || !other.consensus || other.state !== "alive") continue;
@@ -128,7 +128,7 @@ export class Stage {
     }
   }
 
-  /** Nothing that it has not persisted is left, and what is on its way to it is lost. */
+  /** Crashes hubs. Their unpersisted state and the messages in flight to them are lost. */
   stop(...ids: HubId[]): void {
     for (const id of ids) {
       this.player(id).consensus = null;
@@ -136,7 +136,7 @@ export class Stage {
     }
   }
 
-  /** With an empty disk: another replica of that name. */
+  /** Stops a hub and gives it an empty disk and a new replica id. */
   loseDisk(id: HubId): void {
     const player = this.player(id);
     player.consensus = null;
@@ -145,7 +145,7 @@ export class Stage {
     this.#say(id, "has lost its disk");
   }
 
-  /** Membership of everyone says so. */
+  /** Sets a hub's membership state as all other hubs see it. */
   judge(id: HubId, state: MemberState): void {
     const player = this.player(id);
     player.state = state;
@@ -160,7 +160,7 @@ export class Stage {
     for (const id of this.players.keys()) this.step(id, (consensus, out) => consensus.rosterChanged(this.now, out));
   }
 
-  /** Both ways; no link, and no news of it. */
+  /** Cuts the links between the pairs in both directions, without notifying the hubs. */
   part(...pairs: (readonly [HubId, HubId])[]): void {
     for (const [a, b] of pairs) this.cut.add(`${a} ${b}`).add(`${b} ${a}`);
   }
@@ -169,7 +169,7 @@ export class Stage {
     this.cut.clear();
   }
 
-  /** @returns the name under which it is answered. */
+  /** @returns the request id, under which the reply appears in `replies`. */
   ask(at: HubId, request: GroupRequest): string {
     this.#asked += 1;
     const name = `r${this.#asked}`;
@@ -199,7 +199,7 @@ export class Stage {
     this.now = until;
   }
 
-  /** @returns whether it came to be, in time. */
+  /** @returns whether the condition became true within `ms`. */
   runUntil(when: () => boolean, ms: DurationMs = 30_000): boolean {
     const until = this.now + ms;
     while (!when()) {
@@ -309,13 +309,13 @@ export class Stage {
     return next;
   }
 
-  /** What is due now. Whoever asks to be woken for what it then does not do is found out. */
+  /** Runs all due events and timers. Throws if a hub's tick does not clear its deadline. */
   #advance(): void {
     const due = this.#events.filter(({ at }) => at <= this.now).sort((a, b) => a.at - b.at || a.order - b.order);
     this.#events = this.#events.filter(({ at }) => at > this.now);
     for (const { run } of due) run();
     for (const { id, consensus } of this.players.values()) {
-      // Who wakes from silence speaks at once: once more, and not again and again.
+      // A hub that leaves quiescence needs another tick immediately, but it must not loop.
       for (let again = 0; consensus && consensus.nextDeadline() <= this.now; again++) {
         if (again === 3)
           throw new Error(`${id} wants to be woken at ${consensus.nextDeadline()}, and it is ${this.now}`);

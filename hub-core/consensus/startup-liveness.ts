@@ -1,13 +1,16 @@
 /**
- * Whom a hub has heard of since it started. Nobody tells it of the deaths of before: a voter that is silent and unheard of for long
- * enough is taken for away, until it is heard.
+ * Tracks the peers that have shown no sign of life since this hub started. Membership does not report failures from
+ * before the start, so a peer that stays silent for the grace period is suspected to be down.
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 
-/** Links, views of the group and elections come within this, also where deaths are looked for slowly. */
+/**
+ * Upper bound of the grace period. Connecting, syncing membership and electing a leader fit into it, even with slow
+ * failure detection.
+ */
 const MOST_PATIENCE_MS: DurationMs = 3_000;
 
-/** How long a hub that seems to be alone waits before it believes it. */
+/** Grace period before a hub concludes that silent peers are down. */
 export function patienceOf(electionMs: DurationMs): DurationMs {
   return Math.min(2 * electionMs, MOST_PATIENCE_MS);
 }
@@ -26,15 +29,15 @@ export class StartupLiveness {
     this.#until = now + this.#patience;
   }
 
-  /** It spoke, or others say that it is there. */
+  /** Records that the peer sent a message, or that membership reports it alive. */
   met(hubId: HubId): void {
     this.#unmet.delete(hubId);
   }
 
-  /** Those to be taken for away from now on, each once. */
+  /** Returns the peers that stayed silent for the whole grace period. Each peer is returned once. */
   missed(now: Millis): HubId[] {
     if (now < this.nextDeadline()) return [];
-    // Paused, this hub was not listening: what has come meanwhile is still to be read.
+    // The timer is very late, so this hub was paused and may have unread messages. Restart the grace period.
     if (now - this.#until > this.#patience) {
       this.#until = now + this.#patience;
       return [];

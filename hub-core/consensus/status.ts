@@ -1,4 +1,4 @@
-/** What a hub says of one group's consensus, with the field names of docs/API.md. */
+/** The consensus status of one group, with the field names of docs/API.md. */
 
 import { requiredVotes } from "../common/required-votes.ts";
 import type { HubId, Millis } from "../common/types.ts";
@@ -10,11 +10,11 @@ export interface GroupStatus {
   readonly leader: HubId | null;
   readonly voters: readonly HubId[];
   readonly learners: readonly HubId[];
-  /** While a change of voters is under way: those before. */
+  /** The old voters during a joint configuration, otherwise null. */
   readonly outgoing: readonly HubId[] | null;
   readonly threshold: number;
   readonly required_votes: number;
-  /** As far as this hub knows. */
+  /** Reachable and required votes, as this hub sees them. */
   readonly quorum: { readonly have: number; readonly need: number };
   readonly commit_index: number;
   readonly applied_index: number;

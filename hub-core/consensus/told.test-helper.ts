@@ -1,4 +1,4 @@
-/** Messages and configurations, as a reader of a transcript wants them. */
+/** Formats messages and configurations for transcripts. */
 import { type Configuration, decodeEntry, type Entry, type Replica } from "../wire/log.ts";
 import type { Message } from "../wire/messages.ts";
 

@@ -1,4 +1,6 @@
-/** Requests that wait for a key to change (long polls): answered at once when there is news, else when there is, or in time. */
+/**
+ * Long polls on keys. Each is answered as soon as a matching change exists, or with an empty result at its deadline.
+ */
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { GroupId, Millis } from "../common/types.ts";
 import type { ChangesPage, KeyValues } from "../wire/key-values.ts";
@@ -40,7 +42,7 @@ export class Watchers {
     this.#watching.push(watching);
   }
 
-  /** After entries were applied. */
+  /** Answers the watchers whose keys have changed. Call it after applying entries. */
   applied(): void {
     if (this.#keyValues.revision === this.#seen) return;
     this.#seen = this.#keyValues.revision;
@@ -54,7 +56,7 @@ export class Watchers {
   expire(now: Millis): void {
     this.#watching = this.#watching.filter(({ page, until, finish }) => {
       if (until > now) return true;
-      // What others changed up to here does not concern it, and need not be looked through again.
+      // Return the current revision, so that the next poll does not scan unrelated changes again.
       finish(answered({ changes: [], revision: Math.max(page.since, this.#keyValues.revision), group: this.#group }));
       return false;
     });

@@ -1,7 +1,7 @@
 /**
- * Commands of this hub on their way into the log. Each is handed to the leader, again to the next one if need be, and is applied
- * once whatever was handed how often (sessions.ts). What a client is told never claims more than is known: a command that was
- * never handed to a leader was not applied; one that was handed, and not seen in the log, may be.
+ * This hub's pending writes. Each command is sent to the leader, and again to later leaders if necessary. sessions.ts
+ * removes duplicates. A timeout is reported as "not written" only if no leader can have the command, and as "outcome
+ * unknown" otherwise.
  */
 import { type Reply, refused } from "../common/problem.ts";
 import { traceOf } from "../common/trace.ts";
@@ -14,24 +14,24 @@ export interface WriteAsked {
   readonly operation: Operation;
   readonly idempotency: Command["idempotency"];
   readonly deadline: Millis;
-  /** `traceparent` of the request that it is for. */
+  /** `traceparent` of the client request. */
   readonly trace?: string | null;
   readonly finish: (reply: Reply) => void;
 }
 
 interface Waiting extends WriteAsked {
   readonly command: Command;
-  /** The term whose leader has it; 0: none, or it may be lost. */
+  /** The term in which the command was sent to the leader, or 0 if it must be sent (again). */
   handedIn: number;
-  /** The last term whose leader was handed it, and has not refused it. */
+  /** The last term whose leader was sent the command and has not rejected it. */
   lastTerm: number;
-  /** The last term whose leader refused it. */
+  /** The last term whose leader rejected the command. */
   refusedIn: number;
-  /** How many leaders have had it, less those that refused it. */
+  /** Number of leaders that were sent the command and have not rejected it. */
   leaders: number;
 }
 
-/** Of one hub and group; the session keeps as many results. */
+/** Maximum number of pending writes per hub and group. */
 export const MAX_WRITES = 1_024;
 
 export class Writers {
@@ -68,7 +68,7 @@ export class Writers {
     this.#waiting.set(this.#seq, { ...asked, command, handedIn: 0, lastTerm: 0, refusedIn: 0, leaders: 0 });
   }
 
-  /** With those that the leader of `term` does not have yet, and has not refused. */
+  /** Fills the batch with the commands that the leader of `term` has neither been sent nor rejected. */
   fill(batch: Batch, term: number): void {
     for (const { command, handedIn, refusedIn } of this.#waiting.values()) {
       if (handedIn !== term && refusedIn !== term && !batch.add(command)) return;
@@ -85,7 +85,7 @@ export class Writers {
     }
   }
 
-  /** Of those that are recorded. */
+  /** Returns the `traceparent` of each command whose trace is sampled. */
   tracesOf(commands: readonly Command[]): string[] {
     return commands.flatMap(({ session }) => {
       const trace = this.#waiting.get(session.seq)?.trace;
@@ -93,37 +93,39 @@ export class Writers {
     });
   }
 
-  /** What was handed may be lost on its way: hand it again. */
+  /** Marks all pending commands for resending, because they may have been lost. */
   handAgain(): void {
     for (const waiting of this.#waiting.values()) waiting.handedIn = 0;
   }
 
-  /** The leader of `term` did not take it, and never will in that term, for want of a quorum. */
+  /**
+   * Records that the leader of `term` rejected the command for lack of a quorum. The rejection is final for that term.
+   */
   refusedBy(seq: number, term: number, quorum: QuorumView): void {
     const waiting = this.#waiting.get(seq);
     if (!waiting || waiting.lastTerm !== term) return;
     waiting.lastTerm = 0;
     waiting.refusedIn = term;
     waiting.leaders -= 1;
-    // An earlier leader may have it in its log: then it is not known to be lost.
+    // Fail the write only if no earlier leader can have it in its log.
     if (waiting.leaders === 0) this.#settle(seq, noQuorum(this.#group, quorum));
   }
 
-  /** Nobody can be elected: what no leader has ever had fails now. */
+  /** Fails the commands that no leader can have in its log. Called when quorum is lost. */
   failUnhanded(quorum: QuorumView): void {
     for (const [seq, { leaders }] of this.#waiting) {
       if (leaders === 0) this.#settle(seq, noQuorum(this.#group, quorum));
     }
   }
 
-  /** It is in the log. */
+  /** Completes the pending write for an applied command, if this hub submitted it. */
   applied(session: Session, reply: Reply): void {
     const { hubId, replica, incarnation } = this.#hub;
     const own = session.hubId === hubId && session.replica === replica && session.incarnation === incarnation;
     if (own) this.#settle(session.seq, reply);
   }
 
-  /** A snapshot may have passed over entries with commands of this hub. */
+  /** Completes pending writes from the session table, because an installed snapshot may already contain them. */
   lookUp(outcome: (session: Session) => Reply | undefined): void {
     for (const [seq, { command }] of this.#waiting) {
       const reply = outcome(command.session);

@@ -1,4 +1,4 @@
-/** Proposals that are decided, the one decided first first: kept for who asks, within a bound. */
+/** A bounded history of decided proposals, oldest decision first. */
 import { MAX_DECIDED, MAX_DECIDED_BYTES } from "../limits.ts";
 import { type Proposal, sizeOf } from "./proposal.ts";
 

@@ -1,4 +1,4 @@
-/** Proposals as the API tells them (docs/API.md, "Consensus"). */
+/** Formats proposals for the API (docs/API.md, "Consensus"). */
 import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Reply } from "../../common/problem.ts";
@@ -8,7 +8,7 @@ import { type Proposal, sizeOf } from "./proposal.ts";
 
 const DEFAULT_PAGE = 100;
 const MAX_PAGE = 1_000;
-/** A page ends after the proposal that passes this. */
+/** Soft limit on the page size. The proposal that exceeds it is the last of its page. */
 const MAX_PAGE_BYTES = 1_024 * 1_024;
 
 export interface ProposalPage {
@@ -22,7 +22,7 @@ export interface ProposalsOfGroup {
   readonly proposals: Iterable<Proposal>;
 }
 
-/** All but the value: what is kept as the reply to a command. */
+/** Formats a proposal without its value. This form is cached as the reply to a command. */
 export function proposalStanding(proposal: Proposal, group: GroupId) {
   const { proposalId, proposer, kind, key, state, electorate, votes, openedAt, expiresAt, decided, reason } = proposal;
   const { voters, outgoing, threshold } = electorate;
@@ -57,7 +57,7 @@ export function proposalAnswer(proposal: Proposal, group: GroupId) {
   return { ...proposalStanding(proposal, group), value: parseExactly(proposal.value) };
 }
 
-/** Of all groups, the newest first. */
+/** Returns one page of the proposals of all groups, newest first. */
 export function listProposals(groups: Iterable<ProposalsOfGroup>, { state, cursor, limit }: ProposalPage): Reply {
   const after = cursor === undefined ? null : parseCursor(cursor);
   const found = [...groups]
@@ -87,7 +87,7 @@ function newestFirst(a: Place, b: Place): number {
   return a.proposalId < b.proposalId ? 1 : -1;
 }
 
-/** One that nobody was given is taken for the place it names, as a cluster's id would be. */
+/** Parses a cursor as a position in the sort order. Any string is accepted, even one that no page returned. */
 function parseCursor(cursor: string): Place {
   const [openedAt = "", ...rest] = cursor.split("/");
   return { openedAt: Number(openedAt) || 0, proposalId: rest.join("/") };

@@ -1,4 +1,4 @@
-/** A proposal as every replica holds it, and who may decide it: pinned when it was made (design: votes are log entries). */
+/** The replicated record of a proposal. Its voters and threshold are fixed when it is created. */
 import { MILLION, requiredVotes } from "../../common/required-votes.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import { id } from "../../wire/catalog.ts";
@@ -25,11 +25,14 @@ export const castVote = struct({
 });
 export type CastVote = Decoded<typeof castVote>;
 
-/** `outgoing`: in a joint configuration the voters before, who must agree as well (Raft §4.3). */
+/**
+ * The voters of a proposal. In a joint configuration, `outgoing` holds the old voters, which must also agree (Raft
+ * thesis §4.3).
+ */
 const electorate = struct({
   voters: list(id, MAX_VOTERS),
   outgoing: nullable(list(id, MAX_VOTERS)),
-  /** In millionths. */
+  /** Required share of yes votes, in millionths. */
   threshold: uint,
 });
 export type Electorate = Decoded<typeof electorate>;
@@ -39,23 +42,23 @@ export const proposal = struct({
   proposer: id,
   kind: oneOf(PROPOSAL_KINDS),
   key: text(KEY_BYTES),
-  /** JSON. */
+  /** The proposed value, encoded as JSON. */
   value: text(VALUE_BYTES),
   expect: nullable(struct({ version: uint })),
   electorate,
   state: oneOf(PROPOSAL_STATES),
-  /** In the order of the log. */
+  /** The votes cast so far, in log order. */
   votes: list(castVote, 2 * MAX_VOTERS),
   openedAt: uint,
   expiresAt: uint,
   decided: nullable(struct({ at: uint, index: uint })),
-  /** Why it was rejected. */
+  /** The reason for a rejection. */
   reason: nullable(text(128)),
 });
-/** Never changed: a vote or a decision makes another. */
+/** Proposals are immutable. A vote or a decision creates a new object. */
 export type Proposal = Decoded<typeof proposal>;
 
-/** Of `configuration`, and the threshold asked, never less than the group's. */
+/** Builds the electorate from a Raft configuration. The requested threshold is raised to at least the group's. */
 export function electorateOf({ voters, outgoing, threshold }: Configuration, asked: number): Electorate {
   return {
     voters: distinct(voters),
@@ -64,7 +67,7 @@ export function electorateOf({ voters, outgoing, threshold }: Configuration, ask
   };
 }
 
-/** One set, or the two that must both agree. */
+/** Returns the voter sets that must each agree: two in a joint configuration, otherwise one. */
 export function halves({ voters, outgoing }: Electorate): readonly (readonly HubId[])[] {
   return outgoing === null ? [voters] : [voters, outgoing];
 }
@@ -73,14 +76,14 @@ export function mayVote(electorate: Electorate, hub: HubId): boolean {
   return halves(electorate).some((voters) => voters.includes(hub));
 }
 
-/** Whether a commit of the log, which takes the group's threshold, is as many as this electorate asks for. */
+/** True if committing a log entry already takes as many votes as this electorate requires. */
 export function decidedByCommit(electorate: Electorate, { threshold }: Configuration): boolean {
   return halves(electorate).every(
     ({ length }) => requiredVotes(length, electorate.threshold) <= requiredVotes(length, threshold),
   );
 }
 
-/** What counts against the limits. */
+/** Approximate size of a proposal, as counted against the byte limits. */
 export function sizeOf({ key, value, votes }: Proposal): number {
   return key.length + value.length + votes.reduce((sum, { reason }) => sum + (reason?.length ?? 0), 0);
 }

@@ -1,4 +1,4 @@
-/** Proposals and votes: opened, voted on and decided by entries of the log alone, so that every replica decides alike. */
+/** Proposals and votes. Only log entries change them, so every replica reaches the same decision. */
 import { isJson } from "../../common/is-json.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import type { GroupId, HubId, Json, Millis } from "../../common/types.ts";
@@ -30,12 +30,15 @@ import {
 import { tally } from "./tally.ts";
 import { VoteStatistics } from "./vote-statistics.ts";
 
-/** Why a value may not be written to a key; null: it may. A pure function: it is a hub's judgement, and decides nothing by itself. */
+/**
+ * Returns the reason why a value is invalid for a key, or null if it is valid. It must be pure, and it only determines
+ * this hub's vote.
+ */
 export type Validator = (key: string, value: Json) => string | null;
 
-/** The reason of a rejection. */
+/** The rejection reason of a withdrawn proposal. */
 const WITHDRAWN = "withdrawn";
-/** Fits a vote's reason, whatever characters it has. */
+/** Maximum characters in a vote's reason, chosen so that any UTF-8 text fits into `REASON_BYTES`. */
 const MAX_REASON_LENGTH = 300;
 
 const storedPending = list(proposal, MAX_PENDING);
@@ -46,10 +49,10 @@ export class Proposals {
   readonly #keyValues: KeyValues;
   readonly #validate: Validator;
   readonly statistics = new VoteStatistics();
-  /** The one opened first first. */
+  /** Pending proposals, oldest first. */
   #pending = new Map<string, Proposal>();
   #pendingBytes = 0;
-  /** Null: to be found again. */
+  /** Cached earliest expiry time, or null if it must be recomputed. */
   #nextDeadline: Millis | null = Number.POSITIVE_INFINITY;
   #decided = new DecidedProposals();
 
@@ -78,12 +81,15 @@ export class Proposals {
 
   // ── Commands ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** 201 decided, 202 pending; 400 `invalid_value`, 409 `proposal_exists`, 429 `too_many_proposals` */
+  /**
+   * Returns 201 if decided immediately and 202 if pending. Errors: 400 `invalid_value`, 409 `proposal_exists`, 429
+   * `too_many_proposals`.
+   */
   propose(asked: OperationOf<"propose">, proposer: HubId, context: ApplyContext): Reply {
     if (this.get(asked.proposalId)) return proposalExists(asked.proposalId);
     if (!isJson(asked.value)) return notJson(asked.key);
     const opened = open(asked, proposer, context);
-    // The entry is committed, so as many voters as a write takes have it already.
+    // A write needs no separate votes if the quorum that committed this entry already meets its threshold.
     if (opened.kind === "write" && decidedByCommit(opened.electorate, context.configuration)) {
       return answered(this.#standing(this.#close(this.#carryOut(opened, context))), 201);
     }
@@ -99,7 +105,10 @@ export class Proposals {
     return answered(this.#standing(opened), 202);
   }
 
-  /** The same vote again changes nothing. 404 `proposal_unknown`, 403 `not_a_voter`, 409 `already_decided`, 409 `already_voted` */
+  /**
+   * Records a vote. Repeating it has no effect. Errors: 404 `proposal_unknown`, 403 `not_a_voter`, 409
+   * `already_decided`, 409 `already_voted`.
+   */
   vote({ kind: _, proposalId, ...cast }: OperationOf<"vote">, from: HubId, context: ApplyContext): Reply {
     const found = this.get(proposalId);
     if (!found) return proposalUnknown(proposalId);
@@ -112,7 +121,7 @@ export class Proposals {
     return answered(this.#standing(first ? found : this.#count(found, cast, context)));
   }
 
-  /** 404 `proposal_unknown`, 409 `already_decided` */
+  /** Withdraws a pending proposal. Errors: 404 `proposal_unknown`, 409 `already_decided`. */
   withdraw(proposalId: string, context: ApplyContext): Reply {
     const found = this.get(proposalId);
     if (!found) return proposalUnknown(proposalId);
@@ -120,7 +129,7 @@ export class Proposals {
     return answered(this.#standing(this.#close(decide(found, "rejected", WITHDRAWN, context))));
   }
 
-  /** Those expire that are past their deadline in log time. */
+  /** Expires the proposals whose deadline is at or before the entry's timestamp. */
   lapse({ at, index }: Pick<ApplyContext, "at" | "index">): void {
     if (this.nextLapse() > at) return;
     const late = [...this.#pending.values()].filter(({ expiresAt }) => expiresAt <= at);
@@ -172,7 +181,7 @@ export class Proposals {
     }
   }
 
-  /** Agreed, so it is written, if it still may be. */
+  /** Writes the value of an approved proposal. The proposal is rejected if the write fails. */
   #carryOut(agreed: Proposal, context: ApplyContext): Proposal {
     const { key, value, expect } = agreed;
     const written = this.#keyValues.apply({ kind: "put", key, value, expect, fence: null, lease: null }, context.at);

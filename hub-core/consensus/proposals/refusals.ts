@@ -1,4 +1,4 @@
-/** Why a proposal or a vote was not taken. */
+/** Error replies for proposals and votes. */
 import { isoTime } from "../../common/iso-time.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import type { HubId, Millis } from "../../common/types.ts";
@@ -18,7 +18,7 @@ export function proposalExists(proposalId: string): Reply<never> {
   return refused(409, "proposal_exists", `There is a proposal "${proposalId}" already. Propose under another id.`);
 }
 
-/** `freesAt`: when the first of them expires; Infinity: none is pending, it is too large by itself. */
+/** `freesAt` is when the next pending proposal expires, or Infinity if none is pending. */
 export function tooManyProposals(
   limits: Readonly<Record<string, { used: number; max: number }>>,
   freesAt: Millis,

@@ -1,10 +1,13 @@
-/** What the votes say: a function of who voted what, in whatever order they came. */
+/** Counts the votes on a proposal. The result does not depend on their order. */
 import { requiredVotes } from "../../common/required-votes.ts";
 import { type CastVote, type Electorate, halves } from "./proposal.ts";
 
 export type Tally = "committed" | "rejected" | "open";
 
-/** Enough yes commits; rejected once so many have said no that yes cannot get there. In a joint electorate both halves must. */
+/**
+ * A proposal commits with enough yes votes, and is rejected once it can no longer get them. A joint electorate needs
+ * both voter sets.
+ */
 export function tally(electorate: Electorate, votes: readonly Pick<CastVote, "voter" | "vote">[]): Tally {
   const each = halves(electorate).map((voters): Tally => {
     const required = requiredVotes(voters.length, electorate.threshold);

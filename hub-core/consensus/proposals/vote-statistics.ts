@@ -1,4 +1,4 @@
-/** How each voter votes, and how fast, over the proposals that asked for votes. */
+/** Vote counts and latencies per voter, over the proposals that needed explicit votes. */
 import { isoTime } from "../../common/iso-time.ts";
 import type { GroupId, HubId, Millis } from "../../common/types.ts";
 import type { Reader, Writer } from "../../wire/bytes.ts";
@@ -12,9 +12,9 @@ const record = struct({
   voter: id,
   yes: uint,
   no: uint,
-  /** Proposals that were decided without its vote. */
+  /** Number of proposals that were decided without this voter's vote. */
   missed: uint,
-  /** From opening to vote in log time, the latest last. */
+  /** Milliseconds from the creation of a proposal to the vote, oldest sample first. */
   latencies: list(uint, LATENCIES_KEPT),
   last: nullable(struct({ proposalId: id, vote: oneOf(VOTES), at: uint })),
 });
@@ -23,7 +23,7 @@ type VoterRecord = Decoded<typeof record>;
 const stored = list(record, MAX_VOTERS_RECORDED);
 
 export class VoteStatistics {
-  /** The one that changed longest ago first. */
+  /** Records by voter, least recently updated first. */
   #records = new Map<HubId, VoterRecord>();
 
   voted(voter: HubId, vote: Vote, { proposalId, openedAt }: Proposal, at: Millis): void {
@@ -45,7 +45,7 @@ export class VoteStatistics {
     }
   }
 
-  /** By hub id. */
+  /** Returns the statistics in API format, sorted by hub id. */
   answers(group: GroupId) {
     return [...this.#records.values()]
       .sort((a, b) => (a.voter < b.voter ? -1 : 1))
@@ -84,7 +84,7 @@ export class VoteStatistics {
   }
 }
 
-/** Of an even number, the lower of the two in the middle; null of none. */
+/** Returns the lower median, or null for an empty list. */
 function median(values: readonly number[]): number | null {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.floor((sorted.length - 1) / 2)] ?? null;

@@ -1,4 +1,4 @@
-/** One replica of Raft, whose peers are the test: it is handed messages, and what it says is looked at. */
+/** Drives a single Raft replica. The test plays its peers, sends it messages and inspects its output. */
 import { Random } from "../../common/random.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { Configuration, Snapshot } from "../../wire/log.ts";
@@ -17,7 +17,7 @@ import { Raft, type RaftMessage } from "./raft.ts";
 
 type Free<K extends RaftMessage["kind"]> = Partial<Omit<MessageOf<K>, "kind">>;
 
-/** Fields that a test does not speak of. */
+/** Defaults for the message fields that a test omits. */
 const PLAIN = {
   "raft-vote": { pre: false, transfer: false, lastIndex: 0, lastTerm: 0 },
   "raft-voted": { pre: false, granted: true },
@@ -41,7 +41,7 @@ export class Actor {
   readonly raft: Raft;
   readonly restored: Snapshot[] = [];
   now: Millis;
-  /** What stands before its log, for followers that lack it. */
+  /** The snapshot that this replica sends to lagging followers. */
   snapshot: Uint8Array = new Uint8Array(40_000);
   readable = true;
 
@@ -68,7 +68,7 @@ export class Actor {
     return new Actor(id, diskWith(setup), 0, seed);
   }
 
-  /** Elected by `by` in the next term. What it sent is forgotten. */
+  /** Creates a leader that `by` elected in the next term. Its election messages are discarded. */
   static leading(id: HubId, setup: LogSetup, by: readonly HubId[]): Actor {
     const actor = Actor.with(id, setup);
     actor.elect(by);
@@ -102,19 +102,19 @@ export class Actor {
     this.out.take();
   }
 
-  /** @returns what it answers. */
+  /** Delivers a message and returns the replica's responses. */
   hears(from: HubId, message: RaftMessage): Sent[] {
     this.out.take();
     this.raft.receive(from, message, this.now, this.out);
     return [...this.out.sent];
   }
 
-  /** Its next deadline comes. */
+  /** Advances time to the replica's next deadline. */
   timeOut(): Sent[] {
     return this.passes(Math.max(0, this.raft.nextDeadline() - this.now));
   }
 
-  /** Time, in which it does what it asked to be woken for. */
+  /** Advances time by `ms` and fires the timers that come due. */
   passes(ms: number): Sent[] {
     this.out.take();
     const until = this.now + ms;
@@ -132,7 +132,7 @@ export class Actor {
     return [...this.out.sent];
   }
 
-  /** With what the disk had; what was sent since may be lost. */
+  /** Restarts the replica from a copy of its disk. */
   restarts(disk = this.disk): Actor {
     return new Actor(this.id, disk.copy(), this.now);
   }
@@ -142,7 +142,7 @@ export class Actor {
     return this.leadership.changeConfiguration(configuration, this.now, this.out);
   }
 
-  /** `n` entries, of one command each. */
+  /** Proposes `n` entries with one command each. */
   propose(n = 1, hubId = this.id, bytes = 0): Sent[] {
     this.out.take();
     for (let i = 0; i < n; i++) {
@@ -163,7 +163,7 @@ export class Actor {
 
   seq = 0;
 
-  /** All that these have, up to `match`. */
+  /** Delivers an acknowledgement up to `match` from each hub in `by`. */
   acknowledged(match: number, by: readonly HubId[], round = 0): Sent[] {
     const sent: Sent[] = [];
     for (const from of by) sent.push(...this.hears(from, says("raft-appended", this.state.term, { match, round })));

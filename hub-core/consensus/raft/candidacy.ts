@@ -1,4 +1,4 @@
-/** One attempt to be elected: first asking whether it would be (pre-vote, Raft thesis §9.6), then in earnest. */
+/** The vote count of one election round, either a pre-vote (Raft thesis §9.6) or a real vote. */
 import type { HubId } from "../../common/types.ts";
 import type { Configuration } from "../../wire/log.ts";
 import { isMajority, voterSets } from "./configuration.ts";
@@ -6,7 +6,7 @@ import { isMajority, voterSets } from "./configuration.ts";
 export type Standing = "open" | "won" | "lost";
 
 export class Candidacy {
-  /** The term it is for: the next one while `pre`. */
+  /** The term being contested. For a pre-vote, this is the current term plus one. */
   readonly term: number;
   readonly pre: boolean;
   readonly #answers = new Map<string, boolean>();
@@ -17,13 +17,16 @@ export class Candidacy {
     this.answered(self, replica, true);
   }
 
-  /** The first answer of a replica stands. */
+  /** Records a response. Only the first response of each replica counts. */
   answered(hubId: HubId, replica: number, granted: boolean): void {
     const key = `${hubId} ${replica}`;
     if (!this.#answers.has(key)) this.#answers.set(key, granted);
   }
 
-  /** Counted over the voters alone, whoever else may have answered. Who is `gone` is not waited for. */
+  /**
+   * Returns the result so far, counting voters only. A voter that is `gone` and has not granted its vote counts as a
+   * denial.
+   */
   standing(configuration: Configuration, gone: (hubId: HubId) => boolean = () => false): Standing {
     const said = (granted: boolean) => (member: { readonly hubId: HubId; readonly replica: number }) =>
       this.#answers.get(`${member.hubId} ${member.replica}`) === granted;

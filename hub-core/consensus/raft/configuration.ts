@@ -1,14 +1,17 @@
-/** Who votes, and how many of them it takes. In a joint configuration both halves must agree (Raft §4.3). */
+/**
+ * Quorum arithmetic for Raft configurations. A joint configuration needs a quorum of both voter sets (Raft thesis
+ * §4.3).
+ */
 import { requiredVotes } from "../../common/required-votes.ts";
 import type { HubId } from "../../common/types.ts";
 import type { Configuration, Replica } from "../../wire/log.ts";
 
-/** One set, or while the change is joint the two that must both agree. */
+/** Returns the voter sets that must each agree: two in a joint configuration, otherwise one. */
 export function voterSets({ voters, outgoing }: Configuration): readonly (readonly Replica[])[] {
   return outgoing === null ? [voters] : [voters, outgoing];
 }
 
-/** Everyone the leader sends its log to, each once. */
+/** Returns all voters and learners, without duplicates. */
 export function replicasOf({ voters, outgoing, learners }: Configuration): Replica[] {
   const all = new Map<HubId, Replica>();
   for (const member of [...voters, ...(outgoing ?? []), ...learners]) {
@@ -21,19 +24,19 @@ export function isVoter(configuration: Configuration, hubId: HubId, replica: num
   return voterSets(configuration).some((set) => set.some((one) => one.hubId === hubId && one.replica === replica));
 }
 
-/** Elections, reads and leases take a majority of each set: it meets every commit quorum. */
+/** Elections and reads need a majority of each voter set. A majority intersects every commit quorum. */
 export function isMajority(configuration: Configuration, has: (member: Replica) => boolean): boolean {
   return voterSets(configuration).every((set) => set.filter(has).length >= majorityOf(set.length));
 }
 
-/** A commit takes the threshold of each set. */
+/** A commit needs the configured threshold of each voter set, which can exceed a majority. */
 export function isCommitQuorum(configuration: Configuration, has: (member: Replica) => boolean): boolean {
   return voterSets(configuration).every(
     (set) => set.filter(has).length >= requiredVotes(set.length, configuration.threshold),
   );
 }
 
-/** The highest index that is stored by as many as a commit takes. */
+/** Returns the highest index that a commit quorum has stored. */
 export function storedByQuorum(configuration: Configuration, match: (member: Replica) => number): number {
   const each = voterSets(configuration).map((set) => {
     const matches = set.map(match).sort((a, b) => b - a);
@@ -47,7 +50,7 @@ export interface QuorumView {
   readonly need: number;
 }
 
-/** Of the set that is shortest of votes: how many are there, and how many a commit takes. */
+/** Returns the available and required votes of the voter set with the smallest margin. */
 export function quorumView(configuration: Configuration, has: (member: Replica) => boolean): QuorumView {
   const views = voterSets(configuration).map((set) => ({
     have: set.filter(has).length,

@@ -1,6 +1,7 @@
 /**
- * What a follower that proposed learns by itself: followers acknowledge to it as well as to the leader, so it need not wait for
- * the leader to tell. It counts as the leader does, within one term: the leader stores before it sends.
+ * Lets a follower detect the commit of its own commands one hop earlier. Other followers acknowledge to it as well as
+ * to the leader, and it counts the acknowledgements of one term. The leader counts too, because it persists entries
+ * before sending them.
  */
 import type { HubId } from "../../common/types.ts";
 import type { Configuration } from "../../wire/log.ts";
@@ -10,7 +11,7 @@ export class FollowerTally {
   #term = 0;
   readonly #match = new Map<string, number>();
 
-  /** `replica` of `hubId` has the leader's log of `term` up to `match`. */
+  /** Records that a replica's log matches the leader of `term` up to index `match`. */
   acknowledged(term: number, hubId: HubId, replica: number, match: number): void {
     if (term > this.#term) {
       this.#term = term;
@@ -25,7 +26,7 @@ export class FollowerTally {
     return term === this.#term ? (this.#match.get(keyOf(hubId, replica)) ?? 0) : 0;
   }
 
-  /** The highest index of `term` that a commit quorum has, as far as this hub was told. */
+  /** Returns the highest index that a commit quorum has acknowledged to this hub in `term`. */
   committed(term: number, configuration: Configuration): number {
     if (term !== this.#term) return 0;
     return storedByQuorum(configuration, ({ hubId, replica }) => this.#match.get(keyOf(hubId, replica)) ?? 0);

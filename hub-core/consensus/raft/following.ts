@@ -1,4 +1,4 @@
-/** A follower's work: to store what its leader sends (Raft §5.3), and to learn what is committed. */
+/** The follower role: stores the leader's entries (Raft §5.3) and tracks the commit index. */
 import type { Outbox } from "../../common/outbox.ts";
 import { type HubId, invariant, type Millis } from "../../common/types.ts";
 import { DecodeError } from "../../wire/codec.ts";
@@ -27,12 +27,12 @@ export class Following {
     return this.#heardAt;
   }
 
-  /** The leader said that it would be silent. */
+  /** True if the leader has quiesced the group, so no heartbeats are expected. */
   get quiet(): boolean {
     return this.#quiet;
   }
 
-  /** From here on its silence counts. */
+  /** Leaves quiescence, so that heartbeats are expected again from `now`. */
   wake(now: Millis): void {
     this.#quiet = false;
     this.#heardAt = now;
@@ -44,7 +44,7 @@ export class Following {
     this.#assembly.clear();
   }
 
-  /** @returns whether a snapshot has taken the place of the log. */
+  /** @returns whether a snapshot was installed. */
   receive(
     from: HubId,
     message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">,
@@ -57,7 +57,7 @@ export class Following {
     return false;
   }
 
-  /** Another follower's acknowledgement, sent to this hub because it proposed. */
+  /** Handles another follower's acknowledgement of entries that contain this hub's commands. */
   overheard(from: HubId, { term, from: replica, match }: MessageOf<"raft-appended">): void {
     if (!isVoter(this.#s.configuration, from, replica)) return;
     this.#tally.acknowledged(term, from, replica, match);
@@ -84,7 +84,10 @@ export class Following {
     this.#acknowledge(from, message, Math.max(last, Math.min(s.commit, log.lastIndex)), round, out);
   }
 
-  /** False: it contradicts what is committed, which no leader of this group does. */
+  /**
+   * Stores entries, truncating any conflicting suffix. Returns false on a conflict with a committed entry, which no
+   * valid leader causes.
+   */
   #store(prevIndex: number, entries: readonly LogEntry[], out: Outbox): boolean {
     const s = this.#s;
     for (const [offset, added] of entries.entries()) {
@@ -99,7 +102,7 @@ export class Following {
     return true;
   }
 
-  /** To the leader, and to those who proposed what came: one hop less for them. */
+  /** Acknowledges to the leader and to the hubs that proposed the entries, which saves those hubs one hop. */
   #acknowledge(leader: HubId, message: MessageOf<"raft-append">, match: number, round: number, out: Outbox): void {
     const s = this.#s;
     const { from: leaderReplica, term } = message;
@@ -113,7 +116,10 @@ export class Following {
     this.#countCommitted();
   }
 
-  /** By the configuration of the leader's log as far as it is here: what follows may be another leader's. */
+  /**
+   * Advances the commit index from acknowledgements. Uses the configuration at our match index, because later entries
+   * may be from another leader.
+   */
   #countCommitted(): void {
     const s = this.#s;
     const own = this.#tally.matchOf(s.term, s.self, s.replica);
@@ -122,7 +128,10 @@ export class Following {
     if (committed > s.commit && s.log.termAt(committed) === s.term) s.commit = committed;
   }
 
-  /** Entries here of terms past the leader's cannot be the leader's: they are passed over at once. */
+  /**
+   * Rejects an append with a conflict hint. The hint skips our entries with a term above `prevTerm`, which cannot match
+   * the leader's log.
+   */
   #refuse(from: HubId, { from: replica, prevIndex, prevTerm, round }: MessageOf<"raft-append">, out: Outbox): void {
     const s = this.#s;
     const index = s.log.lastOfTermUpTo(prevTerm, prevIndex);
@@ -161,7 +170,7 @@ export class Following {
   }
 }
 
-/** As every leader writes them: no term before the one before, nor past its own; log time goes on. */
+/** Checks that terms and timestamps never decrease, and that no entry has a term above the leader's. */
 function isInOrder(entries: readonly LogEntry[], prevTerm: number, prevAt: Millis, term: number): boolean {
   let before = { term: prevTerm, at: prevAt };
   for (const { entry } of entries) {
@@ -171,7 +180,7 @@ function isInOrder(entries: readonly LogEntry[], prevTerm: number, prevAt: Milli
   return true;
 }
 
-/** Null when any of them cannot be read: the leader's software is not this one's. */
+/** Returns null if any entry cannot be decoded, for example because the leader runs an incompatible build. */
 function readEntries(encoded: readonly Uint8Array[]): LogEntry[] | null {
   const entries: LogEntry[] = [];
   for (const bytes of encoded) {

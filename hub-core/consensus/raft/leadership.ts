@@ -1,4 +1,4 @@
-/** One leader's term: whom it feeds, what it may commit, which reads it vouches for. Ends with the term. */
+/** The leader role for one term: replicates entries, advances the commit index and confirms reads. */
 import type { Outbox } from "../../common/outbox.ts";
 import { type HubId, invariant, type Millis, unreachable } from "../../common/types.ts";
 import type { Command, Configuration, Replica } from "../../wire/log.ts";
@@ -9,12 +9,12 @@ import type { RaftState } from "./raft-state.ts";
 import { type ReadAsked, ReadIndex, type ReadReady } from "./read-index.ts";
 import { Sender, type Sending } from "./sender.ts";
 
-/** Proposed and not committed: beyond it a proposal waits. */
+/** New proposals wait while the uncommitted entries exceed this size. */
 const MAX_UNCOMMITTED_BYTES = 4 * 1_048_576;
-/** How long a commit may wait for an append that carries the news. */
+/** How long a new commit index may wait to be piggybacked on an append before it is sent separately. */
 const COMMIT_NEWS_MS = 10;
 
-/** In election time-outs: by then a new leader should have its first answers, also from hubs that are busy. */
+/** Election timeouts until a new leader's first quorum check. Busy followers need the extra time to respond. */
 const FIRST_ANSWERS = 3;
 
 export class Leadership {
@@ -32,7 +32,7 @@ export class Leadership {
   #quiet = false;
   #transfer: { readonly target: HubId; readonly until: Millis; asked: boolean } | null = null;
 
-  /** The first entry of a term is empty: it commits what earlier terms left (Raft §8). */
+  /** Starts the term with a no-op entry, which commits the entries of earlier terms (Raft §8). */
   constructor(state: RaftState, snapshot: () => Uint8Array, now: Millis, out: Outbox) {
     this.#s = state;
     this.#sender = new Sender(state, snapshot, (hubId) => this.#progress.has(hubId));
@@ -51,12 +51,12 @@ export class Leadership {
     return this.#quiet || this.#progress.size === 0;
   }
 
-  /** Its own term has begun for good: what it commits from here is known to be all there is. */
+  /** True once the term's no-op entry is committed. Only then is the leader's commit index known to be current. */
   get settled(): boolean {
     return this.#s.commit >= this.#noop;
   }
 
-  /** No write and no read is under way. */
+  /** True if no write or read is in flight. */
   get idle(): boolean {
     return this.#s.commit === this.#s.log.lastIndex && this.#reads.idle;
   }
@@ -65,12 +65,15 @@ export class Leadership {
     return this.#transfer?.target ?? null;
   }
 
-  /** Null: not one of its followers. */
+  /** Returns the follower's match index, or null if `hubId` is not a follower. */
   matchOf(hubId: HubId): number | null {
     return this.#progress.get(hubId)?.match ?? null;
   }
 
-  /** Whether this follower answers, and acknowledges each entry, within an election time-out: a slower hub could not lead. */
+  /**
+   * True if the follower responds and acknowledges each entry within an election timeout. A slower hub could not stay
+   * leader.
+   */
   isPrompt(hubId: HubId, now: Millis): boolean {
     const { doubted, log, timing } = this.#s;
     const progress = this.#progress.get(hubId);
@@ -85,26 +88,26 @@ export class Leadership {
     return Math.min(this.#heartbeatAt, this.#checkQuorumAt, this.#newsAt, this.#transfer?.until ?? Infinity);
   }
 
-  /** How many voters are there, as far as is known, and how many a commit takes. */
+  /** Returns the number of reachable voters and the number that a commit requires. */
   quorum(now: Millis): QuorumView {
     return quorumView(this.#s.configuration, (member) => this.#isThere(member, now));
   }
 
-  /** Some follower that is there has not got up to `index` yet. */
+  /** True if a live follower is still behind `index` or is receiving a snapshot. */
   isFeeding(index: number): boolean {
     return [...this.#progress.values()].some(
       ({ member, match, state }) => !this.#s.doubted.has(member.hubId) && (match < index || state.kind === "snapshot"),
     );
   }
 
-  /** Does a majority still take this leader for one, as far as is known? */
+  /** True if this leader is still in contact with a majority. */
   isHeard(now: Millis): boolean {
     return isMajority(this.#s.configuration, (member) => this.#isThere(member, now));
   }
 
   // ── Work ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** False: the log is too far ahead of its commits, or leadership is on its way to another. */
+  /** False during a leadership transfer, or while too many bytes are uncommitted. */
   get mayPropose(): boolean {
     return this.#transfer === null && this.#uncommittedBytes() <= MAX_UNCOMMITTED_BYTES;
   }
@@ -115,7 +118,10 @@ export class Leadership {
     this.#appended(now, out);
   }
 
-  /** False: another change is under way, or this term has not begun (Raft §4.1; the 2015 correction). */
+  /**
+   * Returns false during another change or a transfer, and before this term's first commit (Raft thesis §4.1 and its
+   * 2015 correction).
+   */
   changeConfiguration(to: Configuration, now: Millis, out: Outbox): boolean {
     const s = this.#s;
     if (this.#transfer || !this.settled || s.configuration.outgoing !== null || s.log.configurationIndex > s.commit) {
@@ -127,18 +133,21 @@ export class Leadership {
     return true;
   }
 
-  /** Null: as many wait as may. */
+  /** Queues reads and returns those that are confirmed now. Returns null if the queue is full. */
   read(asked: ReadAsked, now: Millis, out: Outbox): ReadReady[] | null {
     this.wake(now);
     return this.#reads.ask(asked) ? this.#runReads(now, out) : null;
   }
 
-  /** @returns reads that nobody can answer any more. */
+  /** Ends the leadership and returns the reads that were not confirmed. */
   end(): ReadAsked[] {
     return this.#reads.abandon();
   }
 
-  /** It votes no more, so it leads no more: whoever is furthest need not wait for its own time-out (§4.2.2, §3.10). */
+  /**
+   * Called when this leader is removed from the voters. Asks the most up-to-date voter to campaign immediately (Raft
+   * thesis §4.2.2, §3.10).
+   */
   passOn(out: Outbox): void {
     const s = this.#s;
     const voters = [...this.#progress.values()]
@@ -149,7 +158,10 @@ export class Leadership {
     out.send(furthest.member.hubId, { kind: "raft-timeout-now", ...s.envelope(furthest.member.replica) });
   }
 
-  /** False: it is no voter that has caught up, or a transfer is under way. */
+  /**
+   * Starts a leadership transfer. Returns false if the target is not a voter, during another transfer or a joint
+   * configuration, and before this term's first commit.
+   */
   transferTo(target: HubId, now: Millis, out: Outbox): boolean {
     const progress = this.#progress.get(target);
     const fit = progress && isVoter(this.#s.configuration, target, progress.member.replica);
@@ -169,14 +181,17 @@ export class Leadership {
     for (const progress of this.#progress.values()) progress.heardAt = now;
   }
 
-  /** `step-down`: a majority has not been heard, so another may be leader already (check-quorum, §6.2). */
+  /**
+   * Returns `step-down` if no majority has responded, because another leader may exist by now (check-quorum, Raft
+   * thesis §6.2).
+   */
   tick(now: Millis, out: Outbox): "lead" | "step-down" {
     const { timing } = this.#s;
     if (this.#transfer && this.#transfer.until <= now) this.#transfer = null;
     if (this.#checkQuorumAt <= now) {
       const late = now - this.#checkQuorumAt;
       this.#checkQuorumAt = now + timing.electionMs;
-      // A leader that was paused was not listening.
+      // Skip the check if the timer fired late. A paused leader could not process responses.
       if (late < timing.heartbeatMs && !this.#hearsMajority(now)) return "step-down";
     }
     if (this.#newsAt <= now && !this.#owesNews()) this.#newsAt = Number.POSITIVE_INFINITY;
@@ -188,7 +203,10 @@ export class Leadership {
     return "lead";
   }
 
-  /** A quiet group's liveness is membership's: `step-down` when a majority is doubted. */
+  /**
+   * A quiesced group has no heartbeats and relies on membership. Returns `step-down` if the unsuspected voters are no
+   * longer a majority.
+   */
   doubtsChanged(now: Millis): "lead" | "step-down" {
     if (!this.#quiet) return "lead";
     const there = isMajority(
@@ -210,7 +228,7 @@ export class Leadership {
   ): ReadReady[] {
     const progress = this.#heard(from, replica, round, now);
     if (!progress) return [];
-    // Its word alone must not break this hub.
+    // Ignore an acknowledgement beyond the end of our log, so that a faulty peer cannot crash this hub.
     if (match > this.#s.log.lastIndex) return [];
     const wasSnapshot = progress.state.kind === "snapshot";
     const news = progress.acknowledged(match);
@@ -245,7 +263,7 @@ export class Leadership {
     this.#feed(progress, out);
   }
 
-  /** It asked something that shows that it has not heard from its leader. */
+  /** Immediately sends an append to a follower that may have lost contact with this leader. */
   remind(hubId: HubId, now: Millis, out: Outbox): void {
     const progress = this.#progress.get(hubId);
     if (!progress) return;
@@ -254,7 +272,7 @@ export class Leadership {
     this.#feed(progress, out, { always: true });
   }
 
-  /** To everyone, with what they lack, or empty: a proof that this leader is there. */
+  /** Sends every follower its missing entries, or an empty append as a heartbeat. */
   broadcast(now: Millis, out: Outbox, quiesce = false): void {
     this.#heartbeatAt = now + this.#s.timing.heartbeatMs;
     this.#newsAt = Number.POSITIVE_INFINITY;
@@ -292,7 +310,10 @@ export class Leadership {
     return progress;
   }
 
-  /** Only entries of this term are committed by counting; those before go with them (Raft §5.4.2). */
+  /**
+   * Only entries of the current term are committed by counting replicas. Earlier entries commit with them (Raft
+   * §5.4.2).
+   */
   #advanceCommit(now: Millis, out: Outbox): void {
     const s = this.#s;
     const stored = storedByQuorum(s.configuration, (member) => this.#matchOfMember(member));
@@ -359,7 +380,10 @@ export class Leadership {
     return bytes;
   }
 
-  /** What has not been answered for a heartbeat, also while there is so much to say that no heartbeat is due. */
+  /**
+   * Allows unanswered probes and snapshot parts to be resent once per heartbeat interval, even if steady traffic
+   * suppresses heartbeats.
+   */
   #retryLost(now: Millis): void {
     if (now < this.#retryAt) return;
     this.#retryAt = now + this.#s.timing.heartbeatMs;
@@ -373,7 +397,8 @@ export class Leadership {
     if (!this.settled) return [];
     const ready: ReadReady[] = [];
     for (;;) {
-      // Up to the last entry: who proposed one may know before this leader that it is committed, and have said so.
+      // Use the last index as the read index, not the commit index. A proposing follower may see a commit and answer
+      // its client before the leader does.
       if (this.#reads.begin(() => ++this.#round, this.#s.log.lastIndex)) this.broadcast(now, out);
       const round = this.#reads.earliestRound;
       const isConfirmed = (member: Replica): boolean => {
@@ -402,7 +427,10 @@ export class Leadership {
   }
 }
 
-/** A refusal of something that was settled since, or sent again from elsewhere. */
+/**
+ * True if a rejection is outdated, because the follower has since acknowledged that index or is being probed at another
+ * one.
+ */
 function isStale(prevIndex: number, { match, next, state }: Progress): boolean {
   switch (state.kind) {
     case "probe":

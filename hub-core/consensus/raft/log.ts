@@ -1,4 +1,4 @@
-/** The log of one replica from its snapshot on, and what of it is committed. Whoever changes it persists the change. */
+/** The in-memory log of one replica, starting after its snapshot. Callers must persist their changes. */
 import { SharedValues } from "../../common/shared-values.ts";
 import { type GroupId, invariant, type Millis } from "../../common/types.ts";
 import { hashBytes, sameBytes } from "../../wire/bytes.ts";
@@ -14,17 +14,17 @@ import {
 
 export interface LogEntry {
   readonly entry: Entry;
-  /** As it is stored and sent. */
+  /** The encoded entry, as it is stored and sent. */
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 
-/** Entries on their way, and those that the replicas in one process read when they start again together. */
+/** Cache of recently decoded entries. Replicas in one isolate share it when they receive or load the same entries. */
 const sharedEntries = new SharedValues<LogEntry>({
   maxValues: 1_000,
   maxBytes: 262_144,
   sizeOf: ({ bytes }) => bytes.length,
 });
-/** As much as a log holds before it is compacted, or nearly. */
+/** Cache of encoded entries shared by the replicas in one isolate. It holds about one uncompacted log. */
 const sharedBytes = new SharedValues<Uint8Array<ArrayBuffer>>({
   maxValues: 4_096,
   maxBytes: 2 * 1_048_576,
@@ -36,8 +36,8 @@ export function logEntry(entry: Entry): LogEntry {
 }
 
 /**
- * All replicas of a group hold the same log: those in one isolate read and hold each entry once. An entry that this hub has made is not
- * among them, because the others must hold what its bytes say.
+ * Decodes an entry, sharing the result between the replicas in this isolate to save CPU and memory. Locally created
+ * entries bypass the cache, because other replicas must see exactly what the bytes decode to.
  */
 export function readLogEntry(encoded: Uint8Array): LogEntry | DecodeError {
   const hash = hashBytes(encoded, 0, encoded.length);
@@ -50,17 +50,17 @@ export function readLogEntry(encoded: Uint8Array): LogEntry | DecodeError {
   return sharedEntries.keep(hash, { entry, bytes });
 }
 
-/** What a replica is before it has heard of its group: nobody votes. */
+/** The configuration of a replica that has not joined its group yet. */
 export const NO_CONFIGURATION: Configuration = { voters: [], outgoing: null, learners: [], threshold: 0 };
 
 const NO_COMMANDS: Entry["body"] = { kind: "commands", commands: [] };
 
 export class RaftLog {
-  /** Where the entries begin: the snapshot's last, or nothing. */
+  /** Metadata of the last entry that the snapshot covers. The index is 0 if there is no snapshot. */
   #base: Omit<Snapshot, "data"> = { index: 0, term: 0, at: 0, configuration: NO_CONFIGURATION };
   #entries: LogEntry[] = [];
   #bytes = 0;
-  /** Configurations in the log, oldest first: the last is in force, also before it is committed (Raft §4.1). */
+  /** Configuration entries, oldest first. The last one applies even before it is committed (Raft thesis §4.1). */
   #configurations: { readonly index: number; readonly configuration: Configuration }[] = [];
 
   get snapshotIndex(): number {
@@ -71,7 +71,7 @@ export class RaftLog {
     return this.#base.term;
   }
 
-  /** Log time of what the snapshot holds. */
+  /** Timestamp of the last entry that the snapshot covers. */
   get snapshotAt(): Millis {
     return this.#base.at;
   }
@@ -84,12 +84,12 @@ export class RaftLog {
     return this.#entries.at(-1)?.entry.term ?? this.#base.term;
   }
 
-  /** Log time of the last entry. */
+  /** Timestamp of the last entry. */
   get lastAt(): Millis {
     return this.#entries.at(-1)?.entry.at ?? this.#base.at;
   }
 
-  /** Of the entries after the snapshot. */
+  /** Total size of the entries after the snapshot. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -111,7 +111,7 @@ export class RaftLog {
     return found?.configuration ?? this.#base.configuration;
   }
 
-  /** Undefined: not in the log, or compacted. */
+  /** Returns undefined if the index is beyond the log or was compacted. */
   termAt(index: number): number | undefined {
     if (index === this.#base.index) return this.#base.term;
     return this.entry(index)?.entry.term;
@@ -121,7 +121,7 @@ export class RaftLog {
     return this.#entries[index - this.#base.index - 1];
   }
 
-  /** At most `maxEntries` from `from` on, and no more than `maxBytes` but for the first. */
+  /** Returns entries starting at `from`, within both limits. The first entry may exceed `maxBytes`. */
   slice(from: number, maxEntries: number, maxBytes: number): LogEntry[] {
     const found: LogEntry[] = [];
     let bytes = 0;
@@ -146,7 +146,7 @@ export class RaftLog {
     return this.lastIndex;
   }
 
-  /** The commands of an entry are in the group's state now. Only its bytes are needed further, for followers. */
+  /** Frees the decoded commands of an applied entry. Its bytes are kept for replication. */
   applied(index: number): void {
     const found = this.entry(index);
     if (found?.entry.body.kind !== "commands") return;
@@ -154,21 +154,24 @@ export class RaftLog {
     this.#entries[index - this.#base.index - 1] = { entry: { term, at, body: NO_COMMANDS }, bytes: found.bytes };
   }
 
-  /** Entries from `from` on are another leader's. */
+  /** Deletes the entries at and after index `from`. */
   truncate(from: number): void {
     invariant(from > this.#base.index, "a snapshot is never truncated");
     for (const dropped of this.#entries.splice(from - this.#base.index - 1)) this.#bytes -= dropped.bytes.length;
     this.#configurations = this.#configurations.filter(({ index }) => index < from);
   }
 
-  /** The last index of a term up to `term`, no later than `from` (§5.3): where two logs may still agree. */
+  /**
+   * Returns the highest index up to `from` whose term is at most `term`. Two diverged logs can match no later than
+   * there (Raft §5.3).
+   */
   lastOfTermUpTo(term: number, from: number): number {
     let index = Math.min(from, this.lastIndex);
     while (index > this.#base.index && (this.termAt(index) as number) > term) index -= 1;
     return index;
   }
 
-  /** The entries up to `upTo` give way to a snapshot. @returns it, without its data. */
+  /** Discards the entries up to `upTo` and returns the metadata of the snapshot that replaces them. */
   compact(upTo: number): Omit<Snapshot, "data"> {
     const last = this.entry(upTo);
     invariant(last !== undefined, "a snapshot stands for entries that are there");
@@ -180,7 +183,7 @@ export class RaftLog {
     return base;
   }
 
-  /** A leader's snapshot takes the place of the log, but for what follows it and agrees with it. */
+  /** Installs a snapshot. Later entries are kept only if the log contains the snapshot's last entry. */
   install({ index, term, at, configuration }: Omit<Snapshot, "data">): void {
     if (this.termAt(index) === term && index > this.#base.index) {
       this.compact(index);
@@ -198,7 +201,7 @@ export interface StoredEntries {
   readonly entries: readonly { readonly index: number; readonly bytes: Uint8Array }[];
 }
 
-/** Throws when storage does not hold what was stored: nothing safe can be done with it. */
+/** Loads a stored log. Throws if it is corrupt, because the replica cannot continue safely. */
 export function loadLog(group: GroupId, stored: StoredEntries): { log: RaftLog; snapshot: Snapshot | null } {
   const log = new RaftLog();
   const snapshot = stored.snapshot === null ? null : decodeSnapshot(stored.snapshot);

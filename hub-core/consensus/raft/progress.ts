@@ -1,4 +1,4 @@
-/** How far one follower is, as its leader knows, and what is on its way to it (etcd/raft's progress). */
+/** The leader's view of one follower's replication progress, modelled on `Progress` in etcd/raft. */
 import { type Millis, unreachable } from "../../common/types.ts";
 import type { Replica } from "../../wire/log.ts";
 import type { SnapshotTransfer } from "./snapshot-transfer.ts";
@@ -7,8 +7,9 @@ const MAX_APPENDS_IN_FLIGHT = 64;
 const MAX_BYTES_IN_FLIGHT = 1_048_576;
 
 /**
- * `probe`: where the logs agree is not known, one append at a time. `replicate`: appends follow each other unanswered.
- * `snapshot`: it lacks what the leader has compacted.
+ * - `probe`: the match point is unknown, so one append is sent at a time.
+ * - `replicate`: appends are pipelined.
+ * - `snapshot`: the follower needs entries that the leader has compacted.
  */
 export type ProgressState =
   | { readonly kind: "probe"; waiting: boolean }
@@ -17,14 +18,14 @@ export type ProgressState =
 
 export class Progress {
   readonly member: Replica;
-  /** Known to be stored there. */
+  /** Highest index known to be stored on the follower. */
   match = 0;
   next: number;
   state: ProgressState = { kind: "probe", waiting: false };
-  /** The latest round it answered. */
+  /** The latest read-confirmation round that the follower acknowledged. */
   round = 0;
   heardAt: Millis;
-  /** The commit index that it was told last. */
+  /** The commit index last sent to the follower. */
   commitTold = 0;
 
   constructor(member: Replica, next: number, now: Millis) {
@@ -50,7 +51,7 @@ export class Progress {
     }
   }
 
-  /** An append of `count` entries has left. */
+  /** Records that an append with `count` entries was sent. */
   sent(count: number, bytes: number): void {
     if (this.state.kind === "probe") this.state.waiting = true;
     if (this.state.kind !== "replicate" || count === 0) return;
@@ -58,7 +59,7 @@ export class Progress {
     this.state.inFlight.push({ last: this.next - 1, bytes });
   }
 
-  /** @returns whether this was news. */
+  /** @returns whether the match index advanced. */
   acknowledged(match: number): boolean {
     const news = match > this.match;
     this.match = Math.max(this.match, match);
@@ -71,13 +72,13 @@ export class Progress {
     return news;
   }
 
-  /** What is on its way may be lost: it is sent again. Where a probe asks for is as good as before. */
+  /** Treats in-flight appends as lost, so that they are resent. A probe keeps its position. */
   lost(): void {
     if (this.state.kind === "probe") this.state.waiting = false;
     else if (this.state.kind === "replicate") this.backTo(this.match + 1);
   }
 
-  /** It lacks what was sent, or it may: begin again from `next`. */
+  /** Returns to the probe state, starting at index `next`. */
   backTo(next: number): void {
     this.next = Math.max(this.match + 1, next);
     this.state = { kind: "probe", waiting: false };

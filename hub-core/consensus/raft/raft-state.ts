@@ -1,4 +1,7 @@
-/** What a replica is, whatever its role: its vote, its log, and whom it doubts. A change that safety needs is persisted with it. */
+/**
+ * Raft state shared by all roles: term, vote, log and suspected peers. Methods that change durable state also persist
+ * it.
+ */
 import type { Outbox, StoredLog, StoredVote } from "../../common/outbox.ts";
 import type { Random } from "../../common/random.ts";
 import { type DurationMs, type GroupId, type HubId, invariant, type Millis } from "../../common/types.ts";
@@ -7,29 +10,29 @@ import { isVoter } from "./configuration.ts";
 import { type LogEntry, loadLog, logEntry, type RaftLog } from "./log.ts";
 
 export interface RaftTiming {
-  /** Between appends of a leader that has nothing to say. */
+  /** Interval between the heartbeats of an idle leader. */
   readonly heartbeatMs: DurationMs;
-  /** A follower that hears nothing for this long, and up to twice, asks for an election. */
+  /** Minimum election timeout. The actual timeout is random, between one and two times this value. */
   readonly electionMs: DurationMs;
-  /** A group with nothing to do for this long is silent. */
+  /** A group that is idle for this long quiesces, which stops its heartbeats. */
   readonly quietAfterMs: DurationMs;
 }
 
 export interface RaftOptions {
   readonly group: GroupId;
   readonly self: HubId;
-  /** This hub's storage: see `StoredIdentity.replica`. */
+  /** The replica id, which identifies this hub's storage. See `StoredIdentity.replica`. */
   readonly replica: number;
   readonly stored: StoredLog | undefined;
   readonly timing: RaftTiming;
   readonly random: Random;
 }
 
-/** What stands before the log is kept by whoever applies it. */
+/** Access to snapshots, provided by the owner of the state machine. */
 export interface SnapshotKeeper {
-  /** The snapshot, encoded. */
+  /** Returns the current snapshot, encoded. */
   readonly snapshot: () => Uint8Array;
-  /** False: it cannot be read, and nothing has changed. */
+  /** Restores the state machine. Returns false, and changes nothing, if the snapshot cannot be decoded. */
   readonly restore: (snapshot: Snapshot, encoded: Uint8Array) => boolean;
 }
 
@@ -40,13 +43,13 @@ export class RaftState {
   readonly timing: RaftTiming;
   readonly random: Random;
   readonly log: RaftLog;
-  /** The snapshot that the log was loaded with, until it was applied. */
+  /** The snapshot loaded from storage. It is set to null once it has been applied. */
   snapshot: Snapshot | null;
   commit: number;
-  /** The last entry of before this run, or of what is left of them. */
+  /** Index of the last entry that was loaded at startup and has not been truncated since. */
   #inherited: number;
   leader: HubId | null = null;
-  /** Members that membership does not take for alive, or whose link has just closed. */
+  /** Peers suspected to be down, because membership does not report them alive or their link just closed. */
   readonly doubted = new Set<HubId>();
   #vote: StoredVote;
   #behind: DurationMs = 0;
@@ -65,7 +68,7 @@ export class RaftState {
     this.#vote = options.stored?.vote ?? { lineage: 0, term: 0, votedFor: null };
   }
 
-  /** How many entries of before this run, with commands, may be committed for all that this run has learned. */
+  /** Number of command entries loaded at startup whose commit status is still unknown. */
   get unsettled(): number {
     let entries = 0;
     for (let index = this.commit + 1; index <= this.#inherited; index++) {
@@ -74,7 +77,7 @@ export class RaftState {
     return entries;
   }
 
-  /** 0: this hub has not heard of its group's log. */
+  /** Id of the group's log, or 0 if this hub has not joined one yet. */
   get lineage(): number {
     return this.#vote.lineage;
   }
@@ -83,7 +86,6 @@ export class RaftState {
     return this.#vote.term;
   }
 
-  /** Of its group's replicas, this one. */
   get me(): Replica {
     return { hubId: this.self, replica: this.replica };
   }
@@ -105,13 +107,16 @@ export class RaftState {
     this.#setVote({ ...this.#vote, lineage }, out);
   }
 
-  /** A later term, in which this hub has not voted (Raft figure 2). */
+  /** Moves to a higher term and clears the vote (Raft figure 2). */
   advanceTerm(term: number, out: Outbox): void {
     invariant(term > this.term, "terms only go up");
     this.#setVote({ ...this.#vote, term, votedFor: null }, out);
   }
 
-  /** Another replica of the hub that has the vote is another candidate. */
+  /**
+   * True if our vote is unused or already belongs to `candidate`. The same hub with another replica id is a different
+   * candidate.
+   */
   mayVoteFor(candidate: Replica): boolean {
     return this.votedFor === null || this.#hasGivenTo(candidate);
   }
@@ -127,12 +132,15 @@ export class RaftState {
     return this.append(logEntry({ term: this.term, at, body }), out);
   }
 
-  /** A leader whose clock is behind the log's carries on from there: log time goes on, at its pace. */
+  /**
+   * The timestamp for new entries: the local time plus an offset that keeps timestamps monotonic if this leader's clock
+   * is behind.
+   */
   logTime(now: Millis): Millis {
     return now + this.#behind;
   }
 
-  /** At the start of its leadership. */
+  /** Computes the offset for `logTime`. Called when this replica becomes leader. */
   setClock(now: Millis): void {
     this.#behind = Math.max(0, this.log.lastAt - now);
   }
@@ -150,7 +158,7 @@ export class RaftState {
     out.persist({ table: "raft-truncate", group: this.group, from });
   }
 
-  /** A leader's snapshot takes the place of the log. @returns whether what follows it stays. */
+  /** Installs the leader's snapshot. Returns whether the entries after it were kept. */
   install(snapshot: Snapshot): boolean {
     const follows = this.log.termAt(snapshot.index) === snapshot.term;
     this.log.install(snapshot);
@@ -159,12 +167,12 @@ export class RaftState {
     return follows;
   }
 
-  /** The fields every message has. `to` 0: whichever replica has that name. */
+  /** Returns the header fields of every Raft message. A `to` of 0 accepts any replica id at the receiving hub. */
   envelope(to: number, term = this.term) {
     return { group: this.group, lineage: this.lineage, from: this.replica, to, term };
   }
 
-  /** Is this hub's log no older than that (§5.4.1)? */
+  /** True if a candidate's log is at least as up to date as ours (Raft §5.4.1). */
   isUpToDate(lastTerm: number, lastIndex: number): boolean {
     const { log } = this;
     return lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex >= log.lastIndex);

@@ -1,6 +1,6 @@
 /**
- * Raft (Ongaro 2014) of one replica: roles, terms and votes here; a leader's work in leadership.ts, a follower's in following.ts.
- * It decides nothing from a clock alone that safety rests on: a replica may be paused at any moment.
+ * One Raft replica (Ongaro 2014). This file handles roles, terms and votes. See leadership.ts and following.ts for
+ * replication. Safety never depends on a clock, because a replica can be paused at any moment.
  */
 import type { Outbox } from "../../common/outbox.ts";
 import { type DurationMs, type HubId, type Millis, unreachable } from "../../common/types.ts";
@@ -14,7 +14,7 @@ import { Leadership } from "./leadership.ts";
 import { type RaftOptions, RaftState, type SnapshotKeeper } from "./raft-state.ts";
 import type { ReadAsked, ReadReady } from "./read-index.ts";
 
-/** Those that travel between Raft and its clients rather than between Rafts are not Raft's own. */
+/** Message kinds that carry client requests. The layer above Raft handles them. */
 type ClientKind = "raft-forward" | "raft-forward-refused" | "raft-read" | "raft-read-index" | "raft-traced";
 export type ConsensusMessage = Extract<Message, { kind: keyof typeof consensusMessages | keyof typeof traceMessages }>;
 export type RaftMessage = Exclude<ConsensusMessage, { kind: ClientKind }>;
@@ -24,17 +24,23 @@ export type Role =
   | { readonly kind: "candidate"; readonly candidacy: Candidacy }
   | { readonly kind: "leader"; readonly leadership: Leadership };
 
-/** Those who doubt a leader ask one after the other, so that the first is mostly done before the second begins. */
+/** Stagger between voters that campaign after suspecting the leader. It makes split votes unlikely. */
 const DOUBT_STEP_MS: DurationMs = 15;
-/** Of an election time-out: after the others would not have it. */
+/** Fraction of the election timeout to wait before retrying after a lost election. */
 const RETRY = 0.25;
-/** Who asks in vain asks ever less often, up to eight times: nobody may be there for hours, and asking keeps a hub awake. */
+/**
+ * Caps the exponential back-off for failed elections at 8× the timeout. Peers may be down for hours, and campaigning
+ * keeps the Durable Object awake.
+ */
 const MAX_DOUBLINGS = 3;
 
-/** No group lives to see it; a peer that says so would leave no room for later ones. */
+/** Messages with a higher term are ignored, because accepting one could exhaust the term space. */
 const MAX_TERM = 2 ** 48;
 
-/** A vote may be for a term that will never be. */
+/**
+ * Message kinds that do not move us to a higher term by themselves, because a pre-vote names a term that may never
+ * start.
+ */
 const KINDS_THAT_KEEP_OUR_TERM: ReadonlySet<RaftMessage["kind"]> = new Set(["raft-vote", "raft-voted"]);
 
 export class Raft {
@@ -43,9 +49,9 @@ export class Raft {
   readonly #following: Following;
   #role: Role = { kind: "follower" };
   #electionAt: Millis = Number.POSITIVE_INFINITY;
-  /** Questions in a row, up to `MAX_DOUBLINGS`, after which nobody has led. */
+  /** Consecutive pre-votes that produced no leader, capped at `MAX_DOUBLINGS`. */
   #failedElections = 0;
-  /** Reads that the leader has vouched for, and those that it no longer can; for whoever asked. */
+  /** Output queues of confirmed and abandoned reads. The caller drains them. */
   readonly readsReady: ReadReady[] = [];
   readonly readsAbandoned: ReadAsked[] = [];
 
@@ -63,7 +69,10 @@ export class Raft {
     return this.#role.kind === "leader" ? this.#role.leadership : null;
   }
 
-  /** It says nothing by itself. A learner never does: that its leader is silent it may hear before the last of what it said. */
+  /**
+   * True if this replica is quiesced and sends nothing on its own. A learner always counts as quiesced, because it has
+   * no election timer.
+   */
   get quiet(): boolean {
     return this.leadership?.quiet ?? (this.#following.quiet || !this.state.isVoter);
   }
@@ -72,7 +81,7 @@ export class Raft {
     this.#rearm(now);
   }
 
-  /** The first replica of a group that has no log yet: its log begins with who votes. */
+  /** Bootstraps a new group. This replica writes the initial configuration and leads term 1. */
   found(lineage: number, configuration: Configuration, now: Millis, out: Outbox): void {
     const { state } = this;
     state.join(lineage, out);
@@ -84,7 +93,7 @@ export class Raft {
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** @returns whether a snapshot has taken the place of the log. */
+  /** @returns whether a snapshot was installed. */
   receive(from: HubId, message: RaftMessage, now: Millis, out: Outbox): boolean {
     if (message.term > MAX_TERM) return false;
     if (!KINDS_THAT_KEEP_OUR_TERM.has(message.kind) && message.term > this.state.term) {
@@ -109,7 +118,7 @@ export class Raft {
     }
   }
 
-  /** Membership takes it for dead, or its link has just closed; or not any more. */
+  /** Records whether `hubId` is suspected to be down (by membership, or because its link closed). */
   doubt(hubId: HubId, doubted: boolean, now: Millis, out: Outbox): void {
     const { state } = this;
     if (state.doubted.has(hubId) === doubted) return;
@@ -143,14 +152,14 @@ export class Raft {
     return this.leadership?.nextDeadline() ?? this.#electionAt;
   }
 
-  /** As this replica knows: how many voters are there, and how many a commit takes. */
+  /** Returns the number of voters that this replica considers reachable, and the number that a commit requires. */
   quorum(now: Millis): QuorumView {
     const { state, leadership } = this;
     if (leadership) return leadership.quorum(now);
     return quorumView(state.configuration, ({ hubId }) => hubId === state.self || !state.doubted.has(hubId));
   }
 
-  /** No leader is known, or it is doubted, and no other can be elected: whoever waits for one waits in vain. */
+  /** True if there is no reachable leader and too few voters are reachable to elect one. */
   get isLeaderless(): boolean {
     const { self, leader, lineage, doubted, configuration } = this.state;
     const isThere = (hubId: HubId): boolean => hubId === self || !doubted.has(hubId);
@@ -158,14 +167,16 @@ export class Raft {
     return lineage !== 0 && !led && !isMajority(configuration, ({ hubId }) => isThere(hubId));
   }
 
-  /** This follower counts on its leader: a silent one is not taken for a quiet one any more. */
+  /**
+   * Takes a follower out of quiescence and restarts its election timer, because it expects a response from the leader.
+   */
   expectLeader(now: Millis): void {
     if (this.leadership || !this.#following.quiet) return;
     this.#following.wake(now);
     this.#rearm(now);
   }
 
-  /** The hub that led this term says, or shows, that it does not any more. */
+  /** Forgets the current leader after evidence that it has stepped down. */
   leaderGone(now: Millis): void {
     if (this.leadership) return;
     this.state.leader = null;
@@ -173,14 +184,17 @@ export class Raft {
     this.#rearm(now);
   }
 
-  /** Reads asked of this leader; they come back in `readsReady` or `readsAbandoned`. */
+  /** Requests a read index. The result appears in `readsReady` or `readsAbandoned`. */
   read(asked: ReadAsked, now: Millis, out: Outbox): void {
     const ready = this.leadership?.read(asked, now, out);
     if (ready) this.readsReady.push(...ready);
     else this.readsAbandoned.push(asked);
   }
 
-  /** A leader that has left the configuration, once that is committed (§4.2.2). Call after commits. */
+  /**
+   * Steps down once a configuration without this leader is committed (Raft thesis §4.2.2). Call it after the commit
+   * index advances.
+   */
   #endIfRemoved(now: Millis, out: Outbox): void {
     const { leadership, state } = this;
     if (!leadership || state.isVoter || state.log.configurationIndex > state.commit) return;
@@ -201,7 +215,8 @@ export class Raft {
     const candidacy = new Candidacy(pre ? state.term + 1 : state.term, pre, state.self, state.replica);
     this.#role = { kind: "candidate", candidacy };
     if (pre) this.#failedElections = Math.min(MAX_DOUBLINGS, this.#failedElections + 1);
-    // Where answers take long, votes that come after the next attempt has begun would never count.
+    // The real vote gets twice the timeout of the pre-vote. On a slow network, votes would otherwise always arrive too
+    // late.
     this.#electionAt = now + state.randomElectionMs() * 2 ** (pre ? this.#failedElections - 1 : this.#failedElections);
     for (const { hubId, replica } of replicasOf(state.configuration)) {
       if (hubId === state.self || !isVoter(state.configuration, hubId, replica)) continue;
@@ -212,7 +227,7 @@ export class Raft {
     this.#count(candidacy, now, out);
   }
 
-  /** As its leader asks. */
+  /** Handles TimeoutNow from the leader by starting an election without a pre-vote. */
   #stand(asker: HubId, now: Millis, out: Outbox): void {
     if (!this.leadership && asker === this.state.leader && this.state.isVoter) this.#campaign(false, true, now, out);
   }
@@ -236,12 +251,13 @@ export class Raft {
     const answer = (granted: boolean, as: number): void => {
       out.send(from, { kind: "raft-voted", ...state.envelope(message.from, as), pre, granted });
     };
-    // Who asks to be elected leads no more, whatever it said when it fell silent.
+    // If our leader is campaigning for a higher term, it is no longer the leader, even if it had quiesced the group.
     if (term > state.term && from === state.leader) this.leaderGone(now);
-    // Who hears its leader disturbs it for nobody (§4.2.3, leader stickiness), unless the leader itself asked.
+    // Leader stickiness (Raft thesis §4.2.3): deny votes while we have a live leader, unless this is a leadership
+    // transfer.
     if (term > state.term && !transfer && this.#hearsLeader(now)) {
       this.leadership?.remind(from, now, out);
-      // One that is silent on purpose is to be heard from now, or it is gone.
+      // Another voter has lost the leader. Leave quiescence, so that we also time out if the leader is down.
       if (isVoter(state.configuration, from, message.from)) this.expectLeader(now);
       return answer(false, state.term);
     }
@@ -261,14 +277,15 @@ export class Raft {
     return answer(free, state.term);
   }
 
-  /** Of two who only ask so far, the one that comes first in the order of those who doubt goes on: else they split the votes. */
+  /** Abandons our pre-vote if `other` comes earlier in the voter list. This avoids a split vote. */
   #yieldTo(other: HubId, now: Millis): void {
     if (this.#role.kind !== "candidate" || !this.#role.candidacy.pre) return;
     const order = this.state.configuration.voters.map(({ hubId }) => hubId);
     const place = order.indexOf(other);
     if (place === -1 || place > order.indexOf(this.state.self)) return;
     this.#role = { kind: "follower" };
-    // Long enough for the other to be elected. Sooner, late answers to this hub's first question would count for its next one.
+    // Give the other candidate a full timeout. After a shorter wait, late responses to our last pre-vote could count
+    // for the next one.
     this.#electionAt = now + this.state.randomElectionMs();
   }
 
@@ -302,7 +319,7 @@ export class Raft {
     out.log("info", "consensus_leader", { group: state.group, term: state.term });
   }
 
-  /** Of `term`, whoever leads it. */
+  /** Becomes a follower in `term`, whose leader may not be known yet. */
   #follow(term: number, now: Millis, out: Outbox): void {
     const { state } = this;
     if (term > state.term) {
@@ -383,13 +400,16 @@ export class Raft {
       this.#electionAt = Number.POSITIVE_INFINITY;
       return;
     }
-    // The only voter has nobody to wait for.
+    // A sole voter can elect itself immediately.
     const alone = isMajority(state.configuration, ({ hubId }) => hubId === state.self);
     this.#electionAt = alone ? now : now + state.randomElectionMs();
     if (state.leader !== null && state.doubted.has(state.leader)) this.#hurry(now);
   }
 
-  /** The leader seems gone: ask soon, in an order that is another for every hub. */
+  /**
+   * Schedules an early election because the leader seems down. The delay grows with this hub's position in the voter
+   * list.
+   */
   #hurry(now: Millis): void {
     const { state } = this;
     if (!state.isVoter) return;

@@ -1,11 +1,10 @@
 /**
- * Reads that must see every write acknowledged before they began (Raft §6.4), without writing to the log. A batch of reads
- * notes the last index and begins a round; once a majority has answered that round, the leader was still leader after
- * the reads began. Rounds follow each other without waiting. A round serves only reads that began before it was sent, and
- * its index is never used again.
+ * Linearizable reads without log writes (ReadIndex, Raft thesis §6.4). The leader records its last index for a batch of
+ * reads and starts a heartbeat round. A majority of responses proves that it was still leader after the reads began.
+ * Rounds are pipelined, and each confirms only the reads that began before it was sent.
  */
 export interface ReadAsked {
-  /** Null: a reader at the leader itself. */
+  /** The follower that requested the reads, or null for the leader's own reads. */
   readonly from: string | null;
   readonly ids: readonly number[];
 }
@@ -20,9 +19,9 @@ export interface ReadReady extends ReadAsked {
   readonly index: number;
 }
 
-/** More rounds at once do not answer sooner: the reads of meanwhile share the next. */
+/** Maximum number of rounds in flight. Further reads share the next round. */
 const MAX_ROUNDS = 8;
-/** Reads that wait for a round. At the limit who asks is told that this leader cannot say. */
+/** Maximum number of reads that wait for a round. Further reads get no read index and must retry. */
 export const MAX_WAITING = 16_384;
 
 export class ReadIndex {
@@ -34,7 +33,7 @@ export class ReadIndex {
     return this.#waiting.length === 0 && this.#rounds.length === 0;
   }
 
-  /** False: as many wait as may. */
+  /** Queues reads for the next round. Returns false if the queue is full. */
   ask(asked: ReadAsked): boolean {
     if (this.#waitingIds + asked.ids.length > MAX_WAITING) return false;
     this.#waitingIds += asked.ids.length;
@@ -42,7 +41,10 @@ export class ReadIndex {
     return true;
   }
 
-  /** The waiting reads go on their way with `round`, which must be a new one. False: there is none, or it must wait. */
+  /**
+   * Starts a round for the waiting reads. `round` must return a new number. Returns false if no read waits or too many
+   * rounds are in flight.
+   */
   begin(round: () => number, index: number): boolean {
     if (this.#waiting.length === 0 || this.#rounds.length >= MAX_ROUNDS) return false;
     this.#rounds.push({ round: round(), index, reads: this.#waiting });
@@ -51,19 +53,19 @@ export class ReadIndex {
     return true;
   }
 
-  /** A majority has answered `round`, and with it every earlier one. */
+  /** Returns the reads of `round` and all earlier rounds, after a majority has acknowledged `round`. */
   confirmed(round: number): ReadReady[] {
     const done = this.#rounds.filter((one) => one.round <= round);
     this.#rounds = this.#rounds.filter((one) => one.round > round);
     return done.flatMap(({ index, reads }) => reads.map((read) => ({ ...read, index })));
   }
 
-  /** Of the rounds under way; null: there is none. */
+  /** The oldest round in flight, or null if there is none. */
   get earliestRound(): number | null {
     return this.#rounds[0]?.round ?? null;
   }
 
-  /** This leader can no longer say. */
+  /** Removes and returns all unconfirmed reads when leadership ends. */
   abandon(): ReadAsked[] {
     const all = [...this.#rounds.flatMap(({ reads }) => reads), ...this.#waiting];
     this.#rounds = [];

@@ -1,4 +1,4 @@
-/** What leaves for one follower: the entries that it lacks, or the snapshot that stands before them. */
+/** Sends a follower its missing entries, or a snapshot if those entries were compacted. */
 import type { Outbox } from "../../common/outbox.ts";
 import type { HubId } from "../../common/types.ts";
 import { MAX_ENTRIES } from "../../wire/consensus-messages.ts";
@@ -7,13 +7,13 @@ import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";
 import { SnapshotTransfer } from "./snapshot-transfer.ts";
 
-/** Of entries in one append. */
+/** Size limit for the entries of one append message. */
 const APPEND_BYTES = 65_536;
 const MAX_PROPOSERS = 8;
 
 export interface Sending {
   readonly round: number;
-  /** At least one append, also when there is nothing to send: a proof that this leader is there. */
+  /** Send an append even if there are no entries, as a heartbeat. */
   readonly always?: boolean;
   readonly quiesce?: boolean;
 }
@@ -29,7 +29,7 @@ export class Sender {
     this.#isFollower = isFollower;
   }
 
-  /** Whatever it lacks and may be sent. */
+  /** Sends as many missing entries as flow control allows. */
   feed(progress: Progress, sending: Sending, out: Outbox): void {
     const { log } = this.#s;
     if (progress.state.kind === "snapshot") return this.#feedSnapshot(progress, sending, out);
@@ -69,7 +69,7 @@ export class Sender {
     return true;
   }
 
-  /** Those that are told of the acknowledgement as well. */
+  /** Returns the followers that proposed these entries. The receiver acknowledges to them as well as to the leader. */
   #proposersOf(entries: readonly LogEntry[], to: HubId): HubId[] {
     const proposers = new Set<HubId>();
     for (const { entry } of entries) {

@@ -1,9 +1,9 @@
-/** A snapshot on its way, in parts: sent with a window, put together in order (Raft §5.1, InstallSnapshot). */
+/** Chunked snapshot transfer with a sliding window (InstallSnapshot, Raft thesis §5.1). */
 import { SNAPSHOT_PART_BYTES } from "../../wire/consensus-messages.ts";
 
 /**
- * Bytes in flight. As in TCP's slow start, the window grows with what is acknowledged. A silent follower is sent little, and a
- * distant one receives megabytes before the writes that it has forwarded time out.
+ * Limits on the bytes in flight. The window grows with acknowledgements, as in TCP slow start. An unresponsive follower
+ * costs little, and a distant one catches up before its forwarded writes time out.
  */
 const FIRST_WINDOW = 4 * SNAPSHOT_PART_BYTES;
 const LARGEST_WINDOW = 32 * SNAPSHOT_PART_BYTES;
@@ -14,7 +14,7 @@ export class SnapshotTransfer {
   readonly #bytes: Uint8Array;
   #sent = 0;
   #acknowledged = 0;
-  /** What the follower said last: less than before when it has started anew since, or when answers came out of order. */
+  /** The offset in the latest acknowledgement. It can decrease if the follower restarts or messages are reordered. */
   #said = 0;
 
   constructor(index: number, term: number, bytes: Uint8Array) {
@@ -27,7 +27,7 @@ export class SnapshotTransfer {
     return this.#bytes.length;
   }
 
-  /** The parts that may leave now. */
+  /** Returns the parts that fit into the window, and marks them as sent. */
   next(): { readonly offset: number; readonly part: Uint8Array }[] {
     const parts: { offset: number; part: Uint8Array }[] = [];
     const windowBytes = Math.min(LARGEST_WINDOW, Math.max(FIRST_WINDOW, this.#acknowledged));
@@ -47,7 +47,7 @@ export class SnapshotTransfer {
     this.#sent = Math.max(this.#sent, this.#acknowledged);
   }
 
-  /** What is not acknowledged may be lost, and so may what was, when the follower says so. */
+  /** Resumes from the offset that the follower last reported, because later parts may be lost. */
   rewind(): void {
     this.#acknowledged = this.#said;
     this.#sent = this.#acknowledged;
@@ -67,13 +67,16 @@ const MAX_SNAPSHOT_BYTES = 64 * 1_024 * 1_024;
 type Assembled = Pick<Part, "index" | "snapshotTerm" | "size"> & { readonly leaderTerm: number };
 const NOTHING: Assembled = { index: 0, snapshotTerm: 0, size: 0, leaderTerm: 0 };
 
-/** What a follower has of one; another leader's, or a newer one, begins again. */
+/**
+ * Reassembles a snapshot on the follower. A part of a different snapshot or from a different leader restarts the
+ * assembly.
+ */
 export class SnapshotAssembly {
   #of = NOTHING;
   #parts: Uint8Array[] = [];
   #have = 0;
 
-  /** @returns how far it is now, and the whole once it is there. */
+  /** Adds a part. Returns the number of bytes received, and the snapshot once it is complete. */
   take(
     leaderTerm: number,
     { index, snapshotTerm, size, offset, part }: Part,
