@@ -76,12 +76,8 @@ test("docs/RUNBOOKS.md has a section for each alert, and no alert that does not 
   expect(sections.sort()).toEqual(ALERTS.map(({ alert }) => alert).sort());
 });
 
-test("docs/RUNBOOKS.md says what to do about each reason to refuse a peer, and docs/SECURITY.md what it means", () => {
-  const security = readFileSync(join(import.meta.dirname, "../../docs/SECURITY.md"), "utf8");
+test("docs/RUNBOOKS.md explains each reason for refusing a peer", () => {
   const runbook = /^### PeersRefused$([\s\S]*?)^### /m.exec(runbooks)?.[1] ?? "";
-  const table = /^\| reason \|.*$([\s\S]*?)^$/m.exec(security)?.[1] ?? "";
-  const named = (text: string, line: RegExp) =>
-    [...text.matchAll(line)].flatMap(([, reasons = ""]) => [...reasons.matchAll(/`(\w+)`/g)].map(([, name]) => name));
-  expect(named(runbook, /^- ([^:]+):/gm).sort()).toEqual([...PEER_REFUSALS].sort());
-  expect(named(table, /^\| (`[^|]+) \|/gm).sort()).toEqual([...PEER_REFUSALS].sort());
+  const reasons = [...runbook.matchAll(/^- ([^:]+):/gm)].flatMap(([, names = ""]) => names.match(/\w+/g) ?? []);
+  expect(reasons.sort()).toEqual([...PEER_REFUSALS].sort());
 });

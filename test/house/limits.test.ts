@@ -10,27 +10,21 @@ import { read } from "../../infra/monitoring/promql.test-helper.ts";
 import { federation, realHubs, World } from "../simulation/index.ts";
 import { root } from "./source-files.ts";
 
-interface Row {
-  readonly limit: string;
-  readonly setBy: string;
-  /** Null: none, as nothing new is turned away there. */
-  readonly alert: string | null;
-  /** A rule, or words of the test's name. */
-  readonly shownBy: string;
-  readonly file: string;
-}
-
-const ROW = /^\| `(\w+)` \| (.+?) \| .+? \|(?: (?:`(\w+)`|–) \|)? [“]?([^|]+?)[”]? in `(.+?)` \|$/gm;
-const rows = [...readFileSync(join(root, "docs/LIMITS.md"), "utf8").matchAll(ROW)].map(
-  ([, limit, setBy, alert = null, shownBy, file]) => ({ limit, setBy, alert, shownBy, file }) as Row,
+const page = readFileSync(join(root, "docs/LIMITS.md"), "utf8");
+const hubLimits = [...page.matchAll(/^\| `(\w+)` \|.+\| (?:`([A-Z]\w+)`|–) \|$/gm)].map(
+  ([, limit = "", alert = null]) => ({ limit, alert }),
 );
-const ofHubs = rows.filter(({ file }) => file.startsWith("hub-core/"));
+
+const specification = readFileSync(join(root, "hub-core/SPEC/limits.md"), "utf8");
+const tests = [...specification.matchAll(/^\| `(\w+)` \| `(.+?)` \| (.+) \|$/gm)].map(
+  ([, limit, file = "", title = ""]) => ({ limit, file, title }),
+);
 
 test("every limit that a hub tells of is in docs/LIMITS.md, and no other", () => {
   const world = new World({ seed: 1, topology: federation(4, "responsive"), kind: realHubs });
   for (const hub of world.hubs) world.start(hub);
   const told = world.hubs.flatMap(({ machine }) => Object.keys(limitsOf(machine as Hub, world.clock.now)));
-  expect(ofHubs.map(({ limit }) => limit).sort()).toEqual([...new Set(told)].sort());
+  expect(hubLimits.map(({ limit }) => limit).sort()).toEqual([...new Set(told)].sort());
 });
 
 /** Limits that an expression looks at, by itself or by what was recorded for it. */
@@ -45,17 +39,20 @@ test("docs/LIMITS.md: each limit has the alert that it is said to have, and no o
   const alerts = ALERTS.map(({ alert, expr }) => ({ alert, watched: watchedBy(expr) }));
   const alertsOf = (limit: string) =>
     alerts.filter(({ watched }) => watched.some((limits) => limits.test(limit))).map(({ alert }) => alert);
-  for (const { limit, alert } of ofHubs) expect(alertsOf(limit), limit).toEqual(alert === null ? [] : [alert]);
+  for (const { limit, alert } of hubLimits) expect(alertsOf(limit), limit).toEqual(alert === null ? [] : [alert]);
   for (const limit of ["clusters", "consensus_bytes", "memory_bytes"]) expect(alertsOf(limit), limit).toHaveLength(1);
 });
 
 test("every limit of the configuration is in docs/LIMITS.md", () => {
   const configured = Object.keys(sections.limits.unwrap().shape).filter((key) => key.startsWith("max_"));
-  const documented = rows.map(({ setBy }) => setBy);
-  for (const key of configured) expect(documented).toContain(`\`limits.${key}\``);
+  for (const key of configured) expect(page).toContain(`| \`limits.${key}\` |`);
 });
 
-test.each(rows)("docs/LIMITS.md: what happens at $limit is shown by $shownBy", ({ shownBy, file }) => {
+test("hub-core/SPEC/limits.md names a test for every limit of a hub", () => {
+  expect(hubLimits.filter(({ limit }) => !tests.some((row) => row.limit === limit))).toEqual([]);
+});
+
+test.each(tests)("hub-core/SPEC/limits.md: the test for $limit exists", ({ title, file }) => {
   const names = [...readFileSync(join(root, file), "utf8").matchAll(/\btest\(\s*"(.+)"/g)].map(([, name]) => name);
-  expect(names.filter((name) => name?.includes(shownBy))).not.toEqual([]);
+  expect(names.filter((name) => name?.includes(title))).not.toEqual([]);
 });

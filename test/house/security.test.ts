@@ -3,27 +3,22 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { root } from "./source-files.ts";
 
-/** The rows of all tables of promises: what is promised, and the tests that show it, as `file` › `name`. */
-const promises = readFileSync(join(root, "docs/SECURITY.md"), "utf8")
-  .split("| promise | shown by |\n| --- | --- |\n")
-  .slice(1)
-  .flatMap((text) => text.split("\n\n", 1)[0]?.trim().split("\n") ?? [])
-  .map((row) => {
-    const [, promise = "", shownBy = ""] = row.split(" | ").join("|").split("|");
-    return {
-      promise,
-      tests: [...shownBy.matchAll(/`([^`]+)` › `([^`]+)`/g)].map(([, file, name]) => ({ file, name })),
-    };
-  });
+const specification = readFileSync(join(root, "hub-core/SPEC/security.md"), "utf8");
+const guarantees = [...specification.matchAll(/^\| (.+?) \| (`.+` › `.+`) \|$/gm)].map(([, title, tests = ""]) => ({
+  title,
+  tests: [...tests.matchAll(/`([^`]+)` › `([^`]+)`/g)].map(([, file, name]) => ({ file, name })),
+}));
 
-test("every promise of docs/SECURITY.md names a test that shows it", () => {
-  expect(promises.length).toBeGreaterThan(20);
-  expect(promises.filter(({ tests }) => tests.length === 0).map(({ promise }) => promise)).toEqual([]);
+test("hub-core/SPEC/security.md names a test for every guarantee of docs/SECURITY.md", () => {
+  const section = readFileSync(join(root, "docs/SECURITY.md"), "utf8").split("\n## Guarantees\n")[1] ?? "";
+  const documented = [...section.matchAll(/^- \*\*(.+?)\.\*\*/gm)].map(([, title]) => title);
+  expect(documented.length).toBeGreaterThan(20);
+  expect(guarantees.map(({ title }) => title).sort()).toEqual(documented.sort());
 });
 
-test("the tests that docs/SECURITY.md names exist", () => {
+test("the tests that hub-core/SPEC/security.md names exist", () => {
   const isThere = (file: string, name: string): boolean =>
     existsSync(join(root, file)) && readFileSync(join(root, file), "utf8").includes(`"${name}"`);
-  const named = promises.flatMap(({ tests }) => tests);
+  const named = guarantees.flatMap(({ tests }) => tests);
   expect(named.filter(({ file = "", name = "" }) => !isThere(file, name))).toEqual([]);
 });
