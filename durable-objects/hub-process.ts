@@ -11,7 +11,7 @@ import { AwakeTime } from "./awake-time.ts";
 import { CheckQueue, httpCheck } from "./checks/index.ts";
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf } from "./deployment/index.ts";
-import { MAX_POST_BYTES, PeerLinks, PeerTokens, peerUrl, ReplayGuard, type Way } from "./links/index.ts";
+import { MAX_POST_BYTES, PeerLinks, type PeerRoute, PeerTokens, peerUrl, ReplayGuard } from "./links/index.ts";
 import { type Log, recentLinesOf } from "./logs/index.ts";
 import { Runner, type World } from "./runner.ts";
 import { Room, Store } from "./storage/index.ts";
@@ -158,7 +158,7 @@ export class HubProcess {
   }
 
   /** Hubs of the same deployment are reached through their stubs, because a Worker cannot fetch its own URL. */
-  #reach(peer: HubIdentity): Way | null {
+  #reach(peer: HubIdentity): PeerRoute | null {
     const { env, deployment } = this.#o;
     if (deployment.hosted.includes(peer.hubId)) {
       const hub = hubObject(env.HUB, deployment.region, peer.hubId);
@@ -170,7 +170,7 @@ export class HubProcess {
     return url === null ? null : { url, through: (request) => fetch(request) };
   }
 
-  #reachNamed(id: HubId): Way | null {
+  #reachNamed(id: HubId): PeerRoute | null {
     const { federation, regionUrls } = this.#o.deployment;
     const named = federation.hubs.find((hub) => hub.id === id);
     return named ? this.#reach(hubIdentity(named, (region) => regionUrls.get(region) ?? "")) : null;

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { InOrder, packBatch, unpackBatch } from "./batch.ts";
+import { packBatch, ReorderBuffer, unpackBatch } from "./batch.ts";
 
 const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 5 });
 
@@ -21,28 +21,28 @@ test("a body that was cut, or is none, is refused whole", () => {
 });
 
 const letter = (number: number, isLast = false) => ({ batch: { number, frames: [Uint8Array.of(number)] }, isLast });
-const heard = (inOrder: InOrder, number: number) => inOrder.take(letter(number))?.map(([first]) => first);
+const heard = (buffer: ReorderBuffer, number: number) => buffer.take(letter(number))?.map(([first]) => first);
 
 test("a batch that overtook another waits for it, and one that comes twice is heard once", () => {
-  const inOrder = new InOrder(1_000);
-  expect(heard(inOrder, 1)).toEqual([]);
-  expect(heard(inOrder, 1)).toEqual([]);
-  expect(heard(inOrder, 0)).toEqual([0, 1]);
-  expect(heard(inOrder, 1)).toEqual([]);
-  expect(heard(inOrder, 2)).toEqual([2]);
+  const buffer = new ReorderBuffer(1_000);
+  expect(heard(buffer, 1)).toEqual([]);
+  expect(heard(buffer, 1)).toEqual([]);
+  expect(heard(buffer, 0)).toEqual([0, 1]);
+  expect(heard(buffer, 1)).toEqual([]);
+  expect(heard(buffer, 2)).toEqual([2]);
 });
 
 test("the last batch ends nothing before its turn has come", () => {
-  const inOrder = new InOrder(1_000);
-  inOrder.take(letter(1, true));
-  expect(inOrder.isOver).toBe(false);
-  expect(heard(inOrder, 0)).toEqual([0, 1]);
-  expect(inOrder.isOver).toBe(true);
+  const buffer = new ReorderBuffer(1_000);
+  buffer.take(letter(1, true));
+  expect(buffer.isOver).toBe(false);
+  expect(heard(buffer, 0)).toEqual([0, 1]);
+  expect(buffer.isOver).toBe(true);
 });
 
 test("what waits for a missing batch is bounded by its size, also when it is empty", () => {
   const empty = (number: number) => ({ batch: { number, frames: [] }, isLast: false });
-  const inOrder = new InOrder(1_000);
-  const taken = Array.from({ length: 8 }, (_, i) => inOrder.take(empty(i + 1)));
+  const buffer = new ReorderBuffer(1_000);
+  const taken = Array.from({ length: 8 }, (_, i) => buffer.take(empty(i + 1)));
   expect(taken).toEqual([...Array(7).fill([]), null]);
 });

@@ -52,7 +52,7 @@ export function unpackBatch(body: ArrayBuffer): Batch | null {
 const OBJECT_BYTES = 128;
 
 /** Delivers received batches in the order in which they were sent. */
-export class InOrder {
+export class ReorderBuffer {
   readonly #maxEarlyBytes: number;
   readonly #early = new Map<number, PostedBatch>();
   #earlyBytes = 0;
@@ -70,10 +70,10 @@ export class InOrder {
   }
 
   /** Returns the frames that can now be delivered, or null if the buffer has overflowed. */
-  take(letter: PostedBatch): readonly Uint8Array[] | null {
-    const { number, frames } = letter.batch;
+  take(posted: PostedBatch): readonly Uint8Array[] | null {
+    const { number, frames } = posted.batch;
     if (number < this.#next || this.#early.has(number)) return [];
-    this.#early.set(number, letter);
+    this.#early.set(number, posted);
     this.#earlyBytes += sizeOf(frames, OBJECT_BYTES);
     const ready: Uint8Array[] = [];
     for (let next = this.#early.get(this.#next); next; next = this.#early.get(this.#next)) {

@@ -11,7 +11,7 @@ import { closeQuietly } from "./socket-table.ts";
 export type Dialled =
   | { readonly kind: "open"; readonly socket: WebSocket; readonly proof: PeerProof }
   /** A link over HTTP POST instead of a WebSocket, with the first batch that the peer sent. */
-  | { readonly kind: "posted"; readonly session: string; readonly said: PostedBatch; readonly proof: PeerProof }
+  | { readonly kind: "posted"; readonly session: string; readonly firstBatch: PostedBatch; readonly proof: PeerProof }
   | { readonly kind: "failed"; readonly reason: DialFailure; readonly detail: string }
   /** The responder could not prove that it is the expected peer. */
   | { readonly kind: "refused"; readonly reason: PeerRefusal };
@@ -92,9 +92,9 @@ async function connectByPosts(options: DialOptions, signal: AbortSignal): Promis
     await response.body?.cancel();
     return { kind: "refused", reason: verified.reason };
   }
-  const said = postedBatchOf(await response.arrayBuffer(), response.headers);
-  if (!said) return { kind: "failed", reason: "refused", detail: "what it answered is no batch of frames" };
-  return { kind: "posted", session, said, proof: verified.claims };
+  const firstBatch = postedBatchOf(await response.arrayBuffer(), response.headers);
+  if (!firstBatch) return { kind: "failed", reason: "refused", detail: "what it answered is no batch of frames" };
+  return { kind: "posted", session, firstBatch, proof: verified.claims };
 }
 
 /** Verifies that the response's token is from the expected peer and was issued for this dial. */

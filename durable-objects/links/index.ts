@@ -1,6 +1,6 @@
 export { FederationKeys } from "./federation-keys.ts";
 export { edgeUrl, peerUrl } from "./peer-address.ts";
-export { PeerLinks, type Way } from "./peer-links.ts";
+export { PeerLinks, type PeerRoute } from "./peer-links.ts";
 export { bearerToken, PeerTokens } from "./peer-token.ts";
 export { MAX_POST_BYTES } from "./posted-link.ts";
 export { ReplayGuard } from "./replay-guard.ts";

@@ -14,7 +14,7 @@ import { LINK_HEADER, PostedLink, SESSION_HEADER } from "./posted-link.ts";
 import type { ReplayGuard } from "./replay-guard.ts";
 import { closeQuietly, SocketTable } from "./socket-table.ts";
 
-export interface Way {
+export interface PeerRoute {
   readonly url: string;
   readonly through: Dialler;
 }
@@ -26,9 +26,9 @@ export interface PeerLinksOptions {
   /** Persists an accepted token's id, so that it cannot be replayed after a restart. */
   readonly remember: (claims: PeerClaims) => void;
   /** Returns the URL and transport for a peer, or null if its address cannot be dialled. */
-  readonly reach: (peer: HubIdentity) => Way | null;
+  readonly reach: (peer: HubIdentity) => PeerRoute | null;
   /** Like `reach`, but by hub id. Returns null if the hub is not in the federation file. */
-  readonly reachNamed: (peer: HubId) => Way | null;
+  readonly reachNamed: (peer: HubId) => PeerRoute | null;
   /** Use links over HTTP POST with peers that support them. */
   readonly posts: boolean;
   readonly awake: AwakeTime;
@@ -74,32 +74,32 @@ export class PeerLinks {
     else closeQuietly(socket, 1011, "unknown peer");
   }
 
-  /** Whether a socket that this hub dialled keeps it awake. */
+  /** True while a dialled WebSocket prevents the object from hibernating. */
   get pinned(): boolean {
     return this.#dialled.size > 0;
   }
 
-  /** The accepting side of a link, and what is posted on one. Anything but a peer that proves itself is answered 401. */
+  /** Handles a peer's request to open a link or to deliver frames. An unauthenticated dial gets 401. */
   accept(request: Request): Promise<Response> {
     this.#o.metrics.count("federation_peer_requests_total");
     const isOpening = request.method !== "POST" || request.headers.get(LINK_HEADER) === "open";
-    return this.#o.awake.during(isOpening ? this.#meet(request) : this.#take(request));
+    return this.#o.awake.during(isOpening ? this.#acceptLink(request) : this.#acceptFrames(request));
   }
 
-  async #take(request: Request): Promise<Response> {
+  async #acceptFrames(request: Request): Promise<Response> {
     const link = this.#posted.get(bearerToken(request.headers.get("authorization")) ?? "");
     if (!link) return refusal(410, "link_unknown", {});
     return link.posted(await request.arrayBuffer(), request.headers) ?? refusal(400, "invalid_frames", {});
   }
 
-  async #meet(request: Request): Promise<Response> {
+  async #acceptLink(request: Request): Promise<Response> {
     const authenticated = await this.#authenticate(request);
     if (!authenticated.ok) {
       this.#refuse(authenticated.reason, null);
       return refusal(401, "unauthenticated", { "www-authenticate": 'Bearer realm="mpreg-peer"' });
     }
-    const way = request.method === "POST" ? this.#o.reachNamed(authenticated.claims.from) : null;
-    if (!way && request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
+    const route = request.method === "POST" ? this.#o.reachNamed(authenticated.claims.from) : null;
+    if (!route && request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
       return refusal(426, "upgrade_required", { upgrade: "websocket" });
     }
     if (this.#sockets.size >= this.#o.maxSockets) {
@@ -109,9 +109,9 @@ export class PeerLinks {
     const { from, jti, region, tier } = authenticated.claims;
     const answer = await this.#o.tokens.issue(from, crypto.randomUUID(), Date.now(), jti);
     const proof = { region, tier };
-    if (way) {
+    if (route) {
       const session = crypto.randomUUID();
-      const link = this.#openPosted(session, way, "them");
+      const link = this.#openPosted(session, route, "them");
       const response = link.opened(() => this.#opened(link, from, "in", proof));
       response.headers.set(PEER_TOKEN_HEADER, answer.token);
       response.headers.set(SESSION_HEADER, session);
@@ -124,10 +124,10 @@ export class PeerLinks {
     return new Response(null, { status: 101, webSocket: client, headers: { [PEER_TOKEN_HEADER]: answer.token } });
   }
 
-  #openPosted(session: string, way: Way, dialler: "us" | "them"): PostedLink {
+  #openPosted(session: string, route: PeerRoute, dialler: "us" | "them"): PostedLink {
     const link: PostedLink = new PostedLink(
       {
-        ...way,
+        ...route,
         session,
         awake: this.#o.awake,
         received: (frame) => {
@@ -146,8 +146,8 @@ export class PeerLinks {
   }
 
   /**
-   * Ends in one `link-opened` or one `dial-failed`, unless a later one to the same peer takes its place: the hub asks again
-   * when this one may hang on a hole that is no more.
+   * Emits exactly one `link-opened` or `dial-failed` event, unless a later dial to the same peer supersedes this one.
+   * The hub redials when an attempt may be stuck in a partition that has since healed.
    */
   async dial(peer: HubIdentity, timeoutMs: DurationMs): Promise<void> {
     const route = this.#o.reach(peer);
@@ -180,7 +180,7 @@ export class PeerLinks {
     if (outcome.kind === "posted") {
       const link = this.#openPosted(outcome.session, route, "us");
       this.#opened(link, peer.hubId, "out", outcome.proof);
-      link.hear(outcome.said);
+      link.deliver(outcome.firstBatch);
       return;
     }
     const { socket, proof } = outcome;
@@ -232,9 +232,9 @@ export class PeerLinks {
     this.#o.emit({ kind: "link-opened", link, peer, direction, ...(proof && { proof }) });
   }
 
-  #expel(link: LinkId, reason: string, code: number, told: string): void {
+  #expel(link: LinkId, reason: string, code: number, closeReason: string): void {
     this.#o.metrics.count("federation_frames_rejected_total", 1, { reason });
-    this.close(link, code, told);
+    this.close(link, code, closeReason);
     this.#o.emit({ kind: "link-closed", link });
   }
 

@@ -83,14 +83,14 @@ export class PeerTokens {
         clockTolerance: CLOCK_TOLERANCE_SECONDS,
         currentDate: new Date(now),
       });
-      return this.#judge(payload);
+      return this.#checkClaims(payload);
     } catch (error) {
       if (error instanceof errors.JOSEError) return refused(reasonOf(error));
       throw error;
     }
   }
 
-  #judge({ sub, jti, exp, region, tier = null, answers }: JWTPayload): Verified {
+  #checkClaims({ sub, jti, exp, region, tier = null, answers }: JWTPayload): Verified {
     const { self, named } = this.#options;
     if (!sub || !jti || exp === undefined || typeof region !== "string") return refused("unauthenticated");
     if (sub === self) return refused("wrong_hub");
@@ -99,8 +99,8 @@ export class PeerTokens {
     if (known && known.region !== region) return refused("wrong_region");
     if (known && tier !== null && known.tier !== tier) return refused("wrong_tier");
     const acceptableUntil = (exp + CLOCK_TOLERANCE_SECONDS) * 1_000;
-    const said = typeof answers === "string" ? answers : null;
-    return { ok: true, claims: { from: sub, to: self, region, tier, jti, acceptableUntil, answers: said } };
+    const answeredJti = typeof answers === "string" ? answers : null;
+    return { ok: true, claims: { from: sub, to: self, region, tier, jti, acceptableUntil, answers: answeredJti } };
   }
 }
 

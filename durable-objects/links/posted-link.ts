@@ -6,7 +6,7 @@
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { AwakeTime } from "../awake-time.ts";
 import { withDeadline } from "../deadline.ts";
-import { type Batch, InOrder, type PostedBatch, packBatch, unpackBatch } from "./batch.ts";
+import { type Batch, type PostedBatch, packBatch, ReorderBuffer, unpackBatch } from "./batch.ts";
 import type { Dialler } from "./dial.ts";
 import type { Socket } from "./socket-table.ts";
 
@@ -33,12 +33,12 @@ export interface PostedLinkOptions {
 
 export class PostedLink implements Socket {
   readonly #o: PostedLinkOptions;
-  readonly #inOrder = new InOrder(MAX_WAITING_BYTES);
+  readonly #reorderBuffer = new ReorderBuffer(MAX_WAITING_BYTES);
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #batches = 0;
   /** On the accepting side, false until the peer's first POST. Frames are queued until then. */
-  #met: boolean;
+  #isEstablished: boolean;
   #posting = false;
   #answering = false;
   #closing = false;
@@ -46,7 +46,7 @@ export class PostedLink implements Socket {
 
   constructor(options: PostedLinkOptions, dialler: "us" | "them") {
     this.#o = options;
-    this.#met = dialler === "us";
+    this.#isEstablished = dialler === "us";
   }
 
   send(bytes: Uint8Array<ArrayBuffer>): void {
@@ -61,7 +61,7 @@ export class PostedLink implements Socket {
   close(): void {
     this.#closing = true;
     // A peer that has never used the link needs no close message.
-    if (this.#met || this.#answering) void this.#post();
+    if (this.#isEstablished || this.#answering) void this.#post();
     else this.#end();
   }
 
@@ -72,17 +72,17 @@ export class PostedLink implements Socket {
 
   /** Handles a POST from the peer. Frames sent while it is processed go into the response. */
   posted(body: ArrayBuffer, headers: Headers): Response | null {
-    const letter = postedBatchOf(body, headers);
-    if (!letter) return null;
-    this.#met = true;
-    return this.#answer(() => this.hear(letter));
+    const posted = postedBatchOf(body, headers);
+    if (!posted) return null;
+    this.#isEstablished = true;
+    return this.#answer(() => this.deliver(posted));
   }
 
   /** Delivers a batch from the peer, in sequence order. */
-  hear(letter: PostedBatch): void {
-    const frames = this.#inOrder.take(letter);
+  deliver(posted: PostedBatch): void {
+    const frames = this.#reorderBuffer.take(posted);
     for (const frame of frames ?? []) if (!this.#over) this.#o.received(frame);
-    if (!frames || this.#inOrder.isOver) this.#end();
+    if (!frames || this.#reorderBuffer.isOver) this.#end();
   }
 
   #answer(listen: () => void): Response {
@@ -90,23 +90,23 @@ export class PostedLink implements Socket {
     listen();
     this.#answering = false;
     // Our request in flight must still find the link at the peer, so leave the close to the next request.
-    const letter = { batch: this.#write(), isLast: this.#hasSaidAll && !this.#posting };
-    const headers = { "content-type": "application/octet-stream", ...headersOf(letter) };
-    if (letter.isLast) this.#end();
+    const posted = { batch: this.#nextBatch(), isLast: this.#isDrained && !this.#posting };
+    const headers = { "content-type": "application/octet-stream", ...headersOf(posted) };
+    if (posted.isLast) this.#end();
     else void this.#post();
-    return new Response(packBatch(letter.batch), { headers });
+    return new Response(packBatch(posted.batch), { headers });
   }
 
   async #post(): Promise<void> {
-    if (this.#posting || !this.#met || !this.#hasMore) return;
+    if (this.#posting || !this.#isEstablished || !this.#hasMore) return;
     this.#posting = true;
     // Yield once, so that all frames of the current step go into one request.
     await Promise.resolve();
     while (this.#hasMore) {
-      const letter = { batch: this.#write(), isLast: this.#hasSaidAll };
-      const answer = await this.#o.awake.during(this.#exchange(letter));
-      if (answer) this.hear(answer);
-      if (!answer || letter.isLast) this.#end();
+      const posted = { batch: this.#nextBatch(), isLast: this.#isDrained };
+      const answer = await this.#o.awake.during(this.#exchange(posted));
+      if (answer) this.deliver(answer);
+      if (!answer || posted.isLast) this.#end();
     }
     this.#posting = false;
   }
@@ -115,17 +115,17 @@ export class PostedLink implements Socket {
     return !this.#over && !this.#answering && (this.#waiting.length > 0 || this.#closing);
   }
 
-  get #hasSaidAll(): boolean {
+  get #isDrained(): boolean {
     return this.#closing && this.#waiting.length === 0;
   }
 
   /** Posts one batch and returns the peer's response, or null if the link has failed. */
-  async #exchange(letter: PostedBatch): Promise<PostedBatch | null> {
+  async #exchange(posted: PostedBatch): Promise<PostedBatch | null> {
     const { url, through, session } = this.#o;
-    const headers = { authorization: `Bearer ${session}`, ...headersOf(letter) };
+    const headers = { authorization: `Bearer ${session}`, ...headersOf(posted) };
     try {
       return await withDeadline(POST_TIMEOUT_MS, async (signal) => {
-        const init = { method: "POST", headers, body: packBatch(letter.batch), signal, redirect: "manual" } as const;
+        const init = { method: "POST", headers, body: packBatch(posted.batch), signal, redirect: "manual" } as const;
         const response = await through(new Request(url, init));
         if (response.ok) return postedBatchOf(await response.arrayBuffer(), response.headers);
         await response.body?.cancel();
@@ -137,7 +137,7 @@ export class PostedLink implements Socket {
     }
   }
 
-  #write(): Batch {
+  #nextBatch(): Batch {
     const frames: Uint8Array[] = [];
     let size = 0;
     for (const next of this.#waiting) {

@@ -53,7 +53,7 @@ function awake({ earliest, armedAt }: WakeNeeds, now: Millis): WakePlan {
 function resting({ earliest, armedAt, restMs, isWorking }: WakeNeeds, now: Millis): WakePlan {
   if (armedAt !== null && armedAt <= earliest) return { memoryAt: null, alarmAt: null };
   const isNear = earliest <= now + (isWorking ? restMs : NEAR_MS);
-  // Align the alarm with a tick. Otherwise every alarm would fire early, and the object would stay awake until the
+  // Align the alarm with a beat. Otherwise every alarm would fire early, and the object would stay awake until the
   // tick.
   const wanted = isNear ? new Beat(restMs).from(now + NEAR_MS + 1) : Math.min(earliest, now + restMs);
   return {
