@@ -5,10 +5,10 @@ import type { Counts } from "../hub-core/common/metrics.ts";
 import { type Reply, refused } from "../hub-core/common/problem.ts";
 import type { HubIdentity, Tier } from "../hub-core/common/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
-import { received, type Sent, sent } from "./clones.ts";
 import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
 import { HubProcess } from "./hub-process.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
+import { type RpcMessage, received, sent } from "./rpc-message.ts";
 
 export class HubObject extends DurableObject<Env> {
   /** Null if the object is not a hub of this deployment. It then stores nothing and rejects all requests. */
@@ -34,13 +34,13 @@ export class HubObject extends DurableObject<Env> {
   }
 
   /** RPC entry point for one request. Names such as `fetch`, `connect` and `queue` are reserved by the platform. */
-  async ask(question: Sent<Question>): Promise<Sent<Reply>> {
+  async ask(question: RpcMessage<Question>): Promise<RpcMessage<Reply>> {
     const [reply] = await this.askAll([question]);
-    return reply as Sent<Reply>;
+    return reply as RpcMessage<Reply>;
   }
 
   /** Handles a batch of requests. Resolves when all are answered, with the replies in request order. */
-  async askAll(questions: readonly Sent<Question>[]): Promise<Sent<Reply>[]> {
+  async askAll(questions: readonly RpcMessage<Question>[]): Promise<RpcMessage<Reply>[]> {
     if (!this.#process) return questions.map(() => this.#unknown());
     return (await this.#process.ask(questions.map(received<Question>))).map(sent);
   }

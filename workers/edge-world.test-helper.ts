@@ -1,8 +1,8 @@
 /** Two regions' edges, with hubs that answer as a test says: what each was asked can be seen. */
 import { SignJWT } from "jose";
 import { afterEach, beforeEach, vi } from "vitest";
-import { received, type Sent, sent } from "../durable-objects/clones.ts";
 import type { Env } from "../durable-objects/deployment/index.ts";
+import { type RpcMessage, received, sent } from "../durable-objects/rpc-message.ts";
 import { answered, type Reply } from "../hub-core/common/problem.ts";
 import type { Caller, Request as HubRequest, Question } from "../hub-core/hub/index.ts";
 import { handle } from "./edge.ts";
@@ -153,11 +153,11 @@ function envOf(world: EdgeWorld, region: string): Env {
     return ask(hub, question);
   };
   const get = (hub: string) => ({
-    ask: async (question: Sent<Question>) => copied(await heard(hub, received(question))),
+    ask: async (question: RpcMessage<Question>) => copied(await heard(hub, received(question))),
     gather: async () => undefined,
     /** As every build answers whoever is no peer; an older one, also an agent. */
     fetch: async () => Response.json({ code: "unauthenticated" }, { status: 401 }),
-    askAll: (questions: readonly Sent<Question>[]) =>
+    askAll: (questions: readonly RpcMessage<Question>[]) =>
       Promise.all(questions.map(async (question) => copied(await heard(hub, received(question))))),
   });
   return {
@@ -171,7 +171,7 @@ function envOf(world: EdgeWorld, region: string): Env {
 }
 
 /** As the platform hands a reply over. */
-const copied = (reply: Reply): Sent<Reply> => structuredClone(sent(reply));
+const copied = (reply: Reply): RpcMessage<Reply> => structuredClone(sent(reply));
 
 function tokenOf(role: string): Promise<string> {
   return new SignJWT({ roles: [role] })

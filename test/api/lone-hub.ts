@@ -1,5 +1,5 @@
 /** One real hub on a clock of its own, which goes on with every question. It finds nobody that it dials. */
-import { received, sent } from "../../durable-objects/clones.ts";
+import { received, sent } from "../../durable-objects/rpc-message.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import { invariant } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/index.ts";

@@ -1,6 +1,7 @@
 /** A hub as the edge reaches it. */
-import { received, type Sent, sent } from "../../durable-objects/clones.ts";
+
 import { type Deployment, type Env, hubObject } from "../../durable-objects/deployment/index.ts";
+import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
 import type { Counts } from "../../hub-core/common/metrics.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { HubId, HubIdentity } from "../../hub-core/common/types.ts";
@@ -19,8 +20,8 @@ export interface HubStub {
 
 /** The same as the platform gives it: what it carries is copied. */
 interface HubObjectStub extends Omit<HubStub, "ask" | "askAll"> {
-  ask(question: Sent<Question>): Promise<Sent<Reply>>;
-  askAll(questions: readonly Sent<Question>[]): Promise<Sent<Reply>[]>;
+  ask(question: RpcMessage<Question>): Promise<RpcMessage<Reply>>;
+  askAll(questions: readonly RpcMessage<Question>[]): Promise<RpcMessage<Reply>[]>;
 }
 
 export type StubOf = (hub: HubId) => HubStub;

@@ -4,12 +4,12 @@
  */
 import { hasExactNumber, parseExactly } from "../hub-core/common/exact-json.ts";
 
-export type Sent<T> = T | { readonly json: string };
+export type RpcMessage<T> = T | { readonly json: string };
 
-export function sent<T extends object>(message: T): Sent<T> {
+export function sent<T extends object>(message: T): RpcMessage<T> {
   return hasExactNumber(message) ? { json: JSON.stringify(message) } : message;
 }
 
-export function received<T extends object>(message: Sent<T>): T {
+export function received<T extends object>(message: RpcMessage<T>): T {
   return "json" in message ? (parseExactly(message.json) as T) : message;
 }
