@@ -14,7 +14,7 @@ import { type Deployment, type Env, hubObject, peerKeysOf } from "./deployment/i
 import { MAX_POST_BYTES, PeerLinks, type PeerRoute, PeerTokens, peerUrl, ReplayGuard } from "./links/index.ts";
 import { type Log, recentLinesOf } from "./logs/index.ts";
 import { Runner, type World } from "./runner.ts";
-import { Room, Store } from "./storage/index.ts";
+import { FreeSpace, Store } from "./storage/index.ts";
 import { HubTimers } from "./timers/index.ts";
 import { SOFTWARE_VERSION } from "./version.ts";
 
@@ -43,7 +43,7 @@ export class HubProcess {
   readonly #runner: Runner;
   readonly #checks: CheckQueue;
   readonly #awake: AwakeTime;
-  readonly #room: Room;
+  readonly #freeSpace: FreeSpace;
   #shortage: string | null = null;
   /** Resolvers of unanswered requests, by request id. Long polls and consensus requests are answered later. */
   readonly #pending = new Map<string, (reply: Reply) => void>();
@@ -59,7 +59,7 @@ export class HubProcess {
     const isLost = options.env.MPREG_LOST_HUBS?.split(",").includes(config.hub.hubId) ?? false;
     const stored = { ...this.#store.load(), isLost, ...(before && { counts: before.counts }) };
     const databaseBytes = (): number => ctx.storage.sql.databaseSize;
-    this.#room = new Room({ disk: options.env.DISK, databaseBytes, now: Date.now });
+    this.#freeSpace = new FreeSpace({ disk: options.env.DISK, databaseBytes, now: Date.now });
     const { protocolVersion } = options.deployment;
     const seed = freshSeed();
     const software = { softwareVersion: SOFTWARE_VERSION, build: options.env.MPREG_BUILD, protocolVersion };
@@ -96,7 +96,7 @@ export class HubProcess {
 
   /** Returns one reply per request, in request order. */
   async ask(questions: readonly Question[]): Promise<Reply[]> {
-    if (questions.some((question) => question.kind === "health" || needsRoom(question))) await this.#lookForRoom();
+    if (questions.some((question) => question.kind === "health" || needsRoom(question))) await this.#checkFreeSpace();
     if (this.#hub.departure.state === "left" && questions.some((each) => this.#bringsBack(each))) this.#startAgain();
     const asked = questions.map(({ caller, ...request }) => {
       this.#lastRequest += 1;
@@ -119,8 +119,8 @@ export class HubProcess {
     return all;
   }
 
-  async #lookForRoom(): Promise<void> {
-    const shortage = await this.#awake.during(this.#room.shortage());
+  async #checkFreeSpace(): Promise<void> {
+    const shortage = await this.#awake.during(this.#freeSpace.shortage());
     if (shortage === this.#shortage) return;
     this.#shortage = shortage;
     this.#runner.feed({ kind: "storage", shortage });

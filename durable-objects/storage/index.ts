@@ -1,2 +1,2 @@
-export { Room } from "./room.ts";
+export { FreeSpace } from "./free-space.ts";
 export { Store } from "./store.ts";

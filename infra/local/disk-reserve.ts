@@ -1,6 +1,6 @@
 /**
  * A file that takes up room on the hubs' disk. When the disk is full, the file is emptied: then hubs can store votes and terms, and
- * this program its state and logs. While the file is empty, hubs refuse what needs more room (`durable-objects/storage/room.ts`).
+ * this program its state and logs. While the file is empty, hubs refuse what needs more room (`durable-objects/storage/free-space.ts`).
  */
 import { open, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";

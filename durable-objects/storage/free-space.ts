@@ -17,22 +17,22 @@ const RESERVE = "http://disk/reserve";
 const PROBE = "http://disk/probe";
 /** Size of the test write, which is larger than most transactions. */
 const PROBE_BYTES = 262_144;
-const LOOK_AGAIN_MS: DurationMs = 100;
+const PROBE_INTERVAL_MS: DurationMs = 100;
 /** Timeout of the disk probe. It is short because writes wait for the result. */
-const ANSWERS_WITHIN_MS: DurationMs = 1_000;
+const PROBE_TIMEOUT_MS: DurationMs = 1_000;
 
-export interface RoomOptions {
+export interface FreeSpaceOptions {
   readonly disk: { fetch(url: string, init: RequestInit): Promise<Response> } | undefined;
   readonly databaseBytes: () => number;
   readonly now: () => Millis;
 }
 
-export class Room {
-  readonly #o: RoomOptions;
-  #look: Promise<string | null> = Promise.resolve(null);
-  #lookedAt: Millis = Number.NEGATIVE_INFINITY;
+export class FreeSpace {
+  readonly #o: FreeSpaceOptions;
+  #probe: Promise<string | null> = Promise.resolve(null);
+  #probedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(options: RoomOptions) {
+  constructor(options: FreeSpaceOptions) {
     this.#o = options;
   }
 
@@ -42,17 +42,17 @@ export class Room {
     if (databaseBytes() > FULL_FROM)
       return Promise.resolve("this hub's database has nearly the 10 GB that it may have");
     if (!disk) return Promise.resolve(null);
-    if (now() - this.#lookedAt >= LOOK_AGAIN_MS) {
-      this.#lookedAt = now();
-      this.#look = withDeadline(ANSWERS_WITHIN_MS, (signal) => isFull(disk, signal)).then((full) =>
+    if (now() - this.#probedAt >= PROBE_INTERVAL_MS) {
+      this.#probedAt = now();
+      this.#probe = withDeadline(PROBE_TIMEOUT_MS, (signal) => isFull(disk, signal)).then((full) =>
         full ? "the disk that holds this hub's data is full" : null,
       );
     }
-    return this.#look;
+    return this.#probe;
   }
 }
 
-async function isFull(disk: NonNullable<RoomOptions["disk"]>, signal: AbortSignal): Promise<boolean> {
+async function isFull(disk: NonNullable<FreeSpaceOptions["disk"]>, signal: AbortSignal): Promise<boolean> {
   const isWritten = async (url: string, body: Uint8Array<ArrayBuffer>): Promise<boolean> => {
     const answer = await disk.fetch(url, { method: "PUT", body, signal });
     await answer.body?.cancel();

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Room } from "./room.ts";
+import { FreeSpace } from "./free-space.ts";
 
 /** The directory that a runtime serves: a file that does not fit is refused. */
 class Disk {
@@ -25,7 +25,7 @@ function fixture(bytes = 1_000) {
   const disk = new Disk();
   disk.files.set("/reserve", 8_000_000);
   const state = { now: 0 };
-  return { disk, state, room: new Room({ disk, databaseBytes: () => bytes, now: () => state.now }) };
+  return { disk, state, room: new FreeSpace({ disk, databaseBytes: () => bytes, now: () => state.now }) };
 }
 
 test("while there is room, nothing is said, and the disk is not asked for each write", async () => {
@@ -54,5 +54,5 @@ test("a database near the platform's limit has no room, whatever the disk has", 
 test("a directory that does not answer, or that there is none, is no reason to refuse writes", async () => {
   const broken = { fetch: () => Promise.reject(new Error("gone")) };
   for (const disk of [broken, undefined])
-    expect(await new Room({ disk, databaseBytes: () => 0, now: () => 0 }).shortage()).toBeNull();
+    expect(await new FreeSpace({ disk, databaseBytes: () => 0, now: () => 0 }).shortage()).toBeNull();
 });
