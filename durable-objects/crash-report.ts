@@ -8,15 +8,15 @@ export interface CrashReport {
   readonly counts: StoredCounts;
 }
 
-const said = new Map<HubId, CrashReport>();
+const reports = new Map<HubId, CrashReport>();
 
-export function saveCrashReport(hub: HubId, words: CrashReport): void {
-  said.set(hub, words);
+export function saveCrashReport(hub: HubId, report: CrashReport): void {
+  reports.set(hub, report);
 }
 
 /** Returns the report and removes it. The restarted hub persists the counts. */
 export function takeCrashReport(hub: HubId): CrashReport | null {
-  const words = said.get(hub) ?? null;
-  said.delete(hub);
-  return words;
+  const report = reports.get(hub) ?? null;
+  reports.delete(hub);
+  return report;
 }

@@ -65,7 +65,7 @@ export class HubProcess {
     const software = { softwareVersion: SOFTWARE_VERSION, build: options.env.MPREG_BUILD, protocolVersion };
     this.#hub = new Hub({ config, stored, seed, crashed: before?.crash ?? null, ...software }, now);
     const { metrics } = this.#hub;
-    this.#store.rowsWritten.tell((rows) => metrics.count("storage_rows_written_total", rows));
+    this.#store.rowsWritten.onWrite((rows) => metrics.count("storage_rows_written_total", rows));
     this.#awake = new AwakeTime(
       Date.now,
       (ms) => metrics.count("federation_awake_seconds_total", ms / 1_000),
@@ -97,7 +97,7 @@ export class HubProcess {
   /** Returns one reply per request, in request order. */
   async ask(questions: readonly Question[]): Promise<Reply[]> {
     if (questions.some((question) => question.kind === "health" || needsRoom(question))) await this.#checkFreeSpace();
-    if (this.#hub.departure.state === "left" && questions.some((each) => this.#bringsBack(each))) this.#startAgain();
+    if (this.#hub.departure.state === "left" && questions.some((each) => this.#restartsHub(each))) this.#restart();
     const asked = questions.map(({ caller, ...request }) => {
       this.#lastRequest += 1;
       return { id: String(this.#lastRequest), request, ...(caller && { caller }) };
@@ -250,12 +250,12 @@ export class HubProcess {
     ctx.abort("the hub broke an invariant, or could not store what it must");
   }
 
-  #bringsBack({ kind, caller }: Question): boolean {
+  #restartsHub({ kind, caller }: Question): boolean {
     return kind === "undrain" && !(caller && this.#hub.decisions.revocations.refusal(caller, Date.now()));
   }
 
   /** Resets the object. The caller retries its request, and the restarted hub answers it. */
-  #startAgain(): void {
+  #restart(): void {
     const { ctx, log } = this.#o;
     log("info", "hub_started_again");
     ctx.abort("the hub had left, and is to take part again");

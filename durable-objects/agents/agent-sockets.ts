@@ -13,7 +13,7 @@ import { closeQuietly } from "../links/index.ts";
 const AGENT_URL = "https://hub/agent";
 const CALLER_HEADER = "x-mpreg-caller";
 
-interface Visitor {
+interface AgentCredentials {
   readonly caller: Caller;
   readonly expiresAt: Millis | null;
 }
@@ -32,9 +32,9 @@ export interface AgentSocketsOptions {
 }
 
 /** Builds the request with which an edge passes an authenticated agent to the hub. */
-export function agentRequest(visitor: Visitor): Request {
-  const said = encodeURIComponent(JSON.stringify(visitor));
-  return new Request(AGENT_URL, { headers: { upgrade: "websocket", [CALLER_HEADER]: said } });
+export function agentRequest(credentials: AgentCredentials): Request {
+  const header = encodeURIComponent(JSON.stringify(credentials));
+  return new Request(AGENT_URL, { headers: { upgrade: "websocket", [CALLER_HEADER]: header } });
 }
 
 export class AgentSockets {
@@ -52,9 +52,9 @@ export class AgentSockets {
 
   /** Returns null if the request is not from an agent. */
   accept(request: Request): Response | null {
-    const said = request.url === AGENT_URL ? request.headers.get(CALLER_HEADER) : null;
-    if (said === null) return null;
-    const { caller, expiresAt } = JSON.parse(decodeURIComponent(said)) as Visitor;
+    const header = request.url === AGENT_URL ? request.headers.get(CALLER_HEADER) : null;
+    if (header === null) return null;
+    const { caller, expiresAt } = JSON.parse(decodeURIComponent(header)) as AgentCredentials;
     const { 0: client, 1: server } = new WebSocketPair();
     this.#o.ctx.acceptWebSocket(server);
     this.#open(server, { caller, session: { clusterId: null, expiresAt } });
@@ -119,7 +119,7 @@ export class AgentSockets {
             .then((reply) => this.#perform(this.#agentSessions.answered(act, reply)));
           break;
         case "say":
-          if (!said(socket, act.text)) this.ended(socket);
+          if (!trySend(socket, act.text)) this.ended(socket);
           break;
         case "keep":
           socket.serializeAttachment({ caller, session: act.session } satisfies Attachment);
@@ -134,7 +134,7 @@ export class AgentSockets {
 }
 
 /** Returns false if the socket is closing, in which case the platform's `send` throws. */
-function said(socket: WebSocket, text: string): boolean {
+function trySend(socket: WebSocket, text: string): boolean {
   try {
     socket.send(text);
     return true;

@@ -49,13 +49,13 @@ async function greet(connect: Connect, address: string, withinMs: DurationMs): P
   // Avoid an unhandled rejection: `closed` also rejects when the connection fails.
   socket.closed.catch(() => undefined);
   try {
-    return await withDeadline(Math.max(1, withinMs), (signal) => Promise.race([firstWord(socket), ended(signal)]));
+    return await withDeadline(Math.max(1, withinMs), (signal) => Promise.race([firstReply(socket), ended(signal)]));
   } finally {
     socket.close().catch(() => undefined);
   }
 }
 
-async function firstWord(socket: Socket): Promise<Greeted> {
+async function firstReply(socket: Socket): Promise<Greeted> {
   try {
     await socket.opened;
   } catch {

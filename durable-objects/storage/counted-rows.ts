@@ -8,7 +8,7 @@ type Database = Pick<DurableObjectStorage, "transactionSync"> & {
 export class CountedRows {
   readonly database: Database;
   #before = 0;
-  #tell = (rows: number): void => {
+  #listener = (rows: number): void => {
     this.#before += rows;
   };
 
@@ -19,7 +19,7 @@ export class CountedRows {
         exec: (query, ...bindings) => {
           const cursor = storage.sql.exec(query, ...bindings);
           // A write without a result set has already completed, so its count is final.
-          if (cursor.rowsWritten > 0) this.#tell(cursor.rowsWritten);
+          if (cursor.rowsWritten > 0) this.#listener(cursor.rowsWritten);
           return cursor as never;
         },
       },
@@ -27,8 +27,8 @@ export class CountedRows {
   }
 
   /** Sets the listener and immediately reports the rows written so far. */
-  tell(written: (rows: number) => void): void {
+  onWrite(written: (rows: number) => void): void {
     written(this.#before);
-    this.#tell = written;
+    this.#listener = written;
   }
 }
