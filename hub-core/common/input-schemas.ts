@@ -8,6 +8,13 @@ export const idSchema = z
   .max(128)
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:@-]*$/, "letters, digits and . _ : @ - only, beginning with a letter or digit");
 
+/** Wider than an id, because Traefik and Fabio read their routing rules from tags: `urlprefix-/shop strip=/shop`. */
+export const tagSchema = z
+  .string()
+  .min(1)
+  .max(128)
+  .regex(/^[!-~]([ -~]*[!-~])?$/, "printable ASCII characters only, with no space at either end");
+
 /** As a range can be matched against it: ROUTE-7. */
 export const versionSchema = z
   .string()
@@ -23,11 +30,28 @@ export const coordinatesSchema = z
   .meta({ id: "Coordinates" });
 
 /** An address that a hub or a client will fetch. It is shown to whoever asks for a route, so it holds no secret. */
-export const httpUrlSchema = z
-  .url({ protocol: /^https?$/ })
-  .max(2_048)
-  .refine((url) => !hasCredentials(url), "an address is public: no user or password in it")
-  .refine((url) => !url.includes("#"), "a fragment is never sent: leave it out");
+export const httpUrlSchema = publicUrl(z.url({ protocol: /^https?$/ }));
+
+/** Where a cluster is reached. Hubs and the proxy use only the HTTP schemes. */
+export const endpointUrlSchema = publicUrl(
+  z.url({
+    protocol: /^(https?|tcp|tls|grpcs?)$/,
+    error: "a URL that begins with http://, https://, tcp://, tls://, grpc:// or grpcs://",
+  }),
+).refine(hasHostAndPort, "a host and a port, as in tcp://db.example.com:5432");
+
+function publicUrl(schema: z.ZodURL): z.ZodURL {
+  return schema
+    .max(2_048)
+    .refine((url) => !hasCredentials(url), "an address is public: no user or password in it")
+    .refine((url) => !url.includes("#"), "a fragment is never sent: leave it out");
+}
+
+function hasHostAndPort(url: string): boolean {
+  if (!/^(tcp|tls|grpcs?):/i.test(url) || !URL.canParse(url)) return true;
+  const { hostname, port } = new URL(url);
+  return Number(port) > 0 && URL.canParse(`http://${hostname}`);
+}
 
 function hasCredentials(url: string): boolean {
   if (!URL.canParse(url)) return false;

@@ -1,6 +1,13 @@
 /** The cluster file: what an agent says of the services beside it, and to whom. */
 import { z } from "zod";
-import { coordinatesSchema, httpUrlSchema, idSchema, versionSchema } from "../common/input-schemas.ts";
+import {
+  coordinatesSchema,
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  tagSchema,
+  versionSchema,
+} from "../common/input-schemas.ts";
 import type { DurationMs } from "../common/types.ts";
 import type { Parsed } from "./config-error.ts";
 import { findPlace, type Place, suggestPlace } from "./places.ts";
@@ -13,10 +20,10 @@ const seconds = (least: number, most: number) => counted(z.number().min(least).m
 const service = z.strictObject({
   name: idSchema,
   version: versionSchema.optional(),
-  tags: z.array(idSchema).max(32).optional(),
+  tags: z.array(tagSchema).max(32).optional(),
   weight: z.int().min(0).max(1_000_000).optional(),
   capacity: z.int().min(1).max(1_000_000_000).optional().describe("Requests in flight that it can carry"),
-  health: httpUrlSchema.optional().describe("Asked by the agent, from beside the service: 2xx and 3xx are healthy"),
+  health: endpointUrlSchema.optional().describe("Asked by the agent, from beside the service: 2xx and 3xx are healthy"),
   load: httpUrlSchema.optional().describe("Answers {in_flight} or {load}; by default what `health` answers is read so"),
 });
 
@@ -26,7 +33,7 @@ export const clusterFileSchema = z.strictObject({
     place: z.string().min(1).max(128).optional().describe("A city, an airport or a cloud region"),
     coordinates: coordinatesSchema.optional(),
     region: idSchema.optional(),
-    endpoints: z.array(httpUrlSchema).min(1).max(16).describe("Where clients and the proxy reach the cluster"),
+    endpoints: z.array(endpointUrlSchema).min(1).max(16).describe("Where clients and the proxy reach the cluster"),
     check: httpUrlSchema.optional().describe("Asked by hubs, from outside"),
     ttl: seconds(3, 86_400).optional().describe("Seconds without a word from the agent until the cluster is critical"),
     namespace: idSchema.optional(),

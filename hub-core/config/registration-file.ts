@@ -1,6 +1,13 @@
 /** The body of `POST /api/clusters`, written as a file. */
 import { z } from "zod";
-import { coordinatesSchema, httpUrlSchema, idSchema, versionSchema } from "../common/input-schemas.ts";
+import {
+  coordinatesSchema,
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  tagSchema,
+  versionSchema,
+} from "../common/input-schemas.ts";
 import type { Parsed } from "./config-error.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
@@ -10,12 +17,12 @@ const types = z.looseObject({
   cluster_id: idSchema,
   region: idSchema,
   coordinates: coordinatesSchema,
-  endpoints: z.array(z.looseObject({ url: httpUrlSchema, weight: z.number() })),
+  endpoints: z.array(z.looseObject({ url: endpointUrlSchema, weight: z.number() })),
   services: z.array(
     z.looseObject({
       name: idSchema,
       version: versionSchema,
-      tags: z.array(idSchema),
+      tags: z.array(tagSchema),
       weight: z.number(),
       capacity: z.number(),
     }),

@@ -1,6 +1,13 @@
 /** What is said of a cluster, as the API has it, and the same in the words of the registry. */
 import { z } from "zod";
-import { coordinatesSchema, httpUrlSchema, idSchema, versionSchema } from "../common/input-schemas.ts";
+import {
+  coordinatesSchema,
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  tagSchema,
+  versionSchema,
+} from "../common/input-schemas.ts";
 import { anyJson, boundedJson } from "../common/json-value.ts";
 import type { Json } from "../common/types.ts";
 import { MAX_ENDPOINTS, MAX_SERVICES, METADATA_BYTES } from "../wire/catalog.ts";
@@ -16,7 +23,7 @@ const fraction = z.number().min(0).max(1);
 const service = z.strictObject({
   name: idSchema,
   version: versionSchema.optional(),
-  tags: z.array(idSchema).max(32).optional(),
+  tags: z.array(tagSchema).max(32).optional(),
   weight: z.int().min(0).max(WEIGHT_MAX).optional(),
   capacity: z.int().min(1).max(CAPACITY_MAX).optional().meta({ description: "Requests in flight that it can carry" }),
 });
@@ -27,7 +34,7 @@ export const registrationSchema = z
     region: idSchema.optional(),
     coordinates: coordinatesSchema.optional(),
     endpoints: z
-      .array(z.strictObject({ url: httpUrlSchema, weight: z.int().min(0).max(WEIGHT_MAX).optional() }))
+      .array(z.strictObject({ url: endpointUrlSchema, weight: z.int().min(0).max(WEIGHT_MAX).optional() }))
       .min(1)
       .max(MAX_ENDPOINTS),
     services: z

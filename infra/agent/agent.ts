@@ -7,18 +7,11 @@ import { Edges } from "../../client/edges.ts";
 import { type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
 import type { ClusterFile } from "../../hub-core/config/index.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
-import { inFlightOf, isNews, type Look, lookAt, type Report, reportOf } from "./look.ts";
+import type { AgentContext, AgentPart } from "./part.ts";
+import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf } from "./probe.ts";
 
-export interface AgentOptions {
+export interface AgentOptions extends AgentContext {
   readonly file: ClusterFile;
-  /** Base URLs of edges, in order of preference. */
-  readonly edges: readonly string[];
-  /** Called for every connection, because tokens expire. */
-  readonly token: () => Promise<string | null>;
-  /** Logs an event. `line` is the human-readable form, and `event` and `fields` are for JSON output. */
-  readonly tell: (event: string, line: string, fields?: object) => void;
-  /** Aborting this signal drains the cluster and stops the agent. */
-  readonly stop: AbortSignal;
 }
 
 const LONGEST_WAIT_MS = 30_000;
@@ -42,9 +35,9 @@ interface Sent {
   readonly redirects: number;
 }
 
-export class Agent {
+export class Agent implements AgentPart {
   readonly #o: AgentOptions;
-  readonly #looks = new Map<string, Look>();
+  readonly #probes = new Map<string, Probe>();
   #socket: HubSocket | null = null;
   #edge = 0;
   #failures = 0;
@@ -55,7 +48,7 @@ export class Agent {
     this.#o = options;
   }
 
-  get isConnected(): boolean {
+  get isReady(): boolean {
     return this.#wasRegistered && this.#socket?.closing === null;
   }
 
@@ -65,7 +58,7 @@ export class Agent {
 
   /** Runs until the cluster is deregistered. Throws `ProblemError` if the registration is permanently rejected. */
   async run(): Promise<void> {
-    const { stop, tell, file } = this.#o;
+    const { stop, log, file } = this.#o;
     await this.#untilHealthy();
     while (!stop.aborted) {
       const closed = await this.#serve().catch((error: unknown) => {
@@ -74,14 +67,14 @@ export class Agent {
       });
       if (stop.aborted) break;
       if (closed?.code === REPLACED) {
-        tell("replaced", `another agent has registered ${file.clusterId} and speaks for it now: this one stands by`);
+        log("replaced", `another agent has registered ${file.clusterId} and speaks for it now: this one stands by`);
         this.#wasRegistered = false;
         await this.#untilGone();
         await this.#untilHealthy();
         continue;
       }
       if (closed && !this.#sent) {
-        tell("disconnected", `${closed.reason || "the connection broke"}: connecting again`);
+        log("disconnected", `${closed.reason || "the connection broke"}: connecting again`);
         if (this.#failures === 0) this.#edge = 0;
       }
       await this.#pause();
@@ -91,11 +84,11 @@ export class Agent {
 
   /** Delays registration until a service is healthy, so that it gets no traffic while it starts. */
   async #untilHealthy(): Promise<void> {
-    const { file, stop, tell } = this.#o;
+    const { file, stop, log } = this.#o;
     for (let isFirst = true; !stop.aborted; isFirst = false) {
-      const looks = await this.#look();
-      if (looks.some(({ healthy }) => healthy)) return;
-      if (isFirst) tell("waiting", "no service is healthy yet: waiting for one before the cluster is registered");
+      const probes = await this.#probe();
+      if (probes.some(({ healthy }) => healthy)) return;
+      if (isFirst) log("waiting", "no service is healthy yet: waiting for one before the cluster is registered");
       await sleep(file.intervalMs, null, { signal: stop }).catch(() => null);
     }
   }
@@ -136,9 +129,9 @@ export class Agent {
     let toldAt = 0;
     let spokeAt = Date.now();
     while (!stop.aborted && !socket.closing) {
-      const report = reportOf(await this.#look());
+      const report = reportOf(await this.#probe());
       const now = Date.now();
-      if (isNews(report, told) || now - toldAt >= beatMs) {
+      if (hasChanged(report, told) || now - toldAt >= beatMs) {
         const answer = await socket.ask("heartbeat", report);
         if (answer.status >= 400) return this.#refused(answer);
         [told, toldAt, spokeAt] = [report, now, now];
@@ -151,7 +144,7 @@ export class Agent {
   }
 
   async #connect(): Promise<HubSocket | null> {
-    const { edges, file, token, tell } = this.#o;
+    const { edges, file, token, log } = this.#o;
     const edge = edges[this.#edge] as string;
     const { latitude, longitude } = (file.registration.coordinates ?? {}) as { latitude?: number; longitude?: number };
     const where = latitude === undefined ? "" : `?lat=${latitude}&lon=${longitude}`;
@@ -159,7 +152,7 @@ export class Agent {
     const bearer = await token().catch((error: unknown) => {
       // At startup, a missing token is a configuration error. Later it is probably just being rotated.
       if (!this.#wasRegistered) throw error;
-      tell("unreachable", `no token for ${edge}: ${reasonOf(error)}`, { edge });
+      log("unreachable", `no token for ${edge}: ${reasonOf(error)}`, { edge });
     });
     if (bearer === undefined) {
       this.#failed();
@@ -167,13 +160,13 @@ export class Agent {
     }
     const socket = await HubSocket.open(`${edge}${path}${where}`, bearer);
     if (socket) return socket;
-    tell("unreachable", `${edge}: ${await whyNot(edge, path, bearer)}`, { edge });
+    log("unreachable", `${edge}: ${await whyNot(edge, path, bearer)}`, { edge });
     this.#failed();
     return null;
   }
 
   async #register(socket: HubSocket): Promise<boolean> {
-    const { file, edges, tell } = this.#o;
+    const { file, edges, log } = this.#o;
     const { redirects = 0 } = this.#sent ?? {};
     const answer = await socket.ask("register", { cluster: file.registration, redirects });
     if (answer.status >= 400) {
@@ -189,7 +182,7 @@ export class Agent {
     this.#wasRegistered = true;
     const hub = String(answer.body?.hub_id);
     const edge = edges[this.#edge];
-    tell("registered", `${file.clusterId} is registered at ${hub}, by ${edge}`, { hub_id: hub, edge });
+    log("registered", `${file.clusterId} is registered at ${hub}, by ${edge}`, { hub_id: hub, edge });
     return true;
   }
 
@@ -203,7 +196,7 @@ export class Agent {
     }
     // Reconnecting fixes both errors: it reads a fresh token and registers again.
     if (problem.code === "cluster_unknown" || problem.code === "unauthenticated") return;
-    this.#o.tell("refused", `${problem.status} ${problem.code}: ${problem.detail}`, { problem });
+    this.#o.log("refused", `${problem.status} ${problem.code}: ${problem.detail}`, { problem });
     this.#failed();
   }
 
@@ -220,35 +213,35 @@ export class Agent {
     await sleep(waitMs * (0.5 + Math.random() / 2), null, { signal: this.#o.stop }).catch(() => null);
   }
 
-  async #look(): Promise<readonly Look[]> {
-    const looks = await Promise.all(this.#o.file.services.map(lookAt));
-    for (const look of looks) {
-      const before = this.#looks.get(look.name);
-      this.#looks.set(look.name, look);
+  async #probe(): Promise<readonly Probe[]> {
+    const probes = await Promise.all(this.#o.file.services.map(probeService));
+    for (const probe of probes) {
+      const before = this.#probes.get(probe.name);
+      this.#probes.set(probe.name, probe);
       // Log only changes. A service without a health URL is merely assumed healthy, so it is not logged.
-      if (before ? before.healthy === look.healthy : !look.isAsked) continue;
-      const how = look.healthy ? "healthy" : `not healthy (${look.reason})`;
-      this.#o.tell("service", `${look.name} is ${how}`, { service: look.name, healthy: look.healthy });
+      if (before ? before.healthy === probe.healthy : !probe.isChecked) continue;
+      const how = probe.healthy ? "healthy" : `not healthy (${probe.reason})`;
+      this.#o.log("service", `${probe.name} is ${how}`, { service: probe.name, healthy: probe.healthy });
     }
-    return looks;
+    return probes;
   }
 
   async #leave(): Promise<void> {
-    const { file, tell } = this.#o;
+    const { file, log } = this.#o;
     const startedAt = Date.now();
     await this.#say("drain");
-    tell("draining", `${file.clusterId} drains: no new traffic`);
+    log("draining", `${file.clusterId} drains: no new traffic`);
     for (let last = 0; ; ) {
-      const inFlight = inFlightOf(await this.#look());
+      const inFlight = inFlightOf(await this.#probe());
       const waited = Date.now() - startedAt;
       const isEmpty = inFlight === null ? waited >= UNKNOWN_IN_FLIGHT_MS : inFlight === 0;
       if ((isEmpty && waited >= SETTLE_MS) || waited >= file.drainTimeoutMs) break;
-      if (inFlight && inFlight !== last) tell("in_flight", `${inFlight} requests in flight`, { inFlight });
+      if (inFlight && inFlight !== last) log("in_flight", `${inFlight} requests in flight`, { inFlight });
       last = inFlight ?? last;
       await sleep(Math.min(500, file.intervalMs));
     }
     await this.#say("leave");
-    tell("left", `${file.clusterId} has left`);
+    log("left", `${file.clusterId} has left`);
   }
 
   /** Sends the command over the socket, or falls back to HTTP through any reachable edge. */

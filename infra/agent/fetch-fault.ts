@@ -19,7 +19,10 @@ const FAULTS: Readonly<Record<string, CheckFault>> = {
 
 /** Returns null if the error is not a connection error. */
 export function fetchFault(error: unknown): CheckFault | null {
-  const { cause } = error instanceof Error ? error : {};
+  return socketFault(error instanceof Error ? error.cause : null);
+}
+
+export function socketFault(cause: unknown): CheckFault | null {
   if (!(cause instanceof Error && "code" in cause)) return null;
   const code = String(cause.code);
   // Some versions of Node leave the code of a parser error undefined.

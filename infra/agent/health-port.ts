@@ -1,13 +1,15 @@
-/** Serves the agent's own health status for container health checks. */
+/** The agent's own health, for a container's health check. */
+import { once } from "node:events";
 import { createServer } from "node:http";
-import { listen } from "../local/listen.ts";
+import type { ListenAddress } from "./part.ts";
 
-/** Listens on loopback until the process ends. */
-export async function serveHealth(port: number, isConnected: () => boolean): Promise<void> {
+/** Listens until the process ends. */
+export async function serveHealth(at: ListenAddress, isReady: () => boolean): Promise<void> {
   const server = createServer((_request, response) => {
-    const connected = isConnected();
+    const connected = isReady();
     response.writeHead(connected ? 200 : 503, { "content-type": "application/json", connection: "close" });
     response.end(JSON.stringify({ connected }));
   });
-  await listen(server.unref(), port);
+  await once(server.unref().listen(at), "listening");
+  server.on("error", console.error);
 }

@@ -1,6 +1,6 @@
 /** The federation file of a local planet, and the distances between its regions. */
 import { join } from "node:path";
-import { idSchema, versionSchema } from "../../hub-core/common/input-schemas.ts";
+import { idSchema, tagSchema, versionSchema } from "../../hub-core/common/input-schemas.ts";
 import {
   type ConfigError,
   type Federation,
@@ -49,7 +49,7 @@ export function registrationFault({ services, jurisdiction }: FederationCluster)
   const fields = [
     ["jurisdiction", idSchema, [jurisdiction]],
     ["version", versionSchema, services.map(({ version }) => version)],
-    ["tag", idSchema, services.flatMap(({ tags }) => tags)],
+    ["tag", tagSchema, services.flatMap(({ tags }) => tags)],
   ] as const;
   for (const [name, schema, values] of fields) {
     for (const value of values) {

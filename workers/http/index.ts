@@ -1,4 +1,4 @@
-export { coordinatesSchema, httpUrlSchema, idSchema } from "../../hub-core/common/input-schemas.ts";
+export { coordinatesSchema, httpUrlSchema, idSchema, tagSchema } from "../../hub-core/common/input-schemas.ts";
 export { anyJson, boundedJson, jsonBytes, jsonFault } from "../../hub-core/common/json-value.ts";
 export { bodyLimit, refuseLarge } from "./body-limit.ts";
 export { choice } from "./choice.ts";

@@ -1,7 +1,7 @@
 import { z } from "@hono/zod-openapi";
 import { TIERS } from "../../hub-core/common/types.ts";
 import { CLUSTER_STATES, MEMBER_STATES } from "../../hub-core/wire/catalog.ts";
-import { choice, coordinatesSchema, idSchema } from "../http/index.ts";
+import { choice, coordinatesSchema, idSchema, tagSchema } from "../http/index.ts";
 
 export const registeredSchema = z
   .looseObject({ cluster_id: z.string(), hub_id: z.string(), catalog_version: z.int(), ttl_ms: z.number().nullable() })
@@ -43,7 +43,7 @@ export const clusterFiltersSchema = z.object({
   service: idSchema.optional(),
   region: idSchema.optional(),
   state: choice(CLUSTER_STATES).optional(),
-  tag: idSchema.optional(),
+  tag: tagSchema.optional(),
   namespace: idSchema.optional(),
   limit: z
     .string()

@@ -2,7 +2,7 @@ import { z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE, TIERS } from "../../hub-core/common/types.ts";
 import { versionRange } from "../../hub-core/common/version-range.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, POSITION_SOURCES, SELECTED_BY, STRATEGIES } from "../../hub-core/routing/index.ts";
-import { choice, coordinatesSchema, idSchema } from "../http/index.ts";
+import { choice, coordinatesSchema, idSchema, tagSchema } from "../http/index.ts";
 
 /** A number in a query string, as programs write their own: `0.10000000000000001`, `1e-7`. An empty value is a mistake, not a zero. */
 const number = z
@@ -35,7 +35,7 @@ export const routeQuerySchema = z
       .max(128)
       .optional()
       .openapi({ description: "A city, an IATA code, a cloud region or a hub id" }),
-    tags: list(idSchema, 32)
+    tags: list(tagSchema, 32)
       .optional()
       .openapi({ type: "string", description: "Comma-separated; every one must be carried" }),
     version: z

@@ -1,65 +1,84 @@
 /** `mpreg agent`: beside a service, from its start to its end. */
 import type { Command } from "commander";
 import { ProblemError, UnreachableError } from "../../../client/errors.ts";
+import { idSchema } from "../../../hub-core/common/input-schemas.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
+import type { Coordinates } from "../../../hub-core/common/types.ts";
 import { type ClusterFile, formatError, parseClusterFile } from "../../../hub-core/config/index.ts";
+import { findPlace, suggestPlace } from "../../../hub-core/config/places.ts";
 import { Agent } from "../../agent/agent.ts";
 import { serveHealth } from "../../agent/health-port.ts";
-import { lookAt, reportOf } from "../../agent/look.ts";
+import { type AgentContext, type AgentPart, runParts } from "../../agent/part.ts";
+import { probeService, reportOf } from "../../agent/probe.ts";
 import { endsSoon } from "../../agent/token-end.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { readText } from "../../local/files.ts";
-import { HIGHEST_PORT, portFault } from "../../local/ports.ts";
 import { problemError } from "../api.ts";
 import { CommandError, usageError } from "../errors.ts";
+import { listenAt } from "../listen-address.ts";
 import { print, printLine } from "../output.ts";
-import { wholeNumber } from "../parse-number.ts";
+import { separateNames } from "../parse-name.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
+import { edgeUrl } from "../web-address.ts";
 
 interface AgentCommandOptions extends TargetOptions {
-  readonly config: string;
+  readonly config?: string;
+  readonly edges?: readonly string[];
+  readonly tokenFile?: string;
+  readonly place?: string;
+  readonly namespace?: string;
   readonly healthPort?: string;
   readonly dryRun?: boolean;
 }
 
+/** The flags that give the agent something to do. `addParts` starts a part for each. */
+const PART_FLAGS = ["config"] as const;
+
 export function agentCommand(command: Command): Command {
   command
-    .requiredOption("--config <file>", "the cluster file, which lists the services and the edges")
-    .option("--health-port <port>", "answer 200 on this loopback port while connected to a hub, and 503 otherwise")
+    .option("--config <file>", "register the cluster that this file describes")
+    .option("--edges <urls>", "edges to fail over between, separated by commas, the preferred first", separateNames)
+    .option("--token-file <file>", "read the token from this file, again for each connection")
+    .option("--place <place>", "without --config, where the agent runs: a city, an airport or a cloud region")
+    .option("--namespace <name>", "without --config, the namespace to work in")
+    .option("--health-port <port>", "answer 200 on this port while the agent is ready, and 503 otherwise")
     .option("--dry-run", "check the services once, and print what would be registered");
   return withTarget(command).action(run);
 }
 
+async function addParts(parts: AgentPart[], context: AgentContext, options: AgentCommandOptions): Promise<void> {
+  if (options.healthPort !== undefined) {
+    const isReady = (): boolean => parts.every((part) => part.isReady);
+    await listenAt(options.healthPort, "--health-port", (at) => serveHealth(at, isReady));
+  }
+}
+
 async function run(options: AgentCommandOptions): Promise<void> {
-  const parsed = parseClusterFile(await readText(options.config), process.env);
-  if (!parsed.ok) throw usageError(parsed.errors.map((error) => formatError(error, options.config)).join("\n"));
-  const file = parsed.value;
-  if (options.dryRun) return preview(file, options);
-  const token = tokenOf(file, options);
-  const edges =
-    options.url === undefined && file.edges.length > 0 ? file.edges : [(await resolveTarget(options, "operator")).url];
+  if (PART_FLAGS.every((flag) => options[flag] === undefined))
+    throw usageError(`the agent has nothing to do: give ${PART_FLAGS.map((flag) => `--${flag}`).join(" or ")}`);
+  const file = options.config === undefined ? null : await readClusterFile(options);
+  if (options.dryRun) {
+    if (file === null) throw usageError("--dry-run shows what a cluster file would register: give --config");
+    return preview(file, options);
+  }
   const stop = new AbortController();
+  const context = await contextOf(file, options, stop.signal);
   onStopSignal(
     () => stop.abort(),
     () => process.exit(1),
   );
-  const tell = (event: string, line: string, fields: object = {}): void => {
-    const at = new Date();
-    const told = { at: at.toISOString(), event, detail: line, ...fields };
-    printLine(options.json, told, () => `${at.toTimeString().slice(0, 8)}  ${line}`);
-  };
-  const ending = endsSoon(options.token ?? file.token ?? "", Date.now());
-  if (ending !== null) tell("token_ends", ending);
-  const agent = new Agent({ file, edges, token, tell, stop: stop.signal });
-  if (options.healthPort !== undefined) {
-    const port = wholeNumber(options.healthPort, "--health-port", { least: 1, most: HIGHEST_PORT });
-    const fault = await portFault(port);
-    if (fault !== null) throw new CommandError(`port ${port} ${fault}: choose another with --health-port`);
-    await serveHealth(port, () => agent.isConnected);
-  }
+  const ending = endsSoon(options.token ?? file?.token ?? "", Date.now());
+  if (ending !== null) context.log("token_ends", ending);
+  const parts: AgentPart[] = file === null ? [] : [new Agent({ ...context, file })];
   try {
-    await agent.run();
+    await addParts(parts, context, options).catch(async (error: unknown) => {
+      // The parts that already listen would keep the process alive.
+      stop.abort();
+      await runParts(parts, stop);
+      throw error;
+    });
+    await runParts(parts, stop);
   } catch (error) {
     if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem });
     if (error instanceof UnreachableError) throw new CommandError(`${error.message}: its hub will notice by itself`);
@@ -67,11 +86,57 @@ async function run(options: AgentCommandOptions): Promise<void> {
   }
 }
 
-/** Read anew for each connection: whoever renews it writes the file again. */
-function tokenOf({ token, tokenFile, edges }: ClusterFile, options: AgentCommandOptions): () => Promise<string | null> {
-  if (options.token !== undefined) return async () => options.token ?? null;
-  if (tokenFile !== null) return async () => tokenIn(await readText(tokenFile), tokenFile);
-  if (token !== null || edges.length > 0) return async () => token;
+async function readClusterFile({ config = "", place, namespace }: AgentCommandOptions): Promise<ClusterFile> {
+  if (place !== undefined || namespace !== undefined)
+    throw usageError(`--place and --namespace do not go with --config: set them under "cluster" in ${config}`);
+  const parsed = parseClusterFile(await readText(config), process.env);
+  if (parsed.ok) return parsed.value;
+  throw usageError(parsed.errors.map((error) => formatError(error, config)).join("\n"));
+}
+
+async function contextOf(
+  file: ClusterFile | null,
+  options: AgentCommandOptions,
+  stop: AbortSignal,
+): Promise<AgentContext> {
+  const cluster = (file?.registration ?? {}) as { readonly coordinates?: Coordinates; readonly namespace?: string };
+  const fault = idSchema.optional().safeParse(options.namespace).error?.issues[0];
+  if (fault) throw usageError(`--namespace ${options.namespace} is not valid. Expected ${fault.message}`);
+  const named =
+    options.edges?.map((url) => edgeUrl(url, "--edges")) ??
+    (options.url === undefined ? (file?.edges ?? []) : [options.url]);
+  return {
+    coordinates: options.place === undefined ? (cluster.coordinates ?? null) : coordinatesOf(options.place),
+    namespace: options.namespace ?? cluster.namespace ?? null,
+    edges: named.length > 0 ? named : [(await resolveTarget(options, "operator")).url],
+    token: tokenOf(file, options, named.length > 0),
+    log: (event, line, fields = {}) => {
+      const at = new Date();
+      const entry = { at: at.toISOString(), event, detail: line, ...fields };
+      printLine(options.json, entry, () => `${at.toTimeString().slice(0, 8)}  ${line}`);
+    },
+    stop,
+  };
+}
+
+function coordinatesOf(name: string): Coordinates {
+  const place = findPlace(name);
+  if (place) return place.coordinates;
+  const nearest = suggestPlace(name);
+  const hint = nearest ? ` (did you mean ${nearest}?)` : "";
+  throw usageError(`--place ${name} is not known${hint}: give a city, an airport or a cloud region`);
+}
+
+/** The token of a local planet is never sent to edges that the user has named. */
+function tokenOf(
+  file: ClusterFile | null,
+  options: AgentCommandOptions,
+  hasNamedEdges: boolean,
+): AgentContext["token"] {
+  const tokenFile = options.tokenFile ?? (options.token === undefined ? file?.tokenFile : null);
+  if (tokenFile) return async () => tokenIn(await readText(tokenFile), tokenFile);
+  const token = options.token ?? file?.token ?? null;
+  if (token !== null || hasNamedEdges) return async () => token;
   let last: string | null = null;
   return async () => {
     // A planet that is stopped comes back: until then the agent tries, as with any edge that is away.
@@ -90,17 +155,17 @@ function tokenIn(text: string, file: string): string {
 }
 
 async function preview({ registration, services, place }: ClusterFile, { json }: AgentCommandOptions): Promise<void> {
-  const looks = await Promise.all(services.map(lookAt));
-  const heartbeat = reportOf(looks);
+  const probes = await Promise.all(services.map(probeService));
+  const heartbeat = reportOf(probes);
   const taken = place === null ? {} : { place: place.label, other_places: place.others };
   const others = place === null || place.others.length === 0 ? "" : ` (not in ${place.others.join("; ")})`;
   print(json, { registration, heartbeat, ...taken }, () =>
     [
       place === null ? "would register" : `would register in ${place.label}${others}`,
       JSON.stringify(registration, null, 2),
-      ...looks.map(({ name, isAsked, healthy, reason, load }) => {
+      ...probes.map(({ name, isChecked, healthy, reason, load }) => {
         const busy = load === null ? "does not say how busy it is" : `load ${load.toFixed(2)}`;
-        const how = isAsked ? "healthy" : "taken for healthy, as no `health` address is given";
+        const how = isChecked ? "healthy" : "taken for healthy, as no `health` address is given";
         return `${name}: ${healthy ? `${how}; ${busy}` : `not healthy (${reason})`}`;
       }),
     ].join("\n"),

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { CertificateAuthority } from "../../test/hubs/certificates.ts";
-import { lookAt } from "./look.ts";
+import { probeService } from "./probe.ts";
 
-const directory = mkdtempSync(join(tmpdir(), "mpreg-look-"));
+const directory = mkdtempSync(join(tmpdir(), "mpreg-probe-"));
 const servers: Server[] = [];
 
 afterAll(() => {
@@ -24,8 +24,8 @@ async function portOf(server: Server): Promise<number> {
 
 const serve = (answer: RequestListener): Promise<number> => portOf(createServer(answer));
 
-async function look(health: string) {
-  const { healthy, reason, load } = await lookAt({ name: "shop", capacity: 10, health, load: health });
+async function probe(health: string) {
+  const { healthy, reason, load } = await probeService({ name: "shop", capacity: 10, health, load: health });
   return { healthy, reason, load };
 }
 
@@ -37,12 +37,12 @@ test("an agent names the cause of a failure in the words of the hubs, and certif
   };
   for (const [fault, certificate] of Object.entries(certificates)) {
     const url = `https://127.0.0.1:${await portOf(createSecureServer(certificate))}/`;
-    expect(await look(url)).toMatchObject({ healthy: false, reason: `the certificate of ${url} ${fault}` });
+    expect(await probe(url)).toMatchObject({ healthy: false, reason: `the certificate of ${url} ${fault}` });
   }
   const url = `http://127.0.0.1:${await serve(() => undefined)}/`;
   await new Promise((resolve) => servers.at(-1)?.close(resolve));
   const reason = `cannot connect to ${url}: does anything listen there?`;
-  expect(await look(url)).toMatchObject({ healthy: false, reason });
+  expect(await probe(url)).toMatchObject({ healthy: false, reason });
 });
 
 test("a service is healthy once its answer has ended; the answer may name its load", async () => {
@@ -52,8 +52,8 @@ test("a service is healthy once its answer has ended; the answer may name its lo
     else answer.end('{"in_flight":5}');
   });
   const base = `http://127.0.0.1:${port}`;
-  expect(await look(`${base}/`)).toEqual({ healthy: true, reason: null, load: 0.5 });
-  expect(await look(`${base}/ill`)).toEqual({ healthy: false, reason: `HTTP 503 from ${base}/ill`, load: 0.5 });
+  expect(await probe(`${base}/`)).toEqual({ healthy: true, reason: null, load: 0.5 });
+  expect(await probe(`${base}/ill`)).toEqual({ healthy: false, reason: `HTTP 503 from ${base}/ill`, load: 0.5 });
   const reason = `the answer of ${base}/breaks broke off`;
-  expect(await look(`${base}/breaks`)).toEqual({ healthy: false, reason, load: null });
+  expect(await probe(`${base}/breaks`)).toEqual({ healthy: false, reason, load: null });
 });

@@ -1,0 +1,83 @@
+/** Probes the health and load of the local services. */
+import type { OfferedService } from "../../hub-core/config/index.ts";
+import { check } from "./check.ts";
+
+export interface Probe {
+  readonly name: string;
+  /** True if the cluster file has a health URL for the service. */
+  readonly isChecked: boolean;
+  readonly healthy: boolean;
+  /** Why the service is unhealthy. Null if it is healthy. */
+  readonly reason: string | null;
+  /** The load that the service reports, or else requests in flight divided by capacity. Null if unknown. */
+  readonly load: number | null;
+  readonly inFlight: number | null;
+}
+
+/** The body of a heartbeat. */
+export interface Report {
+  readonly load?: number;
+  readonly in_flight?: number;
+  readonly services: Readonly<Record<string, { readonly healthy: boolean; readonly load?: number }>>;
+}
+
+const MAX_ANSWER_CHARS = 65_536;
+/** Smallest load change that triggers a heartbeat. Hubs use the same threshold for gossip. */
+const LOAD_STEP = 0.05;
+
+export async function probeService(service: OfferedService): Promise<Probe> {
+  const { name, capacity, health, load } = service;
+  const answer = health === null ? null : await check(health);
+  const told = load === null ? null : load === health ? answer : await check(load);
+  const wellness = { isChecked: answer !== null, healthy: !answer?.problem, reason: answer?.problem ?? null };
+  return { name, ...wellness, ...loadIn(told?.text ?? "", capacity) };
+}
+
+export function reportOf(probes: readonly Probe[]): Report {
+  const loads = probes.flatMap(({ load }) => (load === null ? [] : [load]));
+  const inFlight = inFlightOf(probes);
+  const services = probes.map(
+    ({ name, healthy, load }) => [name, { healthy, ...(load !== null && { load }) }] as const,
+  );
+  return {
+    // A cluster is as busy as the busiest of its services.
+    ...(loads.length > 0 && { load: Math.max(...loads) }),
+    ...(inFlight !== null && { in_flight: inFlight }),
+    services: Object.fromEntries(services),
+  };
+}
+
+/** Total requests in flight, or null if no service reports them. */
+export function inFlightOf(probes: readonly Probe[]): number | null {
+  const known = probes.flatMap(({ inFlight }) => (inFlight === null ? [] : [inFlight]));
+  return known.length === 0 ? null : known.reduce((sum, each) => sum + each, 0);
+}
+
+export function hasChanged(report: Report, told: Report): boolean {
+  return Object.entries(report.services).some(([name, { healthy, load = 0 }]) => {
+    const before = told.services[name];
+    return before?.healthy !== healthy || Math.abs(load - (before.load ?? 0)) >= LOAD_STEP;
+  });
+}
+
+/** Parses `{"in_flight": 12}` or `{"load": 0.4}` and ignores other fields. */
+function loadIn(text: string, capacity: number | null): Pick<Probe, "load" | "inFlight"> {
+  const said = text.length > MAX_ANSWER_CHARS ? null : parsed(text);
+  const inFlight = numberOr(said?.in_flight);
+  const share = numberOr(said?.load) ?? (inFlight !== null && capacity !== null ? inFlight / capacity : null);
+  return {
+    load: share === null ? null : Math.min(1, share),
+    inFlight: inFlight === null ? null : Math.round(inFlight),
+  };
+}
+
+const numberOr = (value: unknown): number | null =>
+  typeof value === "number" && Number.isFinite(value) && value >= 0 ? value : null;
+
+function parsed(text: string): { readonly in_flight?: unknown; readonly load?: unknown } | null {
+  try {
+    return JSON.parse(text) as object | null;
+  } catch {
+    return null;
+  }
+}
