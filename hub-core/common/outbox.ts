@@ -136,3 +136,8 @@ export interface Outbox {
   notify(notice: Notice): void;
   log<E extends LogEvent>(level: LevelOf<E>, event: E, fields?: LogFields): void;
 }
+
+/** The time and the outbox of one step. A machine must not keep a context beyond that step. */
+export interface Context extends Outbox {
+  readonly now: Millis;
+}

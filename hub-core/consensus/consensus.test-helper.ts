@@ -4,7 +4,7 @@ import type { Reply } from "../common/problem.ts";
 import type { GroupId, HubId } from "../common/types.ts";
 import { type Configuration, type Entry, encodeEntry, encodeSnapshot } from "../wire/log.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
-import type { ConsensusOutbox } from "./consensus.ts";
+import type { ConsensusContext } from "./consensus.ts";
 import type { RaftTiming } from "./raft/index.ts";
 
 export const GROUP: GroupId = "global";
@@ -114,7 +114,7 @@ export interface Sent {
   readonly message: Message;
 }
 
-export class TestOutbox implements ConsensusOutbox {
+export class TestOutbox implements Omit<ConsensusContext, "now"> {
   readonly disk: Disk;
   readonly sent: Sent[] = [];
   readonly written: StoredWrite[] = [];

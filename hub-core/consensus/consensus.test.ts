@@ -1,5 +1,7 @@
 /** Groups under faults of every kind, drawn per seed; whoever asks to be woken for nothing makes the stage throw. */
+
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Random } from "../common/random.ts";
 import type { HubId } from "../common/types.ts";
 import { briefly } from "../state/strong/operations.test-helper.ts";
@@ -60,10 +62,10 @@ function rough(stage: Stage, random: Random): void {
       stage.judge(id, player.state === "alive" ? "failed" : "alive");
       return;
     case 5:
-      stage.step(id, (consensus, out) => consensus.doubt(other, random.below(2) === 0, stage.now, out));
+      stage.step(id, (consensus, out) => consensus.doubt(other, random.below(2) === 0, contextAt(stage.now, out)));
       return;
     case 6:
-      stage.step(id, (consensus, out) => consensus.handOver(stage.now, out));
+      stage.step(id, (consensus, out) => consensus.handOver(contextAt(stage.now, out)));
       return;
     default:
       stage.run(random.below(2_000));
@@ -103,7 +105,8 @@ test.each(seeds)(
     for (const id of ids) {
       if (!stage.player(id).consensus) stage.start(id);
       if (stage.player(id).state !== "alive") stage.judge(id, "alive");
-      for (const other of ids) stage.step(id, (consensus, out) => consensus.doubt(other, false, stage.now, out));
+      for (const other of ids)
+        stage.step(id, (consensus, out) => consensus.doubt(other, false, contextAt(stage.now, out)));
     }
     const [last = ""] = ids;
     expect(
@@ -136,7 +139,7 @@ test("RAFT-47: after all that a group falls silent, and no timer is left", () =>
     if (!stage.player(id).consensus) stage.start(id);
     if (stage.player(id).state !== "alive") stage.judge(id, "alive");
     for (const other of ["a", "b", "c", "d", "e"]) {
-      stage.step(id, (consensus, out) => consensus.doubt(other, false, stage.now, out));
+      stage.step(id, (consensus, out) => consensus.doubt(other, false, contextAt(stage.now, out)));
     }
   }
   const draining = stage.runUntil(() => stage.isSilent, 120_000);
@@ -166,7 +169,7 @@ test("RAFT-37: messages of another lineage, for another replica, or from itself 
     [leader, { ...vote, to: 2 }],
     [id, vote],
   ] as const) {
-    stage.step(id, (consensus, out) => consensus.receive(from, message, stage.now, out));
+    stage.step(id, (consensus, out) => consensus.receive(from, message, contextAt(stage.now, out)));
   }
   expect({ ...stage.of(id).raft.state.configuration, term: stage.of(id).raft.state.term }).toEqual(before);
   expect(stage.lines.length).toBe(lines);
@@ -191,7 +194,7 @@ test("RAFT-37: a hub that is no replica yet joins what a leader sends to it, and
     quiesce: false,
   };
   const hear = (message: MessageOf<"raft-append">) =>
-    stage.step("z", (consensus, out) => consensus.receive("a", message, stage.now, out));
+    stage.step("z", (consensus, out) => consensus.receive("a", message, contextAt(stage.now, out)));
   hear(append);
   hear({ ...append, to: 0 });
   expect(stage.of("z").lineage).toBe(0);

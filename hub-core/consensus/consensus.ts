@@ -3,7 +3,7 @@
  * background maintenance. A hub that is not yet a replica of the group waits for the leader to add it.
  */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox, StoredLog } from "../common/outbox.ts";
+import type { Context, StoredLog } from "../common/outbox.ts";
 import { answered, type Reply } from "../common/problem.ts";
 import type { Random } from "../common/random.ts";
 import { inMillionths } from "../common/required-votes.ts";
@@ -64,7 +64,7 @@ export interface ConsensusOptions {
   readonly metrics: Metrics;
 }
 
-export interface ConsensusOutbox extends Outbox {
+export interface ConsensusContext extends Context {
   reply(id: string, reply: Reply): void;
   /** `traceparent` of the request being handled. */
   readonly trace?: string | null;
@@ -94,7 +94,7 @@ export class Consensus {
   #toldLineage = -1;
   #known: GroupLeader | null = null;
   #now: Millis = 0;
-  #replies: ConsensusOutbox | null = null;
+  #replies: ConsensusContext | null = null;
 
   constructor(options: ConsensusOptions) {
     // Drop the reference to the stored log, which can take megabytes and is only needed here.
@@ -139,7 +139,8 @@ export class Consensus {
     return this.raft.state.isVoter;
   }
 
-  start(now: Millis, out: ConsensusOutbox): void {
+  start(ctx: ConsensusContext): void {
+    const { now } = ctx;
     this.raft.start(now);
     const members = replicasOf(this.raft.state.configuration).map(({ hubId }) => hubId);
     this.#startupLiveness.start(
@@ -147,67 +148,69 @@ export class Consensus {
       now,
     );
     this.#maintenance.start(now);
-    this.settle(now, out);
+    this.settle(ctx);
   }
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  receive(from: HubId, message: ConsensusMessage, now: Millis, out: ConsensusOutbox): void {
+  receive(from: HubId, message: ConsensusMessage, ctx: ConsensusContext): void {
     const { self, replica, metrics } = this.options;
     const { state } = this.raft;
     const isMine = from !== self && (message.to === 0 || message.to === replica);
     if (isMine && INVITES.has(message.kind) && message.to === replica && state.lineage === 0 && message.lineage !== 0)
-      state.join(message.lineage, out);
+      state.join(message.lineage, ctx);
     if (!isMine || message.lineage !== state.lineage || state.lineage === 0) {
       metrics.count("consensus_foreign_messages_total", 1, { group: this.group });
       return;
     }
-    this.#begin(now, out);
+    this.#begin(ctx);
     this.#startupLiveness.met(from);
-    this.raft.doubt(from, false, now, out);
-    this.#take(from, message, now, out);
-    this.settle(now, out);
+    this.raft.doubt(from, false, ctx);
+    this.#take(from, message, ctx);
+    this.settle(ctx);
   }
 
   /** Records whether `hubId` is suspected to be down (by membership, or because its link closed). */
-  doubt(hubId: HubId, doubted: boolean, now: Millis, out: ConsensusOutbox): void {
+  doubt(hubId: HubId, doubted: boolean, ctx: ConsensusContext): void {
     if (!doubted) this.#startupLiveness.met(hubId);
-    this.raft.doubt(hubId, doubted, now, out);
-    this.settle(now, out);
+    this.raft.doubt(hubId, doubted, ctx);
+    this.settle(ctx);
   }
 
   /** Called when a peer becomes reachable. A leader sends it an append, because the peer may not know the leader. */
-  met(hubId: HubId, now: Millis, out: ConsensusOutbox): void {
-    this.raft.leadership?.remind(hubId, now, out);
-    this.settle(now, out);
+  met(hubId: HubId, ctx: ConsensusContext): void {
+    this.raft.leadership?.remind(hubId, ctx);
+    this.settle(ctx);
   }
 
   /** Called when the group's members or their records may have changed. */
-  rosterChanged(now: Millis, out: ConsensusOutbox): void {
+  rosterChanged(ctx: ConsensusContext): void {
     this.#maintenance.rosterChanged();
-    this.settle(now, out);
+    this.settle(ctx);
   }
 
   /** Queues a request. Call `settle` after the last request of a step, so that its writes are batched. */
-  request(id: string, request: GroupRequest, now: Millis, out: ConsensusOutbox): void {
-    this.#begin(now, out);
-    const finish = (reply: Reply): void => out.reply(id, reply);
+  request(id: string, request: GroupRequest, ctx: ConsensusContext): void {
+    const { now } = ctx;
+    this.#begin(ctx);
+    const finish = (reply: Reply): void => ctx.reply(id, reply);
     if (isWrite(request)) this.#write(id, request, now);
     else if (request.kind === "state-watch") this.#watch(id, request, now);
     else this.#read(id, request, now, finish);
   }
 
-  tick(now: Millis, out: ConsensusOutbox): void {
-    this.#begin(now, out);
+  tick(ctx: ConsensusContext): void {
+    const { now } = ctx;
+    this.#begin(ctx);
     const missed = this.#startupLiveness.missed(now);
     // A leader skips this, because check-quorum already detects silent followers.
-    if (!this.raft.leadership) for (const hubId of missed) this.raft.doubt(hubId, true, now, out);
-    if (this.raft.nextDeadline() <= now) this.raft.tick(now, out);
+    if (!this.raft.leadership) for (const hubId of missed) this.raft.doubt(hubId, true, ctx);
+    if (this.raft.nextDeadline() <= now) this.raft.tick(ctx);
     const quorum = this.raft.quorum(now);
     this.#forwarding.tick(now, quorum);
     this.#reading.tick(now, quorum);
     this.#watchers.expire(now);
-    this.settle(now, out);
+    this.settle(ctx);
   }
 
   nextDeadline(): Millis {
@@ -223,9 +226,9 @@ export class Consensus {
   }
 
   /** Transfers leadership to another voter as soon as one has caught up, and again whenever this hub is re-elected. */
-  handOver(now: Millis, out: ConsensusOutbox): void {
-    this.#maintenance.handOver(now, out);
-    this.settle(now, out);
+  handOver(ctx: ConsensusContext): void {
+    this.#maintenance.handOver(ctx);
+    this.settle(ctx);
   }
 
   /** Cancels `handOver`, so that this hub may lead again. */
@@ -244,10 +247,10 @@ export class Consensus {
   }
 
   /** Ends all long polls with an empty result, so that their clients can continue at another hub. */
-  dismissWatchers(now: Millis, out: ConsensusOutbox): void {
-    this.#begin(now, out);
+  dismissWatchers(ctx: ConsensusContext): void {
+    this.#begin(ctx);
     this.#watchers.expire(Number.POSITIVE_INFINITY);
-    this.settle(now, out);
+    this.settle(ctx);
   }
 
   status(now: Millis): GroupStatus {
@@ -260,18 +263,18 @@ export class Consensus {
   }
 
   /** Applies committed entries and advances pending requests until a pass makes no progress. */
-  settle(now: Millis, out: ConsensusOutbox): void {
-    this.#begin(now, out);
+  settle(ctx: ConsensusContext): void {
+    this.#begin(ctx);
     for (;;) {
       const before = this.#progressKey();
       this.#applyCommitted();
-      this.#maintenance.settle(now, out);
-      const loss = this.#quorumLoss.check(this.raft, now);
-      this.#forwarding.settle(loss, now, out);
-      this.#reading.settle(this.replication.applied, loss, now, out);
+      this.#maintenance.settle(ctx);
+      const loss = this.#quorumLoss.check(this.raft, ctx.now);
+      this.#forwarding.settle(loss, ctx);
+      this.#reading.settle(this.replication.applied, loss, ctx);
       if (this.#progressKey() === before) break;
     }
-    this.replication.compact(out);
+    this.replication.compact(ctx);
     this.#countLeaders();
     this.#replies = null;
   }
@@ -285,9 +288,9 @@ export class Consensus {
     this.#known = led;
   }
 
-  #begin(now: Millis, out: ConsensusOutbox): void {
-    this.#now = now;
-    this.#replies = out;
+  #begin(ctx: ConsensusContext): void {
+    this.#now = ctx.now;
+    this.#replies = ctx;
   }
 
   /** Returns a callback that replies to request `id` through the outbox of whichever step completes it. */
@@ -300,20 +303,21 @@ export class Consensus {
     return `${state.term} ${state.log.lastIndex} ${state.commit} ${this.replication.applied} ${state.leader} ${this.#forwarding.writers.waiting}`;
   }
 
-  #take(from: HubId, message: ConsensusMessage, now: Millis, out: ConsensusOutbox): void {
+  #take(from: HubId, message: ConsensusMessage, ctx: ConsensusContext): void {
+    const { now } = ctx;
     switch (message.kind) {
       case "raft-forward":
-        return this.#forwarding.forwarded(from, message, this.#quorumLoss.check(this.raft, now), now, out);
+        return this.#forwarding.forwarded(from, message, this.#quorumLoss.check(this.raft, now), ctx);
       case "raft-forward-refused":
         return this.#forwarding.refused(from, message, now);
       case "raft-traced":
-        return this.#forwarding.traced(from, message, out);
+        return this.#forwarding.traced(from, message, ctx);
       case "raft-read":
-        return this.#reading.asked(from, message, this.#quorumLoss.check(this.raft, now), now, out);
+        return this.#reading.asked(from, message, this.#quorumLoss.check(this.raft, now), ctx);
       case "raft-read-index":
         return this.#reading.answered(from, message, now);
       default: {
-        const restored = this.raft.receive(from, message satisfies RaftMessage, now, out);
+        const restored = this.raft.receive(from, message satisfies RaftMessage, ctx);
         if (restored) this.#forwarding.writers.lookUp((session) => this.state.outcome(session));
       }
     }

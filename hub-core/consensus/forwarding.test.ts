@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { HubId } from "../common/types.ts";
 import { briefly } from "../state/strong/operations.test-helper.ts";
 import type { MessageOf } from "../wire/messages.ts";
@@ -11,7 +12,7 @@ const count = (stage: Stage, what: string) => stage.lines.filter((line) => line.
 
 /** Only this hub takes the others for gone. */
 function doubtsAt(stage: Stage, at: HubId, whom: readonly HubId[], doubted = true): void {
-  for (const id of whom) stage.step(at, (consensus, out) => consensus.doubt(id, doubted, stage.now, out));
+  for (const id of whom) stage.step(at, (consensus, out) => consensus.doubt(id, doubted, contextAt(stage.now, out)));
 }
 
 test("RAFT-53, RAFT-66: with four of seven, and five required, a write is refused, at the leader and through a follower, and at once when the votes are missing for long", () => {
@@ -74,7 +75,8 @@ test("RAFT-53: what a leader refused it does not take in that term, however late
   stage.start(second, third);
   stage.run(500);
   expect(stage.of(leader).status(stage.now).quorum).toEqual({ have: 5, need: 4 });
-  for (const copy of copies) stage.step(leader, (consensus, out) => consensus.receive(follower, copy, stage.now, out));
+  for (const copy of copies)
+    stage.step(leader, (consensus, out) => consensus.receive(follower, copy, contextAt(stage.now, out)));
   stage.run(500);
   expect(briefly(stage.of(leader).state.keyValues.get("k"))).toMatch(/^404/);
 });
@@ -101,7 +103,7 @@ test("RAFT-54: doubled and late copies are applied once", () => {
   const names = Array.from({ length: 5 }, (_, i) => stage.put(follower, "k", i));
   stage.run(15);
   for (const copy of [...copies, ...copies]) {
-    stage.step(leader, (consensus, out) => consensus.receive(follower, copy, stage.now, out));
+    stage.step(leader, (consensus, out) => consensus.receive(follower, copy, contextAt(stage.now, out)));
   }
   stage.run(200);
   expect(names.map((name) => replyOf(stage, name))).toEqual(["201", "200", "200", "200", "200"]);

@@ -1,5 +1,5 @@
 /** The write path: followers forward commands to the leader, and the leader batches them into log entries. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import { traceOf } from "../common/trace.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import type { Command, Session } from "../wire/log.ts";
@@ -51,18 +51,18 @@ export class Forwarding {
    * Appends pending commands (leader) or forwards them (follower). If quorum is lost, commands that reached no leader
    * fail.
    */
-  settle(loss: QuorumView | null, now: Millis, out: Outbox): void {
+  settle(loss: QuorumView | null, ctx: Context): void {
     const { raft } = this.#o;
     const { state, leadership } = raft;
     if (loss) this.writers.failUnhanded(loss);
     if (leadership) {
       this.#intake.begin(state.term);
-      if (loss || hasQuorum(raft.quorum(now))) this.#append(now, out);
+      if (loss || hasQuorum(raft.quorum(ctx.now))) this.#append(ctx);
       return;
     }
     this.#intake.clear();
     // Keep commands back while no leader is reachable, so that they can fail with a definite "not written".
-    if (state.leader !== null && !raft.isLeaderless) this.#forward(state.leader, now, out);
+    if (state.leader !== null && !raft.isLeaderless) this.#forward(state.leader, ctx);
   }
 
   applied(session: Session): void {
@@ -74,16 +74,15 @@ export class Forwarding {
     from: HubId,
     { commands, term, from: replica }: MessageOf<"raft-forward">,
     loss: QuorumView | null,
-    now: Millis,
-    out: Outbox,
+    ctx: Context,
   ): void {
     const { raft, state } = this.#o;
-    const quorum = raft.quorum(now);
+    const quorum = raft.quorum(ctx.now);
     const refuse = (refused: readonly Command[], reason: "not-leader" | "no-quorum" | "busy"): void => {
       if (refused.length === 0) return;
       const sessions = refused.map(({ session: { incarnation, seq } }) => ({ incarnation, seq }));
       const about = { sessions, reason, ...quorum };
-      out.send(from, { kind: "raft-forward-refused", ...raft.state.envelope(replica, term), ...about });
+      ctx.send(from, { kind: "raft-forward-refused", ...raft.state.envelope(replica, term), ...about });
     };
     if (!raft.leadership || term !== raft.state.term) return refuse(commands, "not-leader");
     this.#intake.begin(raft.state.term);
@@ -114,7 +113,7 @@ export class Forwarding {
   }
 
   /** Appends batches of pending commands while fewer than `PIPELINE` entries are uncommitted. */
-  #append(now: Millis, out: Outbox): void {
+  #append(ctx: Context): void {
     const { state, leadership } = this.#o.raft;
     // A newly bootstrapped log may never reach a quorum. Keep commands out until its first commit, so that they can
     // fail as "not written".
@@ -125,14 +124,14 @@ export class Forwarding {
       const own = batch.commands.length;
       this.#intake.fill(batch);
       if (batch.commands.length === 0) return;
-      leadership.propose(batch.commands, now, out);
+      leadership.propose(batch.commands, ctx);
       const handed = batch.commands.slice(0, own);
       this.writers.handed(handed, state.term);
-      this.#logTraces(this.#o.self, this.writers.tracesOf(handed), out);
+      this.#logTraces(this.#o.self, this.writers.tracesOf(handed), ctx);
     }
   }
 
-  #forward(leader: HubId, now: Millis, out: Outbox): void {
+  #forward(leader: HubId, ctx: Context): void {
     const { raft, retryMs } = this.#o;
     const { term } = raft.state;
     for (;;) {
@@ -140,12 +139,12 @@ export class Forwarding {
       this.writers.fill(batch, term);
       const { commands } = batch;
       if (commands.length === 0) return;
-      this.#retryAt = Math.min(this.#retryAt, now + retryMs);
-      if (!out.send(leader, { kind: "raft-forward", ...raft.state.envelope(0), commands })) return;
-      raft.expectLeader(now);
+      this.#retryAt = Math.min(this.#retryAt, ctx.now + retryMs);
+      if (!ctx.send(leader, { kind: "raft-forward", ...raft.state.envelope(0), commands })) return;
+      raft.expectLeader(ctx.now);
       this.writers.handed(commands, term);
       const traces = this.writers.tracesOf(commands);
-      if (traces.length > 0) out.send(leader, { kind: "raft-traced", ...raft.state.envelope(0), traces });
+      if (traces.length > 0) ctx.send(leader, { kind: "raft-traced", ...raft.state.envelope(0), traces });
     }
   }
 

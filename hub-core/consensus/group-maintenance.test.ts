@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { HubId } from "../common/types.ts";
 import { briefly } from "../state/strong/operations.test-helper.ts";
 import { GROUP } from "./consensus.test-helper.ts";
@@ -114,7 +115,7 @@ test("RAFT-59: who asks for the vote of another replica of its name brings no lo
   const asks = (to: number): void => {
     const about = { pre: true, transfer: false, lastIndex: 0, lastTerm: 0 } as const;
     const message = { kind: "raft-vote", group: GROUP, lineage: 9, from: 1, to, term: 1, ...about } as const;
-    stage.step("b", (consensus, out) => consensus.receive("a", message, stage.now, out));
+    stage.step("b", (consensus, out) => consensus.receive("a", message, contextAt(stage.now, out)));
   };
   for (const to of [0, 2]) asks(to);
   expect(stage.of("b").lineage).toBe(0);
@@ -215,7 +216,7 @@ test("RAFT-41: a far newcomer gets its vote under load", () => {
 test("RAFT-46: one that drains gives leadership away, and again when it is elected once more", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   stage.player(leader).draining = true;
-  const handOver = () => stage.step(leader, (consensus, out) => consensus.handOver(stage.now, out));
+  const handOver = () => stage.step(leader, (consensus, out) => consensus.handOver(contextAt(stage.now, out)));
   handOver();
   expect(stage.runUntil(() => stage.leaders.length === 1 && stage.leaders[0] !== leader, 3_000)).toBe(true);
   stage.stop(stage.leaders[0] as HubId);

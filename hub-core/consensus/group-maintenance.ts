@@ -4,7 +4,7 @@
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Verdict } from "../wire/log.ts";
-import type { Consensus, ConsensusOutbox } from "./consensus.ts";
+import type { Consensus, ConsensusContext } from "./consensus.ts";
 import { LeadershipReturn } from "./leadership-return.ts";
 import type { Leadership } from "./raft/index.ts";
 import { foundingVoters, isMissed, nextConfiguration, nextLook, type RosterMember, type RosterView } from "./roster.ts";
@@ -58,10 +58,10 @@ export class GroupMaintenance {
     this.#lookAt = Number.NEGATIVE_INFINITY;
   }
 
-  handOver(now: Millis, out: ConsensusOutbox): void {
+  handOver(ctx: ConsensusContext): void {
     this.#handedOver = true;
-    this.#transferAgainAt = now;
-    this.#giveLeadership(now, out);
+    this.#transferAgainAt = ctx.now;
+    this.#giveLeadership(ctx);
   }
 
   /** True while the group still needs this draining hub for a leadership transfer, an election or its quorum. */
@@ -89,9 +89,10 @@ export class GroupMaintenance {
     return Math.min(lapse, this.#voteAt, waits ? this.#lookAt : Number.POSITIVE_INFINITY);
   }
 
-  settle(now: Millis, out: ConsensusOutbox): void {
+  settle(ctx: ConsensusContext): void {
+    const { now } = ctx;
     const { raft } = this.#c;
-    if (raft.state.lineage === 0) return this.#found(now, out);
+    if (raft.state.lineage === 0) return this.#found(ctx);
     this.#vote(now);
     this.#return.leads(raft.state.leader, now, () => this.#drains(this.#c.options.parent));
     const { leadership } = raft;
@@ -100,8 +101,8 @@ export class GroupMaintenance {
     this.#lapse(now);
     if (this.#lookAt > now) return;
     this.#lookAt = Number.POSITIVE_INFINITY;
-    this.#followRoster(leadership, now, out);
-    this.#giveLeadership(now, out);
+    this.#followRoster(leadership, ctx);
+    this.#giveLeadership(ctx);
   }
 
   /** Resets the leader's bookkeeping at the start of its term, because data from an earlier term may be stale. */
@@ -120,7 +121,8 @@ export class GroupMaintenance {
     return this.#isParent && this.#c.options.mayFound !== false;
   }
 
-  #found(now: Millis, out: ConsensusOutbox): void {
+  #found(ctx: ConsensusContext): void {
+    const { now } = ctx;
     if (!this.#mayFound || this.#lookAt > now) return;
     const { options, raft } = this.#c;
     const waited = now - this.#startedAt;
@@ -129,12 +131,13 @@ export class GroupMaintenance {
     const voters = foundingVoters(raft.state.me, options.expected, options.members(), threshold, waited);
     if (voters === null) return;
     const configuration = { voters, outgoing: null, learners: [], threshold };
-    raft.found(options.random.uint48(), configuration, now, out);
-    out.log("info", "consensus_founded", { group: this.#c.group });
+    raft.found(options.random.uint48(), configuration, ctx);
+    ctx.log("info", "consensus_founded", { group: this.#c.group });
     this.#lookAt = now;
   }
 
-  #followRoster(leadership: Leadership, now: Millis, out: ConsensusOutbox): void {
+  #followRoster(leadership: Leadership, ctx: ConsensusContext): void {
+    const { now } = ctx;
     const { options, raft } = this.#c;
     const { state } = raft;
     const busy =
@@ -154,7 +157,7 @@ export class GroupMaintenance {
       now,
     };
     const next = nextConfiguration(state.configuration, view);
-    if (next) leadership.changeConfiguration(next, now, out);
+    if (next) leadership.changeConfiguration(next, ctx);
     this.#lookAt = next ? now + LOOK_AGAIN_MS : nextLook(state.configuration, view, LOOK_AGAIN_MS);
     if (now - this.#round.at >= options.timing.electionMs) this.#round = { at: now, commit: state.commit };
   }
@@ -163,15 +166,16 @@ export class GroupMaintenance {
     return (leadership.matchOf(hubId) ?? -1) >= this.#round.commit;
   }
 
-  #giveLeadership(now: Millis, out: ConsensusOutbox): void {
+  #giveLeadership(ctx: ConsensusContext): void {
     const { leadership } = this.#c.raft;
     if (!leadership) return;
-    if (this.#handedOver) this.#handOn(leadership, now, out);
-    else if (!this.#isParent) this.#returnLeadership(leadership, now, out);
+    if (this.#handedOver) this.#handOn(leadership, ctx);
+    else if (!this.#isParent) this.#returnLeadership(leadership, ctx);
   }
 
   /** Transfers leadership from a draining leader to the first successor that has caught up. */
-  #handOn(leadership: Leadership, now: Millis, out: ConsensusOutbox): void {
+  #handOn(leadership: Leadership, ctx: ConsensusContext): void {
+    const { now } = ctx;
     const heirs = this.#heirs(leadership);
     if (heirs.length === 0) return;
     if (now < this.#transferAgainAt) return this.#lookAgain(this.#transferAgainAt);
@@ -179,13 +183,14 @@ export class GroupMaintenance {
     if (target === undefined || !leadership.settled) return this.#lookAgain(now + LOOK_AGAIN_MS);
     this.#transferAgainAt = now + 2 * this.#c.options.timing.electionMs;
     this.#lookAgain(this.#transferAgainAt);
-    this.#transfer(leadership, target, now, out);
+    this.#transfer(leadership, target, ctx);
   }
 
   /**
    * Returns leadership to the configured coordinator once it has been stable, preferably while no request is in flight.
    */
-  #returnLeadership(leadership: Leadership, now: Millis, out: ConsensusOutbox): void {
+  #returnLeadership(leadership: Leadership, ctx: ConsensusContext): void {
+    const { now } = ctx;
     const { parent, timing } = this.#c.options;
     const { term } = this.#c.raft.state;
     if (leadership.transferring !== null) return this.#lookAgain(now + LOOK_AGAIN_MS);
@@ -202,12 +207,12 @@ export class GroupMaintenance {
     // Wait for an idle moment, but not forever, because constant load has none. Requests then wait for one election.
     if (!leadership.idle && now < dueAt + this.#return.waitMs) return this.#lookAgain(now + LOOK_AGAIN_MS);
     this.#lookAgain(now + LOOK_AGAIN_MS);
-    if (this.#transfer(leadership, parent, now, out)) this.#returnedIn = term;
+    if (this.#transfer(leadership, parent, ctx)) this.#returnedIn = term;
   }
 
-  #transfer(leadership: Leadership, to: HubId, now: Millis, out: ConsensusOutbox): boolean {
-    const begun = leadership.transferTo(to, now, out);
-    out.log("info", "consensus_transfer", { group: this.#c.group, to, begun });
+  #transfer(leadership: Leadership, to: HubId, ctx: ConsensusContext): boolean {
+    const begun = leadership.transferTo(to, ctx);
+    ctx.log("info", "consensus_transfer", { group: this.#c.group, to, begun });
     return begun;
   }
 

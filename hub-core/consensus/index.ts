@@ -1,5 +1,5 @@
 export { isWrite } from "./answers.ts";
-export { Consensus, type ConsensusOutbox } from "./consensus.ts";
+export { Consensus, type ConsensusContext } from "./consensus.ts";
 export { GroupState } from "./group-state.ts";
 export { MAX_PENDING } from "./limits.ts";
 export { listProposals } from "./proposals/proposal-answers.ts";

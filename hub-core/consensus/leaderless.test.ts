@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import { StrongKeyValues } from "../state/strong/index.ts";
@@ -31,24 +32,25 @@ function started() {
     random: new Random(1),
     metrics: new Metrics(),
   });
-  consensus.start(0, out);
+  consensus.start(contextAt(0, out));
   const told = (id: string): string | undefined => {
     const reply = out.replies.get(id);
     return reply && briefly(reply);
   };
   const ask = (id: string, request: GroupRequest, now: number): void => {
-    consensus.request(id, request, now, out);
-    consensus.settle(now, out);
+    consensus.request(id, request, contextAt(now, out));
+    consensus.settle(contextAt(now, out));
   };
   const put = (id: string, now: number): void => ask(id, { kind: "state-put", group: GROUP, key: id, value: 1 }, now);
   const get = (id: string, now: number): void =>
     ask(id, { kind: "state-get", group: GROUP, key: id, consistency: "linearizable" }, now);
   const doubt = (hubIds: readonly string[], doubted: boolean, now: number): void => {
-    for (const hubId of hubIds) consensus.doubt(hubId, doubted, now, out);
+    for (const hubId of hubIds) consensus.doubt(hubId, doubted, contextAt(now, out));
   };
   /** Up to then, as it asks to be woken. */
   const wait = (until: number): void => {
-    for (let at = consensus.nextDeadline(); at <= until; at = consensus.nextDeadline()) consensus.tick(at, out);
+    for (let at = consensus.nextDeadline(); at <= until; at = consensus.nextDeadline())
+      consensus.tick(contextAt(at, out));
   };
   return { consensus, out, told, put, get, doubt, wait };
 }
@@ -56,7 +58,7 @@ function started() {
 /** It follows `b`. */
 function follower() {
   const world = started();
-  world.consensus.receive("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1 }), 1, world.out);
+  world.consensus.receive("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1 }), contextAt(1, world.out));
   return world;
 }
 
@@ -109,6 +111,6 @@ test("RAFT-62: of those that a hub has heard of, from themselves or others, it d
   expect(consensus.status(2_000).quorum).toEqual({ have: 2, need: 2 });
   put("w", 2_001);
   expect(told("w")).toBeUndefined();
-  consensus.receive("c", says("raft-vote", 2, { pre: true, lastIndex: 1, lastTerm: 1 }), 2_100, out);
+  consensus.receive("c", says("raft-vote", 2, { pre: true, lastIndex: 1, lastTerm: 1 }), contextAt(2_100, out));
   expect(consensus.status(2_100).quorum).toEqual({ have: 3, need: 2 });
 });

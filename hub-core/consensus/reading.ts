@@ -1,5 +1,5 @@
 /** The linearizable read path: followers request read indexes, and the leader confirms them. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import { hash32 } from "../common/random.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import type { MessageOf } from "../wire/messages.ts";
@@ -44,29 +44,29 @@ export class Reading {
   }
 
   /** Requests missing read indexes, and completes the reads whose index is at most `applied`. */
-  settle(applied: number, loss: QuorumView | null, now: Millis, out: Outbox): void {
+  settle(applied: number, loss: QuorumView | null, ctx: Context): void {
     const raft = this.#raft;
     const { leadership, state } = raft;
-    if (leadership) this.#ask(loss, now, out);
+    if (leadership) this.#ask(loss, ctx);
     else if (loss) this.readers.fail(loss);
-    else if (state.leader !== null) this.#askLeader(state.leader, now, out);
+    else if (state.leader !== null) this.#askLeader(state.leader, ctx);
     for (const { from, ids, index } of raft.readsReady.splice(0)) {
       if (from === null) this.readers.ready(ids, index);
-      else this.#answer(from, ids, index, now, out);
+      else this.#answer(from, ids, index, ctx);
     }
     for (const { from, ids } of raft.readsAbandoned.splice(0)) {
-      out.log("debug", "consensus_reads_abandoned", { group: state.group, term: state.term, reads: ids.length });
-      if (from !== null) this.#answer(from, ids, null, now, out);
+      ctx.log("debug", "consensus_reads_abandoned", { group: state.group, term: state.term, reads: ids.length });
+      if (from !== null) this.#answer(from, ids, null, ctx);
     }
     this.readers.appliedUpTo(applied);
   }
 
   /** Leader side: handles a follower's read index request. */
-  asked(from: HubId, { ids, term }: MessageOf<"raft-read">, loss: QuorumView | null, now: Millis, out: Outbox): void {
+  asked(from: HubId, { ids, term }: MessageOf<"raft-read">, loss: QuorumView | null, ctx: Context): void {
     const raft = this.#raft;
     if (raft.leadership && term === raft.state.term && this.#mayConfirm(loss)) {
-      raft.read({ from, ids }, now, out);
-    } else this.#answer(from, ids, null, now, out);
+      raft.read({ from, ids }, ctx);
+    } else this.#answer(from, ids, null, ctx);
   }
 
   /**
@@ -79,22 +79,23 @@ export class Reading {
     else if (need === 0 && from === state.leader && term >= state.term) this.#raft.leaderGone(now);
   }
 
-  #ask(loss: QuorumView | null, now: Millis, out: Outbox): void {
+  #ask(loss: QuorumView | null, ctx: Context): void {
     const raft = this.#raft;
     if (loss && !this.#mayConfirm(loss)) this.readers.fail(loss);
-    const ids = this.readers.unasked(raft.state.term, MAX_READS, now);
+    const ids = this.readers.unasked(raft.state.term, MAX_READS, ctx.now);
     if (ids.length === 0) return;
-    this.#retryAt = Math.min(this.#retryAt, now + this.#retryMs);
-    raft.read({ from: null, ids }, now, out);
+    this.#retryAt = Math.min(this.#retryAt, ctx.now + this.#retryMs);
+    raft.read({ from: null, ids }, ctx);
   }
 
-  #askLeader(leader: HubId, now: Millis, out: Outbox): void {
+  #askLeader(leader: HubId, ctx: Context): void {
+    const { now } = ctx;
     const raft = this.#raft;
     const ids = this.readers.unasked(raft.state.term, MAX_READS, now);
     if (ids.length === 0) return;
     this.#retryAt = Math.min(this.#retryAt, now + this.#retryMs);
     raft.expectLeader(now);
-    out.send(leader, { kind: "raft-read", ...raft.state.envelope(0), ids });
+    ctx.send(leader, { kind: "raft-read", ...raft.state.envelope(0), ids });
   }
 
   /** Without a commit quorum, reads can only be confirmed if the whole log is already committed. */
@@ -103,8 +104,8 @@ export class Reading {
     return loss === null || commit === log.lastIndex;
   }
 
-  #answer(to: HubId, ids: readonly number[], index: number | null, now: Millis, out: Outbox): void {
-    const quorum = this.#raft.leadership ? this.#raft.quorum(now) : { have: 0, need: 0 };
-    out.send(to, { kind: "raft-read-index", ...this.#raft.state.envelope(0), ids, index, ...quorum });
+  #answer(to: HubId, ids: readonly number[], index: number | null, ctx: Context): void {
+    const quorum = this.#raft.leadership ? this.#raft.quorum(ctx.now) : { have: 0, need: 0 };
+    ctx.send(to, { kind: "raft-read-index", ...this.#raft.state.envelope(0), ids, index, ...quorum });
   }
 }

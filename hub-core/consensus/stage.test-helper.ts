@@ -1,4 +1,5 @@
 /** Runs several `Consensus` instances on virtual time and records a readable transcript. */
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { Reply } from "../common/problem.ts";
 import { Random } from "../common/random.ts";
@@ -114,7 +115,7 @@ export class Stage {
       const player = this.player(id);
       player.incarnation += 1;
       player.consensus = this.#open(player);
-      this.step(id, (consensus, out) => consensus.start(this.now, out));
+      this.step(id, (consensus, out) => consensus.start(contextAt(this.now, out)));
     }
     for (const id of ids.length > 0 ? ids : this.players.keys()) this.#acquaint(id);
     this.rosterChanged();
@@ -124,7 +125,7 @@ export class Stage {
   #acquaint(id: HubId): void {
     for (const other of this.players.values()) {
       if (other.id === id || !other.consensus || other.state !== "alive") continue;
-      this.step(id, (consensus, out) => consensus.doubt(other.id, false, this.now, out));
+      this.step(id, (consensus, out) => consensus.doubt(other.id, false, contextAt(this.now, out)));
     }
   }
 
@@ -151,13 +152,15 @@ export class Stage {
     player.state = state;
     player.stateSince = this.now;
     for (const other of this.players.keys()) {
-      if (other !== id) this.step(other, (consensus, out) => consensus.doubt(id, state !== "alive", this.now, out));
+      if (other !== id)
+        this.step(other, (consensus, out) => consensus.doubt(id, state !== "alive", contextAt(this.now, out)));
     }
     this.rosterChanged();
   }
 
   rosterChanged(): void {
-    for (const id of this.players.keys()) this.step(id, (consensus, out) => consensus.rosterChanged(this.now, out));
+    for (const id of this.players.keys())
+      this.step(id, (consensus, out) => consensus.rosterChanged(contextAt(this.now, out)));
   }
 
   /** Cuts the links between the pairs in both directions, without notifying the hubs. */
@@ -174,8 +177,8 @@ export class Stage {
     this.#asked += 1;
     const name = `r${this.#asked}`;
     this.step(at, (consensus, out) => {
-      consensus.request(name, request, this.now, out);
-      consensus.settle(this.now, out);
+      consensus.request(name, request, contextAt(this.now, out));
+      consensus.settle(contextAt(this.now, out));
     });
     return name;
   }
@@ -273,7 +276,7 @@ export class Stage {
     if (lost || !receiver) return;
     this.#at(this.now + (this.#options.latency?.(from, to) ?? 10), () => {
       if (this.players.get(to)?.consensus !== receiver) return;
-      this.step(to, (consensus, out) => consensus.receive(from, message as ConsensusMessage, this.now, out));
+      this.step(to, (consensus, out) => consensus.receive(from, message as ConsensusMessage, contextAt(this.now, out)));
     });
   }
 
@@ -319,7 +322,7 @@ export class Stage {
       for (let again = 0; consensus && consensus.nextDeadline() <= this.now; again++) {
         if (again === 3)
           throw new Error(`${id} wants to be woken at ${consensus.nextDeadline()}, and it is ${this.now}`);
-        this.step(id, (one, out) => one.tick(this.now, out));
+        this.step(id, (one, out) => one.tick(contextAt(this.now, out)));
       }
     }
   }

@@ -1,5 +1,7 @@
 /** Stories to be read (transcripts/*.txt): what a few hubs say to each other. A change of one is a change of behaviour. */
+
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { HubId } from "../common/types.ts";
 import { groupOf, isSettled } from "./group.test-helper.ts";
 import { Stage } from "./stage.test-helper.ts";
@@ -60,7 +62,7 @@ test("RAFT-2, RAFT-4: a split vote", async () => {
         pre: true,
         granted: true,
       } as const;
-      stage.step(id, (consensus, out) => consensus.receive(from, voted, stage.now, out));
+      stage.step(id, (consensus, out) => consensus.receive(from, voted, contextAt(stage.now, out)));
     }
   }
   stage.run(30);
@@ -226,7 +228,7 @@ test("RAFT-45 and RAFT-46: leadership transfer", async () => {
   stage.begin("a drains: it hands over, to whoever is furthest.");
   stage.player("a").draining = true;
   stage.rosterChanged();
-  stage.step("a", (consensus, out) => consensus.handOver(stage.now, out));
+  stage.step("a", (consensus, out) => consensus.handOver(contextAt(stage.now, out)));
   stage.runUntil(() => stage.leaders[0] !== "a" && isSettled(stage));
   expect(stage.leaders).not.toEqual(["a"]);
   await expect(stage.story).toMatchFileSnapshot("./transcripts/transfer.txt");

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Notice, Outbox } from "../common/outbox.ts";
 import type { HubIdentity } from "../common/types.ts";
 import { Coordination, LAPSE_MS } from "./coordination.ts";
@@ -33,9 +34,9 @@ beforeEach(() => {
 });
 
 test("COORD-4: an older term changes nothing, and what is known already is no news", () => {
-  coordination.led("east", { leader: "l-1", term: 4 }, 100, out);
-  coordination.led("east", { leader: "l-2", term: 3 }, 200, out);
-  coordination.led("east", { leader: "l-1", term: 4 }, 300, out);
+  coordination.led("east", { leader: "l-1", term: 4 }, contextAt(100, out));
+  coordination.led("east", { leader: "l-2", term: 3 }, contextAt(200, out));
+  coordination.led("east", { leader: "l-1", term: 4 }, contextAt(300, out));
   expect(coordination.standing("east")).toEqual({
     group: "east",
     parent: "r",
@@ -48,27 +49,27 @@ test("COORD-4: an older term changes nothing, and what is known already is no ne
 });
 
 test("COORD-4: a second leader in one term is not believed, and said aloud", () => {
-  coordination.led("east", { leader: "l-2", term: 4 }, 100, out);
-  coordination.led("east", { leader: "l-1", term: 4 }, 200, out);
+  coordination.led("east", { leader: "l-2", term: 4 }, contextAt(100, out));
+  coordination.led("east", { leader: "l-1", term: 4 }, contextAt(200, out));
   expect(coordination.standing("east")?.leader).toBe("l-2");
   expect(coordination.held(200)).toEqual([]);
   expect(logged).toContain("two_leaders_in_a_term");
 });
 
 test("COORD-4: what a hub holds since is told across its terms, unless it had lapsed", () => {
-  coordination.led("east", { leader: "l-1", term: 4 }, 100, out);
-  coordination.led("east", null, 200, out);
-  coordination.led("east", { leader: "l-1", term: 6 }, 300, out);
+  coordination.led("east", { leader: "l-1", term: 4 }, contextAt(100, out));
+  coordination.led("east", null, contextAt(200, out));
+  coordination.led("east", { leader: "l-1", term: 6 }, contextAt(300, out));
   expect(coordination.standing("east")).toMatchObject({ term: 6, since: 100, leaderlessSince: null });
-  coordination.led("east", null, 400, out);
-  coordination.led("east", { leader: "l-1", term: 7 }, 400 + LAPSE_MS, out);
+  coordination.led("east", null, contextAt(400, out));
+  coordination.led("east", { leader: "l-1", term: 7 }, contextAt(400 + LAPSE_MS, out));
   expect(coordination.standing("east")?.since).toBe(400 + LAPSE_MS);
 });
 
 test("COORD-6: an office lapses a while after its election has no leader any more, and not before", () => {
-  coordination.led("east", { leader: "l-1", term: 4 }, 100, out);
+  coordination.led("east", { leader: "l-1", term: 4 }, contextAt(100, out));
   expect(coordination.lapsesAt(100)).toBe(Number.POSITIVE_INFINITY);
-  coordination.led("east", null, 200, out);
+  coordination.led("east", null, contextAt(200, out));
   expect(coordination.lapsesAt(200)).toBe(200 + LAPSE_MS);
   expect(coordination.held(200 + LAPSE_MS - 1)).toHaveLength(1);
   expect(coordination.held(200 + LAPSE_MS)).toEqual([]);
@@ -76,7 +77,7 @@ test("COORD-6: an office lapses a while after its election has no leader any mor
 });
 
 test("COORD-1: facts of a group that this hub is not in are none of its business", () => {
-  coordination.led("global", { leader: "l-1", term: 4 }, 100, out);
+  coordination.led("global", { leader: "l-1", term: 4 }, contextAt(100, out));
   expect(coordination.standing("global")).toBeUndefined();
   expect(notices).toEqual([]);
 });

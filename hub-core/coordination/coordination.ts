@@ -2,7 +2,7 @@
  * Who coordinates each of this hub's groups, as the group's election says. The configured parent, or a child in its place:
  * the one with the highest term. Facts may come late, twice or out of order; an older term changes nothing.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import {
   type DurationMs,
   downGroupOf,
@@ -49,23 +49,24 @@ export class Coordination {
   }
 
   /** What the group's election has come to; null: no leader is known now. Facts of other groups are none of this hub's business. */
-  led(group: GroupId, fact: Led | null, now: Millis, out: Outbox): void {
+  led(group: GroupId, fact: Led | null, ctx: Context): void {
+    const { now } = ctx;
     const parent = this.#parents.get(group);
     if (parent === undefined) return;
     const known = this.#standings.get(group);
     if (fact === null) {
-      if (known?.leaderlessSince === null) this.#put({ ...known, leaderlessSince: now }, out);
+      if (known?.leaderlessSince === null) this.#put({ ...known, leaderlessSince: now }, ctx);
       return;
     }
     if (known && fact.term < known.term) return;
     if (known?.term === fact.term && known.leader !== fact.leader) {
-      out.log("error", "two_leaders_in_a_term", { group, term: fact.term, first: known.leader, second: fact.leader });
+      ctx.log("error", "two_leaders_in_a_term", { group, term: fact.term, first: known.leader, second: fact.leader });
       return;
     }
     if (known?.term === fact.term && known.leaderlessSince === null) return;
     const since = known?.leader === fact.leader && !hasLapsed(known, now) ? known.since : now;
-    this.#put({ ...fact, group, parent, since, leaderlessSince: null }, out);
-    out.log("info", "coordinator_elected", {
+    this.#put({ ...fact, group, parent, since, leaderlessSince: null }, ctx);
+    ctx.log("info", "coordinator_elected", {
       group,
       coordinator: fact.leader,
       term: fact.term,

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import { VirtualGroup } from "./testing/virtual-group.ts";
 
@@ -26,8 +27,7 @@ function completeTo(after: number, upTo: number, seqs: readonly number[]): numbe
   hub.gossip.receive(
     "hub-01",
     { kind: "gossip-range", number: 1, ack, origin: "far", after, upTo, rumors: told(seqs) },
-    group.now,
-    hub,
+    contextAt(group.now, hub),
   );
   expect(seqs.every((seq) => hub.store.covers("far", seq, `key/${seq}`))).toBe(true);
   return hub.store.vector().get("far") ?? 0;

@@ -2,7 +2,7 @@
  * The guarantee behind the tree: two hubs compare a digest, then their version vectors, and send only the ranges that
  * differ (Demers 1987; van Renesse 2008, Scuttlebutt). Run when a link opens, and with one peer in every interval.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { HubId, Millis } from "../common/types.ts";
 import type { GroupState } from "./group-state.ts";
 import type { GossipMessageOf } from "./messages.ts";
@@ -36,24 +36,24 @@ export class AntiEntropy {
     return this.#nextAt;
   }
 
-  peerUp(peer: Peer, now: Millis, out: Outbox): void {
+  peerUp(peer: Peer, ctx: Context): void {
     if (this.#nextAt === Number.POSITIVE_INFINITY) {
       const { random, config, beat } = this.#state;
-      this.#nextAt = beat.from(now + random.float() * config.antiEntropyIntervalMs);
+      this.#nextAt = beat.from(ctx.now + random.float() * config.antiEntropyIntervalMs);
     }
     // One digest per link is enough: the exchange that follows goes both ways.
-    if (this.#state.self.hubId < peer.hubId) this.#begin(peer, out);
+    if (this.#state.self.hubId < peer.hubId) this.#begin(peer, ctx);
   }
 
   peerLeft(): void {
     if (this.#state.peers.size === 0) this.#nextAt = Number.POSITIVE_INFINITY;
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#nextAt > now) return;
+  tick(ctx: Context): void {
+    if (this.#nextAt > ctx.now) return;
     const { random, config, beat } = this.#state;
-    this.#nextAt = beat.from(now + random.jitter(config.antiEntropyIntervalMs, JITTER));
-    this.compare(out);
+    this.#nextAt = beat.from(ctx.now + random.jitter(config.antiEntropyIntervalMs, JITTER));
+    this.compare(ctx);
   }
 
   /** Views are compared with one peer now. */
@@ -69,39 +69,39 @@ export class AntiEntropy {
     this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);
   }
 
-  receiveDigest(peer: Peer, { first, second }: GossipMessageOf<"gossip-digest">, now: Millis, out: Outbox): void {
-    this.#lastAt = now;
+  receiveDigest(peer: Peer, { first, second }: GossipMessageOf<"gossip-digest">, ctx: Context): void {
+    this.#lastAt = ctx.now;
     const ours = this.#state.store.digest();
-    if (ours[0] !== first || ours[1] !== second) this.#sendPage(peer, null, out);
+    if (ours[0] !== first || ours[1] !== second) this.#sendPage(peer, null, ctx);
   }
 
-  receiveVector(peer: Peer, page: GossipMessageOf<"gossip-vector">, now: Millis, out: Outbox): void {
-    this.#lastAt = now;
-    this.#settle(peer, compareToPage(this.#state.store.vector(), page), now, out);
-    if (page.through !== null) this.#transmitter.send(peer, { kind: "gossip-vector-next", after: page.through }, out);
+  receiveVector(peer: Peer, page: GossipMessageOf<"gossip-vector">, ctx: Context): void {
+    this.#lastAt = ctx.now;
+    this.#settle(peer, compareToPage(this.#state.store.vector(), page), ctx);
+    if (page.through !== null) this.#transmitter.send(peer, { kind: "gossip-vector-next", after: page.through }, ctx);
   }
 
   receiveNext(peer: Peer, { after }: GossipMessageOf<"gossip-vector-next">, out: Outbox): void {
     this.#sendPage(peer, after, out);
   }
 
-  receiveAdvance(peer: Peer, { entries }: GossipMessageOf<"gossip-advance">, now: Millis, out: Outbox): void {
-    this.#settle(peer, compare(this.#state.store.vector(), entries), now, out);
+  receiveAdvance(peer: Peer, { entries }: GossipMessageOf<"gossip-advance">, ctx: Context): void {
+    this.#settle(peer, compare(this.#state.store.vector(), entries), ctx);
   }
 
-  receiveWant(peer: Peer, { entries }: GossipMessageOf<"gossip-want">, now: Millis, out: Outbox): void {
+  receiveWant(peer: Peer, { entries }: GossipMessageOf<"gossip-want">, ctx: Context): void {
     for (const { origin, upTo } of entries) peer.ranges.add(origin, upTo);
-    this.#transmitter.pump(peer, now, out);
+    this.#transmitter.pump(peer, ctx);
   }
 
-  receiveRange(peer: Peer, range: GossipMessageOf<"gossip-range">, now: Millis, out: Outbox): void {
+  receiveRange(peer: Peer, range: GossipMessageOf<"gossip-range">, ctx: Context): void {
     const { origin, after, upTo } = range;
     let previous = after;
     let rejected = false;
     for (const { rumor, hops } of range.rumors) {
       if (rumor.origin !== origin || rumor.seq <= previous) continue;
       const claim = rumor.seq <= upTo ? previous : null;
-      if (this.#plumtree.accept(peer, rumor, hops, claim, now, out) === "rejected") rejected = true;
+      if (this.#plumtree.accept(peer, rumor, hops, claim, ctx) === "rejected") rejected = true;
       else this.#state.counters.add("anti_entropy_rumors");
       previous = rumor.seq;
     }
@@ -115,9 +115,9 @@ export class AntiEntropy {
     this.#transmitter.send(peer, { kind: "gossip-vector", ...page }, out);
   }
 
-  #settle(peer: Peer, { theyLack, weLack }: Difference, now: Millis, out: Outbox): void {
+  #settle(peer: Peer, { theyLack, weLack }: Difference, ctx: Context): void {
     for (const { origin, upTo } of theyLack) peer.ranges.add(origin, upTo);
-    for (const entries of pages(weLack)) this.#transmitter.send(peer, { kind: "gossip-want", entries }, out);
-    this.#transmitter.pump(peer, now, out);
+    for (const entries of pages(weLack)) this.#transmitter.send(peer, { kind: "gossip-want", entries }, ctx);
+    this.#transmitter.pump(peer, ctx);
   }
 }

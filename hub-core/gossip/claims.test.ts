@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import { type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
 
@@ -30,7 +31,7 @@ function relayed(
     { seqs, published },
   ]) {
     for (const seq of batch.seqs) relay.store.write(rumorOf(seq));
-    for (const seq of batch.published) relay.gossip.publish(rumorOf(seq), 1, null, group.now, relay);
+    for (const seq of batch.published) relay.gossip.publish(rumorOf(seq), 1, null, contextAt(group.now, relay));
     group.settle(relay);
     group.run(200);
   }

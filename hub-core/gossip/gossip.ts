@@ -2,7 +2,7 @@
  * Gossip of one group: a rumor is pushed the moment it exists, along its origin's spanning tree of the links; what that
  * misses is announced, repaired and, in the end, found by anti-entropy. Composes the parts; each is a file of its own.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type Millis, unreachable } from "../common/types.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
@@ -30,23 +30,23 @@ export class Gossip {
   }
 
   /** A link to a member of the group is open, or was replaced by a new one: views are compared at once. */
-  peerUp(peer: GossipPeer, now: Millis, out: Outbox): void {
+  peerUp(peer: GossipPeer, ctx: Context): void {
     const { peers, queueLimit, config, counters } = this.#state;
-    counters.listening(now);
+    counters.listening(ctx.now);
     const known = peers.get(peer.hubId) ?? new Peer(peer, queueLimit, config.maxInFlightBytes);
     known.update(peer);
     peers.set(peer.hubId, known);
     this.#transmitter.peersChanged();
-    this.#antiEntropy.peerUp(known, now, out);
+    this.#antiEntropy.peerUp(known, ctx);
   }
 
-  peerDown(hubId: HubId, now: Millis, out: Outbox): void {
+  peerDown(hubId: HubId, ctx: Context): void {
     if (!this.#state.peers.delete(hubId)) return;
     this.#transmitter.peersChanged();
     this.#state.missing.peerGone(hubId);
-    this.#plumtree.peerLeft(hubId, out);
+    this.#plumtree.peerLeft(hubId, ctx);
     this.#antiEntropy.peerLeft();
-    this.#repair.arm(now);
+    this.#repair.arm(ctx.now);
   }
 
   peerUpdated(peer: GossipPeer): void {
@@ -58,62 +58,62 @@ export class Gossip {
    * Spreads a rumor that the store holds: this hub's own (`hops` 0), or one relayed from its other group after `hops`
    * links. To be called for every one, in the order in which the store took them: claims of completeness rest on it.
    */
-  publish(rumor: Rumor, hops: number, except: HubId | null, now: Millis, out: Outbox): void {
-    this.#plumtree.publish(rumor, hops, except, now, out);
-    this.#repair.arm(now);
+  publish(rumor: Rumor, hops: number, except: HubId | null, ctx: Context): void {
+    this.#plumtree.publish(rumor, hops, except, ctx);
+    this.#repair.arm(ctx.now);
   }
 
-  receive(from: HubId, message: GossipMessage, now: Millis, out: Outbox): void {
+  receive(from: HubId, message: GossipMessage, ctx: Context): void {
     const peer = this.#state.peers.get(from);
     // What arrives before its link is announced, or after it went, is repaired like any loss.
     if (!peer) return this.#state.counters.add("unlinked");
     this.#state.counters.add("messages_received");
-    if ("ack" in message) this.#transmitter.confirmed(peer, message.ack, now, out);
-    this.#handle(peer, message, now, out);
-    this.#repair.arm(now);
+    if ("ack" in message) this.#transmitter.confirmed(peer, message.ack, ctx);
+    this.#handle(peer, message, ctx);
+    this.#repair.arm(ctx.now);
   }
 
-  #handle(peer: Peer, message: GossipMessage, now: Millis, out: Outbox): void {
+  #handle(peer: Peer, message: GossipMessage, ctx: Context): void {
     switch (message.kind) {
       case "gossip-push":
-        this.#plumtree.receivePush(peer, message, now, out);
-        return this.#transmitter.arrived(peer, message.number, message.rumors.length, now, out);
+        this.#plumtree.receivePush(peer, message, ctx);
+        return this.#transmitter.arrived(peer, message.number, message.rumors.length, ctx);
       case "gossip-have":
-        this.#plumtree.receiveHave(peer, message, now);
-        return this.#transmitter.arrived(peer, message.number, 0, now, out);
+        this.#plumtree.receiveHave(peer, message, ctx.now);
+        return this.#transmitter.arrived(peer, message.number, 0, ctx);
       case "gossip-graft":
-        return this.#plumtree.receiveGraft(peer, message, now);
+        return this.#plumtree.receiveGraft(peer, message, ctx.now);
       case "gossip-prune":
         return this.#plumtree.receivePrune(peer, message);
       case "gossip-ack":
         return;
       case "gossip-sent":
         peer.receiving.sent(message.number);
-        return this.#transmitter.acknowledge(peer, out);
+        return this.#transmitter.acknowledge(peer, ctx);
       case "gossip-digest":
-        return this.#antiEntropy.receiveDigest(peer, message, now, out);
+        return this.#antiEntropy.receiveDigest(peer, message, ctx);
       case "gossip-vector":
-        return this.#antiEntropy.receiveVector(peer, message, now, out);
+        return this.#antiEntropy.receiveVector(peer, message, ctx);
       case "gossip-vector-next":
-        return this.#antiEntropy.receiveNext(peer, message, out);
+        return this.#antiEntropy.receiveNext(peer, message, ctx);
       case "gossip-advance":
-        return this.#antiEntropy.receiveAdvance(peer, message, now, out);
+        return this.#antiEntropy.receiveAdvance(peer, message, ctx);
       case "gossip-want":
-        return this.#antiEntropy.receiveWant(peer, message, now, out);
+        return this.#antiEntropy.receiveWant(peer, message, ctx);
       case "gossip-range":
-        this.#antiEntropy.receiveRange(peer, message, now, out);
-        return this.#transmitter.arrived(peer, message.number, message.rumors.length, now, out);
+        this.#antiEntropy.receiveRange(peer, message, ctx);
+        return this.#transmitter.arrived(peer, message.number, message.rumors.length, ctx);
       default:
         return unreachable(message);
     }
   }
 
-  tick(now: Millis, out: Outbox): void {
-    this.#plumtree.tick(now, out);
-    this.#repair.tick(now, out);
-    this.#antiEntropy.tick(now, out);
-    this.#transmitter.tick(now, out);
-    this.#repair.arm(now);
+  tick(ctx: Context): void {
+    this.#plumtree.tick(ctx);
+    this.#repair.tick(ctx);
+    this.#antiEntropy.tick(ctx);
+    this.#transmitter.tick(ctx);
+    this.#repair.arm(ctx.now);
   }
 
   /** Compares views with one peer before that is due: a hub that has just started cannot wait. */

@@ -1,6 +1,8 @@
 /** A peer may say anything that decodes. */
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import type { GossipMessage } from "./messages.ts";
 import { VirtualGroup } from "./testing/virtual-group.ts";
@@ -64,7 +66,7 @@ test("GOSSIP-12: whatever a linked peer says, nothing is thrown, nothing loops a
       group.link(0, 2);
       const victim = group.hub(0);
       for (const each of said) {
-        victim.gossip.receive("hub-01", each, group.now, victim);
+        victim.gossip.receive("hub-01", each, contextAt(group.now, victim));
         group.settle(victim);
         group.run(3);
         const { queue_depth, queue_limit, missing_rumors, recent_rumors, peers } = victim.gossip.stats();
@@ -82,7 +84,7 @@ test("GOSSIP-12: whatever a linked peer says, nothing is thrown, nothing loops a
 test("a message from a hub whose link is not open is counted and left to repair", () => {
   const group = new VirtualGroup({ size: 2 });
   const { gossip, metrics } = group.hub(0);
-  gossip.receive("hub-01", { kind: "gossip-prune", origins: [] }, group.now, group.hub(0));
+  gossip.receive("hub-01", { kind: "gossip-prune", origins: [] }, contextAt(group.now, group.hub(0)));
   expect(metrics.value("gossip_unlinked_total", { group: "group" })).toBe(1);
   expect(gossip.stats().messages_received).toBe(0);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { LEAST_MESSAGE_BYTES } from "../config/hub-config.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import { digestsEqual } from "./testing/census.ts";
@@ -57,7 +58,7 @@ test("GOSSIP-15: so do announcements, grafts, prunes and what a repair tells", (
   const hub = group.hub(0);
   const told = { ack: { upTo: 0, mask: 0 }, rumors: rumors.map((rumor) => ({ rumor, hops: 1, gap: 0 })) };
   for (const [index, from] of ["hub-01", "hub-02", "hub-01"].entries()) {
-    hub.gossip.receive(from, { kind: "gossip-push", number: index + 1, ...told }, group.now, hub);
+    hub.gossip.receive(from, { kind: "gossip-push", number: index + 1, ...told }, contextAt(group.now, hub));
     group.settle(hub);
   }
   group.run(5_000);
@@ -83,7 +84,7 @@ test("GOSSIP-15: receipts with the longest ids fit the least message size that m
     hops: 2,
     handOvers: 1,
   }));
-  middle.tests.receive("hub-02", { kind: "test-receipts", number: 7, receipts }, group.now, middle);
+  middle.tests.receive("hub-02", { kind: "test-receipts", number: 7, receipts }, contextAt(group.now, middle));
   group.settle(middle);
   group.run(1_000);
   expect(largest(traffic)["test-receipts"]).toBeGreaterThan(LEAST_MESSAGE_BYTES / 2);

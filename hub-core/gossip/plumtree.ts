@@ -1,7 +1,7 @@
 /**
  * Rumors pushed along the tree, announced beside it, and grafted when they do not come: Plumtree (Leitão 2007, §3).
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import type { GroupState } from "./group-state.ts";
@@ -36,7 +36,7 @@ export class Plumtree {
   // ── Spreading ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** A rumor that is in the store already: our own, or relayed from the hub's other group after `hops` links. */
-  publish(rumor: Rumor, hops: number, except: HubId | null, now: Millis, out: Outbox): void {
+  publish(rumor: Rumor, hops: number, except: HubId | null, ctx: Context): void {
     const { recent, missing, order, trees } = this.#state;
     if (recent.get(rumor)) return;
     trees.root(rumor.origin);
@@ -44,12 +44,13 @@ export class Plumtree {
     if (except !== null) holders.push(except);
     const previous = this.#claimFor(rumor);
     order.passed(rumor.origin, rumor.seq);
-    recent.add(rumor, hops, null, holders, now, hops < this.#state.config.hopLimit);
-    this.#forward(rumor, hops, previous, now, out);
+    recent.add(rumor, hops, null, holders, ctx.now, hops < this.#state.config.hopLimit);
+    this.#forward(rumor, hops, previous, ctx);
   }
 
   /** Applies one rumor from a peer and, when it is news, passes it on. */
-  accept(peer: Peer, rumor: Rumor, hops: number, previous: number | null, now: Millis, out: Outbox): Acceptance {
+  accept(peer: Peer, rumor: Rumor, hops: number, previous: number | null, ctx: Context): Acceptance {
+    const { now } = ctx;
     const { store, recent, missing, order, counters } = this.#state;
     counters.add("rumors_received");
     const announcers = missing.arrived(rumor);
@@ -74,19 +75,20 @@ export class Plumtree {
       return held ? "duplicate" : "stale";
     }
     this.#observe(rumor, now);
-    out.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops });
-    this.#forward(rumor, hops, previous, now, out);
+    ctx.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops });
+    this.#forward(rumor, hops, previous, ctx);
     return "applied";
   }
 
-  #forward(rumor: Rumor, hops: number, previous: number | null, now: Millis, out: Outbox): void {
+  #forward(rumor: Rumor, hops: number, previous: number | null, ctx: Context): void {
+    const { now } = ctx;
     const { config, counters, peers, recent, trees } = this.#state;
     if (expired(rumor, now)) return;
     if (hops >= config.hopLimit) return counters.add("hop_limited");
     const bytes = encodedBytes(rumor);
     if (bytes > this.#transmitter.maxRumorBytes) {
       counters.add("oversized");
-      return out.log("warn", "gossip_rumor_oversized", { origin: rumor.origin, key: rumor.key, bytes });
+      return ctx.log("warn", "gossip_rumor_oversized", { origin: rumor.origin, key: rumor.key, bytes });
     }
     const holders = recent.get(rumor)?.holders;
     for (const peer of peers.values()) {
@@ -134,15 +136,15 @@ export class Plumtree {
 
   // ── What peers say ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  receivePush(peer: Peer, message: GossipMessageOf<"gossip-push">, now: Millis, out: Outbox): void {
+  receivePush(peer: Peer, message: GossipMessageOf<"gossip-push">, ctx: Context): void {
     const { trees } = this.#state;
     const redundant = new Set<HubId>();
     for (const { rumor, hops, gap } of message.rumors) {
-      const outcome = this.accept(peer, rumor, hops, gap > 0 ? rumor.seq - gap : null, now, out);
+      const outcome = this.accept(peer, rumor, hops, gap > 0 ? rumor.seq - gap : null, ctx);
       if (outcome === "applied") trees.delivered(rumor.origin, peer.hubId);
       if (outcome === "duplicate" && trees.redundant(rumor.origin, peer.hubId)) redundant.add(rumor.origin);
     }
-    if (redundant.size > 0) this.#prune(peer, [...redundant], out);
+    if (redundant.size > 0) this.#prune(peer, [...redundant], ctx);
   }
 
   receiveHave(peer: Peer, message: GossipMessageOf<"gossip-have">, now: Millis): void {
@@ -223,37 +225,38 @@ export class Plumtree {
     return Math.min(this.#flushAt, this.#announceAt, this.#state.missing.nextDue);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#flushAt <= now) this.#flush(now, out);
-    if (this.#announceAt <= now) this.#announce(now, out);
-    if (this.#state.missing.nextDue <= now) this.#askForMissing(now, out);
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    if (this.#flushAt <= now) this.#flush(ctx);
+    if (this.#announceAt <= now) this.#announce(ctx);
+    if (this.#state.missing.nextDue <= now) this.#askForMissing(ctx);
   }
 
-  #flush(now: Millis, out: Outbox): void {
+  #flush(ctx: Context): void {
     this.#flushAt = Number.POSITIVE_INFINITY;
-    this.#flushedAt = now;
-    for (const peer of this.#state.peers.values()) this.#transmitter.pump(peer, now, out);
+    this.#flushedAt = ctx.now;
+    for (const peer of this.#state.peers.values()) this.#transmitter.pump(peer, ctx);
   }
 
-  #announce(now: Millis, out: Outbox): void {
+  #announce(ctx: Context): void {
     this.#announceAt = Number.POSITIVE_INFINITY;
     for (const peer of this.#state.peers.values()) {
       const unheld = peer
         .takeAnnouncements()
         .filter(([, id]) => !this.#state.recent.get(id)?.holders.includes(peer.hubId))
         .map(([, announcement]) => announcement);
-      if (unheld.length > 0) this.#transmitter.announce(peer, unheld, now, out);
+      if (unheld.length > 0) this.#transmitter.announce(peer, unheld, ctx);
     }
   }
 
-  #askForMissing(now: Millis, out: Outbox): void {
+  #askForMissing(ctx: Context): void {
     const { missing, peers } = this.#state;
     const patience = (announcer: HubId): DurationMs =>
       Math.max(MIN_GRAFT_WAIT_MS, 2 * (peers.get(announcer)?.roundTripMs ?? 0));
-    const due = missing.due(now, (id) => this.#covered(id), patience);
+    const due = missing.due(ctx.now, (id) => this.#covered(id), patience);
     for (const [announcer, ids] of Map.groupBy(due, (each) => each.announcer)) {
       const peer = peers.get(announcer);
-      if (peer) this.#graft(peer, ids, out);
+      if (peer) this.#graft(peer, ids, ctx);
     }
   }
 }

@@ -2,7 +2,7 @@
  * Hands receipts from hub to hub until they are home. Whoever acknowledges a receipt has taken it over; whoever has it
  * keeps offering it, to the neighbour that brought the message or, when that one is gone, to another.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Receipt } from "./messages.ts";
@@ -65,11 +65,11 @@ export class ReceiptRelay {
   }
 
   /** `from`: the neighbour that hands it over; null for this hub's own. */
-  take(receipt: Receipt, from: HubId | null, now: Millis, out: Outbox): void {
+  take(receipt: Receipt, from: HubId | null, ctx: Context): void {
     if (receipt.handOvers >= MAX_HAND_OVERS)
-      return out.log("warn", "gossip_receipt_lost", { message_id: receipt.messageId });
-    this.#hold({ receipt, from, giveUpAt: now + HOLD_MS });
-    this.#offerAt = Math.min(this.#offerAt, now + COALESCE_MS);
+      return ctx.log("warn", "gossip_receipt_lost", { message_id: receipt.messageId });
+    this.#hold({ receipt, from, giveUpAt: ctx.now + HOLD_MS });
+    this.#offerAt = Math.min(this.#offerAt, ctx.now + COALESCE_MS);
   }
 
   /** False for a hand-over that was taken already, and is repeated because the acknowledgement was lost. */
@@ -96,20 +96,22 @@ export class ReceiptRelay {
     return next;
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     for (const [number, handOver] of this.#offered) {
       if (handOver.offerAgainAt > now) continue;
-      if (out.connected(handOver.to) && handOver.held.some(({ giveUpAt }) => giveUpAt > now)) {
-        this.#offer(number, handOver, now, out);
+      if (ctx.connected(handOver.to) && handOver.held.some(({ giveUpAt }) => giveUpAt > now)) {
+        this.#offer(number, handOver, ctx);
       } else this.#takeBack(number, handOver, now);
     }
-    if (this.#offerAt <= now) this.#offerWaiting(now, out);
+    if (this.#offerAt <= now) this.#offerWaiting(ctx);
   }
 
-  #offerWaiting(now: Millis, out: Outbox): void {
+  #offerWaiting(ctx: Context): void {
+    const { now } = ctx;
     const held = this.#waiting.filter(({ giveUpAt }) => giveUpAt > now);
     this.#waiting = [];
-    const ways = Map.groupBy(held, (each) => this.#nextHop(each, out));
+    const ways = Map.groupBy(held, (each) => this.#nextHop(each, ctx));
     for (const [to, receipts] of ways) {
       if (to === null) {
         this.#waiting.push(...receipts);
@@ -119,16 +121,16 @@ export class ReceiptRelay {
         this.#number += 1;
         const handOver = { to, held: page, offerAgainAt: now };
         this.#offered.set(this.#number, handOver);
-        this.#offer(this.#number, handOver, now, out);
+        this.#offer(this.#number, handOver, ctx);
       }
     }
     this.#offerAt = this.#waiting.length > 0 ? now + this.#options.resendMs : Number.POSITIVE_INFINITY;
   }
 
-  #offer(number: number, handOver: HandOver, now: Millis, out: Outbox): void {
-    handOver.offerAgainAt = now + this.#options.resendMs;
+  #offer(number: number, handOver: HandOver, ctx: Context): void {
+    handOver.offerAgainAt = ctx.now + this.#options.resendMs;
     const receipts = handOver.held.map(({ receipt }) => ({ ...receipt, handOvers: receipt.handOvers + 1 }));
-    out.send(handOver.to, { kind: "test-receipts", number, receipts });
+    ctx.send(handOver.to, { kind: "test-receipts", number, receipts });
   }
 
   #takeBack(number: number, { held }: HandOver, now: Millis): void {

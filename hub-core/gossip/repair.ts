@@ -2,7 +2,7 @@
  * The repair tick: what a peer has not confirmed is announced to it again (push), or the peer is told how far this hub is
  * and asks for what it lacks (pull). Silent when everything recent is confirmed.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { GroupState } from "./group-state.ts";
 import { pages } from "./pages.ts";
@@ -36,18 +36,18 @@ export class Repair {
     return this.#nextAt ?? Number.POSITIVE_INFINITY;
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#nextAt === null || this.#nextAt > now) return;
+  tick(ctx: Context): void {
+    if (this.#nextAt === null || this.#nextAt > ctx.now) return;
     this.#nextAt = null;
     const { config, self, random, counters } = this.#state;
     counters.add("rounds");
-    const lacking = this.#unconfirmed(now);
+    const lacking = this.#unconfirmed(ctx.now);
     for (const peer of selectPeers(config.strategy, [...lacking.keys()], config.fanout, self, random)) {
       const rumors = lacking.get(peer) ?? [];
       counters.add("repairs", rumors.length);
       for (const rumor of rumors) rumor.repairs += 1;
-      if (config.mode !== "pull") this.#transmitter.announce(peer, rumors, now, out);
-      if (config.mode !== "push") this.#advance(peer, rumors, out);
+      if (config.mode !== "pull") this.#transmitter.announce(peer, rumors, ctx);
+      if (config.mode !== "push") this.#advance(peer, rumors, ctx);
     }
   }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Random } from "../common/random.ts";
 import { MAX_HAND_OVERS } from "./receipt-relay.ts";
 import { TestMessages } from "./test-messages.ts";
@@ -86,7 +87,11 @@ test("GOSSIP-30: a hand-over that is repeated because its acknowledgement was lo
   const middle = group.hub(1);
   const receipt = { messageId: "m", origin: "hub-00", hubId: "hub-02", afterMs: 1, hops: 2, handOvers: 1 };
   for (let i = 0; i < 3; i++) {
-    middle.tests.receive("hub-02", { kind: "test-receipts", number: 7, receipts: [receipt] }, group.now, middle);
+    middle.tests.receive(
+      "hub-02",
+      { kind: "test-receipts", number: 7, receipts: [receipt] },
+      contextAt(group.now, middle),
+    );
     group.settle(middle);
     group.run(50);
   }
@@ -101,7 +106,11 @@ test("GOSSIP-30: a receipt without any way to go waits for a link", () => {
   const id = origin.startTest(null, ["beyond"]);
   const middle = group.hub(1);
   const receipt = { messageId: id, origin: "hub-00", hubId: "beyond", afterMs: 0, hops: 2, handOvers: 1 };
-  middle.tests.receive("hub-02", { kind: "test-receipts", number: 7, receipts: [receipt] }, group.now, middle);
+  middle.tests.receive(
+    "hub-02",
+    { kind: "test-receipts", number: 7, receipts: [receipt] },
+    contextAt(group.now, middle),
+  );
   group.settle(middle);
   group.run(5_000);
   expect(origin.tests.report(id, group.now)?.complete).toBe(false);
@@ -117,7 +126,7 @@ test("GOSSIP-31: a receipt counts once, and its time lies between the start and 
   group.run(50);
   const receipt = { messageId: id, origin: origin.id, hubId: "x", hops: 2, handOvers: 1 };
   const arrive = (number: number, receipts: (typeof receipt & { afterMs: number })[]): void =>
-    origin.tests.receive("hub-01", { kind: "test-receipts", number, receipts }, group.now, origin);
+    origin.tests.receive("hub-01", { kind: "test-receipts", number, receipts }, contextAt(group.now, origin));
   arrive(1, [{ ...receipt, afterMs: 9_999 }]);
   arrive(2, [{ ...receipt, afterMs: 3, hops: 9 }]);
   expect(origin.tests.report(id, group.now)).toMatchObject({
@@ -135,8 +144,8 @@ test("GOSSIP-31: a receiver whose clock is behind answers zero, not a negative t
   expect(late).toBeDefined();
   if (!late) return;
   const behind = group.hub(1);
-  behind.tests.applied(late, origin.id, 1, group.now - 5_000, behind);
-  behind.tests.tick(group.now, behind);
+  behind.tests.applied(late, origin.id, 1, contextAt(group.now - 5_000, behind));
+  behind.tests.tick(contextAt(group.now, behind));
   group.run(10);
   expect(origin.tests.report(id, group.now)?.delivered).toEqual([{ hub_id: "hub-01", after_ms: 0, hops: 1 }]);
 });
@@ -153,12 +162,12 @@ test("GOSSIP-32: a receipt that nobody takes is given up after a minute, and one
   const group = new VirtualGroup({ size: 2 });
   const hub = group.hub(1);
   const receipt = { messageId: "m", origin: "far", hubId: "x", afterMs: 1, hops: 2, handOvers: 1 };
-  hub.tests.receive("hub-00", { kind: "test-receipts", number: 1, receipts: [receipt] }, group.now, hub);
+  hub.tests.receive("hub-00", { kind: "test-receipts", number: 1, receipts: [receipt] }, contextAt(group.now, hub));
   expect(hub.tests.nextDeadline()).toBeLessThan(Number.POSITIVE_INFINITY);
   group.settle(hub);
   group.run(62_000);
   expect(hub.tests.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
   const lost = { ...receipt, handOvers: MAX_HAND_OVERS };
-  hub.tests.receive("hub-00", { kind: "test-receipts", number: 2, receipts: [lost] }, group.now, hub);
+  hub.tests.receive("hub-00", { kind: "test-receipts", number: 2, receipts: [lost] }, contextAt(group.now, hub));
   expect(hub.tests.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });

@@ -2,7 +2,7 @@
  * Proof of propagation: a test message is a rumor like any other, and every hub that applies it sends a receipt back.
  * One per hub, across both of its groups: receipts come home from all over the federation.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
 import { type DurationMs, type HubId, type HubIdentity, type Json, type Millis, unreachable } from "../common/types.ts";
 import type { Rumor, TestRecord } from "../wire/catalog.ts";
@@ -99,25 +99,25 @@ export class TestMessages {
   }
 
   /** A test message reached this hub: its receipt goes back to the neighbour that brought it. */
-  applied(rumor: Rumor, from: HubId | null, hops: number, now: Millis, out: Outbox): void {
+  applied(rumor: Rumor, from: HubId | null, hops: number, ctx: Context): void {
     if (rumor.body.kind !== "test" || from === null || rumor.origin === this.#self) return;
     const { messageId, startedAt } = rumor.body;
     if (this.#broughtBy.has(messageId)) return;
     this.#broughtBy.set(messageId, from);
     forgetOldest(this.#broughtBy, this.#limit);
-    const afterMs = Math.max(0, now - startedAt);
+    const afterMs = Math.max(0, ctx.now - startedAt);
     const receipt: Receipt = { messageId, origin: rumor.origin, hubId: this.#self, afterMs, hops, handOvers: 0 };
-    this.#relay.take(receipt, null, now, out);
+    this.#relay.take(receipt, null, ctx);
   }
 
-  receive(from: HubId, message: ReceiptMessage, now: Millis, out: Outbox): void {
+  receive(from: HubId, message: ReceiptMessage, ctx: Context): void {
     switch (message.kind) {
       case "test-receipts":
-        out.send(from, { kind: "test-receipts-ack", number: message.number });
+        ctx.send(from, { kind: "test-receipts-ack", number: message.number });
         if (!this.#relay.isNew(from, message.number)) return;
         for (const receipt of message.receipts) {
-          if (receipt.origin === this.#self) this.#arrived(receipt, now);
-          else this.#relay.take(receipt, from, now, out);
+          if (receipt.origin === this.#self) this.#arrived(receipt, ctx.now);
+          else this.#relay.take(receipt, from, ctx);
         }
         return;
       case "test-receipts-ack":
@@ -136,8 +136,8 @@ export class TestMessages {
     this.#relay.peerDown(hubId, now);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    this.#relay.tick(now, out);
+  tick(ctx: Context): void {
+    this.#relay.tick(ctx);
   }
 
   nextDeadline(): Millis {

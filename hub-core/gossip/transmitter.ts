@@ -2,7 +2,7 @@
  * Sends what waits for a peer as far as its credit allows, and keeps the acknowledgements of both directions.
  * Rumors go before ranges; of rumors, urgent before normal before bulk.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import { PRIORITIES, type Rumor, type RumorStore } from "../wire/catalog.ts";
 import { MAX_RUMORS } from "../wire/gossip-messages.ts";
@@ -48,58 +48,59 @@ export class Transmitter {
     return sent;
   }
 
-  pump(peer: Peer, now: Millis, out: Outbox): void {
-    if (!out.connected(peer.hubId)) return;
-    while (this.#pushNext(peer, now, out)) {}
-    while (peer.sending.admits("range") && this.#rangeNext(peer, now, out)) {}
+  pump(peer: Peer, ctx: Context): void {
+    if (!ctx.connected(peer.hubId)) return;
+    while (this.#pushNext(peer, ctx)) {}
+    while (peer.sending.admits("range") && this.#rangeNext(peer, ctx)) {}
   }
 
   /** A peer without credit is not told: what it does not confirm is announced again, or found by anti-entropy. */
-  announce(peer: Peer, announcements: readonly RumorId[], now: Millis, out: Outbox): void {
+  announce(peer: Peer, announcements: readonly RumorId[], ctx: Context): void {
     for (const page of pages(announcements)) {
       if (!peer.sending.admits("urgent")) return;
       const origins = [...Map.groupBy(page, ({ origin }) => origin)].map(([origin, ids]) => ({
         origin,
         seqs: ids.map(({ seq }) => seq),
       }));
-      const header = this.#number(peer, page.length * ID_BYTES, page.map(keyOf), now);
-      this.send(peer, { kind: "gossip-have", ...header, origins }, out);
+      const header = this.#number(peer, page.length * ID_BYTES, page.map(keyOf), ctx.now);
+      this.send(peer, { kind: "gossip-have", ...header, origins }, ctx);
     }
   }
 
   // ── Acknowledgements ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  arrived(peer: Peer, number: number, rumors: number, now: Millis, out: Outbox): void {
+  arrived(peer: Peer, number: number, rumors: number, ctx: Context): void {
     this.#wakeAt = null;
     peer.receiving.arrived(number);
     peer.unacknowledged.messages += 1;
     peer.unacknowledged.rumors += rumors;
     const isMuch = peer.unacknowledged.messages >= ACK_MESSAGES || peer.unacknowledged.rumors >= this.batchSize;
     // Where hubs rest, links have no socket: what is said at once goes back with the response, and later is a request.
-    if (isMuch || this.#state.beat.rests) this.acknowledge(peer, out);
-    else peer.ackAt = Math.min(peer.ackAt, now + ACK_DELAY_MS);
+    if (isMuch || this.#state.beat.rests) this.acknowledge(peer, ctx);
+    else peer.ackAt = Math.min(peer.ackAt, ctx.now + ACK_DELAY_MS);
   }
 
   acknowledge(peer: Peer, out: Outbox): void {
     this.send(peer, { kind: "gossip-ack", ack: this.#ackFor(peer) }, out);
   }
 
-  confirmed(peer: Peer, ack: Ack, now: Millis, out: Outbox): void {
+  confirmed(peer: Peer, ack: Ack, ctx: Context): void {
     this.#wakeAt = null;
     for (const key of peer.sending.acknowledged(ack)) this.#state.recent.heldBy(key, peer.hubId);
     if (ack.upTo <= peer.sending.lastNumber) peer.ranges.acknowledged(ack.upTo);
-    this.pump(peer, now, out);
+    this.pump(peer, ctx);
   }
 
   /** Acknowledges what waited long enough, and asks for acknowledgements that did not come. */
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.nextDeadline() > now) return;
     this.#wakeAt = null;
     for (const peer of this.#state.peers.values()) {
-      if (peer.ackAt <= now) this.acknowledge(peer, out);
+      if (peer.ackAt <= now) this.acknowledge(peer, ctx);
       if (this.#askAt(peer) > now) continue;
       peer.askedAt = now;
-      this.send(peer, { kind: "gossip-sent", number: peer.sending.lastNumber }, out);
+      this.send(peer, { kind: "gossip-sent", number: peer.sending.lastNumber }, ctx);
     }
   }
 
@@ -137,8 +138,8 @@ export class Transmitter {
 
   // ── Rumors ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #pushNext(peer: Peer, now: Millis, out: Outbox): boolean {
-    const batch = this.#takeBatch(peer, now);
+  #pushNext(peer: Peer, ctx: Context): boolean {
+    const batch = this.#takeBatch(peer, ctx.now);
     if (batch.length === 0) return false;
     const bytes = batch.reduce((sum, each) => sum + each.bytes, 0);
     const keys = batch.map(({ rumor }) => keyOf(rumor));
@@ -147,7 +148,7 @@ export class Transmitter {
       hops,
       gap: previous === null ? 0 : rumor.seq - previous,
     }));
-    this.send(peer, { kind: "gossip-push", ...this.#number(peer, bytes, keys, now), rumors }, out);
+    this.send(peer, { kind: "gossip-push", ...this.#number(peer, bytes, keys, ctx.now), rumors }, ctx);
     this.#state.counters.add("rumors_sent", batch.length);
     return true;
   }
@@ -171,21 +172,21 @@ export class Transmitter {
 
   // ── Ranges ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #rangeNext(peer: Peer, now: Millis, out: Outbox): boolean {
+  #rangeNext(peer: Peer, ctx: Context): boolean {
     const request = peer.ranges.next();
     if (!request) return false;
     const { origin, after } = request;
     const changes = this.#state.store.changesSince(origin, after, this.maxRumorBytes);
     const { rumors, upTo, next, more } = cut(changes, after, this.batchSize, this.maxRumorBytes);
     if (next <= after) {
-      if (changes.more || changes.rumors.length > 0) this.#oversized(origin, out);
+      if (changes.more || changes.rumors.length > 0) this.#oversized(origin, ctx);
       peer.ranges.abandon(origin);
       return true;
     }
     const bytes = rumors.reduce((sum, rumor) => sum + encodedBytes(rumor), 0);
-    const header = this.#number(peer, bytes, rumors.map(keyOf), now);
+    const header = this.#number(peer, bytes, rumors.map(keyOf), ctx.now);
     const spread = rumors.map((rumor) => ({ rumor, hops: (this.#state.recent.get(rumor)?.hops ?? 0) + 1 }));
-    this.send(peer, { kind: "gossip-range", ...header, origin, after, upTo, rumors: spread }, out);
+    this.send(peer, { kind: "gossip-range", ...header, origin, after, upTo, rumors: spread }, ctx);
     peer.ranges.sent(origin, next, more, header.number);
     this.#state.counters.add("anti_entropy_bytes", bytes);
     this.#state.counters.add("rumors_sent", rumors.length);

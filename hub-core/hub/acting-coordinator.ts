@@ -9,7 +9,7 @@ import { upGroupOf } from "../common/types.ts";
 import type { Standing } from "../coordination/index.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { ARRIVAL_MS } from "./catch-up.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 import { type Group, type GroupParts, openGroup } from "./group.ts";
 import type { Hub } from "./hub.ts";
 
@@ -51,17 +51,17 @@ export class ActingCoordinator {
   }
 
   /** After every change of who coordinates what. */
-  review(hub: Hub, now: Millis, out: StepEffects): void {
-    const held = hub.coordination.held(now);
+  review(hub: Hub, ctx: StepContext): void {
+    const held = hub.coordination.held(ctx.now);
     this.#held = held.length;
     const role = held.find(({ parent }) => parent !== hub.self.hubId);
     const leadership = role && leadershipOf(hub, role);
-    if (leadership && leadership.above !== null) this.#enter(hub, leadership, now, out);
-    else if (this.#place && this.#place.leavesAt === null) this.#yield(hub, this.#place, now);
+    if (leadership && leadership.above !== null) this.#enter(hub, leadership, ctx);
+    else if (this.#place && this.#place.leavesAt === null) this.#yield(hub, this.#place, ctx.now);
     for (const { id, membership } of hub.groups) {
       membership.admitFor(held.find(({ group }) => group === id)?.parent ?? hub.self.hubId);
     }
-    this.#say(hub, held, now, out);
+    this.#say(hub, held, ctx);
   }
 
   nextDeadline(hub: Hub, now: Millis): Millis {
@@ -74,26 +74,27 @@ export class ActingCoordinator {
   }
 
   /** Cheap when nothing is due: called in every step. */
-  tick(hub: Hub, now: Millis, out: StepEffects): void {
-    if (hub.coordination.held(now).length !== this.#held) this.review(hub, now, out);
+  tick(hub: Hub, ctx: StepContext): void {
+    const { now } = ctx;
+    if (hub.coordination.held(now).length !== this.#held) this.review(hub, ctx);
     const place = this.#place;
     if (!place) return;
     const { comparedAt } = place.group.gossip;
     if (!place.inService && comparedAt !== null && now >= comparedAt + ARRIVAL_MS) {
       place.inService = true;
-      this.#say(hub, hub.coordination.held(now), now, out);
+      this.#say(hub, hub.coordination.held(now), ctx);
     }
     const isOver = place.leavesAt !== null && (now >= place.leavesAt || isReplaced(place, hub));
-    if (isOver) this.#leave(hub, place, now, out);
+    if (isOver) this.#leave(hub, place, ctx);
   }
 
-  #enter(hub: Hub, leadership: Leadership, now: Millis, out: StepEffects): void {
+  #enter(hub: Hub, leadership: Leadership, ctx: StepContext): void {
     const place = this.#place;
     if (place) {
       const { term } = place.leadership;
       place.leavesAt = null;
       place.leadership = leadership;
-      if (leadership.term > term) place.group.membership.standFor(leadership, now, out);
+      if (leadership.term > term) place.group.membership.standFor(leadership, ctx);
       return;
     }
     const parent = hub.find(leadership.parent);
@@ -107,8 +108,8 @@ export class ActingCoordinator {
     const group = openGroup({ id, role: "acting", parent: above }, this.#parts, leadership, seeds);
     this.#place = { group, leadership, inService: false, leavesAt: null };
     hub.setGroups([...hub.groups, group]);
-    group.membership.start(seeds, now, out);
-    out.log("info", "stands_in", { group: leadership.group, for: leadership.parent, term: leadership.term });
+    group.membership.start(seeds, ctx);
+    ctx.log("info", "stands_in", { group: leadership.group, for: leadership.parent, term: leadership.term });
   }
 
   #yield(hub: Hub, place: Place, now: Millis): void {
@@ -118,24 +119,23 @@ export class ActingCoordinator {
     hub.decisions.isRejectedByPeer = false;
   }
 
-  #leave(hub: Hub, { group, leadership }: Place, now: Millis, out: StepEffects): void {
+  #leave(hub: Hub, { group, leadership }: Place, ctx: StepContext): void {
     this.#place = null;
-    group.membership.leave(now, out);
-    hub.part(group, out);
+    group.membership.leave(ctx);
+    hub.part(group, ctx);
     hub.setGroups(hub.groups.filter((other) => other !== group));
-    hub.registry.guestsGone(now, out);
-    out.log("info", "stands_in_no_more", { group: leadership.group, for: leadership.parent, term: leadership.term });
-    this.#say(hub, hub.coordination.held(now), now, out);
+    hub.registry.guestsGone(ctx);
+    ctx.log("info", "stands_in_no_more", { group: leadership.group, for: leadership.parent, term: leadership.term });
+    this.#say(hub, hub.coordination.held(ctx.now), ctx);
   }
 
   /** In the own record; a stand-in only once it can do what it says. */
-  #say(hub: Hub, held: readonly Standing[], now: Millis, out: StepEffects): void {
+  #say(hub: Hub, held: readonly Standing[], ctx: StepContext): void {
     const leads = held.flatMap((standing) => leadershipOf(hub, standing) ?? []);
     const standing = (each: Leadership) => each.parent === hub.self.hubId || each.above === null;
     hub.registry.setLeads(
       leads.filter((each) => standing(each) || this.#place?.inService === true),
-      now,
-      out,
+      ctx,
     );
   }
 }

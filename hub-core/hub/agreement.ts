@@ -15,8 +15,8 @@ import {
 import type { HubConfig } from "../config/hub-config.ts";
 import {
   Consensus,
+  type ConsensusContext,
   type ConsensusMessage,
-  type ConsensusOutbox,
   type ConsensusRequest,
   type GroupRequest,
   GroupState,
@@ -35,7 +35,7 @@ import { GLOBAL_GROUP } from "../wire/log.ts";
 import type { StoredState } from "./contract.ts";
 import { malformed, maxOpen, RESERVED } from "./decisions/keys.ts";
 import { isRevocation } from "./decisions/revocations.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";
 import { asFarAsKnown } from "./requests/starting.ts";
@@ -96,66 +96,66 @@ export class Agreement {
     return this.#byGroup.get(group);
   }
 
-  start(now: Millis, out: StepEffects): void {
-    for (const consensus of this.all()) consensus.start(now, this.#outbox(consensus, out));
-    this.#tell(now, out);
+  start(ctx: StepContext): void {
+    for (const consensus of this.all()) consensus.start(this.#contextFor(consensus, ctx));
+    this.#tell(ctx);
   }
 
-  receive(from: HubId, message: ConsensusMessage, now: Millis, out: StepEffects): void {
+  receive(from: HubId, message: ConsensusMessage, ctx: StepContext): void {
     const consensus = this.of(message.group);
     const { identity, registry } = this.#o;
-    if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.mistaken(now);
-    consensus?.receive(from, message, now, this.#outbox(consensus, out));
-    this.#tell(now, out);
+    if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.mistaken(ctx.now);
+    consensus?.receive(from, message, this.#contextFor(consensus, ctx));
+    this.#tell(ctx);
   }
 
   /** As membership of `group` judges it now. */
-  judged(group: GroupId, hubId: HubId, alive: boolean, now: Millis, out: StepEffects): void {
+  judged(group: GroupId, hubId: HubId, alive: boolean, ctx: StepContext): void {
     const consensus = this.of(group);
     if (!consensus) return;
-    const outbox = this.#outbox(consensus, out);
-    consensus.doubt(hubId, !alive, now, outbox);
+    const groupContext = this.#contextFor(consensus, ctx);
+    consensus.doubt(hubId, !alive, groupContext);
     // It may be a new run, which knows no leader; and a quiet one would not say anything.
-    if (alive) consensus.met(hubId, now, outbox);
-    consensus.rosterChanged(now, outbox);
-    this.#tell(now, out);
+    if (alive) consensus.met(hubId, groupContext);
+    consensus.rosterChanged(groupContext);
+    this.#tell(ctx);
   }
 
   /** A hint, not a verdict: whoever depends on that hub asks. */
-  linkChanged(hubId: HubId, open: boolean, now: Millis, out: StepEffects): void {
+  linkChanged(hubId: HubId, open: boolean, ctx: StepContext): void {
     this.relay.forget(hubId);
     for (const consensus of this.all()) {
       const known = consensus.raft.state.leader === hubId || consensus.raft.leadership?.matchOf(hubId) !== undefined;
-      if (known) consensus.doubt(hubId, !open, now, this.#outbox(consensus, out));
+      if (known) consensus.doubt(hubId, !open, this.#contextFor(consensus, ctx));
     }
-    this.#tell(now, out);
+    this.#tell(ctx);
   }
 
-  catalogChanged(now: Millis, out: StepEffects): void {
-    for (const consensus of this.all()) consensus.rosterChanged(now, this.#outbox(consensus, out));
-    this.#tell(now, out);
+  catalogChanged(ctx: StepContext): void {
+    for (const consensus of this.all()) consensus.rosterChanged(this.#contextFor(consensus, ctx));
+    this.#tell(ctx);
   }
 
   /** A hub that drains leads nobody: its leadership goes to whoever has caught up. */
-  setDraining(draining: boolean, now: Millis, out: StepEffects): void {
+  setDraining(draining: boolean, ctx: StepContext): void {
     for (const consensus of this.all()) {
-      if (draining) consensus.handOver(now, this.#outbox(consensus, out));
+      if (draining) consensus.handOver(this.#contextFor(consensus, ctx));
       else consensus.mayLead();
     }
-    this.#tell(now, out);
+    this.#tell(ctx);
   }
 
   /** It drains as well, and who watches may go on at another hub. */
-  leaving(now: Millis, out: StepEffects): void {
-    this.setDraining(true, now, out);
-    for (const consensus of this.all()) consensus.dismissWatchers(now, this.#outbox(consensus, out));
+  leaving(ctx: StepContext): void {
+    this.setDraining(true, ctx);
+    for (const consensus of this.all()) consensus.dismissWatchers(this.#contextFor(consensus, ctx));
   }
 
-  tick(now: Millis, out: StepEffects): void {
+  tick(ctx: StepContext): void {
     for (const consensus of this.all()) {
-      if (consensus.nextDeadline() <= now) consensus.tick(now, this.#outbox(consensus, out));
+      if (consensus.nextDeadline() <= ctx.now) consensus.tick(this.#contextFor(consensus, ctx));
     }
-    this.#tell(now, out);
+    this.#tell(ctx);
   }
 
   nextDeadline(): Millis {
@@ -163,32 +163,32 @@ export class Agreement {
   }
 
   /** Answers `id` now or in a later step; `requested` ends those of one step. */
-  request(id: string, request: ConsensusRequest, now: Millis, out: StepEffects): void {
-    if (request.kind === "consensus-status") return out.reply(id, answered(this.status(now)));
+  request(id: string, request: ConsensusRequest, ctx: StepContext): void {
+    if (request.kind === "consensus-status") return ctx.reply(id, answered(this.status(ctx.now)));
     const misuse = reservedKey(request) ?? this.#unfounded(request);
-    if (misuse) return out.reply(id, misuse);
-    const tell = (reply: Reply): void => out.reply(id, this.#asFarAsKnown(request, reply));
+    if (misuse) return ctx.reply(id, misuse);
+    const tell = (reply: Reply): void => ctx.reply(id, this.#asFarAsKnown(request, reply));
     if (isOverview(request)) return tell(this.#overview(request));
     const consensus = this.#groupOf(request);
     if (!consensus) return tell(this.#elsewhere("group" in request ? request.group : undefined));
     const exclusion = consensus.group === GLOBAL_GROUP && isWrite(request) ? this.#o.exclusion() : null;
-    if (exclusion) return out.reply(id, exclusion);
-    const behind = request.kind === "state-advance" ? this.#behind(consensus.group, out) : [];
-    if (behind.length > 0) return out.reply(id, outdated(behind));
-    const outbox = this.#outbox(consensus, out);
-    const cautious: ConsensusOutbox = {
-      ...outbox,
-      reply: (each, reply) => outbox.reply(each, this.#asFarAsKnown(request, reply)),
+    if (exclusion) return ctx.reply(id, exclusion);
+    const behind = request.kind === "state-advance" ? this.#behind(consensus.group, ctx) : [];
+    if (behind.length > 0) return ctx.reply(id, outdated(behind));
+    const groupContext = this.#contextFor(consensus, ctx);
+    const cautious: ConsensusContext = {
+      ...groupContext,
+      reply: (each, reply) => groupContext.reply(each, this.#asFarAsKnown(request, reply)),
     };
-    consensus.request(id, request, now, isVouchedFor(request) ? outbox : cautious);
+    consensus.request(id, request, isVouchedFor(request) ? groupContext : cautious);
     this.#asked.add(consensus);
   }
 
-  requested(now: Millis, out: StepEffects): void {
+  requested(ctx: StepContext): void {
     if (this.#asked.size === 0) return;
-    for (const consensus of this.#asked) consensus.settle(now, this.#outbox(consensus, out));
+    for (const consensus of this.#asked) consensus.settle(this.#contextFor(consensus, ctx));
     this.#asked.clear();
-    this.#tell(now, out);
+    this.#tell(ctx);
   }
 
   status(now: Millis) {
@@ -251,22 +251,22 @@ export class Agreement {
     });
   }
 
-  #tell(now: Millis, out: StepEffects): void {
-    this.#publishLogs(now, out);
+  #tell(ctx: StepContext): void {
+    this.#publishLogs(ctx);
     for (const { group, led } of this.all()) {
       const told = this.#led.get(group);
       if (told?.leader === led?.leader && told?.term === led?.term) continue;
       this.#led.set(group, led);
-      this.#o.coordination.led(group, led, now, out);
+      this.#o.coordination.led(group, led, ctx);
     }
   }
 
   /** Others see in the hub's record of which groups it has the log. */
-  #publishLogs(now: Millis, out: StepEffects): void {
+  #publishLogs(ctx: StepContext): void {
     const news = this.all().map((consensus) => consensus.takeLineageNews());
     if (!news.includes(true)) return;
     const logs = this.all().flatMap(({ group, lineage }) => (lineage === 0 ? [] : [{ group, lineage }]));
-    this.#o.registry.selfRecords.setLogs(logs, now, out);
+    this.#o.registry.selfRecords.setLogs(logs, ctx);
   }
 
   /** Only members of the global group know all that it decides about. */
@@ -304,10 +304,10 @@ export class Agreement {
   }
 
   /** Hubs of the group that could not read an entry of protocol version 3. */
-  #behind(group: GroupId, out: StepEffects): HubId[] {
+  #behind(group: GroupId, ctx: StepContext): HubId[] {
     const { catalog } = this.#o.registry;
     // A record that came by way of an older hub says that its origin is as old.
-    const versionOf = (hubId: HubId) => out.versionOf(hubId) ?? catalog.hub(hubId)?.record?.protocol ?? 2;
+    const versionOf = (hubId: HubId) => ctx.versionOf(hubId) ?? catalog.hub(hubId)?.record?.protocol ?? 2;
     const members =
       this.#o
         .groups()
@@ -345,18 +345,19 @@ export class Agreement {
     return { ok: false, problem: { ...problem, extra: { ...problem.extra, synced: false } } };
   }
 
-  #outbox(consensus: Consensus, out: StepEffects): ConsensusOutbox {
+  #contextFor(consensus: Consensus, ctx: StepContext): ConsensusContext {
     const { group } = consensus;
     return {
-      send: (to, message) => this.relay.send(group, to, message, out),
-      connected: (to) => out.connected(to),
-      dial: (to) => out.dial(to),
-      persist: (write) => out.persist(write),
-      check: (check) => out.check(check),
-      notify: (notice) => out.notify(notice),
-      log: out.log.bind(out),
-      reply: (id, reply) => out.reply(id, consensus.hasKnownLeader ? reply : this.#asNewcomer(reply)),
-      trace: out.trace,
+      now: ctx.now,
+      send: (to, message) => this.relay.send(group, to, message, ctx),
+      connected: (to) => ctx.connected(to),
+      dial: (to) => ctx.dial(to),
+      persist: (write) => ctx.persist(write),
+      check: (check) => ctx.check(check),
+      notify: (notice) => ctx.notify(notice),
+      log: ctx.log.bind(ctx),
+      reply: (id, reply) => ctx.reply(id, consensus.hasKnownLeader ? reply : this.#asNewcomer(reply)),
+      trace: ctx.trace,
     };
   }
 }

@@ -7,7 +7,7 @@
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { isGone } from "../wire/catalog.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
 /** By then the first peer has told of hubs that the federation file does not name. */
@@ -41,11 +41,11 @@ export class CatchUp {
     return this.#isDone ? Number.POSITIVE_INFINITY : this.#nextAt;
   }
 
-  tick(hub: Hub, now: Millis, out: StepEffects): void {
-    if (this.done(hub, now)) return;
-    this.#nextAt = now + this.#pauseMs;
+  tick(hub: Hub, ctx: StepContext): void {
+    if (this.done(hub, ctx.now)) return;
+    this.#nextAt = ctx.now + this.#pauseMs;
     this.#pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * this.#pauseMs);
-    if (this.#completeSince === null) for (const { gossip } of hub.groups) gossip.compare(out);
+    if (this.#completeSince === null) for (const { gossip } of hub.groups) gossip.compare(ctx);
   }
 
   #isComplete(hub: Hub, now: Millis): boolean {

@@ -9,7 +9,7 @@ import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import { isConsensusRequest, isWrite } from "../consensus/index.ts";
 import type { HubEvent } from "./contract.ts";
 import { hasHandedOver, missedBy } from "./draining.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 import { answerNow } from "./requests/answer.ts";
 import type { Request } from "./requests/requests.ts";
@@ -62,20 +62,20 @@ export class Departure {
   }
 
   /** Asked again, it says how far it has come; a shorter time counts, a longer one does not. */
-  begin(hub: Hub, shutdown: Shutdown, now: Millis, out: StepEffects): Reply<Departing | Departed> {
+  begin(hub: Hub, shutdown: Shutdown, ctx: StepContext): Reply<Departing | Departed> {
     const { withinMs = FINISH_WITHIN_MS, keepsDrain = false } = shutdown;
     if (this.#departed) return answered(this.#departed, 202);
-    this.#deadline = Math.min(this.#deadline, now + withinMs);
+    this.#deadline = Math.min(this.#deadline, ctx.now + withinMs);
     if (this.#state === "running") {
       this.#state = "finishing";
       // First, because the record of a hub that is leaving is not stored.
-      if (!keepsDrain) hub.registry.selfRecords.setDraining(false, now, out);
-      hub.registry.setDraining("leaving", now, out);
-      hub.agreement.leaving(now, out);
-      hub.waits.dismiss(now, out);
-      out.log("info", "hub_leaving", { within_ms: withinMs, ...logged(unfinished(hub)) });
+      if (!keepsDrain) hub.registry.selfRecords.setDraining(false, ctx);
+      hub.registry.setDraining("leaving", ctx);
+      hub.agreement.leaving(ctx);
+      hub.waits.dismiss(ctx);
+      ctx.log("info", "hub_leaving", { within_ms: withinMs, ...logged(unfinished(hub)) });
     }
-    this.review(hub, now, out);
+    this.review(hub, ctx);
     if (this.#departed) return answered(this.#departed, 202);
     const leavesBy = new Date(this.#deadline).toISOString();
     return answered({ hub_id: hub.self.hubId, state: "finishing", leaves_by: leavesBy, ...unfinished(hub) }, 202);
@@ -86,32 +86,32 @@ export class Departure {
   }
 
   /** After everything else in a step: goes once nothing keeps it, or its time is up. */
-  review(hub: Hub, now: Millis, out: StepEffects): void {
+  review(hub: Hub, ctx: StepContext): void {
     if (this.#state !== "finishing") return;
     const rest = unfinished(hub);
     const isDone = rest.requests === 0 && hasHandedOver(hub);
-    if (!isDone && now < this.#deadline) return;
+    if (!isDone && ctx.now < this.#deadline) return;
     this.#state = "leaving";
-    for (const { membership } of hub.groups) membership.leave(now, out);
+    for (const { membership } of hub.groups) membership.leave(ctx);
     this.#departed = {
       hub_id: hub.self.hubId,
       state: "left",
       incarnation: hub.incarnation,
-      left_at: new Date(now).toISOString(),
+      left_at: new Date(ctx.now).toISOString(),
       told: hub.links.greeted().map(({ peer }) => peer),
       ...rest,
     };
     const { incarnation, told } = this.#departed;
     const about = { incarnation, told: told.length, ...logged(rest) };
-    if (isDone) out.log("info", "hub_left", about);
-    else out.log("warn", "hub_left_unfinished", about);
+    if (isDone) ctx.log("info", "hub_left", about);
+    else ctx.log("warn", "hub_left_unfinished", about);
   }
 
   /** The last of the protocols in this run: what the links report now concerns nobody any more. */
-  complete(hub: Hub, now: Millis, out: StepEffects): void {
+  complete(hub: Hub, ctx: StepContext): void {
     // Who had it leave is told as well.
-    for (const { gossip } of hub.groups) gossip.tick(now, out);
-    hub.links.closeAll(now, [], out);
+    for (const { gossip } of hub.groups) gossip.tick(ctx);
+    hub.links.closeAll([], ctx);
     this.#state = "left";
   }
 
@@ -122,21 +122,21 @@ export class Departure {
   }
 
   /** Everything that comes after the leave. */
-  after(hub: Hub, event: HubEvent, now: Millis, out: StepEffects): StepEffects {
-    if (event.kind === "link-opened") out.closeLink(event.link, GOING_AWAY, "this hub has left");
-    if (event.kind !== "requests") return out;
-    for (const { id, request } of event.asked) out.reply(id, this.#answer(hub, request, now, out));
-    return out;
+  after(hub: Hub, event: HubEvent, ctx: StepContext): StepContext {
+    if (event.kind === "link-opened") ctx.closeLink(event.link, GOING_AWAY, "this hub has left");
+    if (event.kind !== "requests") return ctx;
+    for (const { id, request } of event.asked) ctx.reply(id, this.#answer(hub, request, ctx));
+    return ctx;
   }
 
-  #answer(hub: Hub, request: Request, now: Millis, out: StepEffects): Reply {
+  #answer(hub: Hub, request: Request, ctx: StepContext): Reply {
     switch (request.kind) {
       case "health":
       case "status":
       case "metrics":
       case "locate":
       case "shutdown":
-        return answerNow(hub, request, now, out);
+        return answerNow(hub, request, ctx);
       default:
         return refusedBy(hub, "has left the federation and answers for nothing until it is started again");
     }

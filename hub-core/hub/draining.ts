@@ -3,8 +3,8 @@
  * with the hub's own record, so that it lasts until the hub is undrained or shut down.
  */
 import { answered, type Reply } from "../common/problem.ts";
-import type { GroupId, HubId, Millis } from "../common/types.ts";
-import type { StepEffects } from "./effects.ts";
+import type { GroupId, HubId } from "../common/types.ts";
+import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
 export interface DrainAnswer {
@@ -21,17 +21,17 @@ export interface DrainAnswer {
 }
 
 /** Asked again, it says how far it has come. */
-export function setDraining(hub: Hub, draining: boolean, now: Millis, out: StepEffects): Reply<DrainAnswer> {
+export function setDraining(hub: Hub, draining: boolean, ctx: StepContext): Reply<DrainAnswer> {
   if (hub.registry.draining !== draining) {
-    hub.registry.setDraining(draining, now, out);
-    out.notify({ kind: "draining-changed", draining });
-    out.log("info", draining ? "hub_draining" : "hub_undrained", { clusters: hub.registry.clustersOwned });
+    hub.registry.setDraining(draining, ctx);
+    ctx.notify({ kind: "draining-changed", draining });
+    ctx.log("info", draining ? "hub_draining" : "hub_undrained", { clusters: hub.registry.clustersOwned });
   }
   return answered({
     hub_id: hub.self.hubId,
     draining,
     clusters: hub.registry.clustersOwned,
-    coordinates: hub.coordination.held(now).map(({ group }) => group),
+    coordinates: hub.coordination.held(ctx.now).map(({ group }) => group),
     groups: draining ? missedBy(hub) : [],
     handed_over: draining && hasHandedOver(hub),
   });

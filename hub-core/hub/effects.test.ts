@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
 import type { Links } from "../links/links.ts";
-import { StepEffects } from "./effects.ts";
+import { StepContext } from "./effects.ts";
 
 test("all that a step writes is one transaction, before anything else; a step that writes nothing is none", () => {
   const metrics = new Metrics();
-  const step = () => new StepEffects({} as Links, metrics, 0);
+  const step = () => new StepContext({} as Links, metrics, 0);
   const writing = step();
   writing.log("info", "hub_draining");
   for (const key of ["a", "b"]) writing.persist({ table: "record", key, bytes: null });

@@ -1,24 +1,24 @@
 /** Gathers what one step wants done and puts it in the order that the contract promises. */
 import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
 import type { Metrics } from "../common/metrics.ts";
-import type { Check, Notice, Outbox, StoredWrite } from "../common/outbox.ts";
+import type { Check, Context, Notice, StoredWrite } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import { traceOf } from "../common/trace.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
-import type { LinkOutbox } from "../links/link-types.ts";
+import type { LinkContext } from "../links/link-types.ts";
 import type { Links } from "../links/links.ts";
 import type { Message } from "../wire/messages.ts";
 import type { AuditTrail } from "./audit/trail.ts";
 import type { Effect, LinkId, TimerName } from "./contract.ts";
 import type { Caller } from "./requests/requests.ts";
 
-export class StepEffects implements Outbox, LinkOutbox {
+export class StepContext implements Context, LinkContext {
+  readonly now: Millis;
   readonly notices: Notice[] = [];
   readonly #persists: Effect[] = [];
   readonly #rest: Effect[] = [];
   readonly #links: Links;
   readonly #metrics: Metrics;
-  readonly #now: Millis;
   readonly #audit: AuditTrail | null;
   #caller: Caller | null = null;
   #about: LogFields = {};
@@ -26,7 +26,7 @@ export class StepEffects implements Outbox, LinkOutbox {
   constructor(links: Links, metrics: Metrics, now: Millis, audit: AuditTrail | null = null) {
     this.#links = links;
     this.#metrics = metrics;
-    this.#now = now;
+    this.now = now;
     this.#audit = audit;
   }
 
@@ -41,7 +41,7 @@ export class StepEffects implements Outbox, LinkOutbox {
   // ── Outbox, for the machines ───────────────────────────────────────────────────────────────────────────────────────
 
   send(to: HubId, message: Message): boolean {
-    const queued = this.#links.queue(to, message, this.#now);
+    const queued = this.#links.queue(to, message, this.now);
     if (!queued) this.#metrics.count("federation_messages_unsent_total", 1, { kind: message.kind });
     return queued;
   }
@@ -52,7 +52,7 @@ export class StepEffects implements Outbox, LinkOutbox {
 
   /** There is a link to it, and nothing is heard on it though something was asked. */
   silent(to: HubId): boolean {
-    return this.#links.silent(to, this.#now);
+    return this.#links.silent(to, this.now);
   }
 
   /** The protocol version that the link to it speaks; null without one. */
@@ -61,7 +61,7 @@ export class StepEffects implements Outbox, LinkOutbox {
   }
 
   dial(to: HubId): boolean {
-    return this.#links.request(to, this.#now, this);
+    return this.#links.request(to, this);
   }
 
   persist(write: StoredWrite): void {
@@ -108,7 +108,7 @@ export class StepEffects implements Outbox, LinkOutbox {
   // ── For the Hub ────────────────────────────────────────────────────────────────────────────────────────────────────
 
   reply(id: string, reply: Reply): void {
-    this.#audit?.answered(id, reply, this.#now, this);
+    this.#audit?.answered(id, reply, this);
     this.#rest.push({ kind: "reply", id, reply });
   }
 

@@ -1,7 +1,7 @@
 /** Eventual state within its hub: it writes into the hub's log, and its requests are done once for each Idempotency-Key. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
-import type { HubIdentity, Millis } from "../common/types.ts";
+import type { HubIdentity } from "../common/types.ts";
 import { EventualState, type StateRequest } from "../state/index.ts";
 import type { Hub } from "./hub.ts";
 
@@ -23,14 +23,12 @@ export function openEventual(hub: Hub, replica: number, expected: readonly HubId
   });
 }
 
-export function answerState(hub: Hub, request: StateRequest, now: Millis, out: Outbox): Reply {
+export function answerState(hub: Hub, request: StateRequest, ctx: Context): Reply {
   switch (request.kind) {
     case "state-eventual-put":
     case "state-eventual-delete":
-      return (
-        hub.decisions.exclusion() ?? hub.registry.once(request, () => hub.eventual.request(request, now, out), now, out)
-      );
+      return hub.decisions.exclusion() ?? hub.registry.once(request, () => hub.eventual.request(request, ctx), ctx);
     default:
-      return hub.eventual.request(request, now, out);
+      return hub.eventual.request(request, ctx);
   }
 }

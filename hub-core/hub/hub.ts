@@ -29,7 +29,7 @@ import { Decisions } from "./decisions/decisions.ts";
 import { followDecisions } from "./decisions/enforce.ts";
 import { Departure } from "./departure.ts";
 import { Directory } from "./directory.ts";
-import { StepEffects } from "./effects.ts";
+import { StepContext } from "./effects.ts";
 import { type EventualState, openEventual } from "./eventual.ts";
 import { type Group, type GroupParts, openGroups, wantedLinks } from "./group.ts";
 import { GroupLookup } from "./group-lookup.ts";
@@ -63,7 +63,7 @@ export class Hub {
   readonly router: Router;
   readonly soundings: Soundings;
   readonly mirror: MirrorSource;
-  readonly waits: MirrorWaits<StepEffects>;
+  readonly waits: MirrorWaits<StepContext>;
   readonly decided: DecisionLog;
   readonly tests: TestMessages;
   readonly agreement: Agreement;
@@ -204,24 +204,24 @@ export class Hub {
   step(event: HubEvent, now: Millis): Effect[] {
     this.#now = Math.max(this.#now, now);
     if (event.kind === "timer" && !this.#wake.accept(event.token)) return [];
-    const out = new StepEffects(this.links, this.metrics, this.#now, this.audit);
-    if (this.departure.state === "left") return this.departure.after(this, event, this.#now, out).finish();
-    this.#identity.attach(out);
-    this.#handle(event, out);
-    this.#settle(out);
-    if (this.departure.state !== "leaving") this.#runDue(out);
-    this.departure.review(this, this.#now, out);
+    const ctx = new StepContext(this.links, this.metrics, this.#now, this.audit);
+    if (this.departure.state === "left") return this.departure.after(this, event, ctx).finish();
+    this.#identity.attach(ctx);
+    this.#handle(event, ctx);
+    this.#settle(ctx);
+    if (this.departure.state !== "leaving") this.#runDue(ctx);
+    this.departure.review(this, ctx);
     if (this.departure.state === "leaving") {
-      this.audit.tick(this.#now, out);
-      this.#settle(out);
-      this.departure.complete(this, this.#now, out);
+      this.audit.tick(ctx);
+      this.#settle(ctx);
+      this.departure.complete(this, ctx);
     } else {
-      this.links.flush(out);
-      this.keptCounts.tick(this.#now, out);
-      this.#arm(out);
+      this.links.flush(ctx);
+      this.keptCounts.tick(ctx);
+      this.#arm(ctx);
     }
     this.#identity.attach(null);
-    return out.finish();
+    return ctx.finish();
   }
 
   get groups(): readonly Group[] {
@@ -233,15 +233,15 @@ export class Hub {
     this.#overlayStale = true;
   }
 
-  partFrom(which: (hub: HubIdentity) => boolean, out: StepEffects): void {
+  partFrom(which: (hub: HubIdentity) => boolean, ctx: StepContext): void {
     const isMeant = (hub: HubIdentity | undefined): boolean => hub !== undefined && which(hub);
     const peers = this.links.greeted().flatMap(({ peer }) => (isMeant(this.find(peer)) ? [peer] : []));
-    if (peers.length > 0) this.links.part(new Set(peers), this.#now, this.#linkEvents, out);
+    if (peers.length > 0) this.links.part(new Set(peers), this.#linkEvents, ctx);
   }
 
   /** Says goodbye to everyone of a group that this hub is in no more. */
-  part(group: Group, out: StepEffects): void {
-    this.links.part(this.groupLookup.linkedIn(group), this.#now, this.#linkEvents, out);
+  part(group: Group, ctx: StepContext): void {
+    this.links.part(this.groupLookup.linkedIn(group), this.#linkEvents, ctx);
   }
 
   groupFor(hub: HubIdentity): Group | undefined {
@@ -265,133 +265,133 @@ export class Hub {
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #handle(event: HubEvent, out: StepEffects): void {
+  #handle(event: HubEvent, ctx: StepContext): void {
     const now = this.#now;
     switch (event.kind) {
       case "start":
         this.links.dials.keep(event.kept ?? [], now);
-        return this.#start(out);
+        return this.#start(ctx);
       case "link-opened":
-        return this.links.opened(event, now, out);
+        return this.links.opened(event, ctx);
       case "link-closed":
         return this.links.closed(event.link, now, this.#linkEvents);
       case "dial-failed":
         return this.links.dialFailed(event.peer, event.reason, now, this.#linkEvents);
       case "frame":
-        return this.links.received(event.link, event.bytes, now, this.#linkEvents, out);
+        return this.links.received(event.link, event.bytes, this.#linkEvents, ctx);
       case "timer":
         return;
       case "checked":
-        return checked(this, event, now, out);
+        return checked(this, event, ctx);
       case "introduce":
-        return introduce(this, event.hubs, now, out);
+        return introduce(this, event.hubs, ctx);
       case "storage":
         this.storage.shortage = event.shortage;
         return;
       case "requests":
-        return answer(this, event.asked, now, out);
+        return answer(this, event.asked, ctx);
       default:
         return unreachable(event);
     }
   }
 
-  #start(out: StepEffects): void {
+  #start(ctx: StepContext): void {
     this.#identity.persist();
-    if (this.crashed) this.keptCounts.keep(this.#now, out);
-    this.registry.start(this.#now, out);
+    if (this.crashed) this.keptCounts.keep(ctx);
+    this.registry.start(ctx);
     const known = this.#directory.all();
     for (const group of this.groups) {
       const theirs = known.filter((hub) => this.groupFor(hub) === group);
-      group.membership.start(theirs, this.#now, out);
+      group.membership.start(theirs, ctx);
     }
-    this.agreement.start(this.#now, out);
-    if (this.registry.draining) this.agreement.setDraining(true, this.#now, out);
-    out.log("info", "hub_started", { incarnation: this.#identity.incarnation, known_hubs: known.length });
+    this.agreement.start(ctx);
+    if (this.registry.draining) this.agreement.setDraining(true, ctx);
+    ctx.log("info", "hub_started", { incarnation: this.#identity.incarnation, known_hubs: known.length });
   }
 
   /**
    * What has come due, by the clock or by this very event: a fresh rumor is due at once, and waiting for a timer would
    * cost each hop a turn of the runner. What falls due again within the step waits for the timer.
    */
-  #runDue(out: StepEffects): void {
+  #runDue(ctx: StepContext): void {
     const now = this.#now;
     for (const { membership, gossip } of this.groups) {
-      if (membership.nextDeadline() <= now) membership.tick(now, out);
-      if (gossip.nextDeadline() <= now) gossip.tick(now, out);
+      if (membership.nextDeadline() <= now) membership.tick(ctx);
+      if (gossip.nextDeadline() <= now) gossip.tick(ctx);
     }
-    for (const machine of this.#machines()) if (machine.nextDeadline() <= now) machine.tick(now, out);
-    if (this.#linkMonitor.nextDeadline() <= now) this.#linkMonitor.tick(this, now, out);
-    if (this.catchUp.nextDeadline() <= now) this.catchUp.tick(this, now, out);
-    this.#cleanup.tick(this, now, out);
-    this.actingCoordinator.tick(this, now, out);
-    followDecisions(this, now, out);
-    this.#settle(out);
-    if (this.links.nextDeadline() <= now) this.links.tick(now, this.#linkEvents, out);
-    this.#settle(out);
-    for (const { gossip } of this.groups) if (gossip.nextDeadline() <= now) gossip.tick(now, out);
+    for (const machine of this.#machines()) if (machine.nextDeadline() <= now) machine.tick(ctx);
+    if (this.#linkMonitor.nextDeadline() <= now) this.#linkMonitor.tick(this, ctx);
+    if (this.catchUp.nextDeadline() <= now) this.catchUp.tick(this, ctx);
+    this.#cleanup.tick(this, ctx);
+    this.actingCoordinator.tick(this, ctx);
+    followDecisions(this, ctx);
+    this.#settle(ctx);
+    if (this.links.nextDeadline() <= now) this.links.tick(this.#linkEvents, ctx);
+    this.#settle(ctx);
+    for (const { gossip } of this.groups) if (gossip.nextDeadline() <= now) gossip.tick(ctx);
   }
 
   // ── What follows from an event ─────────────────────────────────────────────────────────────────────────────────────
 
-  #settle(out: StepEffects): void {
+  #settle(ctx: StepContext): void {
     for (let handled = 0; ; handled++) {
       invariant(handled < MAX_NOTICES_PER_STEP, "a step ends");
       const event = this.#linkEvents.shift();
       if (event) {
-        handleLinkEvent(this, event, this.#now, out);
+        handleLinkEvent(this, event, ctx);
         continue;
       }
-      const notice = out.notices.shift();
+      const notice = ctx.notices.shift();
       if (notice) {
-        this.#handleNotice(notice, out);
+        this.#handleNotice(notice, ctx);
         continue;
       }
       // A frame of many records is one change of the catalog.
       if (this.#catalogStale) {
         this.#catalogStale = false;
-        this.registry.rumorsApplied(this.#now, out);
-        this.agreement.catalogChanged(this.#now, out);
+        this.registry.rumorsApplied(ctx);
+        this.agreement.catalogChanged(ctx);
         continue;
       }
       if (!this.#overlayStale) return;
       this.#overlayStale = false;
-      this.#updateWantedLinks(out);
+      this.#updateWantedLinks(ctx);
     }
   }
 
-  #handleNotice(notice: Notice, out: StepEffects): void {
+  #handleNotice(notice: Notice, ctx: StepContext): void {
     const now = this.#now;
     switch (notice.kind) {
       case "member-changed":
         this.#overlayStale = true;
         if (this.departure.state !== "leaving")
-          this.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", now, out);
-        return this.registry.memberChanged(notice, now, out);
+          this.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", ctx);
+        return this.registry.memberChanged(notice, ctx);
       case "coordinator-changed":
-        return this.actingCoordinator.review(this, now, out);
+        return this.actingCoordinator.review(this, ctx);
       case "draining-changed":
-        return this.agreement.setDraining(notice.draining, now, out);
+        return this.agreement.setDraining(notice.draining, ctx);
       case "clone-detected":
         this.#clonedAt = now;
         this.metrics.count("federation_clones_detected_total");
         return;
       case "rumor-applied":
         if (notice.from !== null) this.#catalogStale = true;
-        return passOn(this, notice, now, out);
+        return passOn(this, notice, ctx);
       default:
         return unreachable(notice);
     }
   }
 
-  #updateWantedLinks(out: StepEffects): void {
+  #updateWantedLinks(ctx: StepContext): void {
     if (this.departure.state === "leaving") return;
     this.links.want(wantedLinks(this.groups, this.config.network.maxConnections), this.#now);
-    this.links.tick(this.#now, this.#linkEvents, out);
+    this.links.tick(this.#linkEvents, ctx);
   }
 
   // ── Links, identity, timers ────────────────────────────────────────────────────────────────────────────────────────
 
-  #arm(out: StepEffects): void {
+  #arm(ctx: StepContext): void {
     let next = Math.min(
       this.links.nextDeadline(),
       this.actingCoordinator.nextDeadline(this, this.#now),
@@ -403,7 +403,7 @@ export class Hub {
     for (const { membership, gossip } of this.groups) {
       next = Math.min(next, membership.nextDeadline(), gossip.nextDeadline());
     }
-    this.#wake.arm(next, out);
+    this.#wake.arm(next, ctx);
   }
 
   /** Those that are not a group's, in the order of their turns. */

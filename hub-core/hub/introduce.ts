@@ -1,13 +1,13 @@
 /** Someone outside the protocols knows where other hubs are. */
-import type { HubIdentity, Millis } from "../common/types.ts";
-import type { StepEffects } from "./effects.ts";
+import type { HubIdentity } from "../common/types.ts";
+import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
-export function introduce(hub: Hub, others: readonly HubIdentity[], now: Millis, out: StepEffects): void {
+export function introduce(hub: Hub, others: readonly HubIdentity[], ctx: StepContext): void {
   for (const other of others) {
     if (other.hubId === hub.self.hubId) continue;
-    if (other.tier === "global" && hub.self.tier === "global") hub.otherGlobal = { hubId: other.hubId, at: now };
+    if (other.tier === "global" && hub.self.tier === "global") hub.otherGlobal = { hubId: other.hubId, at: ctx.now };
     hub.remember(other);
-    hub.groupFor(other)?.membership.introduce(other, now, out);
+    hub.groupFor(other)?.membership.introduce(other, ctx);
   }
 }

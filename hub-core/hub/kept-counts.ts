@@ -3,7 +3,7 @@
  * monitoring system a counter that falls has begun anew, and all of it counts again. What nobody asks for is stored now and then.
  */
 import type { Metrics } from "../common/metrics.ts";
-import { KEEP_COUNTS_EVERY_MS, type Outbox, type StoredCounts } from "../common/outbox.ts";
+import { type Context, KEEP_COUNTS_EVERY_MS, type StoredCounts } from "../common/outbox.ts";
 import type { Millis } from "../common/types.ts";
 
 export class KeptCounts {
@@ -17,12 +17,12 @@ export class KeptCounts {
   }
 
   /** With a step that happens anyway: nobody is woken for it. */
-  tick(now: Millis, out: Outbox): void {
-    if (now - this.#keptAt >= KEEP_COUNTS_EVERY_MS) this.keep(now, out);
+  tick(ctx: Context): void {
+    if (ctx.now - this.#keptAt >= KEEP_COUNTS_EVERY_MS) this.keep(ctx);
   }
 
-  keep(now: Millis, out: Outbox): void {
-    this.#keptAt = now;
-    out.persist({ table: "counts", value: { at: now, counts: this.#metrics.counts() } });
+  keep(ctx: Context): void {
+    this.#keptAt = ctx.now;
+    ctx.persist({ table: "counts", value: { at: ctx.now, counts: this.#metrics.counts() } });
   }
 }

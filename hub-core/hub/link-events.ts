@@ -1,52 +1,52 @@
 /** What the links report, told to those whom it concerns. */
-import { type Millis, unreachable } from "../common/types.ts";
+import { unreachable } from "../common/types.ts";
 import type { LinkEvent } from "../links/link-types.ts";
 import { clearPeerRejection, notePeerRejection } from "./decisions/enforce.ts";
 import { deliver } from "./deliver.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
-export function handleLinkEvent(hub: Hub, event: LinkEvent, now: Millis, out: StepEffects): void {
+export function handleLinkEvent(hub: Hub, event: LinkEvent, ctx: StepContext): void {
   const { groupLookup } = hub;
   switch (event.kind) {
     case "up":
-      return linkUp(hub, event, now, out);
+      return linkUp(hub, event, ctx);
     case "down": {
       const group = groupLookup.groupOfPeer(event.peer);
       groupLookup.unlinked(event.peer);
-      group?.gossip.peerDown(event.peer, now, out);
-      hub.tests.peerDown(event.peer, now);
-      hub.agreement.linkChanged(event.peer, false, now, out);
-      group?.membership.linkClosed(event.peer, event.expected, now, out);
+      group?.gossip.peerDown(event.peer, ctx);
+      hub.tests.peerDown(event.peer, ctx.now);
+      hub.agreement.linkChanged(event.peer, false, ctx);
+      group?.membership.linkClosed(event.peer, event.expected, ctx);
       return;
     }
     case "dial-failed": {
-      groupLookup.groupOfPeer(event.peer)?.membership.dialFailed(event.peer, event.reason, now, out);
-      return hub.registry.visited(event.peer, false, now, out);
+      groupLookup.groupOfPeer(event.peer)?.membership.dialFailed(event.peer, event.reason, ctx);
+      return hub.registry.visited(event.peer, false, ctx);
     }
     case "refused":
       if (event.reason === "not-in-group") return notePeerRejection(hub, event.peer);
-      return groupLookup.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, now);
+      return groupLookup.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, ctx.now);
     case "answered": {
-      groupLookup.groupFor(event.hub)?.membership.heard(event.hub.hubId, now, out);
-      return hub.registry.visited(event.hub.hubId, true, now, out);
+      groupLookup.groupFor(event.hub)?.membership.heard(event.hub.hubId, ctx);
+      return hub.registry.visited(event.hub.hubId, true, ctx);
     }
     case "message":
       clearPeerRejection(hub, event.from);
-      return deliver(hub, groupLookup.groupOfPeer(event.from), event, now, out);
+      return deliver(hub, groupLookup.groupOfPeer(event.from), event, ctx);
     default:
       return unreachable(event);
   }
 }
 
-function linkUp(hub: Hub, event: Extract<LinkEvent, { kind: "up" }>, now: Millis, out: StepEffects): void {
+function linkUp(hub: Hub, event: Extract<LinkEvent, { kind: "up" }>, ctx: StepContext): void {
   const { hubId, region } = event.hub;
   hub.remember(event.hub);
   const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
-  group?.membership.linkOpened(event, now, out);
-  group?.gossip.peerUp({ hubId, region, rttMs: null }, now, out);
+  group?.membership.linkOpened(event, ctx);
+  group?.gossip.peerUp({ hubId, region, rttMs: null }, ctx);
   if (!group) return;
   hub.groupLookup.linked(hubId, group);
   hub.tests.peerUp(hubId);
-  hub.agreement.linkChanged(hubId, true, now, out);
+  hub.agreement.linkChanged(hubId, true, ctx);
 }

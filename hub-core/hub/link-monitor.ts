@@ -4,7 +4,7 @@ import type { Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import { LinkLoad, measureEvery } from "../links/link-load.ts";
 import { cutOffSince } from "./cut-off.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
 /** Past its time by this much, it is the look of a hub that was paused. */
@@ -24,11 +24,12 @@ export class LinkMonitor {
     return this.#nextAt;
   }
 
-  tick(hub: Hub, now: Millis, out: StepEffects): void {
+  tick(hub: Hub, ctx: StepContext): void {
+    const { now } = ctx;
     const { membership, gossip } = hub.config;
     const since = cutOffSince(hub.groups, membership, now);
     // Late, this hub was not listening: what has come meanwhile is still to be read.
-    if (now - this.#nextAt <= LATE_MS) hub.registry.selfRecords.setCutOff(since, now, out);
+    if (now - this.#nextAt <= LATE_MS) hub.registry.selfRecords.setCutOff(since, ctx);
     // That it hears again is news at once.
     this.#nextAt = this.#beat.from(now + (since === null ? measureEvery(membership) : membership.probeIntervalMs));
     const quality = (peer: string) => hub.groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer);
@@ -37,18 +38,18 @@ export class LinkMonitor {
       const other = hub.find(peer);
       if (other) hub.groupFor(other)?.gossip.peerUpdated({ hubId: peer, region: other.region, rttMs });
     }
-    hub.registry.selfRecords.setLinks(measured, now, out);
-    excuseFormer(hub, now, out);
+    hub.registry.selfRecords.setLinks(measured, ctx);
+    excuseFormer(hub, ctx);
   }
 }
 
 /** Those who failed while they stood in for another, and say now that they do no more, are not looked for in that group. */
-function excuseFormer({ groups, registry }: Hub, now: Millis, out: StepEffects): void {
+function excuseFormer({ groups, registry }: Hub, ctx: StepContext): void {
   for (const { membership } of groups) {
     for (const { identity, state, standsIn } of membership.members()) {
       if (state !== "failed" || !standsIn) continue;
       const leads = registry.catalog.hub(identity.hubId)?.record?.leads ?? [];
-      if (!leads.some(({ parent }) => parent === standsIn.parent)) membership.excuse(identity.hubId, now, out);
+      if (!leads.some(({ parent }) => parent === standsIn.parent)) membership.excuse(identity.hubId, ctx);
     }
   }
 }

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { Metrics } from "../common/metrics.ts";
 import type { Links } from "../links/links.ts";
-import { StepEffects } from "./effects.ts";
+import { StepContext } from "./effects.ts";
 import { Wake } from "./wake.ts";
 
 /** When the timer is set to, after the wake was armed for each deadline in turn; null where it was left as it was. */
 function settings(wake: Wake, deadlines: readonly number[]): (number | null)[] {
   return deadlines.map((deadline) => {
     // No link is used by what sets a timer.
-    const out = new StepEffects({} as Links, new Metrics(), 0);
+    const out = new StepContext({} as Links, new Metrics(), 0);
     wake.arm(deadline, out);
     const [effect] = out.finish();
     return effect?.kind === "set-timer" ? effect.at : null;

@@ -1,5 +1,5 @@
 import type { DurationMs, Millis } from "../common/types.ts";
-import type { StepEffects } from "./effects.ts";
+import type { StepContext } from "./effects.ts";
 
 /**
  * A deadline that moved later by less than this costs one early, harmless tick: re-arming at every step would cost more.
@@ -13,7 +13,7 @@ export class Wake {
   #armed: { readonly at: Millis; readonly token: number } | null = null;
   #token = 0;
 
-  arm(next: Millis, out: StepEffects): void {
+  arm(next: Millis, out: StepContext): void {
     if (!Number.isFinite(next) || (this.#armed && this.#suits(this.#armed.at, next))) return;
     this.#token += 1;
     this.#armed = { at: next, token: this.#token };

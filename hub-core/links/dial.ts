@@ -1,10 +1,11 @@
 /** One dial, if there is a place for it and an address to go to. */
-import type { HubId, Millis } from "../common/types.ts";
+import type { HubId } from "../common/types.ts";
 import type { Dials } from "./dials.ts";
-import type { LinkOutbox, LinksOptions } from "./link-types.ts";
+import type { LinkContext, LinksOptions } from "./link-types.ts";
 
 /** False when no dial is under way for it after this. */
-export function dial(dials: Dials, o: LinksOptions, peer: HubId, now: Millis, out: LinkOutbox): boolean {
+export function dial(dials: Dials, o: LinksOptions, peer: HubId, ctx: LinkContext): boolean {
+  const { now } = ctx;
   if (peer === o.self.hubId) return false;
   const underWay = dials.underWay(peer);
   if (underWay && !dials.mayRepeat(peer, now)) return true;
@@ -21,6 +22,6 @@ export function dial(dials: Dials, o: LinksOptions, peer: HubId, now: Millis, ou
   }
   dials.begin(peer, o.dialTimeoutMs, now);
   o.metrics.count("federation_link_dials_total");
-  out.openLink(hub, o.dialTimeoutMs);
+  ctx.openLink(hub, o.dialTimeoutMs);
   return true;
 }

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity, Tier } from "../common/types.ts";
@@ -67,7 +68,7 @@ function hear(
   newest = 2,
   proof: PeerProof | null = null,
 ): void {
-  links.opened({ link: 1, peer: peer.hubId, direction: "in", ...(proof && { proof }) }, 0, out);
+  links.opened({ link: 1, peer: peer.hubId, direction: "in", ...(proof && { proof }) }, contextAt(0, out));
   const hello: Message = {
     kind: "hello",
     oldestVersion: 1,
@@ -78,7 +79,7 @@ function hear(
   };
   for (const message of [hello, ...messages]) {
     const options = { version: message === hello ? 1 : newest, maxBytes: MAX_BYTES, compression: false };
-    for (const bytes of encodeFrames([message], options).frames) links.received(1, bytes, 0, news, out);
+    for (const bytes of encodeFrames([message], options).frames) links.received(1, bytes, news, contextAt(0, out));
   }
   links.flush(out);
 }

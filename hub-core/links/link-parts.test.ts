@@ -1,10 +1,12 @@
 /** What a link does with messages that are too large for a frame, or too new for the peer. */
+
 import fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity } from "../common/types.ts";
-import { StepEffects } from "../hub/effects.ts";
+import { StepContext } from "../hub/effects.ts";
 import { encode } from "../wire/codec.ts";
 import { encodeFrames } from "../wire/frame.ts";
 import { type Message, message } from "../wire/messages.ts";
@@ -53,7 +55,7 @@ class End implements LinkOutbox {
   log(): void {}
 
   hear(frames: readonly Uint8Array[]): void {
-    for (const bytes of frames) this.links.received(1, bytes, 0, this.news, this);
+    for (const bytes of frames) this.links.received(1, bytes, this.news, contextAt(0, this));
   }
   /** What was queued, as frames. */
   said(): Uint8Array<ArrayBuffer>[] {
@@ -84,8 +86,8 @@ function framed(...messages: Message[]): Uint8Array[] {
 }
 
 function greet(a: End, b: End): void {
-  a.links.opened({ link: 1, peer: b.id, direction: "out" }, 0, a);
-  b.links.opened({ link: 1, peer: a.id, direction: "in" }, 0, b);
+  a.links.opened({ link: 1, peer: b.id, direction: "out" }, contextAt(0, a));
+  b.links.opened({ link: 1, peer: a.id, direction: "in" }, contextAt(0, b));
   for (let i = 0; i < 2; i++) {
     b.hear(a.said());
     a.hear(b.said());
@@ -105,7 +107,7 @@ test("LINK-17: what a peer's version does not know is not sent to it: who sends 
   const old = new End("old", 1, 1);
   const c = new End("c");
   greet(c, old);
-  const effects = new StepEffects(c.links, c.metrics, 0);
+  const effects = new StepContext(c.links, c.metrics, 0);
   expect(effects.send("old", relay(10, 1))).toBe(false);
   expect(effects.send("old", ping(1))).toBe(true);
   expect(c.metrics.value("federation_messages_unsent_total", { kind: "group-relay" })).toBe(1);
@@ -113,7 +115,7 @@ test("LINK-17: what a peer's version does not know is not sent to it: who sends 
   expect(old.heard()).toEqual([ping(1)]);
   expect(old.metrics.value("federation_frames_rejected_total", { reason: "undecodable" })).toBe(0);
   // To one that knows it, it goes.
-  expect(new StepEffects(a.links, a.metrics, 0).send("b", relay(10, 1))).toBe(true);
+  expect(new StepContext(a.links, a.metrics, 0).send("b", relay(10, 1))).toBe(true);
   b.hear(a.said());
   expect(b.heard()).toEqual([relay(10, 1)]);
 });
@@ -164,7 +166,7 @@ test("LINK-18: a restart behind the link drops what was unfinished, and the next
   const frames = a.said();
   b.hear(frames.slice(0, 2));
   const again = new End("a", 2);
-  again.links.opened({ link: 1, peer: "b", direction: "out" }, 0, again);
+  again.links.opened({ link: 1, peer: "b", direction: "out" }, contextAt(0, again));
   b.hear(again.said());
   expect(b.dropped("link")).toBe(1);
   again.hear(b.said());

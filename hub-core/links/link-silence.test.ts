@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity } from "../common/types.ts";
@@ -38,11 +39,11 @@ function identity(hubId: HubId): HubIdentity {
 
 function hear(links: Links, id: LinkId, message: Message, now: number): void {
   const { frames } = encodeFrames([message], { version: 1, maxBytes: 65_536, compression: false });
-  for (const bytes of frames) links.received(id, bytes, now, [], out);
+  for (const bytes of frames) links.received(id, bytes, [], contextAt(now, out));
 }
 
 function greet(links: Links, id: LinkId, peer: HubId, now: number): void {
-  links.opened({ link: id, peer, direction: "out" }, now, out);
+  links.opened({ link: id, peer, direction: "out" }, contextAt(now, out));
   const hub = identity(peer);
   hear(links, id, { kind: "hello", oldestVersion: 1, newestVersion: 2, hub, incarnation: 1, instance: 1 }, now);
 }
@@ -113,7 +114,7 @@ describe("LINK-22: a link is closed when a request on it stays unanswered for lo
     const news: LinkEvent[] = [];
     while (links.nextDeadline() + lateMs <= end) {
       now = Math.max(now, links.nextDeadline() + lateMs);
-      links.tick(now, news, outbox);
+      links.tick(news, contextAt(now, outbox));
     }
     now = end;
     return news;

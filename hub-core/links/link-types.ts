@@ -3,7 +3,7 @@
 import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
-import type { DurationMs, HubId, HubIdentity } from "../common/types.ts";
+import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { NetworkConfig } from "../config/hub-config.ts";
 import type { DialFailure, HubEvent, LinkId } from "../hub/contract.ts";
 import type { Greeted } from "../membership/index.ts";
@@ -31,6 +31,10 @@ export interface LinkOutbox {
   closeLink(link: LinkId, code: number, reason: string): void;
   sendFrame(link: LinkId, bytes: Uint8Array<ArrayBuffer>): void;
   log<E extends LogEvent>(level: LevelOf<E>, event: E, fields?: LogFields): void;
+}
+
+export interface LinkContext extends LinkOutbox {
+  readonly now: Millis;
 }
 
 export interface LinksOptions {

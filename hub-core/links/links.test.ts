@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import { Random } from "../common/random.ts";
 import type { HubId, HubIdentity, Millis } from "../common/types.ts";
@@ -74,12 +75,12 @@ function linksOf(self: HubId, maxConnections = 10): Links {
 
 function hear(links: Links, link: LinkId, message: Message, now: Millis, version = 1): void {
   for (const bytes of encodeFrames([message], { version, maxBytes: MAX_BYTES, compression: false }).frames) {
-    links.received(link, bytes, now, news, out);
+    links.received(link, bytes, news, contextAt(now, out));
   }
 }
 
 function greet(links: Links, link: LinkId, peer: HubId, direction: "in" | "out", now: Millis, instance = 1): void {
-  links.opened({ link, peer, direction }, now, out);
+  links.opened({ link, peer, direction }, contextAt(now, out));
   hear(links, link, hello(peer, { instance }), now);
 }
 
@@ -97,20 +98,20 @@ beforeEach(() => {
 describe("greeting", () => {
   test("LINK-1: the hello is the first frame, in the oldest version, and what comes before the peer's is dropped", () => {
     const links = linksOf("a");
-    links.opened({ link: 1, peer: "b", direction: "in" }, 0, out);
+    links.opened({ link: 1, peer: "b", direction: "in" }, contextAt(0, out));
     links.flush(out);
     expect(out.sent[0]).toMatchObject({ link: 1, version: 1, messages: [{ kind: "hello" }] });
     hear(links, 1, { kind: "goodbye", reason: "renewed" }, 0);
     expect(links.connected("b")).toBe(false);
     const early = linksOf("a");
-    early.opened({ link: 2, peer: "b", direction: "in" }, 0, out);
-    early.received(2, new Uint8Array([0x4d, 1, 0, 99]), 0, news, out);
+    early.opened({ link: 2, peer: "b", direction: "in" }, contextAt(0, out));
+    early.received(2, new Uint8Array([0x4d, 1, 0, 99]), news, contextAt(0, out));
     expect(metrics.value("federation_frames_rejected_total", { reason: "undecodable" })).toBe(1);
   });
 
   test("LINK-2: a hello that names another hub than the authenticated one closes the link", () => {
     const links = linksOf("a");
-    links.opened({ link: 1, peer: "b", direction: "in" }, 0, out);
+    links.opened({ link: 1, peer: "b", direction: "in" }, contextAt(0, out));
     hear(links, 1, hello("c"), 0);
     expect(out.closed).toEqual([{ link: 1, reason: "protocol" }]);
     expect(metrics.value("federation_peers_refused_total", { reason: "wrong_hub" })).toBe(1);
@@ -119,10 +120,10 @@ describe("greeting", () => {
 
   test("LINK-3: no version in common closes the link; else the newest common one is spoken", () => {
     const links = linksOf("a");
-    links.opened({ link: 1, peer: "b", direction: "in" }, 0, out);
+    links.opened({ link: 1, peer: "b", direction: "in" }, contextAt(0, out));
     hear(links, 1, hello("b", { oldest: 3, newest: 4 }), 0);
     expect(out.closed).toEqual([{ link: 1, reason: "protocol" }]);
-    links.opened({ link: 2, peer: "c", direction: "in" }, 0, out);
+    links.opened({ link: 2, peer: "c", direction: "in" }, contextAt(0, out));
     hear(links, 2, hello("c", { newest: 1 }), 0);
     expect(links.greeted().map((link) => link.greeting?.version)).toEqual([1]);
   });
@@ -146,11 +147,11 @@ describe("greeting", () => {
     for (const early of [false, true]) {
       const links = linksOf("a");
       out = new Recorder();
-      if (early) links.opened({ link: 1, peer: "b", direction: "in" }, 0, out);
+      if (early) links.opened({ link: 1, peer: "b", direction: "in" }, contextAt(0, out));
       else greet(links, 1, "b", "in", 0);
       for (let i = 0; i < 10; i++) {
-        if (early) links.received(1, ping(), 0, news, out);
-        else links.received(1, helloFrame("b"), 0, news, out);
+        if (early) links.received(1, ping(), news, contextAt(0, out));
+        else links.received(1, helloFrame("b"), news, contextAt(0, out));
         links.flush(out);
       }
       expect(out.sent.flatMap((frame) => frame.messages).filter(({ kind }) => kind === "hello")).toHaveLength(4);
@@ -160,24 +161,24 @@ describe("greeting", () => {
 
   test("LINK-11: a link that is not greeted in time is closed and counted; a dialled one is a dial that timed out", () => {
     const links = linksOf("a");
-    links.opened({ link: 1, peer: "b", direction: "out" }, 0, out);
-    links.opened({ link: 2, peer: "c", direction: "in" }, 0, out);
+    links.opened({ link: 1, peer: "b", direction: "out" }, contextAt(0, out));
+    links.opened({ link: 2, peer: "c", direction: "in" }, contextAt(0, out));
     expect(links.nextDeadline()).toBe(5_000);
-    links.tick(5_000, news, out);
+    links.tick(news, contextAt(5_000, out));
     expect(out.closed).toEqual([
       { link: 1, reason: "no hello" },
       { link: 2, reason: "no hello" },
     ]);
     expect(news).toEqual([{ kind: "dial-failed", peer: "b", reason: "timeout" }]);
     expect(metrics.value("federation_peers_refused_total", { reason: "no_hello" })).toBe(2);
-    links.opened({ link: 3, peer: "b", direction: "out" }, 6_000, out);
+    links.opened({ link: 3, peer: "b", direction: "out" }, contextAt(6_000, out));
     links.closed(3, 6_100, news);
     expect(news.at(-1)).toEqual({ kind: "dial-failed", peer: "b", reason: "unreachable" });
   });
 
   test("LINK-12: a hub of no common group hears who we are, then goodbye, and what it answered is news", () => {
     const links = linksOf("a");
-    links.opened({ link: 1, peer: "z", direction: "out" }, 0, out);
+    links.opened({ link: 1, peer: "z", direction: "out" }, contextAt(0, out));
     hear(links, 1, hello("z", { parent: "elsewhere" }), 0);
     expect(out.sent.flatMap((frame) => frame.messages).map((message) => message.kind)).toEqual(["hello", "goodbye"]);
     expect(news).toMatchObject([{ kind: "answered", hub: { hubId: "z" } }]);
@@ -217,7 +218,7 @@ describe("two links to one peer", () => {
     expect(out.closed).toEqual([{ link: 1, reason: "renewed" }]);
     expect(news.map((n) => n.kind)).toEqual(["up"]);
     hear(links, 2, { kind: "goodbye", reason: "renewed" }, 3);
-    links.tick(links.nextDeadline(), news, out);
+    links.tick(news, contextAt(links.nextDeadline(), out));
     expect(news.at(-1)).toEqual({ kind: "down", peer: "a", expected: true });
   });
 
@@ -225,11 +226,11 @@ describe("two links to one peer", () => {
     const links = linksOf("a");
     links.want(["b"], 0);
     greet(links, 1, "b", "out", 0);
-    links.tick(LEASE_MS - 1, news, out);
+    links.tick(news, contextAt(LEASE_MS - 1, out));
     expect([out.dialled, links.nextDeadline()]).toEqual([[], LEASE_MS]);
-    links.tick(LEASE_MS, news, out);
-    links.opened({ link: 2, peer: "b", direction: "out" }, LEASE_MS, out);
-    links.tick(LEASE_MS + 200, news, out);
+    links.tick(news, contextAt(LEASE_MS, out));
+    links.opened({ link: 2, peer: "b", direction: "out" }, contextAt(LEASE_MS, out));
+    links.tick(news, contextAt(LEASE_MS + 200, out));
     expect([out.dialled, links.nextDeadline()]).toEqual([["b"], LEASE_MS + 5_000]);
     hear(links, 2, hello("b"), LEASE_MS + 200);
     const last = out.sent.filter(({ link }) => link === 1).at(-1);
@@ -250,14 +251,14 @@ describe("dialling", () => {
   test("LINK-5: the lower id dials at once, the higher id after a grace", () => {
     const lower = linksOf("a");
     lower.want(["b"], 0);
-    lower.tick(0, news, out);
+    lower.tick(news, contextAt(0, out));
     expect(out.dialled).toEqual(["b"]);
     out = new Recorder();
     const higher = linksOf("b");
     higher.want(["a"], 0);
-    higher.tick(0, news, out);
+    higher.tick(news, contextAt(0, out));
     expect(out.dialled).toEqual([]);
-    higher.tick(higher.nextDeadline(), news, out);
+    higher.tick(news, contextAt(higher.nextDeadline(), out));
     expect(out.dialled).toEqual(["a"]);
   });
 
@@ -266,13 +267,13 @@ describe("dialling", () => {
     const begun: Millis[] = [];
     for (let now = 0; now < 8_000; now += 100) {
       const before = out.dialled.length;
-      links.request("b", now, out);
+      links.request("b", contextAt(now, out));
       if (out.dialled.length > before) begun.push(now);
     }
     expect(begun).toEqual([0, 1_000, 3_000, 7_000]);
     links.dialFailed("b", "timeout", 8_000, news);
-    links.request("b", 8_000, out);
-    links.request("b", 9_000, out);
+    links.request("b", contextAt(8_000, out));
+    links.request("b", contextAt(9_000, out));
     expect(out.dialled).toHaveLength(6);
   });
 
@@ -282,7 +283,7 @@ describe("dialling", () => {
     let now = 0;
     const waits: number[] = [];
     for (let i = 0; i < 12; i++) {
-      links.tick(now, news, out);
+      links.tick(news, contextAt(now, out));
       links.dialFailed("b", "refused", now, news);
       waits.push(links.nextDeadline() - now);
       now = links.nextDeadline();
@@ -293,7 +294,7 @@ describe("dialling", () => {
     expect(Math.min(...waits.slice(-3))).toBeGreaterThanOrEqual(5_000);
     links.dialFailed("b", "refused", now, news);
     const before = out.dialled.length;
-    links.request("b", now, out);
+    links.request("b", contextAt(now, out));
     expect(out.dialled.length).toBe(before + 1);
   });
 });
@@ -302,17 +303,17 @@ describe("limits", () => {
   test("LINK-15: at most 16 dials are under way; one more is refused at once, frees nobody's place and is held against nobody", () => {
     const links = linksOf("a");
     const peers = Array.from({ length: 17 }, (_, i) => `b${i}`);
-    expect(peers.map((peer) => links.request(peer, 0, out))).toEqual(peers.map((_, i) => i < 16));
-    expect(links.request("b0", 500, out)).toBe(true);
+    expect(peers.map((peer) => links.request(peer, contextAt(0, out)))).toEqual(peers.map((_, i) => i < 16));
+    expect(links.request("b0", contextAt(500, out))).toBe(true);
     // One of the sixteen is dialled anew; that takes no further place and gives none away.
-    expect(links.request("b0", 1_000, out)).toBe(true);
-    expect(links.request("b16", 1_000, out)).toBe(false);
+    expect(links.request("b0", contextAt(1_000, out))).toBe(true);
+    expect(links.request("b16", contextAt(1_000, out))).toBe(false);
     expect(out.dialled).toEqual([...peers.slice(0, 16), "b0"]);
     expect(news).toEqual([]);
     links.want(["b16"], 1_000);
     links.dialFailed("b1", "timeout", 1_500, news);
     expect(links.nextDeadline()).toBe(1_000);
-    links.tick(1_500, news, out);
+    links.tick(news, contextAt(1_500, out));
     expect(out.dialled.at(-1)).toBe("b16");
   });
 
@@ -320,11 +321,11 @@ describe("limits", () => {
     const links = linksOf("a");
     links.want(["b"], 0);
     greet(links, 1, "b", "out", 0);
-    for (let i = 0; i < 16; i++) links.request(`c${i}`, LEASE_MS - 1_000, out);
-    links.tick(LEASE_MS, news, out);
+    for (let i = 0; i < 16; i++) links.request(`c${i}`, contextAt(LEASE_MS - 1_000, out));
+    links.tick(news, contextAt(LEASE_MS, out));
     expect(links.nextDeadline()).toBeGreaterThan(LEASE_MS);
     links.dialFailed("c0", "refused", LEASE_MS + 500, news);
-    links.tick(LEASE_MS + 500, news, out);
+    links.tick(news, contextAt(LEASE_MS + 500, out));
     expect(out.dialled.at(-1)).toBe("b");
   });
 
@@ -359,7 +360,7 @@ describe("limits", () => {
     const waits: number[] = [];
     let now = 0;
     for (let link = 1; link <= 12; link++) {
-      links.tick(now, news, out);
+      links.tick(news, contextAt(now, out));
       greet(links, link, "b", "out", now);
       hear(links, link, { kind: "goodbye", reason: "over-limit" }, now);
       waits.push(links.nextDeadline() - now);
@@ -370,7 +371,7 @@ describe("limits", () => {
     expect(Math.max(...waits)).toBeLessThanOrEqual(300_000);
     links.want([], now);
     links.want(["b"], now);
-    links.tick(now, news, out);
+    links.tick(news, contextAt(now, out));
     greet(links, 13, "b", "out", now);
     hear(links, 13, { kind: "goodbye", reason: "over-limit" }, now);
     expect(links.nextDeadline() - now).toBeLessThanOrEqual(5_000);
@@ -381,7 +382,7 @@ describe("limits", () => {
     greet(links, 1, "b", "in", 0);
     for (let i = 0; i < 16; i++) {
       expect(out.closed).toEqual([]);
-      links.received(1, new Uint8Array([1, 2, 3]), i, news, out);
+      links.received(1, new Uint8Array([1, 2, 3]), news, contextAt(i, out));
     }
     expect(out.closed).toEqual([{ link: 1, reason: "protocol" }]);
     expect(metrics.value("federation_frames_rejected_total", { reason: "undecodable" })).toBe(16);
@@ -389,11 +390,11 @@ describe("limits", () => {
 
   test("LINK-10: a link nobody wants is closed by its dialler after lingering, with a goodbye", () => {
     const links = linksOf("a");
-    links.request("b", 0, out);
+    links.request("b", contextAt(0, out));
     greet(links, 1, "b", "out", 0);
-    links.tick(29_999, news, out);
+    links.tick(news, contextAt(29_999, out));
     expect(out.closed).toEqual([]);
-    links.tick(30_000, news, out);
+    links.tick(news, contextAt(30_000, out));
     expect(out.closed).toEqual([{ link: 1, reason: "unwanted" }]);
     expect(out.sent.at(-1)?.messages).toEqual([{ kind: "goodbye", reason: "unwanted" }]);
     expect(news.at(-1)).toEqual({ kind: "down", peer: "b", expected: true });

@@ -15,7 +15,14 @@ import { canRead, type GoodbyeReason, type Greeting, type Link, longestUnheard, 
 import { sendQueued } from "./link-frames.ts";
 import { asked, isSilent, Patience } from "./link-silence.ts";
 import { LinkTimes } from "./link-times.ts";
-import { helloOf, type LinkEvent, type LinkOutbox, type LinksOptions, type Opened } from "./link-types.ts";
+import {
+  helloOf,
+  type LinkContext,
+  type LinkEvent,
+  type LinkOutbox,
+  type LinksOptions,
+  type Opened,
+} from "./link-types.ts";
 
 /** A link that a machine asked for stays this long after the last request. */
 const LINGER_MS = 30_000;
@@ -85,20 +92,21 @@ export class Links {
   }
 
   /** A machine needs to reach `peer` now, whatever the back-off says. False when no link or dial is there for it. */
-  request(peer: HubId, now: Millis, out: LinkOutbox): boolean {
+  request(peer: HubId, ctx: LinkContext): boolean {
     this.#wakeAt = null;
-    this.#lingerUntil.set(peer, now + LINGER_MS);
-    return this.#byPeer.has(peer) || this.#dial(peer, now, out);
+    this.#lingerUntil.set(peer, ctx.now + LINGER_MS);
+    return this.#byPeer.has(peer) || this.#dial(peer, ctx);
   }
 
   // ── What the runner reports ────────────────────────────────────────────────────────────────────────────────────────
 
-  opened({ link: id, peer, direction, proof }: Opened, now: Millis, out: LinkOutbox): void {
+  opened({ link: id, peer, direction, proof }: Opened, ctx: LinkContext): void {
+    const { now } = ctx;
     this.#wakeAt = null;
     if (direction === "out") this.dials.connected(peer, this.#times.greetedBy(now), now);
     if (this.sockets.used >= this.sockets.max) {
       this.#o.metrics.count("federation_links_refused_total", 1, { reason: "flood" });
-      out.closeLink(id, 1013, "too many links");
+      ctx.closeLink(id, 1013, "too many links");
       return;
     }
     this.#links.set(id, { ...newLink(id, peer, direction, now, this.#o), ...(proof && { proof }) });
@@ -116,46 +124,47 @@ export class Links {
     if (!this.#byPeer.has(peer)) events.push({ kind: "dial-failed", peer, reason });
   }
 
-  received(id: LinkId, bytes: Uint8Array, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  received(id: LinkId, bytes: Uint8Array, events: LinkEvent[], ctx: LinkContext): void {
     const link = this.#links.get(id);
     if (!link) return;
     const messages = decodeFrame(bytes, this.#o.frames.maxBytes);
-    if (messages instanceof DecodeError) return this.#reject(link, "undecodable", messages.message, now, events, out);
+    if (messages instanceof DecodeError) return this.#reject(link, "undecodable", messages.message, events, ctx);
     link.bytesReceived += bytes.length;
     this.#o.countBytes(link.peer, 0, bytes.length, 0);
-    link.lastHeardAt = now;
+    link.lastHeardAt = ctx.now;
     this.#answered(link);
     this.#o.metrics.count("federation_frames_received_total");
     this.#o.metrics.count("federation_bytes_received_total", bytes.length);
     for (const message of messages) {
       if (this.#links.get(id) !== link) return;
-      this.#take(link, message, now, events, out);
+      this.#take(link, message, events, ctx);
     }
   }
 
   // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  tick(now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  tick(events: LinkEvent[], ctx: LinkContext): void {
+    const { now } = ctx;
     this.#wakeAt = null;
     for (const link of [...this.#links.values()]) {
       if (!link.greeting && now >= this.#times.greetedBy(link.openedAt)) {
-        refuseSilent(this.#o, link, out);
-        out.closeLink(link.id, 1002, "no hello");
+        refuseSilent(this.#o, link, ctx);
+        ctx.closeLink(link.id, 1002, "no hello");
         this.#forget(link, false, now, events, "timeout");
       } else if (link.retiring !== null && now >= link.retiring) {
-        out.closeLink(link.id, 1000, "replaced");
+        ctx.closeLink(link.id, 1000, "replaced");
         this.#forget(link, true, now, events);
       } else if (now >= link.closeAt) {
-        this.#closeSilent(link, now, events, out);
+        this.#closeSilent(link, events, ctx);
       } else if (link.greeting && link.dialler === "us" && this.#byPeer.get(link.peer) === link) {
-        if (!this.#keeps(link.peer, now)) this.#dismiss(link, "unwanted", now, events, out);
-        else if (now >= this.#renewAt(link)) this.#dial(link.peer, now, out);
+        if (!this.#keeps(link.peer, now)) this.#dismiss(link, "unwanted", events, ctx);
+        else if (now >= this.#renewAt(link)) this.#dial(link.peer, ctx);
       }
     }
     for (const peer of this.dials.lost(now)) this.dialFailed(peer, "timeout", now, events);
     for (const [peer, since] of this.#wanted) {
       if (this.#byPeer.has(peer) || this.dials.underWay(peer)) continue;
-      if (now >= this.dials.turnAt(peer, since)) this.#dial(peer, now, out);
+      if (now >= this.dials.turnAt(peer, since)) this.#dial(peer, ctx);
     }
     for (const [peer, until] of this.#lingerUntil) if (now >= until) this.#lingerUntil.delete(peer);
   }
@@ -202,7 +211,8 @@ export class Links {
   }
 
   /** The peer may be content with the link, so it has to see its end before the two can dial again. */
-  #closeSilent(link: Link, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #closeSilent(link: Link, events: LinkEvent[], ctx: LinkContext): void {
+    const { now } = ctx;
     if (now - link.closeAt > LATE_MS && link.excused < MAX_EXCUSED) {
       link.excused += 1;
       this.#expectAnswer(link, now);
@@ -210,8 +220,8 @@ export class Links {
     }
     this.#patience.closed(link.peer, now);
     this.#o.metrics.count("federation_links_silent_total");
-    out.log("warn", "link_silent", { peer: link.peer });
-    out.closeLink(link.id, 1002, "no answer");
+    ctx.log("warn", "link_silent", { peer: link.peer });
+    ctx.closeLink(link.id, 1002, "no answer");
     this.#forget(link, false, now, events);
   }
 
@@ -225,39 +235,39 @@ export class Links {
   }
 
   /** They share no group with this hub any more. */
-  part(peers: ReadonlySet<HubId>, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  part(peers: ReadonlySet<HubId>, events: LinkEvent[], ctx: LinkContext): void {
     const lost = [...this.#links.values()].filter(({ peer }) => peers.has(peer));
-    for (const link of lost) this.#dismiss(link, "not-in-group", now, events, out);
+    for (const link of lost) this.#dismiss(link, "not-in-group", events, ctx);
   }
 
   /** Says goodbye to everyone: the hub is leaving. */
-  closeAll(now: Millis, events: LinkEvent[], out: LinkOutbox): void {
-    for (const link of [...this.#links.values()]) this.#dismiss(link, "leaving", now, events, out);
+  closeAll(events: LinkEvent[], ctx: LinkContext): void {
+    for (const link of [...this.#links.values()]) this.#dismiss(link, "leaving", events, ctx);
   }
 
   // ── Greeting ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #take(link: Link, message: Message, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #take(link: Link, message: Message, events: LinkEvent[], ctx: LinkContext): void {
     if (message.kind === "goodbye") {
-      this.#parted(link, message.reason, now, events, out);
+      this.#parted(link, message.reason, events, ctx);
     } else if (message.kind === "hello") {
-      this.#greeted(link, message, now, events, out);
+      this.#greeted(link, message, events, ctx);
     } else if (message.kind === "stand-in") {
-      this.#standIn(link, message.leadership, now, events, out);
+      this.#standIn(link, message.leadership, events, ctx);
     } else if (!link.greeting) {
       // Frames of before a restart, or our hello never came.
       this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: "before-hello" });
       this.#helloAgain(link);
     } else if (message.kind === "message-part") {
       const whole = link.parts.take(message, link.greeting.version);
-      if (whole instanceof DecodeError) this.#reject(link, "undecodable", whole.message, now, events, out);
+      if (whole instanceof DecodeError) this.#reject(link, "undecodable", whole.message, events, ctx);
       else if (whole) events.push({ kind: "message", from: link.peer, message: whole });
     } else {
       events.push({ kind: "message", from: link.peer, message });
     }
   }
 
-  #greeted(link: Link, hello: MessageOf<"hello">, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #greeted(link: Link, hello: MessageOf<"hello">, events: LinkEvent[], ctx: LinkContext): void {
     this.#wakeAt = null;
     if (link.greeting?.instance === hello.instance) {
       // It says so again because ours was lost, or the frame came twice.
@@ -276,7 +286,7 @@ export class Links {
       link.hellos = 0;
       this.#helloAgain(link);
     }
-    this.#greet(link, hello, now, events, out);
+    this.#greet(link, hello, events, ctx);
   }
 
   #helloAgain(link: Link): void {
@@ -285,73 +295,73 @@ export class Links {
     link.queue.push(helloOf(this.#o), ...(link.greeting ? credentials(this.#o, link.greeting) : []));
   }
 
-  #greet(link: Link, hello: MessageOf<"hello">, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
-    const judgement = judge(this.#o, link, hello, out);
+  #greet(link: Link, hello: MessageOf<"hello">, events: LinkEvent[], ctx: LinkContext): void {
+    const judgement = judge(this.#o, link, hello, ctx);
     const isVisit = link.dialler === "us" && (judgement.kind === "candidate" || judgement.kind === "stranger");
     if (isVisit) events.push({ kind: "answered", hub: hello.hub });
     switch (judgement.kind) {
       case "welcome":
-        return this.#welcome(link, judgement.greeting, now, events, out);
+        return this.#welcome(link, judgement.greeting, events, ctx);
       case "candidate":
         link.candidate = judgement.greeting;
         link.queue.push(...credentials(this.#o, judgement.greeting));
         return;
       case "stranger":
-        return this.#dismiss(link, "not-in-group", now, events, out);
+        return this.#dismiss(link, "not-in-group", events, ctx);
       case "unfit":
-        return this.#dismiss(link, "protocol", now, events, out);
+        return this.#dismiss(link, "protocol", events, ctx);
       default:
         return unreachable(judgement);
     }
   }
 
-  #standIn(link: Link, leadership: Leadership, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #standIn(link: Link, leadership: Leadership, events: LinkEvent[], ctx: LinkContext): void {
     if (!link.candidate) return;
     this.#wakeAt = null;
     const greeting = admitted(this.#o, link.candidate, leadership);
     link.candidate = null;
-    if (greeting) this.#welcome(link, greeting, now, events, out);
-    else this.#dismiss(link, "not-in-group", now, events, out);
+    if (greeting) this.#welcome(link, greeting, events, ctx);
+    else this.#dismiss(link, "not-in-group", events, ctx);
   }
 
-  #welcome(link: Link, greeting: Greeting, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #welcome(link: Link, greeting: Greeting, events: LinkEvent[], ctx: LinkContext): void {
     // The hello must leave in the old version before the new one is spoken.
-    sendQueued(link, this.#o, out);
+    sendQueued(link, this.#o, ctx);
     link.greeting = greeting;
     this.dials.greeted(link.peer);
     link.queue.push(...credentials(this.#o, greeting));
     const held = this.#byPeer.get(link.peer);
-    if (held) this.#settle(held, link, now, events, out);
-    else if (this.#makeRoom(link, now, events, out)) this.#raise(link, events);
+    if (held) this.#settle(held, link, events, ctx);
+    else if (this.#makeRoom(link, events, ctx)) this.#raise(link, events);
     else {
       events.push({ kind: "answered", hub: greeting.hub });
-      this.#dismiss(link, "over-limit", now, events, out);
+      this.#dismiss(link, "over-limit", events, ctx);
     }
   }
 
-  #settle(held: Link, newcomer: Link, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #settle(held: Link, newcomer: Link, events: LinkEvent[], ctx: LinkContext): void {
     const restarted = held.greeting?.instance !== newcomer.greeting?.instance;
     if (restarted) {
-      this.#dismiss(held, "duplicate", now, events, out);
+      this.#dismiss(held, "duplicate", events, ctx);
       this.#raise(newcomer, events);
     } else if (held.retiring === null && survivor(this.#o.self.hubId, held, newcomer) === held) {
-      this.#retire(newcomer, "duplicate", now, events, out);
+      this.#retire(newcomer, "duplicate", events, ctx);
     } else {
       newcomer.queue.push(...held.queue);
       held.queue = [];
       this.#byPeer.set(newcomer.peer, newcomer);
       this.dials.succeeded(newcomer.peer);
-      this.#retire(held, held.dialler === newcomer.dialler ? "renewed" : "duplicate", now, events, out);
+      this.#retire(held, held.dialler === newcomer.dialler ? "renewed" : "duplicate", events, ctx);
     }
   }
 
   /** Goodbye to a link that another replaces: it is read until the peer has said goodbye too, so that nothing is lost. */
-  #retire(link: Link, reason: GoodbyeReason, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
-    if (link.retiring !== null) return this.#dismiss(link, reason, now, events, out);
+  #retire(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
+    if (link.retiring !== null) return this.#dismiss(link, reason, events, ctx);
     link.queue.push({ kind: "goodbye", reason });
-    sendQueued(link, this.#o, out);
+    sendQueued(link, this.#o, ctx);
     this.#answered(link);
-    link.retiring = this.#times.readUntil(now);
+    link.retiring = this.#times.readUntil(ctx.now);
   }
 
   #raise(link: Link, events: LinkEvent[]): void {
@@ -366,21 +376,22 @@ export class Links {
    * At the limit, a link that the overlay does not want gives way, the longest unheard first; else the newcomer goes. Whether
    * that one is wanted is not asked: nobody wants a joiner before it was let in, and its parent may be all that it knows.
    */
-  #makeRoom(newcomer: Link, now: Millis, events: LinkEvent[], out: LinkOutbox): boolean {
+  #makeRoom(newcomer: Link, events: LinkEvent[], ctx: LinkContext): boolean {
     if (this.#byPeer.size < this.#o.network.maxConnections) return true;
     const spare = longestUnheard([...this.#byPeer.values()].filter((link) => !this.#wanted.has(link.peer)));
     if (!spare) {
       this.#o.metrics.count("federation_links_refused_total", 1, { reason: "over-limit" });
-      out.log("debug", "link_over_limit", { peer: newcomer.peer, limit: this.#o.network.maxConnections });
+      ctx.log("debug", "link_over_limit", { peer: newcomer.peer, limit: this.#o.network.maxConnections });
       return false;
     }
-    this.#dismiss(spare, "over-limit", now, events, out);
+    this.#dismiss(spare, "over-limit", events, ctx);
     return true;
   }
 
   // ── Parting ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #parted(link: Link, reason: GoodbyeReason, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #parted(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
+    const { now } = ctx;
     const replaced = reason === "renewed" || reason === "duplicate";
     if (replaced && this.#byPeer.get(link.peer) === link) {
       // Its successor has not greeted us yet; until then this one serves.
@@ -390,26 +401,26 @@ export class Links {
     }
     if (reason === "over-limit" || reason === "not-in-group") this.dials.refused(link.peer, now);
     if (reason === "over-limit" || reason === "not-in-group") events.push({ kind: "refused", peer: link.peer, reason });
-    out.closeLink(link.id, 1000, reason);
+    ctx.closeLink(link.id, 1000, reason);
     this.#forget(link, true, now, events);
   }
 
-  #dismiss(link: Link, reason: GoodbyeReason, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #dismiss(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
     if (!this.#links.has(link.id)) return;
     // The overlay may want it all the same: a hub of the oldest version does not hear in whose place another comes.
-    if (reason === "not-in-group" && !link.greeting) this.dials.refused(link.peer, now);
+    if (reason === "not-in-group" && !link.greeting) this.dials.refused(link.peer, ctx.now);
     link.queue.push({ kind: "goodbye", reason });
-    sendQueued(link, this.#o, out);
-    out.closeLink(link.id, 1000, reason);
-    this.#forget(link, true, now, events);
+    sendQueued(link, this.#o, ctx);
+    ctx.closeLink(link.id, 1000, reason);
+    this.#forget(link, true, ctx.now, events);
   }
 
-  #reject(link: Link, why: string, detail: string, now: Millis, events: LinkEvent[], out: LinkOutbox): void {
+  #reject(link: Link, why: string, detail: string, events: LinkEvent[], ctx: LinkContext): void {
     link.garbage += 1;
-    this.unreadable = { peer: link.peer, at: now };
+    this.unreadable = { peer: link.peer, at: ctx.now };
     this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: why });
-    if (link.garbage === 1) out.log("warn", "frame_rejected", { peer: link.peer, reason: why, detail });
-    if (link.garbage >= MAX_GARBAGE) this.#dismiss(link, "protocol", now, events, out);
+    if (link.garbage === 1) ctx.log("warn", "frame_rejected", { peer: link.peer, reason: why, detail });
+    if (link.garbage >= MAX_GARBAGE) this.#dismiss(link, "protocol", events, ctx);
   }
 
   /** `why` it counts as a failed dial, if nobody greeted. */
@@ -427,8 +438,8 @@ export class Links {
     }
   }
 
-  #dial(peer: HubId, now: Millis, out: LinkOutbox): boolean {
-    return dial(this.dials, this.#o, peer, now, out);
+  #dial(peer: HubId, ctx: LinkContext): boolean {
+    return dial(this.dials, this.#o, peer, ctx);
   }
 
   #keeps(peer: HubId, now: Millis): boolean {

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { CatalogView } from "../common/catalog-view.ts";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { HubId } from "../common/types.ts";
 import { encode } from "../wire/codec.ts";
@@ -52,14 +53,14 @@ function network(links: readonly (readonly [HubId, HubId])[], published: readonl
         relays.get(to)?.heard(from, now);
         received.push({ at: to, from, message });
       } else {
-        const inner = relays.get(to)?.receive(from, message, now, senderOf(to));
+        const inner = relays.get(to)?.receive(from, message, contextAt(now, senderOf(to)));
         if (inner) received.push({ at: to, ...inner });
       }
     }
   };
   const send = (from: HubId, to: HubId, message: Message = VOTED): boolean => {
     now += 200;
-    const sent = (relays.get(from) as Relay).send("global", to, message, senderOf(from));
+    const sent = (relays.get(from) as Relay).send("global", to, message, contextAt(0, senderOf(from)));
     run();
     return sent;
   };
@@ -135,9 +136,9 @@ test("RAFT-57: without any way it says so", () => {
     metrics: new Metrics(),
     neighbours: () => [],
   });
-  expect(relay.send("global", "z", VOTED, { connected: () => false, silent: () => false, send: () => true })).toBe(
-    false,
-  );
+  expect(
+    relay.send("global", "z", VOTED, { now: 0, connected: () => false, silent: () => false, send: () => true }),
+  ).toBe(false);
 });
 
 test("RAFT-57: what is inside must be a message, of that group's consensus, and no relay again", () => {

@@ -26,6 +26,7 @@ export interface RelayOptions {
 }
 
 interface Sender {
+  readonly now: Millis;
   send(to: HubId, message: Message): boolean;
   connected(to: HubId): boolean;
   /** There is a link, on which nothing is heard though something was asked. */
@@ -46,17 +47,17 @@ export class Relay {
   }
 
   /** False: no way there is known. */
-  send(group: GroupId, to: HubId, message: Message, out: Sender): boolean {
-    const linked = out.connected(to);
-    const silent = linked && out.silent(to);
-    if (messageSince(message.kind) > RELAYED_VERSION) return linked && out.send(to, message);
-    if (linked && !silent && !this.#deaf.has(to)) return out.send(to, message);
+  send(group: GroupId, to: HubId, message: Message, ctx: Sender): boolean {
+    const linked = ctx.connected(to);
+    const silent = linked && ctx.silent(to);
+    if (messageSince(message.kind) > RELAYED_VERSION) return linked && ctx.send(to, message);
+    if (linked && !silent && !this.#deaf.has(to)) return ctx.send(to, message);
     const bytes = encode(messageCodec, message, RELAYED_VERSION);
     const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
-    const passed = this.#pass(relayed, null, out);
+    const passed = this.#pass(relayed, null, ctx);
     if (!linked || (silent && passed)) return passed;
     // Where every link is silent it is this hub that does not listen.
-    return out.send(to, message) || passed;
+    return ctx.send(to, message) || passed;
   }
 
   /** Consensus came from it, by the link. */
@@ -72,12 +73,7 @@ export class Relay {
   }
 
   /** @returns what is inside, when it is for this hub. */
-  receive(
-    by: HubId,
-    relayed: MessageOf<"group-relay">,
-    now: Millis,
-    out: Sender,
-  ): { from: HubId; message: Message } | null {
+  receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Message } | null {
     if (relayed.to === this.#o.self) {
       const message = decode(messageCodec, relayed.message, RELAYED_VERSION);
       const fits =
@@ -90,33 +86,33 @@ export class Relay {
         this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: "relayed" });
         return null;
       }
-      this.#detoured(relayed.from, now, out);
+      this.#detoured(relayed.from, ctx);
       return { from: relayed.from, message };
     }
     const next = { ...relayed, hops: relayed.hops + 1 };
-    const linked = out.connected(relayed.to);
-    const passed = (!linked || out.silent(relayed.to)) && relayed.hops < MAX_HOPS && this.#pass(next, by, out);
-    if (linked && !passed) out.send(relayed.to, next);
+    const linked = ctx.connected(relayed.to);
+    const passed = (!linked || ctx.silent(relayed.to)) && relayed.hops < MAX_HOPS && this.#pass(next, by, ctx);
+    if (linked && !passed) ctx.send(relayed.to, next);
     return null;
   }
 
   /** A linked hub would have used the link, had it heard anything on it. */
-  #detoured(from: HubId, now: Millis, out: Sender): void {
+  #detoured(from: HubId, ctx: Sender): void {
     const heardAt = this.#heardAt.get(from) ?? Number.NEGATIVE_INFINITY;
-    if (out.connected(from) && now - heardAt > DETOUR_MS) this.#deaf.add(from);
+    if (ctx.connected(from) && ctx.now - heardAt > DETOUR_MS) this.#deaf.add(from);
   }
 
-  #pass(relayed: MessageOf<"group-relay">, cameBy: HubId | null, out: Sender): boolean {
+  #pass(relayed: MessageOf<"group-relay">, cameBy: HubId | null, ctx: Sender): boolean {
     const ways = this.#o
       .neighbours(relayed.group)
-      .filter((hubId) => hubId !== cameBy && hubId !== relayed.from && out.connected(hubId) && !out.silent(hubId));
+      .filter((hubId) => hubId !== cameBy && hubId !== relayed.from && ctx.connected(hubId) && !ctx.silent(hubId));
     const direct = ways.filter((hubId) => this.#links(hubId).has(relayed.to));
     const choice = direct.length > 0 ? direct : ways;
     this.#turn += 1;
     const next = choice[this.#turn % choice.length];
     if (next === undefined) return false;
     this.#o.metrics.count("consensus_messages_relayed_total", 1, { group: relayed.group });
-    return out.send(next, relayed);
+    return ctx.send(next, relayed);
   }
 
   #links(hubId: HubId): ReadonlySet<HubId> {

@@ -3,7 +3,7 @@
  * nothing for an interval; and every other interval it probes the neighbour unheard for longest. Who does not answer is
  * asked again, then asked through others, then accused. Any frame is as good as an answer.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { isLive } from "./member.ts";
 import { MAX_MEMBERS } from "./roster.ts";
@@ -68,11 +68,12 @@ export class Detector {
     return next;
   }
 
-  tick(now: Millis, out: Outbox): void {
-    for (const [target, check] of this.#checks) if (check.nextAt <= now) this.#advance(target, check, now, out);
-    if (now >= this.#watchAt() && this.#watched.id !== undefined) this.check(this.#watched.id, true, now, out);
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    for (const [target, check] of this.#checks) if (check.nextAt <= now) this.#advance(target, check, ctx);
+    if (now >= this.#watchAt() && this.#watched.id !== undefined) this.check(this.#watched.id, true, ctx);
     if (now >= this.#nextProbeAt) {
-      this.#probe(now, out);
+      this.#probe(ctx);
       this.#nextProbeAt = this.#nextTurn(now);
     }
     this.schedule(now);
@@ -117,20 +118,20 @@ export class Detector {
   }
 
   /** Looks at `target` now: by its link when there is one, else through others, dialling at the same time. */
-  check(target: HubId, thorough: boolean, now: Millis, out: Outbox): void {
+  check(target: HubId, thorough: boolean, ctx: Context): void {
     if (!this.#canCheck(target)) return;
     const affordable = Math.floor(CHECK_BUDGET_MS / this.#timeout(target));
     const limit = thorough ? Math.min(MOST_ATTEMPTS, Math.max(CONFIRMING_ATTEMPTS, affordable)) : CONFIRMING_ATTEMPTS;
-    const since = now + (this.#shared.links.get(target)?.quality.rttMs ?? 0);
-    const check: Check = { thorough, since, attempts: 0, limit, nextAt: now, reported: 0 };
+    const since = ctx.now + (this.#shared.links.get(target)?.quality.rttMs ?? 0);
+    const check: Check = { thorough, since, attempts: 0, limit, nextAt: ctx.now, reported: 0 };
     this.#checks.set(target, check);
-    this.#advance(target, check, now, out);
+    this.#advance(target, check, ctx);
   }
 
   /** A redial failed as it does when nobody is there. */
-  unreachable(target: HubId, now: Millis, out: Outbox): void {
-    const since = this.#checks.get(target)?.since ?? now;
-    this.#accuse(target, "closed", since, now, out);
+  unreachable(target: HubId, ctx: Context): void {
+    const since = this.#checks.get(target)?.since ?? ctx.now;
+    this.#accuse(target, "closed", since, ctx);
   }
 
   drop(target: HubId): void {
@@ -149,9 +150,9 @@ export class Detector {
     if (this.#nextProbeAt !== Number.POSITIVE_INFINITY) this.#nextProbeAt = now;
   }
 
-  #probe(now: Millis, out: Outbox): void {
-    const target = this.#longestUnmeasured(now) ?? this.#longestUnheard(now);
-    if (target !== undefined) this.check(target, true, now, out);
+  #probe(ctx: Context): void {
+    const target = this.#longestUnmeasured(ctx.now) ?? this.#longestUnheard(ctx.now);
+    if (target !== undefined) this.check(target, true, ctx);
   }
 
   /** Nobody, when all were heard within the interval: liveness rides on traffic. */
@@ -189,25 +190,25 @@ export class Detector {
     return chosen;
   }
 
-  #advance(target: HubId, check: Check, now: Millis, out: Outbox): void {
+  #advance(target: HubId, check: Check, ctx: Context): void {
     const member = this.#shared.roster.get(target);
     if (!member || !isLive(member.state)) {
       this.#checks.delete(target);
       return;
     }
     const link = this.#shared.links.get(target);
-    const linked = link !== undefined && out.connected(target);
+    const linked = link !== undefined && ctx.connected(target);
     if (check.attempts > 0) link?.quality.lost();
-    if (check.attempts >= check.limit) return this.#conclude(target, check, now, out);
-    if (linked) this.#ping(target, now, out);
-    else out.dial(target);
+    if (check.attempts >= check.limit) return this.#conclude(target, check, ctx);
+    if (linked) this.#ping(target, ctx);
+    else ctx.dial(target);
     const helpersFrom = check.thorough ? Math.max(1, check.limit - 2) : Number.POSITIVE_INFINITY;
-    if (!linked || check.attempts >= helpersFrom) this.#askHelpers(target, now, out);
+    if (!linked || check.attempts >= helpersFrom) this.#askHelpers(target, ctx);
     check.attempts += 1;
-    check.nextAt = now + this.#timeout(target);
+    check.nextAt = ctx.now + this.#timeout(target);
   }
 
-  #conclude(target: HubId, check: Check, now: Millis, out: Outbox): void {
+  #conclude(target: HubId, check: Check, ctx: Context): void {
     const { awareness, options } = this.#shared;
     options.metrics.count("membership_probes_total", 1, { result: "unanswered" });
     // Lifeguard's missing nacks: when neither a helper nor anyone else was heard, the deaf one is probably here.
@@ -215,17 +216,17 @@ export class Detector {
     const { since } = check;
     // A suspect goes on being asked, at a probe's pace: it may yet answer, and must hear what is said of it.
     check.attempts = 0;
-    check.nextAt = this.#afterInterval(now, 1);
-    this.#accuse(target, "silence", since, now, out);
+    check.nextAt = this.#afterInterval(ctx.now, 1);
+    this.#accuse(target, "silence", since, ctx);
   }
 
-  #ping(target: HubId, now: Millis, out: Outbox): void {
-    const seq = this.#ask(target, false, now);
-    out.send(target, { kind: "ping", seq, ...piggyback(this.#shared, target, now) });
+  #ping(target: HubId, ctx: Context): void {
+    const seq = this.#ask(target, false, ctx.now);
+    ctx.send(target, { kind: "ping", seq, ...piggyback(this.#shared, target, ctx.now) });
   }
 
   /** Helpers near the target in the overlay are likely to have a link with it. */
-  #askHelpers(target: HubId, now: Millis, out: Outbox): void {
+  #askHelpers(target: HubId, ctx: Context): void {
     const { links, roster, options } = this.#shared;
     const near = new Set(roster.overlay.neighboursOf(target));
     const well = [...links.keys()].filter((id) => {
@@ -235,8 +236,8 @@ export class Detector {
     const shuffled = options.random.shuffle(well);
     const ranked = [...shuffled.filter((id) => near.has(id)), ...shuffled.filter((id) => !near.has(id))];
     for (const helper of ranked.slice(0, options.config.indirectProbes)) {
-      const seq = this.#ask(target, true, now);
-      out.send(helper, { kind: "ping-request", seq, target });
+      const seq = this.#ask(target, true, ctx.now);
+      ctx.send(helper, { kind: "ping-request", seq, target });
     }
   }
 

@@ -2,7 +2,7 @@
  * Push/pull of whole views (SWIM's anti-entropy, as memberlist does it), but only between hubs whose views differ: eight
  * bytes of digest first.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { MAX_NEWS, type MemberUpdate } from "../wire/membership-messages.ts";
 import { announcementOf, type Shared } from "./shared.ts";
@@ -31,28 +31,22 @@ export class Exchange {
   }
 
   /** True when the peer's view is the same as this one. */
-  digestReceived(
-    from: HubId,
-    [high, low]: readonly [number, number],
-    isAnswer: boolean,
-    now: Millis,
-    out: Outbox,
-  ): boolean {
+  digestReceived(from: HubId, [high, low]: readonly [number, number], isAnswer: boolean, ctx: Context): boolean {
     const { roster } = this.#shared;
     if (roster.digest[0] === high && roster.digest[1] === low) return true;
-    if (!isAnswer) out.send(from, { kind: "view-digest", digest: roster.digest, answer: true });
-    this.#sendView(from, now, out);
+    if (!isAnswer) ctx.send(from, { kind: "view-digest", digest: roster.digest, answer: true });
+    this.#sendView(from, ctx);
     return false;
   }
 
-  tick(joining: boolean, now: Millis, out: Outbox): void {
+  tick(joining: boolean, ctx: Context): void {
     const { links, options } = this.#shared;
-    if (now >= this.#nextRoundAt) {
+    if (ctx.now >= this.#nextRoundAt) {
       const peer = options.random.pick([...links.keys()]);
-      if (peer !== undefined) this.begin(peer, out);
+      if (peer !== undefined) this.begin(peer, ctx);
       this.#nextRoundAt = Number.POSITIVE_INFINITY;
     }
-    this.schedule(joining, now);
+    this.schedule(joining, ctx.now);
   }
 
   schedule(joining: boolean, now: Millis): void {
@@ -71,13 +65,13 @@ export class Exchange {
     return Math.max(ROUND_MS, 10 * this.#shared.options.config.probeIntervalMs);
   }
 
-  #sendView(to: HubId, now: Millis, out: Outbox): void {
+  #sendView(to: HubId, ctx: Context): void {
     const { roster, links, options } = this.#shared;
     const link = links.get(to);
     if (!link) return;
-    const elapsed = now - link.viewSentAt;
+    const elapsed = ctx.now - link.viewSentAt;
     if (elapsed < NEXT_VIEW_MS || (link.viewSentVersion === roster.version && elapsed < SAME_VIEW_MS)) return;
-    link.viewSentAt = now;
+    link.viewSentAt = ctx.now;
     link.viewSentVersion = roster.version;
     options.metrics.count("membership_views_sent_total", 1, { group: options.group });
     const members: MemberUpdate[] = [];
@@ -87,7 +81,7 @@ export class Exchange {
     }
     for (let from = 0; from < members.length; from += MAX_NEWS) {
       const page = members.slice(from, from + MAX_NEWS);
-      out.send(to, { kind: "view", members: page, last: from + MAX_NEWS >= members.length });
+      ctx.send(to, { kind: "view", members: page, last: from + MAX_NEWS >= members.length });
     }
   }
 }

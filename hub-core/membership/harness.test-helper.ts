@@ -1,6 +1,8 @@
 /** A group of members on virtual time: latency, loss, cuts, freezes and crashes. Frames go through the real codec. */
+
 import FlatQueue from "flatqueue";
 import { Beat } from "../common/beat.ts";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Labelled, MetricName } from "../common/metric-catalog/index.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { Notice, Outbox } from "../common/outbox.ts";
@@ -116,7 +118,7 @@ export class World {
     node.instance = this.#random.uint32();
     node.metrics = new Metrics();
     node.membership = this.#membershipOf(node);
-    this.#step(node, (out) => node.membership.start(this.#seedsOf(index), this.now, out));
+    this.#step(node, (out) => node.membership.start(this.#seedsOf(index), contextAt(this.now, out)));
   }
 
   /** With `close`, peers see their sockets close and dials are refused; else it is just silent. */
@@ -145,7 +147,7 @@ export class World {
 
   leave(index: number): void {
     const node = this.node(index);
-    this.#step(node, (out) => node.membership.leave(this.now, out));
+    this.#step(node, (out) => node.membership.leave(contextAt(this.now, out)));
   }
 
   run(forMs: DurationMs, until: () => boolean = () => false): boolean {
@@ -198,10 +200,12 @@ export class World {
     const roundTrip = 2 * this.#latency(from.index, target.index);
     if (this.#isCut(from.index, target.index) || this.#silent.has(target.index) || target.frozenUntil > this.now) {
       this.#after(this.#options.dialTimeoutMs ?? 1_000, () =>
-        this.#step(from, (out) => from.membership.dialFailed(to, "timeout", this.now, out)),
+        this.#step(from, (out) => from.membership.dialFailed(to, "timeout", contextAt(this.now, out))),
       );
     } else if (!target.running) {
-      this.#after(roundTrip, () => this.#step(from, (out) => from.membership.dialFailed(to, "refused", this.now, out)));
+      this.#after(roundTrip, () =>
+        this.#step(from, (out) => from.membership.dialFailed(to, "refused", contextAt(this.now, out))),
+      );
     } else this.#after(roundTrip, () => this.#opened(from, target));
     return true;
   }
@@ -220,15 +224,14 @@ export class World {
     this.#step(node, (out) =>
       node.membership.linkOpened(
         { hub: hub, incarnation: peer.incarnation, instance: instance, standsIn: null },
-        this.now,
-        out,
+        contextAt(this.now, out),
       ),
     );
   }
 
   #closed(node: Node, peer: HubId, expected: boolean): void {
     if (!node.links.delete(peer)) return;
-    this.#step(node, (out) => node.membership.linkClosed(peer, expected, this.now, out));
+    this.#step(node, (out) => node.membership.linkClosed(peer, expected, contextAt(this.now, out)));
   }
 
   #send(from: Node, to: HubId, messages: readonly Message[]): void {
@@ -243,7 +246,7 @@ export class World {
         for (const bytes of frames) {
           const received = decode(message, bytes, PROTOCOL_VERSION);
           if (received instanceof Error) throw received;
-          target.membership.receive(from.hub.hubId, received as MembershipMessage, this.now, out);
+          target.membership.receive(from.hub.hubId, received as MembershipMessage, contextAt(this.now, out));
         }
       });
     });
@@ -303,7 +306,7 @@ export class World {
       if (node.armedAt !== armedAt) return;
       node.armedAt = Number.POSITIVE_INFINITY;
       this.#step(node, (out) => {
-        if (node.membership.nextDeadline() <= this.now) node.membership.tick(this.now, out);
+        if (node.membership.nextDeadline() <= this.now) node.membership.tick(contextAt(this.now, out));
       });
     });
   }

@@ -1,6 +1,7 @@
 import fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
 import { Beat } from "../common/beat.ts";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { Notice, Outbox, StoredWrite } from "../common/outbox.ts";
 import { Random } from "../common/random.ts";
@@ -84,7 +85,7 @@ function member(self = hub("me"), reclaimAfterMs = RESPONSIVE.reclaimAfterMs, se
 
 function linked(self: Membership, peer: string, now = 0): void {
   out.links.add(peer);
-  self.linkOpened({ hub: hub(peer), incarnation: 1, instance: 1, standsIn: null }, now, out);
+  self.linkOpened({ hub: hub(peer), incarnation: 1, instance: 1, standsIn: null }, contextAt(now, out));
 }
 
 const alive = (hubId: string, incarnation: number): MemberUpdate => ({
@@ -102,7 +103,11 @@ test("SWIM-19: what others tell of a linked hub counts for nothing where it cont
   for (const peer of ["x", "liar"]) linked(self, peer);
   const moved = { ...hub("x"), address: "https://liar.example" };
   const tell = (update: object) =>
-    self.receive("liar", { kind: "news", updates: [{ ...alive("x", 9), ...update } as MemberUpdate] }, 1, out);
+    self.receive(
+      "liar",
+      { kind: "news", updates: [{ ...alive("x", 9), ...update } as MemberUpdate] },
+      contextAt(1, out),
+    );
   tell({ hub: moved });
   expect(self.member("x")).toMatchObject({ incarnation: 1, identity: hub("x") });
   tell({ hub: moved, instance: 2 });
@@ -126,10 +131,10 @@ test("SWIM-4: updates merge to the same view in whatever order they arrive, and 
       const orders = [updates, new Random(seed).shuffle([...updates, ...updates])];
       const views = orders.map((order) => {
         const self = member();
-        self.start([], 0, out);
+        self.start([], contextAt(0, out));
         linked(self, "peer");
         const known: MemberUpdate[] = [alive("x", 1), alive("y", 1)];
-        self.receive("peer", { kind: "news", updates: [...known, ...order] }, 10, out);
+        self.receive("peer", { kind: "news", updates: [...known, ...order] }, contextAt(10, out));
         return ["x", "y"].map((id) => [self.member(id)?.state, self.member(id)?.incarnation]);
       });
       expect(views[1]).toEqual(views[0]);
@@ -139,7 +144,7 @@ test("SWIM-4: updates merge to the same view in whatever order they arrive, and 
 
 test("SWIM-5, SWIM-6: a suspicion of this hub is refuted at once with a stored, higher incarnation, told to all", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   linked(self, "a");
   linked(self, "b");
   const claim: MemberUpdate = {
@@ -150,7 +155,7 @@ test("SWIM-5, SWIM-6: a suspicion of this hub is refuted at once with a stored, 
     evidence: "silence",
     silentMs: 0,
   };
-  self.receive("a", { kind: "news", updates: [claim] }, 1_000, out);
+  self.receive("a", { kind: "news", updates: [claim] }, contextAt(1_000, out));
   expect(raised).toEqual([9]);
   for (const peer of ["a", "b"]) {
     expect(out.updatesTo(peer)).toContainEqual(expect.objectContaining({ kind: "alive", incarnation: 9 }));
@@ -161,17 +166,17 @@ test("SWIM-5, SWIM-6: a suspicion of this hub is refuted at once with a stored, 
 test("SWIM-6: a refutation with a higher incarnation clears suspicion and failure", () => {
   for (const kind of ["suspect", "failed"] as const) {
     const self = member();
-    self.start([], 0, out);
+    self.start([], contextAt(0, out));
     linked(self, "a");
     const doubt: MemberUpdate =
       kind === "suspect"
         ? { kind, hubId: "x", incarnation: 3, from: "b", evidence: "silence", silentMs: 0 }
         : { kind, hubId: "x", incarnation: 3 };
-    self.receive("a", { kind: "news", updates: [alive("x", 3), doubt] }, 10, out);
+    self.receive("a", { kind: "news", updates: [alive("x", 3), doubt] }, contextAt(10, out));
     expect(self.member("x")?.state).toBe(kind);
-    self.receive("a", { kind: "news", updates: [alive("x", 3)] }, 20, out);
+    self.receive("a", { kind: "news", updates: [alive("x", 3)] }, contextAt(20, out));
     expect(self.member("x")?.state).toBe(kind);
-    self.receive("a", { kind: "news", updates: [alive("x", 4)] }, 30, out);
+    self.receive("a", { kind: "news", updates: [alive("x", 4)] }, contextAt(30, out));
     expect(self.member("x")?.state).toBe("alive");
     expect(self.member("x")?.suspicion).toBeNull();
   }
@@ -179,18 +184,21 @@ test("SWIM-6: a refutation with a higher incarnation clears suspicion and failur
 
 test("SWIM-7: a failed member that links again is told so first, and an outdated doubt is answered to the asker alone", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   linked(self, "a");
   self.receive(
     "a",
     { kind: "news", updates: [alive("x", 1), { kind: "failed", hubId: "x", incarnation: 1 }] },
-    10,
-    out,
+    contextAt(10, out),
   );
   linked(self, "x", 1_000);
   expect(out.updatesTo("x")).toContainEqual({ kind: "failed", hubId: "x", incarnation: 1 });
   const before = out.updatesTo("a").length;
-  self.receive("x", { kind: "news", updates: [{ kind: "failed", hubId: "me", incarnation: 4 }] }, 2_000, out);
+  self.receive(
+    "x",
+    { kind: "news", updates: [{ kind: "failed", hubId: "me", incarnation: 4 }] },
+    contextAt(2_000, out),
+  );
   expect(raised).toEqual([]);
   expect(out.updatesTo("x").at(-1)).toMatchObject({ kind: "alive", incarnation: 5 });
   expect(out.updatesTo("a").length).toBe(before);
@@ -198,30 +206,30 @@ test("SWIM-7: a failed member that links again is told so first, and an outdated
 
 test("SWIM-7: a doubtful member that is heard at all is told so, whatever it says, and not with every frame", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   linked(self, "a");
   linked(self, "x");
   const doubt = { kind: "failed", hubId: "x", incarnation: 1 } as const;
-  self.receive("a", { kind: "news", updates: [doubt] }, 10, out);
+  self.receive("a", { kind: "news", updates: [doubt] }, contextAt(10, out));
   const told = () => out.updatesTo("x").filter(({ kind }) => kind === "suspect").length;
   const before = told();
-  for (let now = 1_000; now < 1_300; now += 10) self.heard("x", now, out);
+  for (let now = 1_000; now < 1_300; now += 10) self.heard("x", contextAt(now, out));
   expect(told() - before).toBe(2);
 });
 
 test("SWIM-16: a failed member that is still linked has its turn too: it is told, and not dialled", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   for (const id of ["a", "x", "y"]) linked(self, id);
   const updates = ["x", "y"].map((hubId): MemberUpdate => ({ kind: "failed", hubId, incarnation: 1 }));
-  self.receive("a", { kind: "news", updates }, 10, out);
+  self.receive("a", { kind: "news", updates }, contextAt(10, out));
   out.links.delete("y");
-  self.linkClosed("y", false, 20, out);
+  self.linkClosed("y", false, contextAt(20, out));
   const told = out.updatesTo("x").length;
   const dials = out.dials.length;
   for (let now = 30; now <= 10_030; now = Math.max(now + 1, self.nextDeadline())) {
-    self.heard("a", now, out);
-    self.tick(now, out);
+    self.heard("a", contextAt(now, out));
+    self.tick(contextAt(now, out));
   }
   expect(new Set(out.dials.slice(dials))).toEqual(new Set(["y"]));
   expect(out.updatesTo("x").length - told).toBeGreaterThanOrEqual(8);
@@ -230,33 +238,37 @@ test("SWIM-16: a failed member that is still linked has its turn too: it is told
 
 test("SWIM-10: what a peer's view calls failed is suspected, not failed", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   linked(self, "a");
-  self.receive("a", { kind: "news", updates: [alive("x", 1)] }, 10, out);
-  self.receive("a", { kind: "view", members: [{ kind: "failed", hubId: "x", incarnation: 1 }], last: true }, 20, out);
+  self.receive("a", { kind: "news", updates: [alive("x", 1)] }, contextAt(10, out));
+  self.receive(
+    "a",
+    { kind: "view", members: [{ kind: "failed", hubId: "x", incarnation: 1 }], last: true },
+    contextAt(20, out),
+  );
   expect(self.member("x")?.state).toBe("suspect");
 });
 
 test("SWIM-12: joining until the first exchange of views, alive at once when alone", () => {
   const alone = member();
-  alone.start([], 0, out);
+  alone.start([], contextAt(0, out));
   expect(alone.counts().alive).toBe(1);
   const joiner = member();
-  joiner.start([hub("parent", "global")], 0, out);
+  joiner.start([hub("parent", "global")], contextAt(0, out));
   expect(joiner.counts().joining).toBe(1);
   expect(out.dials).toEqual(["parent"]);
   linked(joiner, "parent", 10);
-  joiner.receive("parent", { kind: "view", members: [alive("parent", 1)], last: true }, 20, out);
+  joiner.receive("parent", { kind: "view", members: [alive("parent", 1)], last: true }, contextAt(20, out));
   expect(joiner.member("me")?.state).toBe("alive");
 });
 
 test("SWIM-15: another run of this hub is noticed once per ten seconds", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   linked(self, "a");
   const clone: MemberUpdate = { ...alive("me", 9), kind: "alive", hub: hub("me"), instance: 78 } as MemberUpdate;
-  for (let i = 0; i < 5; i++) self.receive("a", { kind: "news", updates: [clone] }, 100 + i, out);
-  self.linkOpened({ hub: hub("me"), incarnation: 9, instance: 78, standsIn: null }, 200, out);
+  for (let i = 0; i < 5; i++) self.receive("a", { kind: "news", updates: [clone] }, contextAt(100 + i, out));
+  self.linkOpened({ hub: hub("me"), incarnation: 9, instance: 78, standsIn: null }, contextAt(200, out));
   expect(out.notices.filter(({ kind }) => kind === "clone-detected")).toHaveLength(1);
   expect(raised).toEqual([10]);
 });
@@ -265,12 +277,11 @@ test("SWIM-16: hubs never reached are dialled in turn, one per interval after a 
   const self = member();
   self.start(
     ["p", "q", "r", "s"].map((id) => hub(id)),
-    0,
-    out,
+    contextAt(0, out),
   );
   const first = out.dials.length;
   expect(first).toBe(3);
-  for (let now = 0; now <= 20_000; now = Math.max(now + 1, self.nextDeadline())) self.tick(now, out);
+  for (let now = 0; now <= 20_000; now = Math.max(now + 1, self.nextDeadline())) self.tick(contextAt(now, out));
   const later = out.dials.slice(first);
   expect(later.length).toBeGreaterThan(30);
   expect(later.length).toBeLessThanOrEqual(60);
@@ -279,16 +290,16 @@ test("SWIM-16: hubs never reached are dialled in turn, one per interval after a 
 
 test("SWIM-17: a failed member is forgotten after its time, a child is not, and the disk is told", () => {
   const self = member(hub("me"), 60_000);
-  self.start([hub("child", "me")], 0, out);
+  self.start([hub("child", "me")], contextAt(0, out));
   linked(self, "a");
   const news = ["x", "child"].flatMap((id): MemberUpdate[] => [
     alive(id, 1),
     { kind: "failed", hubId: id, incarnation: 1 },
   ]);
-  self.receive("a", { kind: "news", updates: news }, 10, out);
+  self.receive("a", { kind: "news", updates: news }, contextAt(10, out));
   for (let now = 10; now <= 100_000; now = Math.max(now + 1, self.nextDeadline())) {
-    self.heard("a", now, out);
-    self.tick(now, out);
+    self.heard("a", contextAt(now, out));
+    self.tick(contextAt(now, out));
   }
   expect(self.member("x")).toBeUndefined();
   expect(out.writes).toContainEqual({ table: "peer", hubId: "x", value: null });
@@ -299,17 +310,16 @@ test("SWIM-16, SWIM-17: configured siblings are dialled for as long as this hub 
   const self = member(hub("me"), 60_000, ["s", "never"]);
   self.start(
     ["s", "never", "met"].map((id) => hub(id)),
-    0,
-    out,
+    contextAt(0, out),
   );
   for (const id of ["a", "s"]) linked(self, id);
-  self.receive("a", { kind: "news", updates: [{ kind: "failed", hubId: "s", incarnation: 1 }] }, 10, out);
+  self.receive("a", { kind: "news", updates: [{ kind: "failed", hubId: "s", incarnation: 1 }] }, contextAt(10, out));
   out.links.delete("s");
-  self.linkClosed("s", false, 20, out);
+  self.linkClosed("s", false, contextAt(20, out));
   const run = (from: number, to: number): void => {
     for (let now = from; now <= to; now = Math.max(now + 1, self.nextDeadline())) {
-      self.heard("a", now, out);
-      self.tick(now, out);
+      self.heard("a", contextAt(now, out));
+      self.tick(contextAt(now, out));
     }
   };
   run(21, 300_000);
@@ -321,17 +331,21 @@ test("SWIM-16, SWIM-17: configured siblings are dialled for as long as this hub 
 
 test("SWIM-11, SWIM-17: a child that left is not dialled again, however long ago it was", () => {
   const self = member(hub("me"), 60_000);
-  self.start([hub("child", "me")], 0, out);
+  self.start([hub("child", "me")], contextAt(0, out));
   linked(self, "a");
   out.links.add("child");
-  self.linkOpened({ hub: hub("child", "me"), incarnation: 1, instance: 1, standsIn: null }, 0, out);
-  self.receive("child", { kind: "news", updates: [{ kind: "left", hubId: "child", incarnation: 1 }] }, 10, out);
+  self.linkOpened({ hub: hub("child", "me"), incarnation: 1, instance: 1, standsIn: null }, contextAt(0, out));
+  self.receive(
+    "child",
+    { kind: "news", updates: [{ kind: "left", hubId: "child", incarnation: 1 }] },
+    contextAt(10, out),
+  );
   out.links.delete("child");
-  self.linkClosed("child", true, 11, out);
+  self.linkClosed("child", true, contextAt(11, out));
   out.dials.length = 0;
   for (let now = 12; now <= 180_000; now = Math.max(now + 1, self.nextDeadline())) {
-    self.heard("a", now, out);
-    self.tick(now, out);
+    self.heard("a", contextAt(now, out));
+    self.tick(contextAt(now, out));
   }
   expect(out.dials).toEqual([]);
   expect(self.member("child")?.state).toBe("left");
@@ -339,35 +353,35 @@ test("SWIM-11, SWIM-17: a child that left is not dialled again, however long ago
 
 test("SUSP-6: a redial that succeeds ends what a closed socket began", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   for (const id of ["a", "b", "x"]) linked(self, id);
   out.links.delete("x");
-  self.linkClosed("x", false, 1_000, out);
+  self.linkClosed("x", false, contextAt(1_000, out));
   expect(out.dials).toContain("x");
   linked(self, "x", 1_040);
-  for (let now = 1_040; now <= 1_400; now += 20) self.tick(now, out);
+  for (let now = 1_040; now <= 1_400; now += 20) self.tick(contextAt(now, out));
   expect(self.member("x")?.suspicion).toBeNull();
   expect(self.member("x")?.state).not.toBe("suspect");
 });
 
 test("SUSP-6: a goodbye is no hint", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   for (const id of ["a", "x"]) linked(self, id);
   out.links.delete("x");
-  self.linkClosed("x", true, 1_000, out);
+  self.linkClosed("x", true, contextAt(1_000, out));
   expect(out.dials).not.toContain("x");
 });
 
 test("LHA-3: a hub that lost every link at once spreads no `closed`, and takes its suspicions back", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   for (const id of ["a", "b", "c"]) linked(self, id);
   for (const id of ["a", "b", "c"]) {
     out.links.delete(id);
-    self.linkClosed(id, false, 1_000, out);
+    self.linkClosed(id, false, contextAt(1_000, out));
   }
-  for (const id of ["a", "b", "c"]) self.dialFailed(id, "unreachable", 1_050, out);
+  for (const id of ["a", "b", "c"]) self.dialFailed(id, "unreachable", contextAt(1_050, out));
   expect(self.counts().suspect).toBe(3);
   for (const id of ["a", "b", "c"]) expect(self.member(id)?.suspicion?.closedCount()).toBe(0);
   linked(self, "a", 1_500);
@@ -376,21 +390,21 @@ test("LHA-3: a hub that lost every link at once spreads no `closed`, and takes i
 
 test("SWIM-8: a tick that is early, late by a little or repeated changes nothing but what is due", () => {
   const self = member();
-  self.start([], 0, out);
+  self.start([], contextAt(0, out));
   linked(self, "a");
   const { length } = out.sent;
-  for (let i = 0; i < 10; i++) self.tick(20, out);
+  for (let i = 0; i < 10; i++) self.tick(contextAt(20, out));
   expect(out.sent.length).toBeLessThanOrEqual(length + 1);
 });
 
 test("SWIM-18: a member that restarted unnoticed, behind a socket that outlived it, is told of as another run", () => {
   const self = member();
-  self.start([hub("x")], 0, out);
+  self.start([hub("x")], contextAt(0, out));
   linked(self, "x");
-  self.linkOpened({ hub: hub("x"), incarnation: 2, instance: 5, standsIn: null }, 10, out);
+  self.linkOpened({ hub: hub("x"), incarnation: 2, instance: 5, standsIn: null }, contextAt(10, out));
   out.notices.length = 0;
-  self.linkOpened({ hub: hub("x"), incarnation: 3, instance: 6, standsIn: null }, 20, out);
-  self.linkOpened({ hub: hub("x"), incarnation: 3, instance: 6, standsIn: null }, 30, out);
+  self.linkOpened({ hub: hub("x"), incarnation: 3, instance: 6, standsIn: null }, contextAt(20, out));
+  self.linkOpened({ hub: hub("x"), incarnation: 3, instance: 6, standsIn: null }, contextAt(30, out));
   expect(out.notices).toEqual([
     { kind: "member-changed", group: "us-east", hub: hub("x"), incarnation: 3, from: "alive", to: "alive" },
   ]);

@@ -1,5 +1,5 @@
 /** Who is in the group, and whether they live: SWIM with Lifeguard over a bounded overlay. See README.md for the map. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
 import type { Coordinate, MemberUpdate, membershipMessages } from "../wire/membership-messages.ts";
@@ -63,7 +63,7 @@ export class Membership {
     this.#neighbours = new Neighbours(shared.selfId, shared.roster, options.maxNeighbours);
     this.#own = new OwnStanding(shared);
     this.#merge = new Merge(shared, {
-      aboutSelf: (update, via, now, out) => this.#own.hear(update, via, now, out),
+      aboutSelf: (update, via, ctx) => this.#own.hear(update, via, ctx),
       suspected: (now) => this.#suspicionTracker.suspected(now),
       settled: (hub) => this.#detector.drop(hub),
     });
@@ -78,48 +78,48 @@ export class Membership {
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** `known`: hubs that may be in the group. Seeds, parent and children among them are looked for as long as this hub runs. */
-  start(known: readonly HubIdentity[], now: Millis, out: Outbox): void {
+  start(known: readonly HubIdentity[], ctx: Context): void {
     const { selfId, contacts, options } = this.#shared;
     for (const hub of known.filter(({ hubId }) => hubId !== selfId)) {
       const kin = hub.hubId === options.self.parent || hub.parent === selfId;
-      contacts.add(hub, kin || options.seeds.has(hub.hubId), now);
+      contacts.add(hub, kin || options.seeds.has(hub.hubId), ctx.now);
     }
     // The parent is the one that others join: it waits for nobody.
     const isParent = known.some((hub) => hub.parent === selfId);
-    this.#own.become(contacts.size > 0 && !isParent ? "joining" : "alive", now, out);
-    this.#reconnector.start(now, out);
-    this.#settle(now, out);
+    this.#own.become(contacts.size > 0 && !isParent ? "joining" : "alive", ctx);
+    this.#reconnector.start(ctx);
+    this.#settle(ctx);
   }
 
   /** Someone outside the protocols knows this hub: it is looked for as long as this hub runs. */
-  introduce(hub: HubIdentity, now: Millis, out: Outbox): void {
+  introduce(hub: HubIdentity, ctx: Context): void {
     const { selfId, contacts, roster, links } = this.#shared;
     if (hub.hubId === selfId || this.#own.state === "left") return;
-    if (!contacts.add(hub, true, now)) out.log("warn", "contact_dropped", { hub_id: hub.hubId });
-    if (!roster.get(hub.hubId) && !links.has(hub.hubId)) out.dial(hub.hubId);
-    this.#settle(now, out);
+    if (!contacts.add(hub, true, ctx.now)) ctx.log("warn", "contact_dropped", { hub_id: hub.hubId });
+    if (!roster.get(hub.hubId) && !links.has(hub.hubId)) ctx.dial(hub.hubId);
+    this.#settle(ctx);
   }
 
   /** Hellos were exchanged. */
-  linkOpened(met: Greeted, now: Millis, out: Outbox): void {
+  linkOpened(met: Greeted, ctx: Context): void {
     const { hub: peer, incarnation, instance } = met;
-    this.#observe(now);
+    this.#observe(ctx.now);
     if (this.#own.state === "left") return;
     const { selfId, links, roster, isolation, options } = this.#shared;
-    if (peer.hubId === selfId) return this.#own.met(peer.address, incarnation, instance, now, out);
-    noticeTwin(this.#shared, met, now, out);
+    if (peer.hubId === selfId) return this.#own.met(peer.address, incarnation, instance, ctx);
+    noticeTwin(this.#shared, met, ctx);
     links.set(peer.hubId, new PeerLink(instance, peer));
-    if (isolation.linked()) for (const id of this.#suspicionTracker.solitary()) this.#merge.withdraw(id, now, out);
+    if (isolation.linked()) for (const id of this.#suspicionTracker.solitary()) this.#merge.withdraw(id, ctx);
     const known = roster.get(peer.hubId);
     const joining = !known || !isLive(known.state);
-    this.#merge.apply({ ...met, kind: "alive", joining, coordinate: null }, null, now, out);
-    this.#lifeSign(peer.hubId, now, out);
-    if (this.#refuse(peer, out)) return this.#settle(now, out);
-    this.#tellDoubt(peer.hubId, now, out);
-    this.#exchange.begin(peer.hubId, out);
+    this.#merge.apply({ ...met, kind: "alive", joining, coordinate: null }, null, ctx);
+    this.#lifeSign(peer.hubId, ctx);
+    if (this.#refuse(peer, ctx)) return this.#settle(ctx);
+    this.#tellDoubt(peer.hubId, ctx);
+    this.#exchange.begin(peer.hubId, ctx);
     if (known && isLive(known.state))
       options.metrics.count("membership_links_regained_total", 1, { group: options.group });
-    this.#settle(now, out);
+    this.#settle(ctx);
   }
 
   /** `expected`: the other end said goodbye. Anything else is a hint, and is looked into at once. */
@@ -127,34 +127,34 @@ export class Membership {
     this.#detector.refused(peer, now);
   }
 
-  linkClosed(peer: HubId, expected: boolean, now: Millis, out: Outbox): void {
-    this.#observe(now);
+  linkClosed(peer: HubId, expected: boolean, ctx: Context): void {
+    this.#observe(ctx.now);
     const { links, roster, isolation, awareness, options } = this.#shared;
-    if (out.connected(peer) || !links.delete(peer) || this.#own.state === "left") return;
+    if (ctx.connected(peer) || !links.delete(peer) || this.#own.state === "left") return;
     const member = roster.get(peer);
     // Questions that were on their way went down with the link: their silence proves nothing.
     this.#detector.drop(peer);
     if (!expected && member && isLive(member.state)) {
-      if (isolation.closed(links.size, roster.live, now)) {
+      if (isolation.closed(links.size, roster.live, ctx.now)) {
         awareness.apply(DOUBT_SCORE);
-        out.log("warn", "all_links_lost", { group: options.group });
+        ctx.log("warn", "all_links_lost", { group: options.group });
       }
-      this.#detector.check(peer, true, now, out);
+      this.#detector.check(peer, true, ctx);
     }
-    this.#settle(now, out);
+    this.#settle(ctx);
   }
 
-  dialFailed(peer: HubId, reason: DialFailure, now: Millis, out: Outbox): void {
-    this.#observe(now);
+  dialFailed(peer: HubId, reason: DialFailure, ctx: Context): void {
+    this.#observe(ctx.now);
     if (this.#own.state === "left") return;
     switch (reason) {
       case "refused":
       case "unreachable":
-        this.#relay.unreachable(peer, out);
-        this.#detector.unreachable(peer, now, out);
+        this.#relay.unreachable(peer, ctx);
+        this.#detector.unreachable(peer, ctx);
         break;
       case "timeout":
-        this.#relay.unreachable(peer, out);
+        this.#relay.unreachable(peer, ctx);
         break;
       case "unauthorized":
         // It is there, and does not want us: no evidence of anything.
@@ -162,40 +162,41 @@ export class Membership {
       default:
         return unreachable(reason);
     }
-    this.#settle(now, out);
+    this.#settle(ctx);
   }
 
   /** Any valid frame from the peer that is not for this machine. */
-  heard(peer: HubId, now: Millis, out: Outbox): void {
+  heard(peer: HubId, ctx: Context): void {
+    const { now } = ctx;
     this.#observe(now);
     this.#detector.heard(peer, now);
-    this.#tellDoubt(peer, now, out);
+    this.#tellDoubt(peer, ctx);
     this.ownTime.due(this.nextDeadline(), now);
   }
 
-  receive(from: HubId, message: MembershipMessage, now: Millis, out: Outbox): void {
-    this.#observe(now);
+  receive(from: HubId, message: MembershipMessage, ctx: Context): void {
+    this.#observe(ctx.now);
     if (this.#own.state === "left") return;
-    if (message.kind === "join-refused") this.#own.refused(message.limit, now, out);
+    if (message.kind === "join-refused") this.#own.refused(message.limit, ctx);
     if (!this.#shared.links.has(from)) return;
-    this.#lifeSign(from, now, out);
-    this.#handle(from, message, now, out);
-    this.#tellDoubt(from, now, out);
-    this.#settle(now, out);
+    this.#lifeSign(from, ctx);
+    this.#handle(from, message, ctx);
+    this.#tellDoubt(from, ctx);
+    this.#settle(ctx);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    this.#observe(now);
+  tick(ctx: Context): void {
+    this.#observe(ctx.now);
     if (this.#own.state === "left") return;
     const { refusal } = this.#own;
-    if (refusal && now >= refusal.retryAt) this.#own.retry(now, out);
-    this.#relay.tick(now, out);
-    this.#detector.tick(now, out);
-    this.#suspicionTracker.tick(now, out);
-    this.#exchange.tick(this.#own.state === "joining", now, out);
-    this.#reconnector.tick(this.#own.state === "alive", now, out);
-    this.#reclaim(now, out);
-    this.#settle(now, out);
+    if (refusal && ctx.now >= refusal.retryAt) this.#own.retry(ctx);
+    this.#relay.tick(ctx);
+    this.#detector.tick(ctx);
+    this.#suspicionTracker.tick(ctx);
+    this.#exchange.tick(this.#own.state === "joining", ctx);
+    this.#reconnector.tick(this.#own.state === "alive", ctx);
+    this.#reclaim(ctx);
+    this.#settle(ctx);
   }
 
   /** Infinity once this hub has left. */
@@ -214,19 +215,19 @@ export class Membership {
   }
 
   /** Graceful: everyone linked is told, and nothing more is said or concluded by this run. */
-  leave(now: Millis, out: Outbox): void {
+  leave(ctx: Context): void {
     if (this.#own.state === "left") return;
     const { news, links } = this.#shared;
-    this.#own.become("left", now, out);
-    news.push(links.keys(), now, out);
+    this.#own.become("left", ctx);
+    news.push(links.keys(), ctx);
     news.clear();
   }
 
   /** This hub is here in its parent's place, and has been elected anew. */
-  standFor(leadership: Leadership, now: Millis, out: Outbox): void {
+  standFor(leadership: Leadership, ctx: Context): void {
     if (this.#own.state === "left") return;
-    this.#own.standFor(leadership, now, out);
-    this.#settle(now, out);
+    this.#own.standFor(leadership, ctx);
+    this.#settle(ctx);
   }
 
   /** From now on this hub admits the children of `parent`: its own, or those of whom it stands in for. */
@@ -235,14 +236,14 @@ export class Membership {
   }
 
   /** It is no member any more, whatever it says. */
-  expel(id: HubId, now: Millis, out: Outbox): void {
+  expel(id: HubId, ctx: Context): void {
     const { incarnation } = this.#shared.roster.get(id) ?? { incarnation: 0 };
-    this.#merge.apply({ kind: "left", hubId: id, incarnation }, null, now, out);
+    this.#merge.apply({ kind: "left", hubId: id, incarnation }, null, ctx);
   }
 
   /** A member that was here in another's place, has failed, and has no such place any more: nobody need look for it here. */
-  excuse(id: HubId, now: Millis, out: Outbox): void {
-    if (this.#shared.roster.get(id)?.state === "failed") this.#merge.excuse(id, now, out);
+  excuse(id: HubId, ctx: Context): void {
+    if (this.#shared.roster.get(id)?.state === "failed") this.#merge.excuse(id, ctx);
   }
 
   /** The share of links that the overlay may ask for; changes as the hub's other group grows. */
@@ -300,29 +301,30 @@ export class Membership {
 
   // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #handle(from: HubId, message: MembershipMessage, now: Millis, out: Outbox): void {
+  #handle(from: HubId, message: MembershipMessage, ctx: Context): void {
+    const { now } = ctx;
     switch (message.kind) {
       case "ping":
         this.#locate(from, message.coordinate);
-        this.#hearAll(message.updates, from, now, out);
-        out.send(from, { kind: "ack", seq: message.seq, ...piggyback(this.#shared, from, now) });
+        this.#hearAll(message.updates, from, ctx);
+        ctx.send(from, { kind: "ack", seq: message.seq, ...piggyback(this.#shared, from, now) });
         return;
       case "ack":
         this.#locate(from, message.coordinate);
         this.#detector.answered(from, message.seq, now);
-        return this.#hearAll(message.updates, from, now, out);
+        return this.#hearAll(message.updates, from, ctx);
       case "ping-request":
-        return this.#relay.requested(from, message.seq, message.target, now, out);
+        return this.#relay.requested(from, message.seq, message.target, ctx);
       case "relayed":
         return this.#detector.relayed(message.seq, message.heard, now);
       case "news":
-        return this.#hearAll(message.updates, from, now, out);
+        return this.#hearAll(message.updates, from, ctx);
       case "view-digest":
-        if (this.#exchange.digestReceived(from, message.digest, message.answer, now, out)) this.#joined(now, out);
+        if (this.#exchange.digestReceived(from, message.digest, message.answer, ctx)) this.#joined(ctx);
         return;
       case "view":
-        for (const update of message.members) this.#merge.applyFromView(update, from, now, out);
-        if (message.last) this.#joined(now, out);
+        for (const update of message.members) this.#merge.applyFromView(update, from, ctx);
+        if (message.last) this.#joined(ctx);
         return;
       case "join-refused":
         return;
@@ -331,28 +333,28 @@ export class Membership {
     }
   }
 
-  #hearAll(updates: readonly MemberUpdate[], from: HubId, now: Millis, out: Outbox): void {
-    for (const update of updates) this.#merge.apply(update, from, now, out);
+  #hearAll(updates: readonly MemberUpdate[], from: HubId, ctx: Context): void {
+    for (const update of updates) this.#merge.apply(update, from, ctx);
   }
 
   /** The first state exchange is done. */
-  #joined(now: Millis, out: Outbox): void {
-    if (this.#own.state === "joining" && this.#own.refusal === null) this.#own.become("alive", now, out);
+  #joined(ctx: Context): void {
+    if (this.#own.state === "joining" && this.#own.refusal === null) this.#own.become("alive", ctx);
   }
 
   #locate(peer: HubId, coordinate: Coordinate | null): void {
     if (coordinate && isPlausible(coordinate)) this.#shared.roster.locate(peer, coordinate);
   }
 
-  #lifeSign(peer: HubId, now: Millis, out: Outbox): void {
-    this.#detector.heard(peer, now);
-    this.#relay.heard(peer, out);
+  #lifeSign(peer: HubId, ctx: Context): void {
+    this.#detector.heard(peer, ctx.now);
+    this.#relay.heard(peer, ctx);
   }
 
   /** What is held against a member that is heard: it can refute only what it knows. */
-  #tellDoubt(peer: HubId, now: Millis, out: Outbox): void {
+  #tellDoubt(peer: HubId, ctx: Context): void {
     const link = this.#shared.links.get(peer);
-    if (link && now - link.toldAt >= TOLD_EVERY_MS) tellDoubt(this.#shared, peer, now, out);
+    if (link && ctx.now - link.toldAt >= TOLD_EVERY_MS) tellDoubt(this.#shared, peer, ctx);
   }
 
   #refuse(peer: HubIdentity, out: Outbox): boolean {
@@ -378,16 +380,17 @@ export class Membership {
     this.#suspicionTracker.postpone(gapMs + 2 * options.config.probeIntervalMs);
   }
 
-  #reclaim(now: Millis, out: Outbox): void {
-    if (now < this.#reclaimAt) return;
+  #reclaim(ctx: Context): void {
+    if (ctx.now < this.#reclaimAt) return;
     this.#reclaimAt = Number.POSITIVE_INFINITY;
-    this.#merge.reclaim(now - this.#shared.options.config.reclaimAfterMs, now, out);
+    this.#merge.reclaim(ctx.now - this.#shared.options.config.reclaimAfterMs, ctx);
   }
 
   /** After every event: new news leaves, and what should be running is running. */
-  #settle(now: Millis, out: Outbox): void {
+  #settle(ctx: Context): void {
+    const { now } = ctx;
     const { news, links, roster, options } = this.#shared;
-    news.flush(links.keys(), now, out);
+    news.flush(links.keys(), ctx);
     if (this.#reclaimAt === Number.POSITIVE_INFINITY && roster.size > roster.live)
       this.#reclaimAt = now + Math.max(1_000, Math.min(RECLAIM_EVERY_MS, options.config.reclaimAfterMs / 10));
     this.#detector.schedule(now);

@@ -1,5 +1,5 @@
 /** Every change of a member goes through here: merged by incarnation and rank, noticed, remembered, passed on. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
 import type { Evidence, MemberUpdate } from "../wire/membership-messages.ts";
@@ -14,7 +14,7 @@ type UpdateOf<K extends MemberUpdate["kind"]> = Extract<MemberUpdate, { kind: K 
 
 export interface MergeHooks {
   /** News about this very hub. */
-  readonly aboutSelf: (update: MemberUpdate, via: HubId | null, now: Millis, out: Outbox) => void;
+  readonly aboutSelf: (update: MemberUpdate, via: HubId | null, ctx: Context) => void;
   readonly suspected: (now: Millis) => void;
   /** No longer live, or no longer suspected. */
   readonly settled: (hub: HubId) => void;
@@ -30,93 +30,88 @@ export class Merge {
   }
 
   /** `via` is the peer that told us, null for what this hub found out itself. */
-  apply(update: MemberUpdate, via: HubId | null, now: Millis, out: Outbox): void {
-    if (subjectOf(update) === this.#shared.selfId) return this.#hooks.aboutSelf(update, via, now, out);
+  apply(update: MemberUpdate, via: HubId | null, ctx: Context): void {
+    if (subjectOf(update) === this.#shared.selfId) return this.#hooks.aboutSelf(update, via, ctx);
     switch (update.kind) {
       case "alive":
-        return this.#alive(update, via, now, out);
+        return this.#alive(update, via, ctx);
       case "suspect":
-        return this.#suspect(update, via, now, out);
+        return this.#suspect(update, via, ctx);
       case "failed":
-        return this.#failed(update, via, now, out);
+        return this.#failed(update, via, ctx);
       case "left":
       case "refused":
-        return this.#gone(update, via, now, out);
+        return this.#gone(update, via, ctx);
       default:
         return unreachable(update);
     }
   }
 
   /** A view of long ago, or of the other side of a partition: its dead are asked to speak up before they are believed dead. */
-  applyFromView(update: MemberUpdate, via: HubId, now: Millis, out: Outbox): void {
+  applyFromView(update: MemberUpdate, via: HubId, ctx: Context): void {
     const known = this.#shared.roster.get(subjectOf(update));
     if (update.kind === "failed" && known && isLive(known.state)) {
       const { hubId, incarnation } = update;
-      this.apply({ kind: "suspect", hubId, incarnation, from: via, evidence: "silence", silentMs: 0 }, via, now, out);
-    } else this.apply(update, via, now, out);
+      this.apply({ kind: "suspect", hubId, incarnation, from: via, evidence: "silence", silentMs: 0 }, via, ctx);
+    } else this.apply(update, via, ctx);
   }
 
-  accuse(suspect: HubId, evidence: Evidence, silentSince: Millis, now: Millis, out: Outbox): void {
+  accuse(suspect: HubId, evidence: Evidence, silentSince: Millis, ctx: Context): void {
     const { roster, selfId, isolation } = this.#shared;
     const member = roster.get(suspect);
     if (!member || !isLive(member.state)) return;
     const { incarnation } = member;
-    const silentMs = Math.max(0, now - silentSince);
+    const silentMs = Math.max(0, ctx.now - silentSince);
     const credible = isolation.doubting ? "silence" : evidence;
-    this.apply(
-      { kind: "suspect", hubId: suspect, incarnation, from: selfId, evidence: credible, silentMs },
-      null,
-      now,
-      out,
-    );
+    this.apply({ kind: "suspect", hubId: suspect, incarnation, from: selfId, evidence: credible, silentMs }, null, ctx);
   }
 
   /** The suspicion's time is up. */
-  fail(suspect: HubId, now: Millis, out: Outbox): void {
+  fail(suspect: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(suspect);
     if (member?.state !== "suspect") return;
-    this.#change(member, { ...standingOf(member), state: "failed" }, now, out);
-    this.#announce({ kind: "failed", hubId: suspect, incarnation: member.incarnation }, now, null, now);
+    this.#change(member, { ...standingOf(member), state: "failed" }, ctx);
+    this.#announce({ kind: "failed", hubId: suspect, incarnation: member.incarnation }, ctx.now, null, ctx.now);
   }
 
   /** A suspicion that this hub alone held is taken back, and nobody need be told. */
-  withdraw(suspect: HubId, now: Millis, out: Outbox): void {
+  withdraw(suspect: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(suspect);
-    if (member?.state === "suspect") this.#change(member, { ...standingOf(member), state: "alive" }, now, out);
+    if (member?.state === "suspect") this.#change(member, { ...standingOf(member), state: "alive" }, ctx);
   }
 
   /** Nobody else need hear of it: each finds out for itself. */
-  excuse(id: HubId, now: Millis, out: Outbox): void {
+  excuse(id: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(id);
-    if (member) this.#change(member, { ...standingOf(member), state: "left" }, now, out);
+    if (member) this.#change(member, { ...standingOf(member), state: "left" }, ctx);
   }
 
   /**
    * Tombstones past their time. Hubs that must be found again keep theirs, also when they left: forgotten, they would be
    * taken for never reached, and dialled for ever.
    */
-  reclaim(before: Millis, now: Millis, out: Outbox): void {
+  reclaim(before: Millis, ctx: Context): void {
     const { roster, contacts, options } = this.#shared;
     for (const { identity, state, since } of [...roster.all()]) {
       if (isLive(state) || since >= before || contacts.isPinned(identity.hubId)) continue;
       roster.forget(identity.hubId);
-      out.persist({ table: "peer", hubId: identity.hubId, value: null });
-      out.log("info", "member_forgotten", { group: options.group, hub_id: identity.hubId, age_ms: now - since });
+      ctx.persist({ table: "peer", hubId: identity.hubId, value: null });
+      ctx.log("info", "member_forgotten", { group: options.group, hub_id: identity.hubId, age_ms: ctx.now - since });
     }
   }
 
-  #alive(update: UpdateOf<"alive">, via: HubId | null, now: Millis, out: Outbox): void {
+  #alive(update: UpdateOf<"alive">, via: HubId | null, ctx: Context): void {
     const { roster } = this.#shared;
     const { hub, incarnation, instance, joining, coordinate, standsIn } = update;
-    if (via !== null && this.#contradicts(update, via, out)) return;
+    if (via !== null && this.#contradicts(update, via, ctx)) return;
     const known = roster.get(hub.hubId);
     const state: MemberState = joining ? "joining" : "alive";
-    if (known && !supersedes({ incarnation, state }, known)) return this.#learnRole(known, update, via, now, out);
-    if (!(known && isLive(known.state)) && this.isFull(hub)) return this.#refuse(known, update, now, out);
+    if (known && !supersedes({ incarnation, state }, known)) return this.#learnRole(known, update, via, ctx);
+    if (!(known && isLive(known.state)) && this.isFull(hub)) return this.#refuse(known, update, ctx);
     const identity = known && isSameIdentity(known.identity, hub) ? known.identity : hub;
-    if (!this.#change(known, { identity, incarnation, instance, state, standsIn }, now, out)) return;
+    if (!this.#change(known, { identity, incarnation, instance, state, standsIn }, ctx)) return;
     if (coordinate && isPlausible(coordinate)) roster.locate(hub.hubId, coordinate);
-    this.#announce(update, now, via, now);
+    this.#announce(update, ctx.now, via, ctx.now);
   }
 
   /** What a linked hub is in this run, it has said and proven itself: who tells otherwise is not believed. */
@@ -134,28 +129,24 @@ export class Merge {
   }
 
   /** It came first by way of a hub of the older protocol, which does not pass on in whose place a member is here. */
-  #learnRole(known: Member, update: UpdateOf<"alive">, via: HubId | null, now: Millis, out: Outbox): void {
+  #learnRole(known: Member, update: UpdateOf<"alive">, via: HubId | null, ctx: Context): void {
     const { incarnation, standsIn } = update;
     if (!standsIn || incarnation !== known.incarnation || termOf(standsIn) <= termOf(known.standsIn)) return;
-    if (this.#change(known, { ...standingOf(known), standsIn }, now, out)) this.#announce(update, now, via, now);
+    if (this.#change(known, { ...standingOf(known), standsIn }, ctx)) this.#announce(update, ctx.now, via, ctx.now);
   }
 
   /** Noted as gone, so that its own news cannot bring it back before it asks again as a higher incarnation. */
-  #refuse(
-    known: Member | undefined,
-    { hub, incarnation, instance }: UpdateOf<"alive">,
-    now: Millis,
-    out: Outbox,
-  ): void {
+  #refuse(known: Member | undefined, { hub, incarnation, instance }: UpdateOf<"alive">, ctx: Context): void {
     const { group, capacity } = this.#shared.options;
     this.#shared.options.metrics.count("membership_joins_refused_total", 1, { group });
-    out.log("warn", "join_refused", { group, hub_id: hub.hubId, limit: capacity });
+    ctx.log("warn", "join_refused", { group, hub_id: hub.hubId, limit: capacity });
     const standing = { identity: hub, incarnation, instance, state: "left", standsIn: null } as const;
-    if (!this.#change(known, standing, now, out)) return;
-    this.#announce({ kind: "refused", hubId: hub.hubId, incarnation, limit: capacity }, now, null, now);
+    if (!this.#change(known, standing, ctx)) return;
+    this.#announce({ kind: "refused", hubId: hub.hubId, incarnation, limit: capacity }, ctx.now, null, ctx.now);
   }
 
-  #suspect(update: UpdateOf<"suspect">, via: HubId | null, now: Millis, out: Outbox): void {
+  #suspect(update: UpdateOf<"suspect">, via: HubId | null, ctx: Context): void {
+    const { now } = ctx;
     const { roster, options } = this.#shared;
     const { hubId, incarnation, from, evidence } = update;
     const known = roster.get(hubId);
@@ -163,7 +154,7 @@ export class Merge {
     if (!isLive(known.state) && incarnation === known.incarnation) return;
     const silentSince = now - update.silentMs;
     if (supersedes({ incarnation, state: "suspect" }, known)) {
-      this.#change(known, { ...standingOf(known), incarnation, state: "suspect" }, now, out);
+      this.#change(known, { ...standingOf(known), incarnation, state: "suspect" }, ctx);
     }
     const suspicion = roster.get(hubId)?.suspicion;
     if (!suspicion?.accuse(from, evidence, silentSince, now)) return;
@@ -174,7 +165,8 @@ export class Merge {
     this.#hooks.suspected(now);
   }
 
-  #failed(update: UpdateOf<"failed">, via: HubId | null, now: Millis, out: Outbox): void {
+  #failed(update: UpdateOf<"failed">, via: HubId | null, ctx: Context): void {
+    const { now } = ctx;
     const { roster, links, options } = this.#shared;
     const { hubId, incarnation } = update;
     const known = roster.get(hubId);
@@ -185,21 +177,20 @@ export class Merge {
       return this.#suspect(
         { kind: "suspect", hubId, incarnation, from: via, evidence: "silence", silentMs: 0 },
         via,
-        now,
-        out,
+        ctx,
       );
     }
-    this.#change(known, { ...standingOf(known), incarnation, state: "failed" }, now, out);
+    this.#change(known, { ...standingOf(known), incarnation, state: "failed" }, ctx);
     this.#announce(update, now, via, now);
   }
 
-  #gone(update: UpdateOf<"left" | "refused">, via: HubId | null, now: Millis, out: Outbox): void {
+  #gone(update: UpdateOf<"left" | "refused">, via: HubId | null, ctx: Context): void {
     const { roster } = this.#shared;
     const { hubId, incarnation } = update;
     const known = roster.get(hubId);
     if (!known || !supersedes({ incarnation, state: "left" }, known)) return;
-    this.#change(known, { ...standingOf(known), incarnation, state: "left" }, now, out);
-    this.#announce(update, now, via, now);
+    this.#change(known, { ...standingOf(known), incarnation, state: "left" }, ctx);
+    this.#announce(update, ctx.now, via, ctx.now);
   }
 
   /** True when this hub is the parent, or stands in for it, and the places are taken. */
@@ -212,27 +203,27 @@ export class Merge {
     return children >= options.capacity;
   }
 
-  #change(known: Member | undefined, standing: Standing, now: Millis, out: Outbox): boolean {
+  #change(known: Member | undefined, standing: Standing, ctx: Context): boolean {
     const { roster, options } = this.#shared;
     const { identity, incarnation, state } = standing;
     const from = known?.state ?? null;
     const knewIdentity = known?.identity;
     // A member that restarted unnoticed, behind a socket that outlived it, is in the same state and another run.
     const isNew = known?.incarnation !== incarnation || knewIdentity !== identity;
-    if (!roster.put(standing, now)) {
+    if (!roster.put(standing, ctx.now)) {
       options.metrics.count("membership_table_full_total", 1, { group: options.group });
       return false;
     }
-    this.#remember(identity, knewIdentity, from, state, out);
+    this.#remember(identity, knewIdentity, from, state, ctx);
     if (!isLive(state) || from === "suspect") this.#hooks.settled(identity.hubId);
     if (from !== state || isNew) {
-      out.notify({ kind: "member-changed", group: options.group, hub: identity, incarnation, from, to: state });
+      ctx.notify({ kind: "member-changed", group: options.group, hub: identity, incarnation, from, to: state });
     }
     if (from === state) return true;
     if (state === "failed") options.metrics.count("membership_failures_total", 1, { group: options.group });
     const about = { group: options.group, hub_id: identity.hubId, from, to: state, incarnation };
-    if (state === "failed") out.log("warn", "member_failed", about);
-    else out.log("info", "member_changed", about);
+    if (state === "failed") ctx.log("warn", "member_failed", about);
+    else ctx.log("info", "member_changed", about);
     return true;
   }
 

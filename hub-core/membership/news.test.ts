@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Outbox } from "../common/outbox.ts";
 import type { HubIdentity } from "../common/types.ts";
 import { MAX_NEWS, type MemberUpdate } from "../wire/membership-messages.ts";
@@ -47,7 +48,7 @@ test("SWIM-8: news goes at once to everyone but the one who told it", () => {
   const news = new News("me", 4);
   const out = recorder();
   news.announce(failed("x"), 0, "b", 0);
-  news.flush(["a", "b", "c"], 0, out);
+  news.flush(["a", "b", "c"], contextAt(0, out));
   expect(out.sent.map(({ to }) => to)).toEqual(["a", "c"]);
 });
 
@@ -55,19 +56,19 @@ test("SWIM-8: what follows at once shares a frame", () => {
   const news = new News("me", 4);
   const out = recorder();
   news.announce(failed("x"), 0, null, 0);
-  news.flush(["a"], 0, out);
+  news.flush(["a"], contextAt(0, out));
   for (const id of ["y", "z"]) news.announce(failed(id), 0, null, 1);
-  news.flush(["a"], 1, out);
+  news.flush(["a"], contextAt(1, out));
   expect(out.sent).toHaveLength(1);
   expect(news.nextDeadline()).toBe(COALESCE_MS);
-  news.flush(["a"], COALESCE_MS, out);
+  news.flush(["a"], contextAt(COALESCE_MS, out));
   expect(out.sent).toHaveLength(2);
 });
 
 test("SWIM-8: an item is sent at most λ·log₁₀(n+1) times", () => {
   const news = new News("me", 4);
   news.announce(failed("x"), 0, null, 0);
-  news.flush([], 0, recorder());
+  news.flush([], contextAt(0, recorder()));
   let sent = 1;
   for (let i = 0; i < 100; i++) sent += news.piggyback(99, 1).length;
   expect(sent).toBe(8);
@@ -77,7 +78,7 @@ test("SWIM-8: an item is sent at most λ·log₁₀(n+1) times", () => {
 test("SWIM-8: old news stops riding on probes", () => {
   const news = new News("me", 4);
   news.announce(failed("x"), 0, null, 0);
-  news.flush([], 0, recorder());
+  news.flush([], contextAt(0, recorder()));
   expect(news.piggyback(99, REPEATED_FOR_MS + 1)).toEqual([]);
 });
 
@@ -97,7 +98,7 @@ test("SWIM-8: the queue is bounded, and the least urgent makes room", () => {
   expect(news.size).toBe(MAX_QUEUED);
   expect(news.dropped).toBe(51);
   const out = recorder();
-  news.flush(["a"], 0, out);
+  news.flush(["a"], contextAt(0, out));
   const updates = out.sent.flatMap(({ message }) => (message.kind === "news" ? message.updates : []));
   expect(updates[0]).toEqual(failed("dead"));
   for (const { message } of out.sent)
@@ -108,7 +109,7 @@ test("SWIM-8: a suspicion tells how long the suspect is silent now, not when it 
   const news = new News("me", 4);
   const out = recorder();
   news.announce(suspect("x", "a"), 100, null, 400);
-  news.flush(["b"], 700, out);
+  news.flush(["b"], contextAt(700, out));
   const [first] = out.sent;
   if (first?.message.kind !== "news") throw new Error("no news was sent");
   expect(first.message.updates[0]).toMatchObject({ silentMs: 600 });

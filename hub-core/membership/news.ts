@@ -3,7 +3,7 @@
  * it has been sent λ·log₁₀(n+1) times (SWIM §4.1) or is old: later, views are compared. Keeps only the newest news of each member; bounded.
  */
 
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { MAX_NEWS, MAX_PIGGYBACK, type MemberUpdate } from "../wire/membership-messages.ts";
 
@@ -65,14 +65,14 @@ export class News {
   }
 
   /** Pushes what is new to all of `peers`, if it is time. */
-  flush(peers: Iterable<HubId>, now: Millis, out: Outbox): void {
-    if (now >= this.#flushAt) this.push(peers, now, out);
+  flush(peers: Iterable<HubId>, ctx: Context): void {
+    if (ctx.now >= this.#flushAt) this.push(peers, ctx);
   }
 
   /** Pushes it without waiting for company. */
-  push(peers: Iterable<HubId>, now: Millis, out: Outbox): void {
+  push(peers: Iterable<HubId>, ctx: Context): void {
     this.#flushAt = Number.POSITIVE_INFINITY;
-    this.#lastFlushAt = now;
+    this.#lastFlushAt = ctx.now;
     const fresh = this.#byUrgency((item) => !item.pushed);
     if (fresh.length === 0) return;
     for (const item of fresh) {
@@ -80,9 +80,9 @@ export class News {
       item.sent += 1;
     }
     for (const peer of peers) {
-      const updates = fresh.filter((item) => item.via !== peer).map((item) => asSent(item, now));
+      const updates = fresh.filter((item) => item.via !== peer).map((item) => asSent(item, ctx.now));
       for (let from = 0; from < updates.length; from += MAX_NEWS) {
-        out.send(peer, { kind: "news", updates: updates.slice(from, from + MAX_NEWS) });
+        ctx.send(peer, { kind: "news", updates: updates.slice(from, from + MAX_NEWS) });
       }
     }
   }

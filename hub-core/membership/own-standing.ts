@@ -1,5 +1,5 @@
 /** This hub as the others see it: it refutes what is wrong, notices another run of itself, and accepts a refusal. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import { type DurationMs, type HubId, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
 import type { MemberUpdate } from "../wire/membership-messages.ts";
@@ -45,7 +45,8 @@ export class OwnStanding {
   }
 
   /** A new state of this very hub, told to all. */
-  become(state: MemberState, now: Millis, out: Outbox): void {
+  become(state: MemberState, ctx: Context): void {
+    const { now } = ctx;
     const { roster, options, selfId, news } = this.#shared;
     const from = roster.get(selfId)?.state ?? null;
     this.#state = state;
@@ -54,32 +55,32 @@ export class OwnStanding {
     const update = announcementOf(this.#shared, selfId);
     if (update) news.announce(update, now, null, now);
     if (from === state) return;
-    out.notify({ kind: "member-changed", group, hub: self, incarnation: this.#incarnation, from, to: state });
+    ctx.notify({ kind: "member-changed", group, hub: self, incarnation: this.#incarnation, from, to: state });
   }
 
   /** In another term of its leadership: a new incarnation, so that all hear of it. */
-  standFor(leadership: Leadership, now: Millis, out: Outbox): void {
+  standFor(leadership: Leadership, ctx: Context): void {
     this.#standsIn = leadership;
-    this.#raise(this.#incarnation + 1, now, out);
+    this.#raise(this.#incarnation + 1, ctx);
   }
 
   /** What others say of this hub. */
-  hear(update: MemberUpdate, via: HubId | null, now: Millis, out: Outbox): void {
+  hear(update: MemberUpdate, via: HubId | null, ctx: Context): void {
     if (this.#state === "left") return;
     const { incarnation } = update;
     switch (update.kind) {
       case "alive":
-        if (update.instance !== this.#shared.options.instance) this.#otherRun(update, now, out);
-        else if (incarnation > this.#incarnation) this.#adopt(incarnation, now, out);
+        if (update.instance !== this.#shared.options.instance) this.#otherRun(update, ctx);
+        else if (incarnation > this.#incarnation) this.#adopt(incarnation, ctx);
         return;
       case "suspect":
       case "failed":
       case "left":
-        if (incarnation >= this.#incarnation) this.#refute(update.kind, incarnation, now, out);
-        else if (via !== null) this.#repeatTo(via, now, out);
+        if (incarnation >= this.#incarnation) this.#refute(update.kind, incarnation, ctx);
+        else if (via !== null) this.#repeatTo(via, ctx);
         return;
       case "refused":
-        if (incarnation >= this.#incarnation) this.refused(update.limit, now, out);
+        if (incarnation >= this.#incarnation) this.refused(update.limit, ctx);
         return;
       default:
         return unreachable(update);
@@ -87,65 +88,64 @@ export class OwnStanding {
   }
 
   /** The hello of another hub with this hub's id. */
-  met(address: string, incarnation: number, instance: number, now: Millis, out: Outbox): void {
-    if (instance !== this.#shared.options.instance && incarnation >= this.#incarnation)
-      this.#noticeClone(address, now, out);
+  met(address: string, incarnation: number, instance: number, ctx: Context): void {
+    if (instance !== this.#shared.options.instance && incarnation >= this.#incarnation) this.#noticeClone(address, ctx);
   }
 
-  refused(limit: number, now: Millis, out: Outbox): void {
+  refused(limit: number, ctx: Context): void {
     if (this.#refusal !== null) return;
     const { options } = this.#shared;
-    const retryAt = now + options.random.jitter(RETRY_AFTER_REFUSAL_MS, 0.2);
-    this.#refusal = { code: "capacity_exhausted", limit, at: now, retryAt };
-    this.become("joining", now, out);
-    out.log("error", "join_refused_by_parent", { group: options.group, code: "capacity_exhausted", limit });
+    const retryAt = ctx.now + options.random.jitter(RETRY_AFTER_REFUSAL_MS, 0.2);
+    this.#refusal = { code: "capacity_exhausted", limit, at: ctx.now, retryAt };
+    this.become("joining", ctx);
+    ctx.log("error", "join_refused_by_parent", { group: options.group, code: "capacity_exhausted", limit });
   }
 
   /** Asks again, as a new incarnation: the refused one counts as gone. */
-  retry(now: Millis, out: Outbox): void {
+  retry(ctx: Context): void {
     this.#refusal = null;
-    this.#raise(this.#incarnation + 1, now, out);
+    this.#raise(this.#incarnation + 1, ctx);
   }
 
-  #refute(claim: "suspect" | "failed" | "left", incarnation: number, now: Millis, out: Outbox): void {
+  #refute(claim: "suspect" | "failed" | "left", incarnation: number, ctx: Context): void {
     const { awareness, options } = this.#shared;
     awareness.apply(1);
     options.metrics.count("membership_refutations_total", 1, { group: options.group });
-    out.log("info", "refuted", { group: options.group, claim, incarnation });
-    this.#raise(incarnation + 1, now, out);
+    ctx.log("info", "refuted", { group: options.group, claim, incarnation });
+    this.#raise(incarnation + 1, ctx);
   }
 
-  #raise(atLeast: number, now: Millis, out: Outbox): void {
-    this.#adopt(this.#shared.options.raiseIncarnation(atLeast), now, out);
+  #raise(atLeast: number, ctx: Context): void {
+    this.#adopt(this.#shared.options.raiseIncarnation(atLeast), ctx);
   }
 
-  #adopt(incarnation: number, now: Millis, out: Outbox): void {
+  #adopt(incarnation: number, ctx: Context): void {
     this.#incarnation = incarnation;
-    this.become(this.#state, now, out);
+    this.become(this.#state, ctx);
   }
 
-  #otherRun(update: Extract<MemberUpdate, { kind: "alive" }>, now: Millis, out: Outbox): void {
-    if (update.incarnation < this.#incarnation || !this.#noticeClone(update.hub.address, now, out)) return;
+  #otherRun(update: Extract<MemberUpdate, { kind: "alive" }>, ctx: Context): void {
+    if (update.incarnation < this.#incarnation || !this.#noticeClone(update.hub.address, ctx)) return;
     // It may as well be our own past, from before storage was lost: outbid it, or nobody will believe in this run.
-    if (update.incarnation > this.#incarnation) this.#raise(update.incarnation + 1, now, out);
+    if (update.incarnation > this.#incarnation) this.#raise(update.incarnation + 1, ctx);
   }
 
-  #noticeClone(address: string, now: Millis, out: Outbox): boolean {
-    if (now - this.#cloneNoticedAt < CLONE_NOTICE_MS) return false;
-    this.#cloneNoticedAt = now;
+  #noticeClone(address: string, ctx: Context): boolean {
+    if (ctx.now - this.#cloneNoticedAt < CLONE_NOTICE_MS) return false;
+    this.#cloneNoticedAt = ctx.now;
     const { options, selfId } = this.#shared;
     options.metrics.count("membership_clones_total", 1, { group: options.group });
-    out.log("warn", "clone_detected", { group: options.group, hub_id: selfId, address });
-    out.notify({ kind: "clone-detected", group: options.group, address });
+    ctx.log("warn", "clone_detected", { group: options.group, hub_id: selfId, address });
+    ctx.notify({ kind: "clone-detected", group: options.group, address });
     return true;
   }
 
   /** Someone has not heard of our refutation: once more, to them alone. */
-  #repeatTo(peer: HubId, now: Millis, out: Outbox): void {
+  #repeatTo(peer: HubId, ctx: Context): void {
     const link = this.#shared.links.get(peer);
     const update = announcementOf(this.#shared, this.#shared.selfId);
-    if (!link || !update || now - link.toldAt < REPEAT_MS) return;
-    link.toldAt = now;
-    out.send(peer, { kind: "news", updates: [update] });
+    if (!link || !update || ctx.now - link.toldAt < REPEAT_MS) return;
+    link.toldAt = ctx.now;
+    ctx.send(peer, { kind: "news", updates: [update] });
   }
 }

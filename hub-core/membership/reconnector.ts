@@ -3,7 +3,7 @@
  * per interval. So a partition of any length ends one interval after the network heals: a failed member is dialled, or told of it
  * by a link that the partition has not broken, for each side may hold the other for failed, and then neither says anything.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { type Shared, tellDoubt } from "./shared.ts";
 
@@ -25,7 +25,7 @@ export class Reconnector {
   }
 
   /** The parent first, then any. */
-  start(now: Millis, out: Outbox): void {
+  start(ctx: Context): void {
     const { options } = this.#shared;
     const absent = this.#absent();
     const parent = absent.filter((id) => id === options.self.parent);
@@ -33,17 +33,18 @@ export class Reconnector {
       absent.filter((id) => id !== options.self.parent),
       FIRST_DIALS,
     );
-    for (const id of [...parent, ...others].slice(0, FIRST_DIALS)) out.dial(id);
-    this.schedule(now);
+    for (const id of [...parent, ...others].slice(0, FIRST_DIALS)) ctx.dial(id);
+    this.schedule(ctx.now);
   }
 
   /** `joined`: in a group already, so the interval is the configured one; else back-off with jitter up to it. */
-  tick(joined: boolean, now: Millis, out: Outbox): void {
+  tick(joined: boolean, ctx: Context): void {
+    const { now } = ctx;
     if (now >= this.#nextAt) {
       const { contacts, options } = this.#shared;
       contacts.expire(now - options.config.reclaimAfterMs);
       const id = contacts.next(this.#absent());
-      if (id !== undefined) this.#seek(id, now, out);
+      if (id !== undefined) this.#seek(id, ctx);
       this.#backoffMs = Math.min(options.config.redialIntervalMs, 2 * this.#backoffMs);
       this.#nextAt = Number.POSITIVE_INFINITY;
     }
@@ -59,9 +60,9 @@ export class Reconnector {
     this.#nextAt = this.#backoffMs < config.redialIntervalMs ? at : beat.from(at);
   }
 
-  #seek(id: HubId, now: Millis, out: Outbox): void {
-    if (this.#shared.links.has(id)) tellDoubt(this.#shared, id, now, out);
-    else out.dial(id);
+  #seek(id: HubId, ctx: Context): void {
+    if (this.#shared.links.has(id)) tellDoubt(this.#shared, id, ctx);
+    else ctx.dial(id);
   }
 
   #anyAbsent(): boolean {

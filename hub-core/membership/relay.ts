@@ -1,5 +1,5 @@
 /** Indirect probes on behalf of others: ask the target, dial it when there is no link, and report either way. Bounded. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { piggyback, type Shared } from "./shared.ts";
 
@@ -25,19 +25,19 @@ export class Relay {
     return this.#errands.reduce((next, errand) => Math.min(next, errand.until), Number.POSITIVE_INFINITY);
   }
 
-  requested(origin: HubId, seq: number, target: HubId, now: Millis, out: Outbox): void {
+  requested(origin: HubId, seq: number, target: HubId, ctx: Context): void {
     const { links, roster, options } = this.#shared;
     if (!roster.get(target) || this.#errands.length >= MAX_ERRANDS) {
-      out.send(origin, { kind: "relayed", seq, heard: false });
+      ctx.send(origin, { kind: "relayed", seq, heard: false });
       return;
     }
     const link = links.get(target);
-    const linked = link !== undefined && out.connected(target);
+    const linked = link !== undefined && ctx.connected(target);
     // The answer is not matched by its number, since every frame from the target will do.
-    if (linked) out.send(target, { kind: "ping", seq: 0, ...piggyback(this.#shared, target, now) });
-    else out.dial(target);
+    if (linked) ctx.send(target, { kind: "ping", seq: 0, ...piggyback(this.#shared, target, ctx.now) });
+    else ctx.dial(target);
     const patience = linked ? link.quality.timeoutMs(options.config.probeTimeoutMs) : UNLINKED_PATIENCE_MS;
-    this.#errands.push({ origin, seq, target, until: now + patience });
+    this.#errands.push({ origin, seq, target, until: ctx.now + patience });
   }
 
   heard(target: HubId, out: Outbox): void {
@@ -48,11 +48,11 @@ export class Relay {
     this.#report(target, false, out);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    const late = this.#errands.filter((errand) => errand.until <= now);
+  tick(ctx: Context): void {
+    const late = this.#errands.filter((errand) => errand.until <= ctx.now);
     if (late.length === 0) return;
-    this.#errands = this.#errands.filter((errand) => errand.until > now);
-    for (const { origin, seq } of late) out.send(origin, { kind: "relayed", seq, heard: false });
+    this.#errands = this.#errands.filter((errand) => errand.until > ctx.now);
+    for (const { origin, seq } of late) ctx.send(origin, { kind: "relayed", seq, heard: false });
   }
 
   stop(): void {

@@ -2,7 +2,7 @@
 
 import type { Beat } from "../common/beat.ts";
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
 import type { GroupId, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { MembershipConfig } from "../config/hub-config.ts";
@@ -57,7 +57,7 @@ export interface Shared {
 }
 
 /** Handed to those who find something out about a member, and do not judge it themselves. */
-export type Accuse = (suspect: HubId, evidence: Evidence, silentSince: Millis, now: Millis, out: Outbox) => void;
+export type Accuse = (suspect: HubId, evidence: Evidence, silentSince: Millis, ctx: Context) => void;
 
 /** What rides on a probe, its answer, or a repair to `peer`: our coordinate when due, and news. */
 export function piggyback(
@@ -94,12 +94,12 @@ function doubtAbout(roster: Roster, id: HubId, now: Millis): MemberUpdate | null
 }
 
 /** Over its own link, when there is one, and something is held against it. */
-export function tellDoubt({ links, roster }: Shared, peer: HubId, now: Millis, out: Outbox): void {
+export function tellDoubt({ links, roster }: Shared, peer: HubId, ctx: Context): void {
   const link = links.get(peer);
-  const doubt = doubtAbout(roster, peer, now);
+  const doubt = doubtAbout(roster, peer, ctx.now);
   if (!link || !doubt) return;
-  link.toldAt = now;
-  out.send(peer, { kind: "news", updates: [doubt] });
+  link.toldAt = ctx.now;
+  ctx.send(peer, { kind: "news", updates: [doubt] });
 }
 
 /** A member as it is told to others. Suspicion is not passed on so: it spreads with its accusers, or not at all. */

@@ -1,5 +1,5 @@
 /** Suspicions under way: jurors look for themselves, and a suspect fails when its time is up. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Detector } from "./detector.ts";
 import { accusersNeeded, juryOf } from "./jury.ts";
@@ -19,12 +19,12 @@ const SOONEST_DUTY_MS: DurationMs = 50;
 export class SuspicionTracker {
   readonly #shared: Shared;
   readonly #detector: Detector;
-  readonly #fail: (suspect: HubId, now: Millis, out: Outbox) => void;
+  readonly #fail: (suspect: HubId, ctx: Context) => void;
   #nextLookAt: Millis = Number.POSITIVE_INFINITY;
   #nextDutyAt: Millis = Number.POSITIVE_INFINITY;
   #servedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(shared: Shared, detector: Detector, fail: (suspect: HubId, now: Millis, out: Outbox) => void) {
+  constructor(shared: Shared, detector: Detector, fail: (suspect: HubId, ctx: Context) => void) {
     this.#shared = shared;
     this.#detector = detector;
     this.#fail = fail;
@@ -40,9 +40,9 @@ export class SuspicionTracker {
     this.#nextDutyAt = Math.min(this.#nextDutyAt, Math.max(now, this.#servedAt + SOONEST_DUTY_MS));
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (now >= this.#nextDutyAt) this.#serve(now, out);
-    if (now >= this.#nextLookAt) this.#look(now, out);
+  tick(ctx: Context): void {
+    if (ctx.now >= this.#nextDutyAt) this.#serve(ctx);
+    if (ctx.now >= this.#nextLookAt) this.#look(ctx);
   }
 
   postpone(byMs: DurationMs): void {
@@ -59,21 +59,22 @@ export class SuspicionTracker {
   }
 
   /** Jury duty: ask the suspect ourselves. It answers, and hears what it has to refute; or we confirm. */
-  #serve(now: Millis, out: Outbox): void {
+  #serve(ctx: Context): void {
     const { roster, selfId, options } = this.#shared;
     const suspects = roster.suspects();
-    this.#servedAt = now;
+    this.#servedAt = ctx.now;
     for (const { identity } of suspects) {
-      if (juryOf(identity.hubId, roster).includes(selfId)) this.#detector.check(identity.hubId, false, now, out);
+      if (juryOf(identity.hubId, roster).includes(selfId)) this.#detector.check(identity.hubId, false, ctx);
     }
-    this.#nextDutyAt = suspects.length > 0 ? now + options.config.probeIntervalMs : Number.POSITIVE_INFINITY;
+    this.#nextDutyAt = suspects.length > 0 ? ctx.now + options.config.probeIntervalMs : Number.POSITIVE_INFINITY;
   }
 
-  #look(now: Millis, out: Outbox): void {
+  #look(ctx: Context): void {
+    const { now } = ctx;
     this.#nextLookAt = Number.POSITIVE_INFINITY;
     for (const suspect of this.#shared.roster.suspects()) {
       const deadline = this.deadlineOf(suspect, now);
-      if (deadline <= now) this.#fail(suspect.identity.hubId, now, out);
+      if (deadline <= now) this.#fail(suspect.identity.hubId, ctx);
       else this.#nextLookAt = Math.min(this.#nextLookAt, Math.max(deadline, now + SOONEST_LOOK_MS));
     }
   }

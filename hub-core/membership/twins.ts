@@ -1,6 +1,6 @@
 /** Who a peer says it is in its hello, and another run of it that is linked and lively: a restart is slower than that. */
-import type { Outbox } from "../common/outbox.ts";
-import type { HubIdentity, Millis } from "../common/types.ts";
+import type { Context } from "../common/outbox.ts";
+import type { HubIdentity } from "../common/types.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import type { Shared } from "./shared.ts";
 
@@ -16,12 +16,12 @@ export interface Greeted {
 export function noticeTwin(
   { links, roster, options }: Shared,
   { hub: { hubId }, incarnation, instance }: Greeted,
-  now: Millis,
-  out: Outbox,
+  ctx: Context,
 ): void {
   const link = links.get(hubId);
-  const lively = now - (roster.get(hubId)?.lastHeardAt ?? Number.NEGATIVE_INFINITY) < options.config.probeIntervalMs;
+  const lively =
+    ctx.now - (roster.get(hubId)?.lastHeardAt ?? Number.NEGATIVE_INFINITY) < options.config.probeIntervalMs;
   if (!link || link.instance === instance || !lively) return;
   options.metrics.count("membership_clones_total", 1, { group: options.group });
-  out.log("warn", "peer_clone_detected", { group: options.group, hub_id: hubId, incarnation });
+  ctx.log("warn", "peer_clone_detected", { group: options.group, hub_id: hubId, incarnation });
 }

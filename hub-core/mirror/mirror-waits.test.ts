@@ -8,7 +8,7 @@ const WAIT_MS = 5_000;
 const place = { latitude: 50.11, longitude: 8.68 };
 
 let catalog: MemoryCatalog;
-let waits: MirrorWaits<null>;
+let waits: MirrorWaits<{ now: number }>;
 let told: [string, MirrorAnswer][];
 
 beforeEach(() => {
@@ -19,15 +19,15 @@ beforeEach(() => {
 
 function ask(name: string, now: number, version = catalog.version): void {
   const request = { standing: { hubId: "h0", version }, protocolVersion: NEWEST_VERSION };
-  waits.submit(request, WAIT_MS, now, null, (answer) => told.push([name, answer]));
+  waits.submit(request, WAIT_MS, { now }, (answer) => told.push([name, answer]));
 }
 
 test("ROUTE-56: when nothing changed an edge is told that, after as long as it waits", () => {
   ask("e", 0);
   expect(waits.nextDeadline()).toBe(WAIT_MS);
-  waits.tick(WAIT_MS - 1, null);
+  waits.tick({ now: WAIT_MS - 1 });
   expect(told).toEqual([]);
-  waits.tick(WAIT_MS, null);
+  waits.tick({ now: WAIT_MS });
   expect(told).toMatchObject([["e", { whole: null, changes: new Uint8Array() }]]);
   expect(waits.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
@@ -35,16 +35,16 @@ test("ROUTE-56: when nothing changed an edge is told that, after as long as it w
 test("ROUTE-56: what changes within 50 ms is told together, and what no edge is told of wakes nobody", () => {
   ask("e", 0);
   catalog.putCluster(clusterView("a"));
-  waits.tick(1, null);
+  waits.tick({ now: 1 });
   catalog.putCluster(clusterView("b"));
   expect(waits.nextDeadline()).toBe(GATHER_MS);
-  waits.tick(GATHER_MS, null);
+  waits.tick({ now: GATHER_MS });
   expect(told.length).toBe(1);
   expect(told[0]?.[1].changes.length).toBeGreaterThan(0);
   // As when a hub says that it carries more.
   ask("f", 100);
   catalog.putHub(hubView({ hubId: "h0", at: place }));
-  waits.tick(200, null);
+  waits.tick({ now: 200 });
   expect(told.length).toBe(1);
   expect(waits.nextDeadline()).toBe(100 + WAIT_MS);
 });

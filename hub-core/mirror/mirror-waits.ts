@@ -3,10 +3,10 @@ import type { CatalogView } from "../common/catalog-view.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { MirrorAnswer, MirrorRequest, MirrorSource } from "./mirror-source.ts";
 
-interface Waiting<Out> {
+interface Waiting<Context> {
   readonly request: MirrorRequest;
   readonly until: Millis;
-  readonly finish: (answer: MirrorAnswer, now: Millis, out: Out) => void;
+  readonly finish: (answer: MirrorAnswer, ctx: Context) => void;
   /** When it may be told, and up to which version there was nothing to tell. */
   due: Millis;
   looked: number;
@@ -17,20 +17,20 @@ export const GATHER_MS: DurationMs = 50;
 /** An isolate asks once for all who watch through it; beyond this it is answered at once, and asks again. */
 export const MAX_WAITING = 1_024;
 
-export class MirrorWaits<Out> {
+export class MirrorWaits<Context extends { readonly now: Millis }> {
   readonly #catalog: CatalogView;
   readonly #source: MirrorSource;
-  #waiting: Waiting<Out>[] = [];
+  #waiting: Waiting<Context>[] = [];
 
   constructor(catalog: CatalogView, source: MirrorSource) {
     this.#catalog = catalog;
     this.#source = source;
   }
 
-  submit(request: MirrorRequest, waitMs: DurationMs, now: Millis, out: Out, finish: Waiting<Out>["finish"]): void {
+  submit(request: MirrorRequest, waitMs: DurationMs, ctx: Context, finish: Waiting<Context>["finish"]): void {
     const answer = this.#source.since(request);
-    if (hasNews(answer) || this.#waiting.length >= MAX_WAITING) return finish(answer, now, out);
-    this.#waiting.push({ request, until: now + waitMs, finish, due: now + GATHER_MS, looked: answer.version });
+    if (hasNews(answer) || this.#waiting.length >= MAX_WAITING) return finish(answer, ctx);
+    this.#waiting.push({ request, until: ctx.now + waitMs, finish, due: ctx.now + GATHER_MS, looked: answer.version });
   }
 
   nextDeadline(): Millis {
@@ -41,7 +41,8 @@ export class MirrorWaits<Out> {
     );
   }
 
-  tick(now: Millis, out: Out): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     const { version } = this.#catalog;
     this.#waiting = this.#waiting.filter((one) => {
       if (now < one.until && (now < one.due || one.looked === version)) return true;
@@ -51,16 +52,16 @@ export class MirrorWaits<Out> {
         one.looked = version;
         return true;
       }
-      one.finish(answer, now, out);
+      one.finish(answer, ctx);
       return false;
     });
   }
 
   /** Of a hub that leaves: they may go on waiting at another. */
-  dismiss(now: Millis, out: Out): void {
+  dismiss(ctx: Context): void {
     const dismissed = this.#waiting;
     this.#waiting = [];
-    for (const { request, finish } of dismissed) finish(this.#source.since(request), now, out);
+    for (const { request, finish } of dismissed) finish(this.#source.since(request), ctx);
   }
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { World } from "./federation.test-helper.ts";
 import { hub, planet } from "./planet.test-helper.ts";
 
@@ -101,7 +102,7 @@ test("REG-44: without room anywhere clusters stay where they were, unvouched, un
   expect(catalog.cluster("a")).toMatchObject({ owner: "r1-l1", vouched: false });
   expect(world.node("r1").metrics.value("registry_adoptions_without_room_total")).toBeGreaterThan(0);
   const l2 = world.node("r1-l2");
-  l2.registry.request({ kind: "cluster-remove", clusterId: "c" }, world.now, world.outbox(l2));
+  l2.registry.request({ kind: "cluster-remove", clusterId: "c" }, contextAt(world.now, world.outbox(l2)));
   world.run(15_000);
   expect(catalog.cluster("a")).toMatchObject({ owner: "r1-l2", vouched: true });
   expect(catalog.cluster("b")).toMatchObject({ owner: "r1-l1", vouched: false });
@@ -219,7 +220,7 @@ test("REG-23: a single missed visit fails nobody", () => {
   world.run(DETECTED + 10);
   const prober = ["g", "r1"].find((id) => world.registry(id).nextDeadline() < world.now + 10_000 && id === "r1") ?? "g";
   const node = world.node(prober);
-  node.registry.visited("r2-l1", false, world.now, world.outbox(node));
+  node.registry.visited("r2-l1", false, contextAt(world.now, world.outbox(node)));
   world.run(100);
   expect(world.registry("g").catalog.hub("r2-l1")?.state).toBe("alive");
 });

@@ -4,7 +4,7 @@
  */
 import type { HubView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -61,7 +61,8 @@ export class Adoption {
     this.#plan(now);
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.#wakeAt > now) return;
     if (now < this.#lastBatchAt + BATCH_INTERVAL_MS) {
       this.#wakeAt = this.#lastBatchAt + BATCH_INTERVAL_MS;
@@ -69,7 +70,7 @@ export class Adoption {
     }
     const orphans = this.#orphans(now);
     this.#lastBatchAt = now;
-    const left = this.#place(orphans, now, out);
+    const left = this.#place(orphans, ctx);
     if (left === "more") this.#wakeAt = now + BATCH_INTERVAL_MS;
     else if (left === "waiting") this.#wakeAt = now + RETRY_MS;
     else this.#plan(now);
@@ -112,8 +113,7 @@ export class Adoption {
 
   #place(
     orphans: readonly { readonly owner: HubView; readonly record: ClusterRecord }[],
-    now: Millis,
-    out: Outbox,
+    ctx: Context,
   ): "none" | "more" | "waiting" {
     const { self, owned, assignments, metrics } = this.#o;
     const offers = new Map<HubId, ClusterRecord[]>();
@@ -122,19 +122,19 @@ export class Adoption {
     let homeless = 0;
     for (const { owner, record } of orphans) {
       if (placed >= batch) break;
-      const target = newOwnerOf(record, owner.region, this.#o, offers, this.#hasRoomHere(), now);
+      const target = newOwnerOf(record, owner.region, this.#o, offers, this.#hasRoomHere(), ctx.now);
       if (!target) {
         homeless += 1;
         continue;
       }
       placed += 1;
       if (target.hubId === self.hubId) {
-        owned.take(record, now, out);
+        owned.take(record, ctx);
         metrics.count("registry_clusters_adopted_total");
       } else offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), record]);
-      out.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to: target.hubId });
+      ctx.log("info", "cluster_assigned", { cluster_id: record.clusterId, from: owner.hubId, to: target.hubId });
     }
-    for (const [hub, records] of offers) assignments.offer("adoption", hub, records, now, out);
+    for (const [hub, records] of offers) assignments.offer("adoption", hub, records, ctx);
     this.#waiting = homeless;
     if (homeless > 0) metrics.count("registry_adoptions_without_room_total", homeless);
     if (placed > 0 && orphans.length > placed + homeless) return "more";

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { Outbox } from "../common/outbox.ts";
 import type { HubIdentity } from "../common/types.ts";
@@ -31,7 +32,7 @@ test("REG-47: clusters as large as they may be reach hubs with the least message
       endpoints: Array.from({ length: 12 }, () => ({ url: "u".repeat(bytes / 12), weight: 1 })),
     }),
   );
-  new Assignments(self, directory, new Metrics()).offer("adoption", hub("b").hubId, records, 0, out);
+  new Assignments(self, directory, new Metrics()).offer("adoption", hub("b").hubId, records, contextAt(0, out));
   const options = { version: NEWEST_VERSION, maxBytes: LEAST_MESSAGE_BYTES, compression: false };
   expect(encodeFrames(sent, options)).toMatchObject({ oversized: [], parted: [] });
   expect(sent.flatMap((message) => (message.kind === "assign" ? message.clusters.length : []))).toEqual([2, 1, 3]);

@@ -3,7 +3,7 @@
  * a hub that owns the cluster already says that it took it.
  */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import type { ClusterId, HubId, HubIdentity, Millis } from "../common/types.ts";
 import { type ClusterRecord, recordKeys } from "../wire/catalog.ts";
 import type { MessageOf } from "../wire/messages.ts";
@@ -75,7 +75,7 @@ export class Assignments {
     return promised;
   }
 
-  offer(purpose: Assign["purpose"], to: HubId, records: readonly ClusterRecord[], now: Millis, out: Outbox): void {
+  offer(purpose: Assign["purpose"], to: HubId, records: readonly ClusterRecord[], ctx: Context): void {
     for (const clusters of batches(records)) {
       this.#assignment += 1;
       const message: Assign = {
@@ -89,8 +89,8 @@ export class Assignments {
       };
       const clusterIds = clusters.map(({ clusterId }) => clusterId);
       for (const id of clusterIds) this.#pending.set(id, to);
-      this.#offers.set(this.#assignment, { message, clusterIds, sentAt: now, tries: 1 });
-      this.forward(message, out);
+      this.#offers.set(this.#assignment, { message, clusterIds, sentAt: ctx.now, tries: 1 });
+      this.forward(message, ctx);
     }
   }
 
@@ -137,7 +137,8 @@ export class Assignments {
     return next;
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     for (const [id, { until }] of this.#settling) if (until <= now) this.#settling.delete(id);
     for (const [hub, until] of this.#avoided) if (until <= now) this.#avoided.delete(hub);
     for (const [assignment, offer] of this.#offers) {
@@ -149,7 +150,7 @@ export class Assignments {
       }
       offer.tries += 1;
       offer.sentAt = now;
-      this.forward(offer.message, out);
+      this.forward(offer.message, ctx);
     }
   }
 

@@ -1,6 +1,6 @@
 /** The audit records of all hubs in the store, and this hub's own as they are written. What they mean is `hub/audit`. */
-import type { Outbox } from "../common/outbox.ts";
-import type { HubId, Millis } from "../common/types.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
+import type { HubId } from "../common/types.ts";
 import { type AuditRecord, MAX_AUDITED } from "../wire/audit-records.ts";
 import { recordKeys } from "../wire/catalog.ts";
 import type { OwnLog } from "./own-log.ts";
@@ -37,9 +37,9 @@ export class AuditRecords {
     this.#log.keep(recordKeys.audit(number), null, out);
   }
 
-  tell(record: AuditRecord, now: Millis, out: Outbox): void {
+  tell(record: AuditRecord, ctx: Context): void {
     const body = { kind: "audit", ...record } as const;
     const key = recordKeys.audit(record.number);
-    this.#log.publish({ key, body, priority: "normal", expiresAt: null, durable: true }, now, out);
+    this.#log.publish({ key, body, priority: "normal", expiresAt: null, durable: true }, ctx);
   }
 }

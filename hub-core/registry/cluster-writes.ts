@@ -1,6 +1,6 @@
 /** Writes to clusters: answered here when this hub owns the cluster or may take it, else sent on to the hub that does. */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import { type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
@@ -42,38 +42,39 @@ export class ClusterWrites {
     this.#o = options;
   }
 
-  answer(write: ClusterWrite, now: Millis, out: Outbox): Reply {
-    if (write.kind === "cluster-register") return this.#register(write, now, out);
-    const settled = this.#settled(write, now);
+  answer(write: ClusterWrite, ctx: Context): Reply {
+    if (write.kind === "cluster-register") return this.#register(write, ctx);
+    const settled = this.#settled(write, ctx.now);
     if (settled) return settled;
-    this.#secure(write, now, out);
-    return this.#change(write, now, out);
+    this.#secure(write, ctx);
+    return this.#change(write, ctx);
   }
 
-  #change(write: OfOwned, now: Millis, out: Outbox): Reply {
+  #change(write: OfOwned, ctx: Context): Reply {
+    const { now } = ctx;
     const { owned } = this.#o;
     const { clusterId } = write;
     switch (write.kind) {
       case "cluster-heartbeat":
-        owned.heartbeat(clusterId, write, now, out);
+        owned.heartbeat(clusterId, write, ctx);
         return answered({ ttl_ms: owned.record(clusterId)?.ttlMs ?? null });
       case "cluster-remove":
-        owned.remove(clusterId, now, out);
+        owned.remove(clusterId, ctx);
         return answered(null, 204);
       case "cluster-check":
-        owned.doubt(clusterId, now, out);
+        owned.doubt(clusterId, ctx);
         return answered(null, 202);
       case "cluster-drain":
-        owned.setDraining(clusterId, true, now, out);
+        owned.setDraining(clusterId, true, ctx);
         return this.#show(write, now);
       case "cluster-undrain":
-        owned.setDraining(clusterId, false, now, out);
+        owned.setDraining(clusterId, false, ctx);
         return this.#show(write, now);
       case "cluster-maintenance":
-        owned.setMaintenance(clusterId, { startsAt: write.startsAt, endsAt: write.endsAt }, now, out);
+        owned.setMaintenance(clusterId, { startsAt: write.startsAt, endsAt: write.endsAt }, ctx);
         return this.#show(write, now);
       case "cluster-maintenance-end":
-        owned.setMaintenance(clusterId, null, now, out);
+        owned.setMaintenance(clusterId, null, ctx);
         return this.#show(write, now);
       default:
         return unreachable(write);
@@ -103,15 +104,15 @@ export class ClusterWrites {
   }
 
   /** Makes sure that this hub owns the cluster: whoever is asked takes the place of an owner that is gone. */
-  #secure({ kind, clusterId }: OfOwned, now: Millis, out: Outbox): void {
+  #secure({ kind, clusterId }: OfOwned, ctx: Context): void {
     const { catalog, owned } = this.#o;
     const view = catalog.cluster(clusterId);
     if (!view || owned.has(clusterId) || kind === "cluster-remove") return;
-    owned.take(view.record, now, out);
-    out.log("info", "cluster_taken_over", { cluster_id: clusterId, from: view.owner });
+    owned.take(view.record, ctx);
+    ctx.log("info", "cluster_taken_over", { cluster_id: clusterId, from: view.owner });
   }
 
-  #register(write: Register, now: Millis, out: Outbox): Reply {
+  #register(write: Register, ctx: Context): Reply {
     const { self, config, catalog, owned } = this.#o;
     const { cluster } = write;
     const mistake = validateRegistration(cluster, { self, config, catalog });
@@ -128,14 +129,14 @@ export class ClusterWrites {
       incarnation: known?.incarnation ?? claims.highestIncarnation(cluster.clusterId) + 1,
       known,
       former,
-      directedAt: Math.max(now, claims.latestDirection(cluster.clusterId) + 1),
+      directedAt: Math.max(ctx.now, claims.latestDirection(cluster.clusterId) + 1),
       config: config.registry,
-      now,
+      now: ctx.now,
     });
     const oversize = checkSize(record);
     if (oversize) return oversize;
     const existed = former !== undefined;
-    owned.register(record, now, out);
+    owned.register(record, ctx);
     this.#o.metrics.count("registry_registrations_total");
     return answered(
       {

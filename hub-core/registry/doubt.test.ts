@@ -1,5 +1,7 @@
 /** What a hub makes of the word of others that a cluster cannot be reached. */
+
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { CheckOutcome } from "../common/outbox.ts";
 import { World } from "./federation.test-helper.ts";
 import { hub } from "./planet.test-helper.ts";
@@ -15,7 +17,7 @@ function fixture(cluster: object) {
   world.register("h", "a", cluster);
   world.run(100);
   const ask = (kind: "cluster-check" | "cluster-heartbeat", at = node) =>
-    at.registry.request({ kind, clusterId: "a" }, world.now, world.outbox(at));
+    at.registry.request({ kind, clusterId: "a" }, contextAt(world.now, world.outbox(at)));
   const state = () => world.registry("h").catalog.cluster("a")?.record.state;
   return { world, node, state, doubt: () => ask("cluster-check"), heartbeat: () => ask("cluster-heartbeat") };
 }

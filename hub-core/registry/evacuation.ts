@@ -3,7 +3,7 @@
  * the place of its own. A few at a time; those without room anywhere stay with it, and are tried again.
  */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { HubId, Millis } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
 import { MAX_ASSIGNED } from "../wire/registry-messages.ts";
@@ -54,7 +54,8 @@ export class Evacuation {
     }
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.#wakeAt > now) return;
     const { self, owned, assignments, metrics } = this.#o;
     const waiting = [...owned.records()].filter(({ clusterId }) => !assignments.isPending(clusterId));
@@ -66,7 +67,7 @@ export class Evacuation {
       if (target) offers.set(target.hubId, [...(offers.get(target.hubId) ?? []), record]);
     }
     for (const [hub, records] of offers) {
-      assignments.offer("adoption", hub, records, now, out);
+      assignments.offer("adoption", hub, records, ctx);
       metrics.count("registry_clusters_evacuated_total", records.length);
     }
     this.#isStuck = batch.length > 0 && offers.size === 0;

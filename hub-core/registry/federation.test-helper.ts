@@ -1,5 +1,7 @@
 /** Registries of a whole federation on virtual time: an oracle for membership, instant gossip, messages through the codec. */
+
 import FlatQueue from "flatqueue";
+import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { Check, CheckOutcome, Notice, Outbox, StoredOutcome, StoredWrite } from "../common/outbox.ts";
 import { Random } from "../common/random.ts";
@@ -104,8 +106,7 @@ export class World {
     const cluster = { clusterId, endpoints: [{ url: `http://${clusterId}` }], services: [{ name: "web" }], ...more };
     const reply = this.registry(hub).request(
       { kind: "cluster-register", cluster, assigned: true },
-      this.now,
-      this.outbox(this.node(hub)),
+      contextAt(this.now, this.outbox(this.node(hub))),
     );
     if (!reply.ok) throw new Error(reply.problem.detail);
   }
@@ -171,7 +172,7 @@ export class World {
     node.up = true;
     node.frozen = false;
     node.registry = this.#build(node.identity, node);
-    node.registry.start(this.now, this.outbox(node));
+    node.registry.start(contextAt(this.now, this.outbox(node)));
     for (const mate of this.#mates(id)) {
       this.#later(LINK_MS, () => this.#tell(mate, node, "alive"));
       this.#later(LINK_MS, () => {
@@ -191,7 +192,7 @@ export class World {
       steps = next > this.now ? 0 : steps + 1;
       if (steps > MAX_STEPS_PER_INSTANT) throw new Error(`busy at ${this.now}: ${node?.identity.hubId}`);
       this.now = Math.max(this.now, next);
-      if (node && due <= next) node.registry.tick(this.now, this.outbox(node));
+      if (node && due <= next) node.registry.tick(contextAt(this.now, this.outbox(node)));
       else this.#queue.pop()?.();
     }
     this.now = until;
@@ -212,8 +213,7 @@ export class World {
             check.clusterId,
             check.token,
             this.outcome(check.clusterId, check.url),
-            this.now,
-            this.outbox(node),
+            contextAt(this.now, this.outbox(node)),
           );
         });
       },
@@ -292,7 +292,7 @@ export class World {
     const group = this.#group(node.identity.hubId, about.identity.hubId) ?? "";
     const { identity, incarnation } = about;
     const notice = { kind: "member-changed", group, hub: identity, incarnation, from: null, to } as const;
-    node.registry.memberChanged(notice, this.now, this.outbox(node));
+    node.registry.memberChanged(notice, contextAt(this.now, this.outbox(node)));
   }
 
   #send(from: Node, to: HubId, message: Message): boolean {
@@ -304,7 +304,11 @@ export class World {
       const received = decode(messageCodec, bytes, NEWEST_VERSION);
       if (received instanceof Error) throw received;
       if (node.up)
-        node.registry.receive(from.identity.hubId, received as Assign | Assigned, this.now, this.outbox(node));
+        node.registry.receive(
+          from.identity.hubId,
+          received as Assign | Assigned,
+          contextAt(this.now, this.outbox(node)),
+        );
     });
     return true;
   }
@@ -318,7 +322,7 @@ export class World {
     this.#later(LINK_MS, () => {
       if (!answers()) return;
       from.dialling.delete(to);
-      if (from.up) from.registry.visited(to, this.node(to).up, this.now, this.outbox(from));
+      if (from.up) from.registry.visited(to, this.node(to).up, contextAt(this.now, this.outbox(from)));
     });
     this.#later(DIAL_TIMEOUT_MS, () => from.dialling.delete(to));
     return true;
@@ -342,7 +346,7 @@ export class World {
   #deliver(to: Node, from: Node, group: GroupId | null, rumor: Rumor): void {
     if (!to.up || !this.#joined(to, from)) return;
     if (to.registry.storeFor(group).apply(rumor, from.identity.hubId, this.now) !== "applied") return;
-    to.registry.rumorsApplied(this.now, this.outbox(to));
+    to.registry.rumorsApplied(contextAt(this.now, this.outbox(to)));
     this.#push(to, rumor.origin, rumor.seq, from.identity.hubId);
   }
 

@@ -3,7 +3,7 @@
  * cannot take them. Only so many move per second, so that the return of a region is no storm.
  */
 import type { HubView } from "../common/catalog-view.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -52,7 +52,8 @@ export class HandBack {
     this.#plan(now);
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.#wakeAt > now) return;
     const { config, assignments } = this.#o;
     const batch = Math.min(Math.max(1, config.registry.handBackPerSecond), assignments.room);
@@ -68,7 +69,7 @@ export class HandBack {
       offers.set(target, [...(offers.get(target) ?? []), { ...record, homeHub }]);
       offered += 1;
     }
-    for (const [hub, records] of offers) assignments.offer("hand-back", hub, records, now, out);
+    for (const [hub, records] of offers) assignments.offer("hand-back", hub, records, ctx);
     this.#lastBatchAt = now;
     this.#plan(now);
   }

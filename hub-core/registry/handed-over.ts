@@ -1,7 +1,7 @@
 /** Clusters that another hub hands over: taken while there is room, unless the world has moved on. */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
-import type { ClusterId, HubIdentity, Millis } from "../common/types.ts";
+import type { Context } from "../common/outbox.ts";
+import type { ClusterId, HubIdentity } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
 import type { Assign, Assignments } from "./assignments.ts";
 import type { Catalog } from "./catalog.ts";
@@ -23,25 +23,25 @@ export class HandedOver {
     this.#o = options;
   }
 
-  accept({ assignment, from, purpose, clusters }: Assign, now: Millis, out: Outbox): void {
+  accept({ assignment, from, purpose, clusters }: Assign, ctx: Context): void {
     const { self, assignments, metrics } = this.#o;
     const taken: ClusterId[] = [];
     const refused: ClusterId[] = [];
     for (const record of clusters) {
       if (record.kind !== "cluster") continue;
-      (this.#take(record, now, out) ? taken : refused).push(record.clusterId);
+      (this.#take(record, ctx) ? taken : refused).push(record.clusterId);
     }
     if (taken.length > 0) metrics.count("registry_clusters_taken_total", taken.length, { purpose });
     const answer = { kind: "assigned", assignment, from: self.hubId, to: from, hops: 0, taken, refused } as const;
-    assignments.forward(answer, out);
+    assignments.forward(answer, ctx);
   }
 
-  #take(record: ClusterRecord, now: Millis, out: Outbox): boolean {
+  #take(record: ClusterRecord, ctx: Context): boolean {
     const { owned, catalog, draining } = this.#o;
     if (owned.has(record.clusterId)) return true;
     if (catalog.claims.highestIncarnation(record.clusterId) > record.incarnation) return false;
     if (!owned.hasRoom || draining()) return false;
-    owned.take(record, now, out);
+    owned.take(record, ctx);
     return true;
   }
 }

@@ -2,7 +2,7 @@
  * What a coordinator tells the others about the hubs of its group, guests included: the parent, or its stand-in. Only settled
  * states travel; a suspicion is the group's own business. A hub of which nothing was said is alive.
  */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import { type HubStateRecord, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
@@ -37,44 +37,44 @@ export class HubStatePublisher {
   }
 
   /** After any change to a hub's view. */
-  review(now: Millis, out: Outbox): void {
+  review(ctx: Context): void {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;
     this.#seenHubs = catalog.hubsVersion;
-    this.#speak(now, out);
+    this.#speak(ctx);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#wakeAt <= now) this.#speak(now, out);
+  tick(ctx: Context): void {
+    if (this.#wakeAt <= ctx.now) this.#speak(ctx);
   }
 
-  #speak(now: Millis, out: Outbox): void {
+  #speak(ctx: Context): void {
     this.#wakeAt = Number.POSITIVE_INFINITY;
-    this.#speakOfGuests(now, out);
+    this.#speakOfGuests(ctx);
     for (const hubId of this.#subjects()) {
       const { catalog } = this.#o;
       const view = catalog.hub(hubId);
       if (!view) continue;
       if (catalog.directory.isMember(hubId)) {
         if (view.state === "alive" || view.state === "failed" || view.state === "left") {
-          this.#say(hubId, view.incarnation, view.state, now, out);
+          this.#say(hubId, view.incarnation, view.state, ctx);
         }
         continue;
       }
       // Stored before this hub's restart, and not met in the group since.
       const dueAt = this.#startedAt + this.#o.childGraceMs;
-      if (now >= dueAt) this.#say(hubId, view.incarnation, "failed", now, out);
+      if (ctx.now >= dueAt) this.#say(hubId, view.incarnation, "failed", ctx);
       else this.#wakeAt = Math.min(this.#wakeAt, dueAt);
     }
   }
 
   /** Who is among the group's members in another's place: how it is there, the group above its own is the first to know. */
-  #speakOfGuests(now: Millis, out: Outbox): void {
+  #speakOfGuests(ctx: Context): void {
     const { self, catalog, succession } = this.#o;
     const { parent, tier } = self;
     if (tier === "local" || (tier === "regional" && (parent === null || !succession.standsInFor(parent)))) return;
     for (const { identity, incarnation, state } of catalog.directory.guests()) {
-      if (state === "alive" || state === "failed") this.#say(identity.hubId, incarnation, state, now, out);
+      if (state === "alive" || state === "failed") this.#say(identity.hubId, incarnation, state, ctx);
     }
   }
 
@@ -96,7 +96,7 @@ export class HubStatePublisher {
     return subjects;
   }
 
-  #say(hubId: HubId, incarnation: number, state: HubStateRecord["state"], now: Millis, out: Outbox): void {
+  #say(hubId: HubId, incarnation: number, state: HubStateRecord["state"], ctx: Context): void {
     const { self, catalog, log } = this.#o;
     const said = wordOf(log, hubId);
     // What it said before it lost its storage it cannot know, and some may still go by it: so it says that a child lives, once.
@@ -104,7 +104,7 @@ export class HubStatePublisher {
       ? said.state !== state || (state !== "alive" && said.incarnation !== incarnation)
       : state !== "alive" || catalog.hub(hubId)?.parent === self.hubId;
     if (!isNews) return;
-    sayOf(log, { kind: "hub-state", hubId, incarnation, state, since: now }, now, out);
+    sayOf(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx);
   }
 }
 
@@ -113,7 +113,7 @@ export function wordOf(log: OwnLog, hubId: HubId): HubStateRecord | undefined {
   return body?.kind === "hub-state" ? body : undefined;
 }
 
-export function sayOf(log: OwnLog, body: HubStateRecord, now: Millis, out: Outbox): void {
+export function sayOf(log: OwnLog, body: HubStateRecord, ctx: Context): void {
   const key = recordKeys.hubState(body.hubId);
-  log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, now, out);
+  log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
 }

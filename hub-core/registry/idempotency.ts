@@ -1,5 +1,5 @@
 /** First outcomes of writes by their key: a retry gets the same answer and applies nothing twice, also after a crash of this hub. */
-import type { Outbox, StoredOutcome } from "../common/outbox.ts";
+import type { Context, Outbox, StoredOutcome } from "../common/outbox.ts";
 import { type Reply, refused } from "../common/problem.ts";
 import { hash32 } from "../common/random.ts";
 import type { Millis } from "../common/types.ts";
@@ -42,24 +42,24 @@ export class IdempotencyTable {
    * Refusals that another try may turn are not outcomes: the next try is a try. A redirect is one: the hub that the first try
    * was sent on to is the one that knows how it ended.
    */
-  record(write: KeyedWrite, reply: Reply, now: Millis, out: Outbox): void {
+  record(write: KeyedWrite, reply: Reply, ctx: Context): void {
     if (write.idempotencyKey === undefined || (!reply.ok && reply.problem.status >= 500)) return;
-    this.#forget(write.idempotencyKey, out);
+    this.#forget(write.idempotencyKey, ctx);
     for (const [key, { at }] of this.#outcomes) {
-      if (this.#outcomes.size < MAX_IDEMPOTENCY_KEYS && now - at < IDEMPOTENCY_TTL_MS) break;
-      this.#forget(key, out);
+      if (this.#outcomes.size < MAX_IDEMPOTENCY_KEYS && ctx.now - at < IDEMPOTENCY_TTL_MS) break;
+      this.#forget(key, ctx);
     }
-    const value = { request: fingerprint(write), reply, at: now };
+    const value = { request: fingerprint(write), reply, at: ctx.now };
     this.#outcomes.set(write.idempotencyKey, value);
-    out.persist({ table: "outcome", key: write.idempotencyKey, value });
+    ctx.persist({ table: "outcome", key: write.idempotencyKey, value });
   }
 
   /** @returns how many answers were past their time. */
-  cleanUp(now: Millis, out: Outbox): number {
+  cleanUp(ctx: Context): number {
     const before = this.#outcomes.size;
     for (const [key, { at }] of this.#outcomes) {
-      if (now - at < IDEMPOTENCY_TTL_MS) break;
-      this.#forget(key, out);
+      if (ctx.now - at < IDEMPOTENCY_TTL_MS) break;
+      this.#forget(key, ctx);
     }
     return before - this.#outcomes.size;
   }

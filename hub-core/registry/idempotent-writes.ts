@@ -1,5 +1,5 @@
 /** What a write meets first: how it ended the last time, and where the cluster that it is about has just been sent. */
-import type { Outbox, StoredOutcome } from "../common/outbox.ts";
+import type { Context, StoredOutcome } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import type { ClusterId, Millis } from "../common/types.ts";
 import type { Catalog } from "./catalog.ts";
@@ -30,24 +30,24 @@ export class IdempotentWrites {
     return this.#idempotency.size;
   }
 
-  cleanUp(now: Millis, out: Outbox): number {
-    return this.#idempotency.cleanUp(now, out);
+  cleanUp(ctx: Context): number {
+    return this.#idempotency.cleanUp(ctx);
   }
 
-  answer(write: ClusterWrite, now: Millis, out: Outbox): Reply {
-    const first = this.#idempotency.recall(write, now);
+  answer(write: ClusterWrite, ctx: Context): Reply {
+    const first = this.#idempotency.recall(write, ctx.now);
     if (first && !this.#leadsNowhere(first)) return first;
-    const reply = this.#answerAnew(write, now, out);
-    this.#idempotency.record(write, reply, now, out);
+    const reply = this.#answerAnew(write, ctx);
+    this.#idempotency.record(write, reply, ctx);
     return reply;
   }
 
   /** A write of another machine: `act` is done once for each Idempotency-Key. */
-  once(write: KeyedWrite, act: () => Reply, now: Millis, out: Outbox): Reply {
-    const first = this.#idempotency.recall(write, now);
+  once(write: KeyedWrite, act: () => Reply, ctx: Context): Reply {
+    const first = this.#idempotency.recall(write, ctx.now);
     if (first) return first;
     const reply = act();
-    this.#idempotency.record(write, reply, now, out);
+    this.#idempotency.record(write, reply, ctx);
     return reply;
   }
 
@@ -58,14 +58,14 @@ export class IdempotentWrites {
     return reply && !this.#leadsNowhere(reply) ? reply : undefined;
   }
 
-  #answerAnew(write: ClusterWrite, now: Millis, out: Outbox): Reply {
-    const reply = this.#o.writes.answer(write, now, out);
+  #answerAnew(write: ClusterWrite, ctx: Context): Reply {
+    const reply = this.#o.writes.answer(write, ctx);
     if (write.kind === "cluster-register") {
-      if (redirectedTo(reply) !== null) this.#recentRedirects.note(write.cluster.clusterId, reply, now);
+      if (redirectedTo(reply) !== null) this.#recentRedirects.note(write.cluster.clusterId, reply, ctx.now);
       return reply;
     }
     const isUnknown = !reply.ok && reply.problem.code === "cluster_unknown";
-    return (isUnknown ? this.whereSent(write.clusterId, now) : undefined) ?? reply;
+    return (isUnknown ? this.whereSent(write.clusterId, ctx.now) : undefined) ?? reply;
   }
 
   /** A redirect to a hub that is gone. */

@@ -3,7 +3,7 @@
  * that anti-entropy brings it what there is. That comes back under new numbers, above every one seen, and counts again.
  */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import { isUncarried, type Rumor, recordKeys } from "../wire/catalog.ts";
 import { isDurable, type OwnLog } from "./own-log.ts";
@@ -64,9 +64,10 @@ export class LogRecovery {
   }
 
   /** @returns whether records came back. */
-  tick(now: Millis, out: Outbox): boolean {
+  tick(ctx: Context): boolean {
+    const { now } = ctx;
     const restored = this.#dueAt <= now;
-    if (restored) this.#recover(now, out);
+    if (restored) this.#recover(ctx);
     if (this.#vouchAt === DOUBT_AT_ONCE) {
       this.#vouchAt = now + this.#o.doubtMs;
       this.#o.store.vouchForOwn(false);
@@ -77,23 +78,23 @@ export class LogRecovery {
     return restored;
   }
 
-  #recover(now: Millis, out: Outbox): void {
+  #recover(ctx: Context): void {
     const echoes = [...this.#echoes.values()];
     this.#echoes.clear();
     this.#dueAt = Number.POSITIVE_INFINITY;
     this.#o.metrics.count("registry_log_recoveries_total");
-    out.log("warn", "own_log_recovered_from_peers", { records: echoes.length });
+    ctx.log("warn", "own_log_recovered_from_peers", { records: echoes.length });
     const { log } = this.#o;
     // The hub's own record is published again in any case, and what is not durable at its next change.
     for (const rumor of log.rumors()) {
       const { key, body, priority, expiresAt } = rumor;
       if (!isDurable(key) || key === recordKeys.hub || !log.isDisputed(rumor)) continue;
-      log.publish({ key, body, priority, expiresAt, durable: true }, now, out);
+      log.publish({ key, body, priority, expiresAt, durable: true }, ctx);
     }
-    for (const rumor of echoes) if (!log.newest(rumor.key)) this.#restore(rumor, now, out);
+    for (const rumor of echoes) if (!log.newest(rumor.key)) this.#restore(rumor, ctx);
   }
 
-  #restore({ key, body, expiresAt }: Rumor, now: Millis, out: Outbox): void {
+  #restore({ key, body, expiresAt }: Rumor, ctx: Context): void {
     const { log, owned, withdrawnTtlMs } = this.#o;
     switch (body.kind) {
       case "hub":
@@ -105,17 +106,16 @@ export class LogRecovery {
         // Of the life that was lost: this one has other actors, and so nothing is counted twice.
         log.publish(
           { key, body: { ...body, saidIn: this.#o.replica }, priority: "normal", expiresAt, durable: true },
-          now,
-          out,
+          ctx,
         );
         return;
       case "tombstone":
       case "hub-state":
       case "audit":
-        log.publish({ key, body, priority: "urgent", expiresAt, durable: true }, now, out);
+        log.publish({ key, body, priority: "urgent", expiresAt, durable: true }, ctx);
         return;
       case "cluster":
-        if (owned.hasRoom) return owned.register(body, now, out);
+        if (owned.hasRoom) return owned.register(body, ctx);
         break;
       case "latency":
       case "test":
@@ -123,6 +123,6 @@ export class LogRecovery {
         break;
     }
     const withdrawal = { key, body: { kind: "withdrawn", incarnation: 0 }, priority: "normal", durable: true } as const;
-    log.publish({ ...withdrawal, expiresAt: now + withdrawnTtlMs }, now, out);
+    log.publish({ ...withdrawal, expiresAt: ctx.now + withdrawnTtlMs }, ctx);
   }
 }

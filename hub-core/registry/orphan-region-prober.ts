@@ -5,7 +5,7 @@
  * Twice refused is gone; without a refusal it takes the silence that a paused hub is allowed.
  */
 import type { HubView } from "../common/catalog-view.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import { isGone, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
@@ -59,35 +59,37 @@ export class OrphanRegionProber {
   }
 
   /** After any change to a hub's view: which hubs are to be visited, and which words are to be taken back. */
-  review(now: Millis, out: Outbox): void {
+  review(ctx: Context): void {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;
     this.#seenHubs = catalog.hubsVersion;
     const wards = this.#wards();
     for (const hubId of wards) {
       if (!this.#visits.has(hubId)) {
-        this.#visits.set(hubId, { ...UNVISITED, startedAt: now, nextAt: now });
+        this.#visits.set(hubId, { ...UNVISITED, startedAt: ctx.now, nextAt: ctx.now });
       }
     }
     for (const hubId of this.#visits.keys()) if (!wards.has(hubId)) this.#visits.delete(hubId);
-    this.#takeBack(wards, now, out);
+    this.#takeBack(wards, ctx);
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     for (const [hubId, visits] of this.#visits) {
       if (visits.nextAt > now) continue;
       if (visits.underWay) {
         visits.silent = true;
-        this.visited(hubId, false, now, out);
+        this.visited(hubId, false, ctx);
       }
       if (!visits.underWay && visits.nextAt <= now) {
-        if (out.dial(hubId)) this.#begun(visits, now);
+        if (ctx.dial(hubId)) this.#begun(visits, now);
         else visits.nextAt = now + NO_DIAL_MS;
       }
     }
   }
 
-  visited(hubId: HubId, answered: boolean, now: Millis, out: Outbox): void {
+  visited(hubId: HubId, answered: boolean, ctx: Context): void {
+    const { now } = ctx;
     const visits = this.#visits.get(hubId);
     const view = this.#o.catalog.hub(hubId);
     if (!visits?.underWay || !view) return;
@@ -100,7 +102,7 @@ export class OrphanRegionProber {
     const state = answered ? "alive" : "failed";
     const said = wordOf(this.#o.log, hubId);
     if (view.state === state && (said ? said.state === state : true)) return;
-    sayOf(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, now, out);
+    sayOf(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, ctx);
   }
 
   #begun(visits: Visits, now: Millis): void {
@@ -140,7 +142,7 @@ export class OrphanRegionProber {
   }
 
   /** Once the regional hub lives again its word counts, or a new sponsor's does. */
-  #takeBack(wards: ReadonlySet<HubId>, now: Millis, out: Outbox): void {
+  #takeBack(wards: ReadonlySet<HubId>, ctx: Context): void {
     const { self, catalog, log, withdrawnTtlMs } = this.#o;
     for (const { body } of log.rumors()) {
       if (body.kind !== "hub-state" || wards.has(body.hubId) || catalog.directory.isMember(body.hubId)) continue;
@@ -151,11 +153,10 @@ export class OrphanRegionProber {
       // As a stand-in this hub has the word itself.
       if (coordinator === null || coordinator.hubId === self.hubId) continue;
       const key = recordKeys.hubState(body.hubId);
-      const expiresAt = now + withdrawnTtlMs;
+      const expiresAt = ctx.now + withdrawnTtlMs;
       log.publish(
         { key, body: { kind: "withdrawn", incarnation: 0 }, priority: "normal", expiresAt, durable: true },
-        now,
-        out,
+        ctx,
       );
     }
   }

@@ -1,6 +1,6 @@
 /** This hub's own log: every change gets the next number, is stored when it must survive, and is handed to gossip. */
 import type { Metrics } from "../common/metrics.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, invariant, type Millis } from "../common/types.ts";
 import {
   isStateKey,
@@ -96,12 +96,12 @@ export class OwnLog {
   }
 
   /** The log of the run before, in order, and the keys of what nobody can read. */
-  restore(stored: readonly Rumor[], unreadable: readonly string[], now: Millis, out: Outbox): void {
-    for (const key of unreadable) out.log("error", "stored_record_unreadable", { key });
-    this.forget(unreadable, out);
+  restore(stored: readonly Rumor[], unreadable: readonly string[], ctx: Context): void {
+    for (const key of unreadable) ctx.log("error", "stored_record_unreadable", { key });
+    this.forget(unreadable, ctx);
     this.#o.metrics.count("registry_stored_records_unreadable_total", unreadable.length);
-    for (const rumor of stored) if (rumor.seq !== UNTOLD) this.#o.store.putOwn(rumor, now);
-    for (const rumor of stored) if (rumor.seq === UNTOLD) this.publish({ ...rumor, durable: true }, now, out);
+    for (const rumor of stored) if (rumor.seq !== UNTOLD) this.#o.store.putOwn(rumor, ctx.now);
+    for (const rumor of stored) if (rumor.seq === UNTOLD) this.publish({ ...rumor, durable: true }, ctx);
   }
 
   newest(key: string): Rumor | undefined {
@@ -113,16 +113,16 @@ export class OwnLog {
   }
 
   /** @returns false when the log has no room for another record of this kind. */
-  publish(publication: Publication, now: Millis, out: Outbox): boolean {
+  publish(publication: Publication, ctx: Context): boolean {
     const { key, body, priority, expiresAt, durable } = publication;
     const draft: Rumor = { origin: this.#o.self, seq: Number.MAX_SAFE_INTEGER, key, priority, expiresAt, body };
     invariant(!isUncarried(draft), "a hub says nothing that nobody takes");
-    if (!this.#makeRoom(key, body, now, out)) return false;
+    if (!this.#makeRoom(key, body, ctx)) return false;
     if (isStateKey(key) && !this.#o.store.stateShare.hasRoom(draft, this.newest(key))) return false;
     const rumor: Rumor = { ...draft, seq: this.#next() };
-    this.#o.store.putOwn(rumor, now);
-    if (durable) out.persist({ table: "record", key, bytes: storedBytes(rumor) });
-    out.notify({ kind: "rumor-applied", rumor, from: null, hops: 0 });
+    this.#o.store.putOwn(rumor, ctx.now);
+    if (durable) ctx.persist({ table: "record", key, bytes: storedBytes(rumor) });
+    ctx.notify({ kind: "rumor-applied", rumor, from: null, hops: 0 });
     this.#o.metrics.count("registry_records_published_total", 1, { kind: body.kind });
     return true;
   }
@@ -156,7 +156,7 @@ export class OwnLog {
     return this.#seq;
   }
 
-  #makeRoom(key: string, body: RecordBody, now: Millis, out: Outbox): boolean {
+  #makeRoom(key: string, body: RecordBody, ctx: Context): boolean {
     if (this.newest(key)?.body.kind === body.kind) return true;
     const limit = this.#limitOf(body.kind);
     if (limit === null) return true;
@@ -166,8 +166,8 @@ export class OwnLog {
     peers.sort((a, b) => a.seq - b.seq);
     const oldest = peers.find((rumor) => !this.#o.hides(rumor)) ?? peers[0];
     invariant(oldest !== undefined, "a full log has an oldest record");
-    this.#o.store.drop(this.#o.self, oldest.key, now);
-    this.forget([oldest.key], out);
+    this.#o.store.drop(this.#o.self, oldest.key, ctx.now);
+    this.forget([oldest.key], ctx);
     this.#o.metrics.count("registry_records_displaced_total", 1, { kind: body.kind });
     return true;
   }

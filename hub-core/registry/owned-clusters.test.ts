@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { type CheckOutcome, MAX_CHECKS_AT_ONCE } from "../common/outbox.ts";
 import type { RegistryConfig } from "../config/hub-config.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -17,7 +18,7 @@ function single(registry: Partial<RegistryConfig> = {}) {
   const record = (id = "a") => world.registry("h").catalog.cluster(id)?.record;
   const told = (id = "a") => node.published.filter(({ key }) => key === `cluster/${id}`);
   const request = (request: Parameters<typeof node.registry.request>[0]) =>
-    node.registry.request(request, world.now, world.outbox(node));
+    node.registry.request(request, contextAt(world.now, world.outbox(node)));
   const heartbeat = (more: object = {}, clusterId = "a") => request({ kind: "cluster-heartbeat", clusterId, ...more });
   return { world, node, record, told, request, heartbeat };
 }
@@ -109,12 +110,12 @@ test("REG-34: a check whose answer is lost is given up, and an answer that comes
   const { world, node, record } = single({ unhealthyThreshold: 1 });
   const out = { ...world.outbox(node), check: (check: (typeof node.checks)[number]) => void node.checks.push(check) };
   const cluster = { clusterId: "a", endpoints: [], services: [], ...HEALTH_CHECK };
-  node.registry.request({ kind: "cluster-register", cluster }, world.now, out);
+  node.registry.request({ kind: "cluster-register", cluster }, contextAt(world.now, out));
   world.outcome = () => REFUSED;
   world.run(6_100);
   expect(record()?.state).toBe("critical");
   const [lost] = node.checks;
-  node.registry.checked("a", lost?.token ?? 0, OK, world.now, out);
+  node.registry.checked("a", lost?.token ?? 0, OK, contextAt(world.now, out));
   expect(record()?.state).toBe("critical");
 });
 
@@ -209,8 +210,7 @@ test("REG-13: loads are stored at most every 30 s, states at once", () => {
   for (let i = 0; i < 20; i++) {
     node.registry.request(
       { kind: "cluster-heartbeat", clusterId: "a", load: i % 2 === 0 ? 0.2 : 0.5 },
-      world.now,
-      counting,
+      contextAt(world.now, counting),
     );
     world.run(1_000);
   }
@@ -320,14 +320,14 @@ test("REG-62: a time-out that was itself waited for too long says nothing of the
   const { world, node, record } = single({ unhealthyThreshold: 1 });
   const out = { ...world.outbox(node), check: (check: (typeof node.checks)[number]) => void node.checks.push(check) };
   const cluster = { clusterId: "a", endpoints: [], services: [], ...HEALTH_CHECK };
-  node.registry.request({ kind: "cluster-register", cluster }, world.now, out);
+  node.registry.request({ kind: "cluster-register", cluster }, contextAt(world.now, out));
   const timesOut = (afterMs: number) => {
     world.now += afterMs;
-    node.registry.checked("a", node.checks.at(-1)?.token ?? 0, { kind: "timeout" }, world.now, out);
+    node.registry.checked("a", node.checks.at(-1)?.token ?? 0, { kind: "timeout" }, contextAt(world.now, out));
     const before = node.checks.length;
     while (node.checks.length === before && record()?.state === "passing") {
       world.now = Math.max(world.now, node.registry.nextDeadline());
-      node.registry.tick(world.now, out);
+      node.registry.tick(contextAt(world.now, out));
     }
   };
   for (let i = 0; i < 3; i++) {
@@ -346,11 +346,11 @@ test("REG-62: a hub that was frozen over a check does not hold it against the cl
   while (node.registry.nextDeadline() <= world.now + 2_500) {
     world.now = node.registry.nextDeadline();
     const before = node.checks.length;
-    node.registry.tick(world.now, out);
+    node.registry.tick(contextAt(world.now, out));
     if (node.checks.length > before) break;
   }
   world.now += 20_000;
-  node.registry.tick(world.now, out);
+  node.registry.tick(contextAt(world.now, out));
   expect(record()?.state).toBe("passing");
 });
 

@@ -1,6 +1,6 @@
 /** The clusters that this hub answers for, at most `maxClusters`: checked, renewed, told of, handed on, removed. */
 import type { Metrics } from "../common/metrics.ts";
-import { type CheckOutcome, MAX_CHECKS_AT_ONCE, type Outbox } from "../common/outbox.ts";
+import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
 import { type ClusterId, type DurationMs, invariant, type Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
@@ -87,18 +87,19 @@ export class OwnedClusters {
   }
 
   /** As its agent said it; new, or again. */
-  register(record: ClusterRecord, now: Millis, out: Outbox): void {
+  register(record: ClusterRecord, ctx: Context): void {
+    const { now } = ctx;
     const known = this.#clusters.get(record.clusterId);
     if (known) known.replace(record, now);
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
     const settled = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#overflowTraffic.of(service, now));
-    this.#tell(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, now, out);
-    this.#work(now, out);
+    this.#tell(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, ctx);
+    this.#work(ctx);
   }
 
   /** From another hub, which has died or gives it up: a higher incarnation than anyone has seen makes it ours. */
-  take(offered: ClusterRecord, now: Millis, out: Outbox): void {
+  take(offered: ClusterRecord, ctx: Context): void {
     invariant(!this.has(offered.clusterId) && this.hasRoom, "a cluster is taken once, and only with room");
     const record = asLastAsked(offered, this.#o.catalog, this.#o.config.hub);
     const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
@@ -106,61 +107,62 @@ export class OwnedClusters {
     const orphan = this.#o.catalog.cluster(record.clusterId)?.vouched !== true;
     const askable = record.healthCheck !== null || record.ttlMs !== null;
     const verified = !(orphan && askable);
-    const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), now);
-    this.#tell({ ...cluster.current(now), priority: "urgent" }, now, out);
-    this.#work(now, out);
+    const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);
+    this.#tell({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
+    this.#work(ctx);
   }
 
-  heartbeat(id: ClusterId, report: HeartbeatReport, now: Millis, out: Outbox): void {
-    this.#change(id, now, out, (cluster) => cluster.heartbeat(report, now));
+  heartbeat(id: ClusterId, report: HeartbeatReport, ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.heartbeat(report, ctx.now));
   }
 
   /** Somebody could not reach it: it is checked at once, and what that finds counts. */
-  doubt(id: ClusterId, now: Millis, out: Outbox): void {
-    this.#clusters.get(id)?.doubt(now);
+  doubt(id: ClusterId, ctx: Context): void {
+    this.#clusters.get(id)?.doubt(ctx.now);
     this.#o.metrics.count("registry_doubts_total", 1);
-    this.#work(now, out);
+    this.#work(ctx);
   }
 
-  setDraining(id: ClusterId, draining: boolean, now: Millis, out: Outbox): void {
-    this.#change(id, now, out, (cluster) => cluster.setDraining(draining, this.#directionAt(id, now)));
+  setDraining(id: ClusterId, draining: boolean, ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.setDraining(draining, this.#directionAt(id, ctx.now)));
   }
 
-  setMaintenance(id: ClusterId, window: ClusterRecord["maintenance"], now: Millis, out: Outbox): void {
-    this.#change(id, now, out, (cluster) => cluster.setMaintenance(window, this.#directionAt(id, now)));
+  setMaintenance(id: ClusterId, window: ClusterRecord["maintenance"], ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.setMaintenance(window, this.#directionAt(id, ctx.now)));
   }
 
   /** Gone for good: neither a hand-over under way nor an adoption on the other side of a partition outlives it. */
-  remove(id: ClusterId, now: Millis, out: Outbox): void {
+  remove(id: ClusterId, ctx: Context): void {
+    const { now } = ctx;
     this.#drop(id, now);
     const incarnation = endOfLifetime(this.#o.catalog.claims.highestIncarnation(id));
     const expiresAt = now + this.#o.config.registry.tombstoneTtlMs;
     const body = { kind: "tombstone", clusterId: id, incarnation, deletedAt: now } as const;
-    this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "urgent", expiresAt, durable: true }, now, out);
+    this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "urgent", expiresAt, durable: true }, ctx);
   }
 
   /** Another hub's claim has won without knowing what was asked here: a still higher incarnation carries it over. */
-  reclaim(id: ClusterId, now: Millis, out: Outbox): void {
+  reclaim(id: ClusterId, ctx: Context): void {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is claimed again");
-    this.#tell(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, now), now, out);
+    this.#tell(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, ctx.now), ctx);
   }
 
   /** Another hub's claim has won: this hub's record is taken back. */
-  release(id: ClusterId, now: Millis, out: Outbox): void {
-    this.#drop(id, now);
-    const expiresAt = now + this.#o.config.registry.tombstoneTtlMs;
+  release(id: ClusterId, ctx: Context): void {
+    this.#drop(id, ctx.now);
+    const expiresAt = ctx.now + this.#o.config.registry.tombstoneTtlMs;
     const incarnation = startOfLifetime(this.#o.catalog.claims.highestIncarnation(id));
     const body = { kind: "withdrawn", incarnation } as const;
-    this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "normal", expiresAt, durable: true }, now, out);
+    this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "normal", expiresAt, durable: true }, ctx);
   }
 
-  checked(id: ClusterId, token: number, outcome: CheckOutcome, now: Millis, out: Outbox): void {
+  checked(id: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
     const cluster = this.#clusters.get(id);
-    if (!cluster?.checked(token, outcome, now, this.#lateAt)) return;
+    if (!cluster?.checked(token, outcome, ctx.now, this.#lateAt)) return;
     this.#o.metrics.count("registry_checks_total", 1, { outcome: outcome.kind });
-    this.#settle(cluster, now, out);
-    this.#work(now, out);
+    this.#settle(cluster, ctx);
+    this.#work(ctx);
   }
 
   nextDeadline(): Millis {
@@ -175,18 +177,19 @@ export class OwnedClusters {
     return next;
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.nextDeadline() > now) return;
     if (now - this.nextDeadline() > LATE_WAKE_MS) this.#lateAt = now;
     for (const [id, cluster] of [...this.#clusters]) {
       if (cluster.wakeAt() > now) continue;
       if (cluster.isAbandoned(now)) {
-        this.remove(id, now, out);
+        this.remove(id, ctx);
         this.#o.metrics.count("registry_clusters_deregistered_total");
-        out.log("info", "cluster_deregistered", { cluster_id: id });
-      } else this.#settle(cluster, now, out);
+        ctx.log("info", "cluster_deregistered", { cluster_id: id });
+      } else this.#settle(cluster, ctx);
     }
-    this.#work(now, out);
+    this.#work(ctx);
   }
 
   #hold(record: ClusterRecord, now: Millis): OwnedCluster {
@@ -227,43 +230,45 @@ export class OwnedClusters {
     return Math.max(now, this.#o.catalog.claims.latestDirection(id) + 1);
   }
 
-  #change(id: ClusterId, now: Millis, out: Outbox, change: (cluster: OwnedCluster) => void): void {
+  #change(id: ClusterId, ctx: Context, change: (cluster: OwnedCluster) => void): void {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is changed");
     change(cluster);
-    this.#settle(cluster, now, out);
+    this.#settle(cluster, ctx);
   }
 
-  #settle(cluster: OwnedCluster, now: Millis, out: Outbox): void {
+  #settle(cluster: OwnedCluster, ctx: Context): void {
     this.#wakeAt = null;
     const before = cluster.record.state;
-    const news = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#overflowTraffic.of(service, now));
+    const news = cluster.settle(ctx.now, this.#lateAt, this.#pacer, (service) =>
+      this.#overflowTraffic.of(service, ctx.now),
+    );
     if (!news) return;
-    this.#tell(news, now, out);
+    this.#tell(news, ctx);
     if (news.record.state === before) return;
     const { clusterId, state, reason } = news.record;
-    out.log("info", "cluster_state_changed", { cluster_id: clusterId, from: before, to: state, reason });
+    ctx.log("info", "cluster_state_changed", { cluster_id: clusterId, from: before, to: state, reason });
     this.#o.metrics.count("registry_cluster_transitions_total", 1, { to: state });
   }
 
-  #tell({ record, priority, durable }: Announcement, now: Millis, out: Outbox): void {
+  #tell({ record, priority, durable }: Announcement, ctx: Context): void {
     const key = recordKeys.cluster(record.clusterId);
-    this.#o.log.publish({ key, body: record, priority, expiresAt: null, durable }, now, out);
+    this.#o.log.publish({ key, body: record, priority, expiresAt: null, durable }, ctx);
   }
 
   /** Starts the checks that are due, the longest due first, while there are slots. */
-  #work(now: Millis, out: Outbox): void {
+  #work(ctx: Context): void {
     this.#wakeAt = null;
     const slots = this.#freeSlots();
     if (slots === 0) return;
-    const due = [...this.#clusters].filter(([, cluster]) => cluster.checkDueAt <= now);
+    const due = [...this.#clusters].filter(([, cluster]) => cluster.checkDueAt <= ctx.now);
     due.sort(([idA, a], [idB, b]) => a.checkDueAt - b.checkDueAt || (idA < idB ? -1 : 1));
     for (const [clusterId, cluster] of due.slice(0, slots)) {
       const url = cluster.checkUrl;
       invariant(url !== null, "only a cluster that can be asked is due for a check");
       this.#checkToken += 1;
-      cluster.checkStarted(this.#checkToken, now);
-      out.check({ clusterId, token: this.#checkToken, url, timeoutMs: cluster.checkTimeoutMs });
+      cluster.checkStarted(this.#checkToken, ctx.now);
+      ctx.check({ clusterId, token: this.#checkToken, url, timeoutMs: cluster.checkTimeoutMs });
     }
   }
 

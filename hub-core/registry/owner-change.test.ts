@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { recordKeys } from "../wire/catalog.ts";
 import { World } from "./federation.test-helper.ts";
 import { planet, testConfig } from "./planet.test-helper.ts";
@@ -9,11 +10,17 @@ test("REG-98: a hub that has received only the former owner's withdrawal marks i
   const [former, third] = [world.node("r1"), world.node("r2")];
   const expiresAt = world.now + testConfig(former.identity).registry.tombstoneTtlMs;
   const withdrawal = { kind: "withdrawn", incarnation: 0 } as const;
-  former.registry.publish(recordKeys.cluster("c"), withdrawal, "normal", expiresAt, world.now, world.outbox(former));
+  former.registry.publish(
+    recordKeys.cluster("c"),
+    withdrawal,
+    "normal",
+    expiresAt,
+    contextAt(world.now, world.outbox(former)),
+  );
   world.run(1_000);
   const marks = (clusterId: string) =>
     (["cluster-heartbeat", "cluster-get"] as const).map((kind) => {
-      const reply = third.registry.request({ kind, clusterId }, world.now, world.outbox(third));
+      const reply = third.registry.request({ kind, clusterId }, contextAt(world.now, world.outbox(third)));
       return !reply.ok && reply.problem.extra?.changing_owner === true;
     });
   expect(marks("c")).toEqual([true, true]);

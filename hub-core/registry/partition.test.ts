@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
 import { World } from "./federation.test-helper.ts";
 import { planet } from "./planet.test-helper.ts";
@@ -22,7 +23,7 @@ function divided(): World {
 
 function ask(world: World, hub: string, request: RegistryRequest): void {
   const node = world.node(hub);
-  expect(node.registry.request(request, world.now, world.outbox(node)).ok).toBe(true);
+  expect(node.registry.request(request, contextAt(world.now, world.outbox(node))).ok).toBe(true);
 }
 
 function everywhere(world: World): Set<string> {
@@ -90,7 +91,7 @@ test("REG-74: a hub that dies with a word that nobody heard brings it back with 
 function assignLate(world: World, to: string, record: ClusterRecord): void {
   const node = world.node(to);
   const assign = { kind: "assign", assignment: 1, from: "r1", to, hops: 0, purpose: "adoption" } as const;
-  node.registry.receive("r1", { ...assign, clusters: [record] }, world.now, world.outbox(node));
+  node.registry.receive("r1", { ...assign, clusters: [record] }, contextAt(world.now, world.outbox(node)));
 }
 
 function recordAt(world: World, hub: string): ClusterRecord {

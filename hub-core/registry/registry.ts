@@ -1,7 +1,7 @@
 /** The catalog's machine: the replicated store, the merged view, and this hub's part in both. README.md is the map. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
-import type { CheckOutcome, Notice, Outbox, StoredOutcome } from "../common/outbox.ts";
+import type { CheckOutcome, Context, Notice, StoredOutcome } from "../common/outbox.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { Random } from "../common/random.ts";
 import {
@@ -204,58 +204,59 @@ export class Registry {
     return this.#store.changedSince(version);
   }
 
-  start(now: Millis, out: Outbox): void {
+  start(ctx: Context): void {
+    const { now } = ctx;
     const { self, incarnation } = this.#o;
     this.#catalog.directory.setMember(self, incarnation, "alive", now);
     this.#log.begin(now);
     const withoutLoads = this.#stored.map((rumor) =>
       rumor.body.kind === "cluster" ? { ...rumor, body: withoutLoad(rumor.body) } : rumor,
     );
-    this.#log.restore(withoutLoads, this.#unreadable, now, out);
-    this.selfRecords.start(now, out);
+    this.#log.restore(withoutLoads, this.#unreadable, ctx);
+    this.selfRecords.start(ctx);
     const hub = this.#stored.find(({ key }) => key === recordKeys.hub);
     // Tombstones of what was deleted meanwhile are gone by now, so nothing of the old clusters may come back by itself.
     const awayTooLong = hub !== undefined && hub.expiresAt !== null && hub.expiresAt <= now;
     for (const { body } of this.#stored) {
       if (body.kind !== "cluster") continue;
-      if (awayTooLong) this.#owned.release(body.clusterId, now, out);
+      if (awayTooLong) this.#owned.release(body.clusterId, ctx);
       else this.#owned.restore(withoutLoad(body), isLoaded(body), now);
     }
-    if (awayTooLong) this.#o.states.awayTooLong(now, out);
-    if (awayTooLong) out.log("warn", "clusters_discarded_after_absence", { away_since: (hub.expiresAt ?? now) - now });
+    if (awayTooLong) this.#o.states.awayTooLong(ctx);
+    if (awayTooLong) ctx.log("warn", "clusters_discarded_after_absence", { away_since: (hub.expiresAt ?? now) - now });
     this.#hubStatePublisher.start(now);
-    this.#settle(now, out);
+    this.#settle(ctx);
   }
 
   /** Another hub of one of the own groups has changed. */
-  memberChanged(notice: Extract<Notice, { kind: "member-changed" }>, now: Millis, out: Outbox): void {
+  memberChanged(notice: Extract<Notice, { kind: "member-changed" }>, ctx: Context): void {
     const { self } = this.#o;
     if (notice.hub.hubId === self.hubId) return;
     const { directory } = this.#catalog;
     if (belongsTo(notice.group, self) && belongsTo(notice.group, notice.hub)) {
-      directory.setMember(notice.hub, notice.incarnation, notice.to, now);
-    } else directory.setGuest(notice.hub, notice.incarnation, notice.to, now);
-    this.#settle(now, out);
+      directory.setMember(notice.hub, notice.incarnation, notice.to, ctx.now);
+    } else directory.setGuest(notice.hub, notice.incarnation, notice.to, ctx.now);
+    this.#settle(ctx);
   }
 
   setRemovedRegions(removed: ReadonlySet<RegionId>, now: Millis): void {
     this.#catalog.directory.setRemovedRegions(removed, now);
   }
 
-  setLeads(leads: readonly Leadership[], now: Millis, out: Outbox): void {
-    this.selfRecords.setLeads(leads, now, out);
-    this.#settle(now, out);
+  setLeads(leads: readonly Leadership[], ctx: Context): void {
+    this.selfRecords.setLeads(leads, ctx);
+    this.#settle(ctx);
   }
 
   /** This hub has left the group in which it stood in for its parent. */
-  guestsGone(now: Millis, out: Outbox): void {
-    this.#catalog.directory.forgetGuests(now);
-    this.#settle(now, out);
+  guestsGone(ctx: Context): void {
+    this.#catalog.directory.forgetGuests(ctx.now);
+    this.#settle(ctx);
   }
 
-  setDraining(draining: boolean | "leaving", now: Millis, out: Outbox): void {
-    this.selfRecords.setDraining(draining, now, out);
-    this.#settle(now, out);
+  setDraining(draining: boolean | "leaving", ctx: Context): void {
+    this.selfRecords.setDraining(draining, ctx);
+    this.#settle(ctx);
   }
 
   /** Clusters of this hub that drains are on their way to others, or may be. */
@@ -264,54 +265,55 @@ export class Registry {
   }
 
   /** After rumors of other hubs have entered the store. */
-  rumorsApplied(now: Millis, out: Outbox): void {
-    this.#settle(now, out);
+  rumorsApplied(ctx: Context): void {
+    this.#settle(ctx);
   }
 
-  checked(clusterId: ClusterId, token: number, outcome: CheckOutcome, now: Millis, out: Outbox): void {
-    this.#owned.checked(clusterId, token, outcome, now, out);
-    this.#settle(now, out);
+  checked(clusterId: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
+    this.#owned.checked(clusterId, token, outcome, ctx);
+    this.#settle(ctx);
   }
 
   /** A hub outside the own groups, dialled for a visit, has answered or has not. */
-  visited(hubId: HubId, wasAnswered: boolean, now: Millis, out: Outbox): void {
-    this.#orphanProber.visited(hubId, wasAnswered, now, out);
-    this.#settle(now, out);
+  visited(hubId: HubId, wasAnswered: boolean, ctx: Context): void {
+    this.#orphanProber.visited(hubId, wasAnswered, ctx);
+    this.#settle(ctx);
   }
 
-  receive(_from: HubId, message: Assign | Assigned, now: Millis, out: Outbox): void {
+  receive(_from: HubId, message: Assign | Assigned, ctx: Context): void {
     if (message.to !== this.#o.self.hubId) {
-      this.#assignments.forward({ ...message, hops: message.hops + 1 }, out);
+      this.#assignments.forward({ ...message, hops: message.hops + 1 }, ctx);
       return;
     }
     switch (message.kind) {
       case "assign":
-        this.#handedOver.accept(message, now, out);
+        this.#handedOver.accept(message, ctx);
         break;
       case "assigned": {
-        const taken = this.#assignments.answered(message, now);
+        const taken = this.#assignments.answered(message, ctx.now);
         this.#o.metrics.count("registry_clusters_assigned_total", taken.length);
         break;
       }
       default:
         return unreachable(message);
     }
-    this.#settle(now, out);
+    this.#settle(ctx);
   }
 
-  request(request: RegistryRequest, now: Millis, out: Outbox): Reply {
-    const reply = this.#answer(request, now, out);
+  request(request: RegistryRequest, ctx: Context): Reply {
+    const reply = this.#answer(request, ctx);
     if (reply.ok || reply.problem.code !== "cluster_unknown" || !("clusterId" in request)) return reply;
     const records = {
       catalog: this.#catalog,
       store: this.#store,
       withdrawnTtlMs: this.#o.config.registry.tombstoneTtlMs,
     };
-    if (!isChangingOwner(request.clusterId, records, now)) return reply;
+    if (!isChangingOwner(request.clusterId, records, ctx.now)) return reply;
     return refused(404, "cluster_unknown", reply.problem.detail, { changing_owner: true });
   }
 
-  #answer(request: RegistryRequest, now: Millis, out: Outbox): Reply {
+  #answer(request: RegistryRequest, ctx: Context): Reply {
+    const { now } = ctx;
     const catalog = this.#catalog;
     switch (request.kind) {
       case "registry-status":
@@ -329,28 +331,21 @@ export class Registry {
       case "service-get":
         return getService(catalog, request.name);
       default: {
-        const reply = this.idempotentWrites.answer(request, now, out);
-        this.#settle(now, out);
+        const reply = this.idempotentWrites.answer(request, ctx);
+        this.#settle(ctx);
         return reply;
       }
     }
   }
 
   /** A write that another machine answers, once for each Idempotency-Key. */
-  once(write: KeyedWrite, act: () => Reply, now: Millis, out: Outbox): Reply {
-    return this.idempotentWrites.once(write, act, now, out);
+  once(write: KeyedWrite, act: () => Reply, ctx: Context): Reply {
+    return this.idempotentWrites.once(write, act, ctx);
   }
 
   /** One change of the own log. @returns false when the log has no room for another record of this kind. */
-  publish(
-    key: string,
-    body: RecordBody,
-    priority: Priority,
-    expiresAt: Millis | null,
-    now: Millis,
-    out: Outbox,
-  ): boolean {
-    return this.#log.publish({ key, body, priority, expiresAt, durable: isDurable(key) }, now, out);
+  publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean {
+    return this.#log.publish({ key, body, priority, expiresAt, durable: isDurable(key) }, ctx);
   }
 
   /** Why not all of these round trips would be kept, or null. */
@@ -374,18 +369,18 @@ export class Registry {
     );
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#recovery.tick(now, out)) this.selfRecords.republish(now, out);
-    this.#owned.tick(now, out);
-    this.#assignments.tick(now, out);
-    this.#adoption.tick(now, out);
-    this.#handBack.tick(now, out);
-    this.#evacuation.tick(now, out);
-    this.#hubStatePublisher.tick(now, out);
-    this.#orphanProber.tick(now, out);
-    this.#upkeep.tick(now, out);
-    this.selfRecords.tick(now, out);
-    this.#settle(now, out);
+  tick(ctx: Context): void {
+    if (this.#recovery.tick(ctx)) this.selfRecords.republish(ctx);
+    this.#owned.tick(ctx);
+    this.#assignments.tick(ctx);
+    this.#adoption.tick(ctx);
+    this.#handBack.tick(ctx);
+    this.#evacuation.tick(ctx);
+    this.#hubStatePublisher.tick(ctx);
+    this.#orphanProber.tick(ctx);
+    this.#upkeep.tick(ctx);
+    this.selfRecords.tick(ctx);
+    this.#settle(ctx);
   }
 
   /** For `/api/status`. */
@@ -404,26 +399,27 @@ export class Registry {
   }
 
   /** What follows from a change, whatever it was. Each part looks only at what has changed since it last looked. */
-  #settle(now: Millis, out: Outbox): void {
-    this.#yieldLost(now, out);
-    this.#upkeep.review(now, out);
-    this.#hubStatePublisher.review(now, out);
-    this.#orphanProber.review(now, out);
+  #settle(ctx: Context): void {
+    const { now } = ctx;
+    this.#yieldLost(ctx);
+    this.#upkeep.review(ctx);
+    this.#hubStatePublisher.review(ctx);
+    this.#orphanProber.review(ctx);
     this.#adoption.review(now);
     this.#handBack.review(now);
     this.#evacuation.review(now);
     this.selfRecords.review(now);
   }
 
-  #yieldLost(now: Millis, out: Outbox): void {
+  #yieldLost(ctx: Context): void {
     const { claims } = this.#catalog;
     const { hubId } = this.#o.self;
     for (const clusterId of this.#catalog.takeLost()) {
       const rival = claims.winner(clusterId)?.origin ?? null;
       const better = claims.knowsBetter(hubId, clusterId);
-      if (better) this.#owned.reclaim(clusterId, now, out);
-      else this.#owned.release(clusterId, now, out);
-      out.log("info", better ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });
+      if (better) this.#owned.reclaim(clusterId, ctx);
+      else this.#owned.release(clusterId, ctx);
+      ctx.log("info", better ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });
     }
   }
 }

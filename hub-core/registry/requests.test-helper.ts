@@ -1,4 +1,5 @@
 /** A small federation, and what an edge may ask of its hubs. */
+import { contextAt } from "../common/context.test-helper.ts";
 import { World, type WorldOptions } from "./federation.test-helper.ts";
 import { planet } from "./planet.test-helper.ts";
 import type { RegistryRequest } from "./registry-requests.ts";
@@ -8,7 +9,7 @@ export function federation(more: Partial<WorldOptions> = {}) {
   world.run(1_000);
   const ask = (hub: string, request: RegistryRequest) => {
     const node = world.node(hub);
-    return node.registry.request(request, world.now, world.outbox(node));
+    return node.registry.request(request, contextAt(world.now, world.outbox(node)));
   };
   const register = (hub: string, clusterId: string, more: object = {}, write: object = {}) =>
     ask(hub, {

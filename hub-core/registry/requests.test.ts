@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { isoTime } from "../common/iso-time.ts";
 import type { RegistryRequest } from "./registry-requests.ts";
 import { federation } from "./requests.test-helper.ts";
@@ -22,7 +23,7 @@ test("REG-28: a region that is named comes before distance, and stands for coord
 test("REG-28: a draining hub takes nothing new", () => {
   const { world, register, at } = federation();
   const node = world.node("r1-l1");
-  node.registry.setDraining(true, world.now, world.outbox(node));
+  node.registry.setDraining(true, contextAt(world.now, world.outbox(node)));
   world.run(100);
   expect(register("r1-l1", "a", at(1, 20))).toMatchObject({ problem: { extra: { hub_id: "r1-l2" } } });
   expect(register("r1-l2", "a", at(1, 20))).toMatchObject({ ok: true });
@@ -151,7 +152,7 @@ test("REG-40: a deletion outlives a hand-over that is under way", () => {
   ask("r1-l1", { kind: "cluster-remove", clusterId: "a" });
   const l2 = world.node("r1-l2");
   const assign = { kind: "assign", assignment: 1, from: "r1", to: "r1-l2", hops: 0, purpose: "adoption" } as const;
-  l2.registry.receive("r1", { ...assign, clusters: [record] }, world.now, world.outbox(l2));
+  l2.registry.receive("r1", { ...assign, clusters: [record] }, contextAt(world.now, world.outbox(l2)));
   world.run(2_000);
   for (const { registry } of world.nodes.values()) expect(registry.catalog.cluster("a")).toBeUndefined();
   expect(l2.registry.status().limits.clusters.used).toBe(0);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { type Rumor, recordKeys, rumor as rumorCodec } from "../wire/catalog.ts";
 import { decode, encode } from "../wire/codec.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
@@ -41,8 +42,8 @@ test("REG-13: clusters, drains and tombstones outlive a restart without being to
   world.run(100);
   for (const id of ["a", "b", "c"]) world.register("r1-l1", id);
   const node = world.node("r1-l1");
-  node.registry.request({ kind: "cluster-drain", clusterId: "b" }, world.now, world.outbox(node));
-  node.registry.request({ kind: "cluster-remove", clusterId: "c" }, world.now, world.outbox(node));
+  node.registry.request({ kind: "cluster-drain", clusterId: "b" }, contextAt(world.now, world.outbox(node)));
+  node.registry.request({ kind: "cluster-remove", clusterId: "c" }, contextAt(world.now, world.outbox(node)));
   world.run(100);
   world.kill("r1-l1");
   world.start("r1-l1");
@@ -64,7 +65,7 @@ describe("REG-82: a load that was stored before the last heartbeat does not come
     const node = world.node("r1-l1");
     const services = { web: { load } };
     const beat = { kind: "cluster-heartbeat", clusterId: "a", load, inFlight: 100 * load, services } as const;
-    expect(node.registry.request(beat, world.now, world.outbox(node)).ok).toBe(true);
+    expect(node.registry.request(beat, contextAt(world.now, world.outbox(node))).ok).toBe(true);
   };
   const loads = (world: World) =>
     ["r1-l1", "r1", "g"].map((hub) => {
@@ -124,7 +125,7 @@ test("REG-13: the build before reads the log that this one has stored, should it
   world.run(100);
   world.register("r1-l1", "a");
   const node = world.node("r1-l1");
-  node.registry.selfRecords.setDraining(true, world.now, world.outbox(node));
+  node.registry.selfRecords.setDraining(true, contextAt(world.now, world.outbox(node)));
   world.run(2_000);
   const before = NEWEST_VERSION - 1;
   for (const [key, bytes] of node.stored) {
@@ -140,7 +141,7 @@ test("REG-12: a hub that lost its storage gets its log back from its peers, abov
   world.run(100);
   for (const id of ["a", "b", "c"]) world.register("r1-l1", id, { metadata: { id } });
   const node = world.node("r1-l1");
-  node.registry.request({ kind: "cluster-remove", clusterId: "c" }, world.now, world.outbox(node));
+  node.registry.request({ kind: "cluster-remove", clusterId: "c" }, contextAt(world.now, world.outbox(node)));
   world.run(2_000);
   const seen = Math.max(...node.published.map(({ seq }) => seq));
   world.kill("r1-l1", "lost");
@@ -252,7 +253,7 @@ test("REG-12: a hub that restarted since it lost its storage still knows a peer 
   const world = new World({ hubs: planet(1, 1) });
   const node = world.node("r1");
   world.register("r1", "a");
-  node.registry.request({ kind: "cluster-remove", clusterId: "a" }, world.now, world.outbox(node));
+  node.registry.request({ kind: "cluster-remove", clusterId: "a" }, contextAt(world.now, world.outbox(node)));
   world.run(2_000);
   const away = ["g", "r1-l1"];
   world.cut(away);
@@ -277,7 +278,7 @@ test("REG-14, REG-8: a hub that was away for longer than the tombstone TTL bring
   world.kill("r1-l1");
   world.run(1_000);
   const r1 = world.node("r1");
-  r1.registry.request({ kind: "cluster-remove", clusterId: "a" }, world.now, world.outbox(r1));
+  r1.registry.request({ kind: "cluster-remove", clusterId: "a" }, contextAt(world.now, world.outbox(r1)));
   world.run(3 * DAY_MS);
   expect([...world.registry("g").storeFor(null).changesSince("r1-l1", 0, 1_000_000).rumors]).toEqual([]);
   expect(
@@ -297,7 +298,7 @@ test("REG-7: a tombstone outlives its time while another hub's record waits behi
   world.kill("r1-l1");
   world.run(1_000);
   const r1 = world.node("r1");
-  r1.registry.request({ kind: "cluster-remove", clusterId: "a" }, world.now, world.outbox(r1));
+  r1.registry.request({ kind: "cluster-remove", clusterId: "a" }, contextAt(world.now, world.outbox(r1)));
   for (let minute = 0; minute < 10; minute++) {
     world.run(60_000);
     for (const { registry, up } of world.nodes.values()) if (up) expect(registry.catalog.cluster("a")).toBeUndefined();
@@ -332,7 +333,7 @@ test("REG-25: links are told with their least round trip, when one comes or goes
   const node = world.node("h");
   const measure = (rttMs: number, loss = 0, ...more: string[]) => {
     const links = ["p", ...more].map((peer) => ({ peer, rttMs, loss, utilisation: 0 }));
-    node.registry.selfRecords.setLinks(links, world.now, world.outbox(node));
+    node.registry.selfRecords.setLinks(links, contextAt(world.now, world.outbox(node)));
   };
   const told = () => node.published.filter(({ key }) => key === "links").length;
   measure(50);
@@ -372,7 +373,10 @@ test("REG-25: after a restart links are as long as they were, whatever a cold pr
   const node = world.node("h");
   const measure = (rttMs: number) => {
     world.run(5_000);
-    node.registry.selfRecords.setLinks([{ peer: "p", rttMs, loss: 0, utilisation: 0 }], world.now, world.outbox(node));
+    node.registry.selfRecords.setLinks(
+      [{ peer: "p", rttMs, loss: 0, utilisation: 0 }],
+      contextAt(world.now, world.outbox(node)),
+    );
   };
   measure(40);
   world.kill("h");
@@ -425,7 +429,7 @@ test("REG-6: the hub's own log has a limit for each kind: latencies are refused,
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
   const node = world.node("h");
   const publish = (key: string, body: Parameters<typeof node.registry.publish>[1]) =>
-    node.registry.publish(key, body, "bulk", world.now + 60_000, world.now, world.outbox(node));
+    node.registry.publish(key, body, "bulk", world.now + 60_000, contextAt(world.now, world.outbox(node)));
   const latency = (i: number) =>
     publish(`latency/x${i}/y`, { kind: "latency", from: `x${i}`, coordinates: null, to: "y", rttMs: 1, observedAt: 1 });
   for (let i = 0; i < 1_000; i++) expect(latency(i)).toBe(true);

@@ -1,6 +1,6 @@
 /** What a hub says of itself: that it is there, how full it is, what its links measure, what its region offers. */
 import { Beat } from "../common/beat.ts";
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { HubIdentity, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import { type HubRecord, type Leadership, type LinksRecord, recordKeys, type SummaryRecord } from "../wire/catalog.ts";
@@ -57,8 +57,8 @@ export class SelfRecords {
     return this.#draining || this.#leaving;
   }
 
-  start(now: Millis, out: Outbox): void {
-    this.#startedAt = now;
+  start(ctx: Context): void {
+    this.#startedAt = ctx.now;
     const hub = this.#o.log.newest(recordKeys.hub)?.body;
     if (hub?.kind === "hub") this.#draining = hub.draining;
     const links = this.#o.log.newest(recordKeys.links)?.body;
@@ -66,35 +66,35 @@ export class SelfRecords {
       this.#links = links;
       this.#trips.know(links.links);
     }
-    this.#publishHub(now, out);
+    this.#publishHub(ctx);
   }
 
   /** `leaving`: as one that drains, but in this run of the hub alone. */
-  setDraining(draining: boolean | "leaving", now: Millis, out: Outbox): void {
+  setDraining(draining: boolean | "leaving", ctx: Context): void {
     if (draining === "leaving") this.#leaving = true;
     else if (draining === this.#draining) return;
     else this.#draining = draining;
-    this.#publishHub(now, out);
+    this.#publishHub(ctx);
   }
 
-  setCutOff(since: Millis | null, now: Millis, out: Outbox): void {
+  setCutOff(since: Millis | null, ctx: Context): void {
     // How long it lasts is counted from the first.
     if ((since === null) === (this.#cutOffSince === null)) return;
     this.#cutOffSince = since;
-    this.#publishHub(now, out);
+    this.#publishHub(ctx);
   }
 
-  setLogs(logs: HubRecord["logs"], now: Millis, out: Outbox): void {
+  setLogs(logs: HubRecord["logs"], ctx: Context): void {
     this.#logs = logs;
-    this.#publishHub(now, out);
+    this.#publishHub(ctx);
   }
 
   /** The groups that this hub coordinates now. */
-  setLeads(leads: readonly Leadership[], now: Millis, out: Outbox): void {
+  setLeads(leads: readonly Leadership[], ctx: Context): void {
     if (leads.length === this.#leads.length && leads.every((each, i) => sameLeadership(each, this.#leads[i]))) return;
     this.#leads = leads;
     this.#seenVersion = -1;
-    this.#publishHub(now, out);
+    this.#publishHub(ctx);
   }
 
   get leads(): readonly Leadership[] {
@@ -115,16 +115,12 @@ export class SelfRecords {
     this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubToldAt + MISTAKEN_SPACING_MS));
   }
 
-  setLinks(looked: readonly MeasuredLink[], now: Millis, out: Outbox): void {
+  setLinks(looked: readonly MeasuredLink[], ctx: Context): void {
     const measured = this.#trips.of(looked);
-    if (!isNews(this.#links, measured, now, this.#o.config.network.restMs > 0)) return;
-    this.#links = linksRecord(measured, now);
+    if (!isNews(this.#links, measured, ctx.now, this.#o.config.network.restMs > 0)) return;
+    this.#links = linksRecord(measured, ctx.now);
     const { log } = this.#o;
-    log.publish(
-      { key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true },
-      now,
-      out,
-    );
+    log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
   }
 
   /** After any change of the catalog. */
@@ -142,22 +138,23 @@ export class SelfRecords {
   }
 
   /** All of it again, under new numbers. */
-  republish(now: Millis, out: Outbox): void {
-    this.#publishHub(now, out);
+  republish(ctx: Context): void {
+    this.#publishHub(ctx);
     this.#links = undefined;
-    this.#summaryAt = Math.min(this.#summaryAt, now);
+    this.#summaryAt = Math.min(this.#summaryAt, ctx.now);
   }
 
   nextDeadline(): Millis {
     return Math.min(this.#hubAt, this.#summaryAt);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#hubAt <= now) this.#publishHub(now, out);
-    if (this.#summaryAt <= now) this.#publishSummary(now, out);
+  tick(ctx: Context): void {
+    if (this.#hubAt <= ctx.now) this.#publishHub(ctx);
+    if (this.#summaryAt <= ctx.now) this.#publishSummary(ctx);
   }
 
-  #publishHub(now: Millis, out: Outbox): void {
+  #publishHub(ctx: Context): void {
+    const { now } = ctx;
     const { self, config, owned, log, incarnation, softwareVersion } = this.#o;
     const { tombstoneTtlMs } = config.registry;
     this.#toldRoom = owned.hasRoom;
@@ -186,17 +183,17 @@ export class SelfRecords {
     const expiresAt = now + tombstoneTtlMs;
     // The next start finds what was said before, and does not drain for having left.
     const durable = !this.#leaving;
-    log.publish({ key: recordKeys.hub, body, priority: "normal", expiresAt, durable }, now, out);
+    log.publish({ key: recordKeys.hub, body, priority: "normal", expiresAt, durable }, ctx);
   }
 
-  #publishSummary(now: Millis, out: Outbox): void {
+  #publishSummary(ctx: Context): void {
     this.#summaryAt = Number.POSITIVE_INFINITY;
-    this.#summarisedAt = now;
+    this.#summarisedAt = ctx.now;
     const { self, catalog, log } = this.#o;
-    const body = summaryOf(catalog, self.region, now);
+    const body = summaryOf(catalog, self.region, ctx.now);
     const said = log.newest(recordKeys.summary)?.body;
     if (said?.kind === "summary" && sameSummary(said satisfies SummaryRecord, body)) return;
-    log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, now, out);
+    log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, ctx);
     this.#seenVersion = catalog.version;
   }
 }

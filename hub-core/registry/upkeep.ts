@@ -1,5 +1,5 @@
 /** What time does to the store: records expire, hubs that are long gone are forgotten, gaps nobody can fill are given up. */
-import type { Outbox } from "../common/outbox.ts";
+import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import type { Rumor } from "../wire/catalog.ts";
@@ -34,7 +34,8 @@ export class Upkeep {
   }
 
   /** After any change to a hub's view. */
-  review(now: Millis, out: Outbox): void {
+  review(ctx: Context): void {
+    const { now } = ctx;
     const { catalog, store, config, self } = this.#o;
     if (catalog.presenceVersion === this.#seenPresence) return;
     this.#seenPresence = catalog.presenceVersion;
@@ -46,7 +47,7 @@ export class Upkeep {
       this.#goneSince.delete(hubId);
       // Its withdrawals and tombstones of that time have expired unseen, so what is here of it cannot be trusted.
       if (now - since >= config.registry.tombstoneTtlMs) store.forget(hubId, now);
-      else if (store.reopen(hubId)) out.log("info", "gaps_asked_for_again", { hub: hubId });
+      else if (store.reopen(hubId)) ctx.log("info", "gaps_asked_for_again", { hub: hubId });
     }
     this.#plan(now);
   }
@@ -57,13 +58,14 @@ export class Upkeep {
     return ripe === Number.POSITIVE_INFINITY ? ripe : Math.max(ripe, this.#lookedAt + this.#spacing());
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.nextDeadline() > now) return;
     this.#lookedAt = now;
     const { store, catalog, config, log } = this.#o;
     log.forget(
       store.expire(now, (rumor) => this.#isNeeded(rumor)),
-      out,
+      ctx,
     );
     const gapped = new Set(store.gapped());
     for (const [hubId, since] of this.#goneSince) {

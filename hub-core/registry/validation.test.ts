@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import { World, type WorldOptions } from "./federation.test-helper.ts";
 import { hub, planet } from "./planet.test-helper.ts";
 
@@ -9,7 +10,7 @@ function federation(more: Partial<WorldOptions> = {}) {
     const node = world.node(at);
     const cluster = { clusterId, endpoints: [{ url: "http://c" }], services: [{ name: "web" }], ...more };
     const write = { kind: "cluster-register", cluster, assigned: redirects > 0, redirects } as const;
-    return node.registry.request(write, world.now, world.outbox(node));
+    return node.registry.request(write, contextAt(world.now, world.outbox(node)));
   };
   return { world, register };
 }
@@ -29,7 +30,7 @@ test("REG-70: a hub that comes later by a cluster's id is what the id means, and
   const at = world.node("r1");
   const late = hub("twin", "local", "r1", "r1", 3, 20);
   const notice = { kind: "member-changed", group: "r1", hub: late, incarnation: 1, from: null, to: "alive" } as const;
-  at.registry.memberChanged(notice, world.now, world.outbox(at));
+  at.registry.memberChanged(notice, contextAt(world.now, world.outbox(at)));
   const { catalog } = at.registry;
   expect(catalog.hub("twin")).toMatchObject({ tier: "local", state: "alive" });
   expect(catalog.cluster("twin")).toMatchObject({ owner: "r1-l1", vouched: true });
@@ -80,7 +81,7 @@ test("REG-24: that a hub is full, or no longer, is told at once", () => {
   expect(world.registry("r2").catalog.hub("r1-l1")?.record?.clusters).toBe(2);
   world.run(2_000);
   const node = world.node("r1-l1");
-  node.registry.request({ kind: "cluster-remove", clusterId: "a" }, world.now, world.outbox(node));
+  node.registry.request({ kind: "cluster-remove", clusterId: "a" }, contextAt(world.now, world.outbox(node)));
   world.run(10);
   expect(world.registry("r2").catalog.hub("r1-l1")?.record?.clusters).toBe(1);
 });

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Beat } from "../common/beat.ts";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { Check, Outbox } from "../common/outbox.ts";
 import type { Coordinates } from "../common/types.ts";
 import { LatencyModel } from "./latency-model.ts";
@@ -42,7 +43,7 @@ function put(catalog: MemoryCatalog, id: string, at: Coordinates, owner: string)
 
 function soundingsOver(catalog: MemoryCatalog): Soundings {
   const soundings = new Soundings(SELF, catalog, () => LatencyModel.of(catalog), new Beat(0));
-  soundings.tick(0, new Checks());
+  soundings.tick(contextAt(0, new Checks()));
   return soundings;
 }
 
@@ -51,11 +52,11 @@ function run(soundings: Soundings, catalog: MemoryCatalog, hours: number): { to:
   const reports: { to: string; rttMs: number }[] = [];
   const out = new Checks();
   for (let now = 0; now <= hours * 3_600_000; now += 60_000) {
-    if (soundings.nextDeadline() <= now) soundings.tick(now, out);
+    if (soundings.nextDeadline() <= now) soundings.tick(contextAt(now, out));
     for (let check = out.asked.shift(); check; check = out.asked.shift()) {
       expect(soundings.awaits(check.token)).toBe(true);
       const outcome = { kind: "answered", status: 200, latencyMs: 40 + (check.token % 7) } as const;
-      const told = soundings.checked(check.token, outcome, now, out);
+      const told = soundings.checked(check.token, outcome, contextAt(now, out));
       if (!told) continue;
       catalog.putLatency("self", told.record);
       reports.push({ to: told.record.to, rttMs: told.record.rttMs });
@@ -76,13 +77,17 @@ describe("soundings", () => {
     const catalog = catalogOf(40);
     const soundings = soundingsOver(catalog);
     const out = new Checks();
-    soundings.tick(SOUNDING_EVERY_MS, out);
-    soundings.tick(SOUNDING_EVERY_MS, out);
+    soundings.tick(contextAt(SOUNDING_EVERY_MS, out));
+    soundings.tick(contextAt(SOUNDING_EVERY_MS, out));
     expect(out.asked.length).toBe(1);
     const answers = [90, 33.33, 35];
     const told = answers.map((latencyMs, i) => {
       const check = out.asked[i] as Check;
-      return soundings.checked(check.token, { kind: "answered", status: 200, latencyMs }, SOUNDING_EVERY_MS, out);
+      return soundings.checked(
+        check.token,
+        { kind: "answered", status: 200, latencyMs },
+        contextAt(SOUNDING_EVERY_MS, out),
+      );
     });
     expect(out.asked.length).toBe(3);
     expect(told.map((one) => one?.record.rttMs)).toEqual([undefined, undefined, 33.3]);
@@ -94,18 +99,18 @@ describe("soundings", () => {
     const catalog = catalogOf(40);
     const soundings = soundingsOver(catalog);
     const out = new Checks();
-    soundings.tick(SOUNDING_EVERY_MS, out);
+    soundings.tick(contextAt(SOUNDING_EVERY_MS, out));
     const [first] = out.asked as [Check];
     expect(soundings.awaits(1)).toBe(false);
     expect(soundings.nextDeadline()).toBe(SOUNDING_EVERY_MS + first.timeoutMs + 1_000);
-    soundings.tick(soundings.nextDeadline(), out);
+    soundings.tick(contextAt(soundings.nextDeadline(), out));
     expect(soundings.awaits(first.token)).toBe(false);
     const answer = { kind: "answered", status: 200, latencyMs: 5 } as const;
-    expect(soundings.checked(first.token, answer, SOUNDING_EVERY_MS + 9_000, out)).toBeNull();
+    expect(soundings.checked(first.token, answer, contextAt(SOUNDING_EVERY_MS + 9_000, out))).toBeNull();
     expect(out.asked.length).toBe(1);
-    soundings.tick(2 * SOUNDING_EVERY_MS, out);
+    soundings.tick(contextAt(2 * SOUNDING_EVERY_MS, out));
     const second = out.asked[1] as Check;
-    expect(soundings.checked(second.token, { kind: "refused" }, 2 * SOUNDING_EVERY_MS, out)).toBeNull();
+    expect(soundings.checked(second.token, { kind: "refused" }, contextAt(2 * SOUNDING_EVERY_MS, out))).toBeNull();
     expect(out.asked.length).toBe(2);
   });
 

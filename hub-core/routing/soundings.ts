@@ -4,7 +4,7 @@
  */
 import type { Beat } from "../common/beat.ts";
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
-import type { Check, CheckOutcome, Outbox } from "../common/outbox.ts";
+import type { Check, CheckOutcome, Context } from "../common/outbox.ts";
 import { hash32 } from "../common/random.ts";
 import type { ClusterId, DurationMs, HubIdentity, Millis } from "../common/types.ts";
 import { recordKeys } from "../wire/catalog.ts";
@@ -58,13 +58,14 @@ export class Soundings {
   }
 
   /** Hubs take their turns spread over the interval. */
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     this.#nextAt ??= this.#beat.from(now + (hash32(this.#self.hubId) / 0x1_0000_0000) * SOUNDING_EVERY_MS);
     if (this.#underWay && now >= this.#underWay.giveUpAt) this.#underWay = null;
     if (this.#underWay || now < this.#nextAt) return;
     this.#nextAt = this.#beat.from(now + SOUNDING_EVERY_MS);
     const place = this.#choose();
-    if (place) this.#check(place.clusterId, place.check, SAMPLES, Infinity, now, out);
+    if (place) this.#check(place.clusterId, place.check, SAMPLES, Infinity, ctx);
   }
 
   awaits(token: number): boolean {
@@ -72,7 +73,7 @@ export class Soundings {
   }
 
   /** @returns what to tell, once the last check has answered. A cluster that does not answer tells nothing. */
-  checked(token: number, outcome: CheckOutcome, now: Millis, out: Outbox): LatencyPublication | null {
+  checked(token: number, outcome: CheckOutcome, ctx: Context): LatencyPublication | null {
     const held = this.#underWay;
     if (held?.check.token !== token) return null;
     this.#underWay = null;
@@ -80,14 +81,14 @@ export class Soundings {
     const { clusterId, url, timeoutMs } = held.check;
     const leastMs = Math.min(held.leastMs, outcome.latencyMs);
     if (held.left > 1) {
-      this.#check(clusterId, { url, timeoutMs }, held.left - 1, leastMs, now, out);
+      this.#check(clusterId, { url, timeoutMs }, held.left - 1, leastMs, ctx);
       return null;
     }
     const { hubId, coordinates } = this.#self;
     const rttMs = Math.round(leastMs * 10) / 10;
     return {
       key: recordKeys.latency(hubId, clusterId),
-      record: { kind: "latency", from: hubId, coordinates, to: clusterId, rttMs, observedAt: now },
+      record: { kind: "latency", from: hubId, coordinates, to: clusterId, rttMs, observedAt: ctx.now },
     };
   }
 
@@ -96,13 +97,12 @@ export class Soundings {
     { url, timeoutMs }: Place["check"],
     left: number,
     leastMs: DurationMs,
-    now: Millis,
-    out: Outbox,
+    ctx: Context,
   ): void {
     this.#token += 1;
     const check = { clusterId, token: this.#token, url, timeoutMs };
-    this.#underWay = { check, giveUpAt: now + timeoutMs + GRACE_MS, left, leastMs };
-    out.check(check);
+    this.#underWay = { check, giveUpAt: ctx.now + timeoutMs + GRACE_MS, left, leastMs };
+    ctx.check(check);
   }
 
   /** Null when nothing is worth it, or the budget is used up. */

@@ -1,9 +1,10 @@
 /** Nothing but links: dials its seeds and, at every beat, says something long to each peer, which tells what reached it whole. */
+import { contextAt } from "../../hub-core/common/context.test-helper.ts";
 import { Metrics } from "../../hub-core/common/metrics.ts";
 import { Random } from "../../hub-core/common/random.ts";
 import type { HubId, Millis } from "../../hub-core/common/types.ts";
 import type { Effect, HubEvent } from "../../hub-core/hub/contract.ts";
-import { StepEffects } from "../../hub-core/hub/effects.ts";
+import { StepContext } from "../../hub-core/hub/effects.ts";
 import type { LinkEvent } from "../../hub-core/links/link-types.ts";
 import { Links } from "../../hub-core/links/links.ts";
 import type { MessageOf } from "../../hub-core/wire/messages.ts";
@@ -59,7 +60,7 @@ export class TalkerMachine implements Machine {
   }
 
   step(event: HubEvent, now: Millis): Effect[] {
-    const effects = new StepEffects(this.#links, this.metrics, now);
+    const effects = new StepContext(this.#links, this.metrics, now);
     const news: LinkEvent[] = [];
     this.#take(event, now, news, effects);
     for (const each of news) {
@@ -69,7 +70,7 @@ export class TalkerMachine implements Machine {
     return effects.finish();
   }
 
-  #take(event: HubEvent, now: Millis, news: LinkEvent[], effects: StepEffects): void {
+  #take(event: HubEvent, now: Millis, news: LinkEvent[], effects: StepContext): void {
     switch (event.kind) {
       case "start":
         this.#links.want(
@@ -81,20 +82,20 @@ export class TalkerMachine implements Machine {
         if (event.token === this.#token) this.#beat(now, news, effects);
         return;
       case "link-opened":
-        return this.#links.opened(event, now, effects);
+        return this.#links.opened(event, contextAt(now, effects));
       case "link-closed":
         return this.#links.closed(event.link, now, news);
       case "dial-failed":
         return this.#links.dialFailed(event.peer, event.reason, now, news);
       case "frame":
-        return this.#links.received(event.link, event.bytes, now, news, effects);
+        return this.#links.received(event.link, event.bytes, news, contextAt(now, effects));
       default:
         return;
     }
   }
 
-  #beat(now: Millis, news: LinkEvent[], effects: StepEffects): void {
-    this.#links.tick(now, news, effects);
+  #beat(now: Millis, news: LinkEvent[], effects: StepContext): void {
+    this.#links.tick(news, contextAt(now, effects));
     for (const { peer } of this.#links.greeted()) {
       this.said += 1;
       effects.send(peer, speech(this.#options.config.hub.hubId, peer, this.said));

@@ -1,4 +1,5 @@
 /** Drives a single Raft replica. The test plays its peers, sends it messages and inspects its output. */
+import { contextAt } from "../../common/context.test-helper.ts";
 import { Random } from "../../common/random.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { Configuration, Snapshot } from "../../wire/log.ts";
@@ -105,7 +106,7 @@ export class Actor {
   /** Delivers a message and returns the replica's responses. */
   hears(from: HubId, message: RaftMessage): Sent[] {
     this.out.take();
-    this.raft.receive(from, message, this.now, this.out);
+    this.raft.receive(from, message, contextAt(this.now, this.out));
     return [...this.out.sent];
   }
 
@@ -120,7 +121,7 @@ export class Actor {
     const until = this.now + ms;
     while (this.raft.nextDeadline() <= until) {
       this.now = Math.max(this.now, this.raft.nextDeadline());
-      this.raft.tick(this.now, this.out);
+      this.raft.tick(contextAt(this.now, this.out));
     }
     this.now = until;
     return [...this.out.sent];
@@ -128,7 +129,7 @@ export class Actor {
 
   doubts(hubId: HubId, doubted = true): Sent[] {
     this.out.take();
-    this.raft.doubt(hubId, doubted, this.now, this.out);
+    this.raft.doubt(hubId, doubted, contextAt(this.now, this.out));
     return [...this.out.sent];
   }
 
@@ -139,7 +140,7 @@ export class Actor {
 
   change(configuration: Configuration): boolean {
     this.out.take();
-    return this.leadership.changeConfiguration(configuration, this.now, this.out);
+    return this.leadership.changeConfiguration(configuration, contextAt(this.now, this.out));
   }
 
   /** Proposes `n` entries with one command each. */
@@ -156,7 +157,10 @@ export class Actor {
         fence: null,
         lease: null,
       };
-      this.leadership.propose([{ session, idempotency: null, operation: operation as never }], this.now, this.out);
+      this.leadership.propose(
+        [{ session, idempotency: null, operation: operation as never }],
+        contextAt(this.now, this.out),
+      );
     }
     return [...this.out.sent];
   }

@@ -1,5 +1,5 @@
 /** The follower role: stores the leader's entries (Raft §5.3) and tracks the commit index. */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context, Outbox } from "../../common/outbox.ts";
 import { type HubId, invariant, type Millis } from "../../common/types.ts";
 import { DecodeError } from "../../wire/codec.ts";
 import { decodeSnapshot } from "../../wire/log.ts";
@@ -45,15 +45,10 @@ export class Following {
   }
 
   /** @returns whether a snapshot was installed. */
-  receive(
-    from: HubId,
-    message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">,
-    now: Millis,
-    out: Outbox,
-  ): boolean {
-    this.wake(now);
-    if (message.kind === "raft-snapshot") return this.#install(from, message, out);
-    this.#append(from, message, out);
+  receive(from: HubId, message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">, ctx: Context): boolean {
+    this.wake(ctx.now);
+    if (message.kind === "raft-snapshot") return this.#install(from, message, ctx);
+    this.#append(from, message, ctx);
     return false;
   }
 

@@ -1,5 +1,7 @@
 /** What a leader does with its office: changes of the configuration, transfer, silence. */
+
 import { expect, test } from "vitest";
+import { contextAt } from "../../common/context.test-helper.ts";
 import type { HubId } from "../../common/types.ts";
 import { replicaOf, votersOf } from "../consensus.test-helper.ts";
 import { Actor, only, says } from "./actor.test-helper.ts";
@@ -15,7 +17,7 @@ function leader(setup: Parameters<typeof Actor.with>[1] = THREE, by: readonly Hu
   return actor;
 }
 
-const ask = (actor: Actor, ...ids: number[]) => actor.raft.read({ from: null, ids }, actor.now, actor.out);
+const ask = (actor: Actor, ...ids: number[]) => actor.raft.read({ from: null, ids }, contextAt(actor.now, actor.out));
 
 // ── Membership ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
@@ -95,7 +97,7 @@ test("RAFT-44: a leader that votes no more leads until that is committed, then t
 
 function transfer(actor: Actor, to: HubId) {
   actor.out.take();
-  const begun = actor.leadership.transferTo(to, actor.now, actor.out);
+  const begun = actor.leadership.transferTo(to, contextAt(actor.now, actor.out));
   return { begun, told: actor.out.takeOf("raft-timeout-now").map(({ sentTo }) => sentTo) };
 }
 

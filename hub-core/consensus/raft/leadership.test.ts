@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { contextAt } from "../../common/context.test-helper.ts";
 import type { HubId } from "../../common/types.ts";
 import { decodeEntry, type Entry } from "../../wire/log.ts";
 import { votersOf } from "../consensus.test-helper.ts";
@@ -193,7 +194,7 @@ test("RAFT-25: those who are here and proposed are to be acknowledged to, but no
 
 const ask = (actor: Actor, ...ids: number[]) => {
   actor.out.take();
-  actor.raft.read({ from: null, ids }, actor.now, actor.out);
+  actor.raft.read({ from: null, ids }, contextAt(actor.now, actor.out));
   return only(actor.out.sent, "raft-append");
 };
 const ready = (actor: Actor) => actor.raft.readsReady.splice(0).map(({ ids, index }) => [...ids, index]);

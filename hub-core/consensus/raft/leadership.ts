@@ -1,5 +1,5 @@
 /** The leader role for one term: replicates entries, advances the commit index and confirms reads. */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context, Outbox } from "../../common/outbox.ts";
 import { type HubId, invariant, type Millis, unreachable } from "../../common/types.ts";
 import type { Command, Configuration, Replica } from "../../wire/log.ts";
 import type { MessageOf } from "../../wire/messages.ts";
@@ -33,7 +33,8 @@ export class Leadership {
   #transfer: { readonly target: HubId; readonly until: Millis; asked: boolean } | null = null;
 
   /** Starts the term with a no-op entry, which commits the entries of earlier terms (Raft §8). */
-  constructor(state: RaftState, snapshot: () => Uint8Array, now: Millis, out: Outbox) {
+  constructor(state: RaftState, snapshot: () => Uint8Array, ctx: Context) {
+    const { now } = ctx;
     this.#s = state;
     this.#sender = new Sender(state, snapshot, (hubId) => this.#progress.has(hubId));
     this.#activeAt = now;
@@ -42,9 +43,9 @@ export class Leadership {
     this.#checkQuorumAt = now + FIRST_ANSWERS * state.timing.electionMs;
     this.#followConfiguration(now);
     state.setClock(now);
-    this.#noop = state.appendOwn({ kind: "noop" }, now, out);
-    this.#advanceCommit(now, out);
-    this.broadcast(now, out);
+    this.#noop = state.appendOwn({ kind: "noop" }, ctx);
+    this.#advanceCommit(ctx);
+    this.broadcast(ctx);
   }
 
   get quiet(): boolean {
@@ -112,31 +113,31 @@ export class Leadership {
     return this.#transfer === null && this.#uncommittedBytes() <= MAX_UNCOMMITTED_BYTES;
   }
 
-  propose(commands: readonly Command[], now: Millis, out: Outbox): void {
+  propose(commands: readonly Command[], ctx: Context): void {
     invariant(this.mayPropose, "a leader proposes when it may");
-    this.#s.appendOwn({ kind: "commands", commands }, now, out);
-    this.#appended(now, out);
+    this.#s.appendOwn({ kind: "commands", commands }, ctx);
+    this.#appended(ctx);
   }
 
   /**
    * Returns false during another change or a transfer, and before this term's first commit (Raft thesis §4.1 and its
    * 2015 correction).
    */
-  changeConfiguration(to: Configuration, now: Millis, out: Outbox): boolean {
+  changeConfiguration(to: Configuration, ctx: Context): boolean {
     const s = this.#s;
     if (this.#transfer || !this.settled || s.configuration.outgoing !== null || s.log.configurationIndex > s.commit) {
       return false;
     }
-    s.appendOwn({ kind: "configuration", configuration: to }, now, out);
-    this.#followConfiguration(now);
-    this.#appended(now, out);
+    s.appendOwn({ kind: "configuration", configuration: to }, ctx);
+    this.#followConfiguration(ctx.now);
+    this.#appended(ctx);
     return true;
   }
 
   /** Queues reads and returns those that are confirmed now. Returns null if the queue is full. */
-  read(asked: ReadAsked, now: Millis, out: Outbox): ReadReady[] | null {
-    this.wake(now);
-    return this.#reads.ask(asked) ? this.#runReads(now, out) : null;
+  read(asked: ReadAsked, ctx: Context): ReadReady[] | null {
+    this.wake(ctx.now);
+    return this.#reads.ask(asked) ? this.#runReads(ctx) : null;
   }
 
   /** Ends the leadership and returns the reads that were not confirmed. */
@@ -162,13 +163,13 @@ export class Leadership {
    * Starts a leadership transfer. Returns false if the target is not a voter, during another transfer or a joint
    * configuration, and before this term's first commit.
    */
-  transferTo(target: HubId, now: Millis, out: Outbox): boolean {
+  transferTo(target: HubId, ctx: Context): boolean {
     const progress = this.#progress.get(target);
     const fit = progress && isVoter(this.#s.configuration, target, progress.member.replica);
     if (!fit || this.#transfer || this.#s.configuration.outgoing !== null || !this.settled) return false;
-    this.wake(now);
-    this.#transfer = { target, until: now + this.#s.timing.electionMs, asked: false };
-    this.#runTransfer(out);
+    this.wake(ctx.now);
+    this.#transfer = { target, until: ctx.now + this.#s.timing.electionMs, asked: false };
+    this.#runTransfer(ctx);
     return true;
   }
 
@@ -185,7 +186,8 @@ export class Leadership {
    * Returns `step-down` if no majority has responded, because another leader may exist by now (check-quorum, Raft
    * thesis §6.2).
    */
-  tick(now: Millis, out: Outbox): "lead" | "step-down" {
+  tick(ctx: Context): "lead" | "step-down" {
+    const { now } = ctx;
     const { timing } = this.#s;
     if (this.#transfer && this.#transfer.until <= now) this.#transfer = null;
     if (this.#checkQuorumAt <= now) {
@@ -197,7 +199,7 @@ export class Leadership {
     if (this.#newsAt <= now && !this.#owesNews()) this.#newsAt = Number.POSITIVE_INFINITY;
     if (this.#heartbeatAt <= now || this.#newsAt <= now) {
       const quiesce = this.#mayQuiesce(now);
-      this.broadcast(now, out, quiesce);
+      this.broadcast(ctx, quiesce);
       this.#quiet = quiesce;
     }
     return "lead";
@@ -220,72 +222,62 @@ export class Leadership {
 
   // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  appended(
-    from: HubId,
-    { from: replica, match, round }: MessageOf<"raft-appended">,
-    now: Millis,
-    out: Outbox,
-  ): ReadReady[] {
-    const progress = this.#heard(from, replica, round, now);
+  appended(from: HubId, { from: replica, match, round }: MessageOf<"raft-appended">, ctx: Context): ReadReady[] {
+    const progress = this.#heard(from, replica, round, ctx.now);
     if (!progress) return [];
     // Ignore an acknowledgement beyond the end of our log, so that a faulty peer cannot crash this hub.
     if (match > this.#s.log.lastIndex) return [];
     const wasSnapshot = progress.state.kind === "snapshot";
     const news = progress.acknowledged(match);
-    if (news) this.#advanceCommit(now, out);
-    if (news || wasSnapshot || progress.next <= this.#s.log.lastIndex) this.#feed(progress, out);
-    this.#runTransfer(out);
-    return this.#runReads(now, out);
+    if (news) this.#advanceCommit(ctx);
+    if (news || wasSnapshot || progress.next <= this.#s.log.lastIndex) this.#feed(progress, ctx);
+    this.#runTransfer(ctx);
+    return this.#runReads(ctx);
   }
 
-  refused(from: HubId, message: MessageOf<"raft-append-refused">, now: Millis, out: Outbox): ReadReady[] {
-    const progress = this.#heard(from, message.from, message.round, now);
+  refused(from: HubId, message: MessageOf<"raft-append-refused">, ctx: Context): ReadReady[] {
+    const progress = this.#heard(from, message.from, message.round, ctx.now);
     if (!progress) return [];
-    this.wake(now);
+    this.wake(ctx.now);
     const { log } = this.#s;
     if (!isStale(message.prevIndex, progress)) {
       const agreed = log.lastOfTermUpTo(message.conflictTerm, Math.min(message.index, message.prevIndex - 1));
       progress.backTo(agreed + 1);
-      this.#feed(progress, out);
+      this.#feed(progress, ctx);
     }
-    return this.#runReads(now, out);
+    return this.#runReads(ctx);
   }
 
-  snapshotPart(
-    from: HubId,
-    { from: replica, index, offset }: MessageOf<"raft-snapshot-ack">,
-    now: Millis,
-    out: Outbox,
-  ): void {
-    const progress = this.#heard(from, replica, 0, now);
+  snapshotPart(from: HubId, { from: replica, index, offset }: MessageOf<"raft-snapshot-ack">, ctx: Context): void {
+    const progress = this.#heard(from, replica, 0, ctx.now);
     if (progress?.state.kind !== "snapshot" || progress.state.transfer.index !== index) return;
     progress.state.transfer.acknowledged(offset);
-    this.#feed(progress, out);
+    this.#feed(progress, ctx);
   }
 
   /** Immediately sends an append to a follower that may have lost contact with this leader. */
-  remind(hubId: HubId, now: Millis, out: Outbox): void {
+  remind(hubId: HubId, ctx: Context): void {
     const progress = this.#progress.get(hubId);
     if (!progress) return;
-    this.wake(now);
+    this.wake(ctx.now);
     progress.lost();
-    this.#feed(progress, out, { always: true });
+    this.#feed(progress, ctx, { always: true });
   }
 
   /** Sends every follower its missing entries, or an empty append as a heartbeat. */
-  broadcast(now: Millis, out: Outbox, quiesce = false): void {
-    this.#heartbeatAt = now + this.#s.timing.heartbeatMs;
+  broadcast(ctx: Context, quiesce = false): void {
+    this.#heartbeatAt = ctx.now + this.#s.timing.heartbeatMs;
     this.#newsAt = Number.POSITIVE_INFINITY;
-    this.#retryLost(now);
-    for (const progress of this.#progress.values()) this.#feed(progress, out, { always: true, quiesce });
+    this.#retryLost(ctx.now);
+    for (const progress of this.#progress.values()) this.#feed(progress, ctx, { always: true, quiesce });
   }
 
   // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #appended(now: Millis, out: Outbox): void {
-    this.wake(now);
-    this.#advanceCommit(now, out);
-    for (const progress of this.#progress.values()) this.#feed(progress, out);
+  #appended(ctx: Context): void {
+    this.wake(ctx.now);
+    this.#advanceCommit(ctx);
+    for (const progress of this.#progress.values()) this.#feed(progress, ctx);
   }
 
   #followConfiguration(now: Millis): void {
@@ -314,17 +306,17 @@ export class Leadership {
    * Only entries of the current term are committed by counting replicas. Earlier entries commit with them (Raft
    * §5.4.2).
    */
-  #advanceCommit(now: Millis, out: Outbox): void {
+  #advanceCommit(ctx: Context): void {
     const s = this.#s;
     const stored = storedByQuorum(s.configuration, (member) => this.#matchOfMember(member));
     if (stored <= s.commit || s.log.termAt(stored) !== s.term) return;
     s.commit = stored;
-    this.#newsAt = Math.min(this.#newsAt, now + COMMIT_NEWS_MS);
+    this.#newsAt = Math.min(this.#newsAt, ctx.now + COMMIT_NEWS_MS);
     const { configuration } = s;
     if (configuration.outgoing !== null && s.log.configurationIndex <= s.commit) {
-      s.appendOwn({ kind: "configuration", configuration: { ...configuration, outgoing: null } }, now, out);
-      this.#followConfiguration(now);
-      this.#appended(now, out);
+      s.appendOwn({ kind: "configuration", configuration: { ...configuration, outgoing: null } }, ctx);
+      this.#followConfiguration(ctx.now);
+      this.#appended(ctx);
     }
   }
 
@@ -393,13 +385,13 @@ export class Leadership {
     }
   }
 
-  #runReads(now: Millis, out: Outbox): ReadReady[] {
+  #runReads(ctx: Context): ReadReady[] {
     if (!this.settled) return [];
     const ready: ReadReady[] = [];
     for (;;) {
       // Use the last index as the read index, not the commit index. A proposing follower may see a commit and answer
       // its client before the leader does.
-      if (this.#reads.begin(() => ++this.#round, this.#s.log.lastIndex)) this.broadcast(now, out);
+      if (this.#reads.begin(() => ++this.#round, this.#s.log.lastIndex)) this.broadcast(ctx);
       const round = this.#reads.earliestRound;
       const isConfirmed = (member: Replica): boolean => {
         if (this.#isSelf(member)) return true;

@@ -2,7 +2,7 @@
  * Raft state shared by all roles: term, vote, log and suspected peers. Methods that change durable state also persist
  * it.
  */
-import type { Outbox, StoredLog, StoredVote } from "../../common/outbox.ts";
+import type { Context, Outbox, StoredLog, StoredVote } from "../../common/outbox.ts";
 import type { Random } from "../../common/random.ts";
 import { type DurationMs, type GroupId, type HubId, invariant, type Millis } from "../../common/types.ts";
 import type { Configuration, Entry, Replica, Snapshot } from "../../wire/log.ts";
@@ -127,9 +127,9 @@ export class RaftState {
     this.#setVote({ ...this.#vote, votedFor: candidate }, out);
   }
 
-  appendOwn(body: Entry["body"], now: Millis, out: Outbox): number {
-    const at = Math.max(this.log.lastAt, Math.floor(this.logTime(now)));
-    return this.append(logEntry({ term: this.term, at, body }), out);
+  appendOwn(body: Entry["body"], ctx: Context): number {
+    const at = Math.max(this.log.lastAt, Math.floor(this.logTime(ctx.now)));
+    return this.append(logEntry({ term: this.term, at, body }), ctx);
   }
 
   /**

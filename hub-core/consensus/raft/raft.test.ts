@@ -1,5 +1,7 @@
 /** One test for each sentence of the paper that elections and terms rest on, as etcd's raft_paper_test.go has them. */
+
 import { expect, test } from "vitest";
+import { contextAt } from "../../common/context.test-helper.ts";
 import type { HubId } from "../../common/types.ts";
 import { diskWith, replicaOf, votersOf } from "../consensus.test-helper.ts";
 import { Actor, only, says } from "./actor.test-helper.ts";
@@ -38,7 +40,7 @@ test.each(["follower", "candidate", "leader"] as const)("RAFT-1: an earlier term
 
 test("RAFT-1: a leader that is told of a later term follows, and gives up its reads", () => {
   const actor = inRole("leader");
-  actor.raft.read({ from: null, ids: [1] }, actor.now, actor.out);
+  actor.raft.read({ from: null, ids: [1] }, contextAt(actor.now, actor.out));
   actor.hears("b", says("raft-voted", 7, { granted: false }));
   expect([actor.role, actor.state.term, actor.raft.readsAbandoned]).toEqual([
     "follower",
@@ -192,7 +194,7 @@ test("RAFT-9: a leader that hears less than a majority for an election time-out 
 test("RAFT-9: one that was paused concludes nothing, and then listens again", () => {
   const actor = inRole("leader");
   actor.now += 60_000;
-  actor.raft.tick(actor.now, actor.out);
+  actor.raft.tick(contextAt(actor.now, actor.out));
   expect(actor.role).toBe("leader");
   actor.passes(2_100);
   expect(actor.role).toBe("follower");
@@ -259,7 +261,7 @@ test("RAFT-11: a learner asks for no election, whatever it doubts and is told, a
 test("RAFT-11: a voter that votes no more by the time of its time-out does not ask", () => {
   const actor = inRole("follower");
   const configuration = votersOf(["b", "c"]);
-  actor.state.appendOwn({ kind: "configuration", configuration }, 0, actor.out);
+  actor.state.appendOwn({ kind: "configuration", configuration }, contextAt(0, actor.out));
   expect(actor.timeOut()).toEqual([]);
   expect(actor.raft.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
@@ -310,7 +312,7 @@ test("RAFT-37: a group that is founded begins with who founded it", () => {
   const disk = diskWith({ configuration: votersOf([]) });
   disk.vote = { lineage: 0, term: 0, votedFor: null };
   const actor = new Actor("a", disk);
-  actor.raft.found(99, votersOf(["a"], { threshold: 600_000 }), 0, actor.out);
+  actor.raft.found(99, votersOf(["a"], { threshold: 600_000 }), contextAt(0, actor.out));
   expect(actor.disk.vote).toEqual({ lineage: 99, term: 1, votedFor: replicaOf("a") });
   expect([actor.role, actor.state.commit, actor.state.configuration]).toEqual([
     "leader",

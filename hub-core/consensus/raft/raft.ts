@@ -2,7 +2,7 @@
  * One Raft replica (Ongaro 2014). This file handles roles, terms and votes. See leadership.ts and following.ts for
  * replication. Safety never depends on a clock, because a replica can be paused at any moment.
  */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import { type DurationMs, type HubId, type Millis, unreachable } from "../../common/types.ts";
 import type { consensusMessages, traceMessages } from "../../wire/consensus-messages.ts";
 import type { Configuration } from "../../wire/log.ts";
@@ -82,52 +82,53 @@ export class Raft {
   }
 
   /** Bootstraps a new group. This replica writes the initial configuration and leads term 1. */
-  found(lineage: number, configuration: Configuration, now: Millis, out: Outbox): void {
+  found(lineage: number, configuration: Configuration, ctx: Context): void {
     const { state } = this;
-    state.join(lineage, out);
-    state.advanceTerm(1, out);
-    state.voteFor(state.me, out);
-    state.appendOwn({ kind: "configuration", configuration }, now, out);
-    this.#lead(now, out);
+    state.join(lineage, ctx);
+    state.advanceTerm(1, ctx);
+    state.voteFor(state.me, ctx);
+    state.appendOwn({ kind: "configuration", configuration }, ctx);
+    this.#lead(ctx);
   }
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** @returns whether a snapshot was installed. */
-  receive(from: HubId, message: RaftMessage, now: Millis, out: Outbox): boolean {
+  receive(from: HubId, message: RaftMessage, ctx: Context): boolean {
     if (message.term > MAX_TERM) return false;
     if (!KINDS_THAT_KEEP_OUR_TERM.has(message.kind) && message.term > this.state.term) {
-      this.#follow(message.term, now, out);
+      this.#follow(message.term, ctx);
     }
     switch (message.kind) {
       case "raft-vote":
-        this.#voteAsked(from, message, now, out);
+        this.#voteAsked(from, message, ctx);
         return false;
       case "raft-voted":
-        this.#voted(from, message, now, out);
+        this.#voted(from, message, ctx);
         return false;
       case "raft-append":
       case "raft-snapshot":
-        return this.#led(from, message, now, out);
+        return this.#led(from, message, ctx);
       case "raft-timeout-now":
-        if (message.term === this.state.term) this.#stand(from, now, out);
+        if (message.term === this.state.term) this.#stand(from, ctx);
         return false;
       default:
-        this.#answered(from, message, now, out);
+        this.#answered(from, message, ctx);
         return false;
     }
   }
 
   /** Records whether `hubId` is suspected to be down (by membership, or because its link closed). */
-  doubt(hubId: HubId, doubted: boolean, now: Millis, out: Outbox): void {
+  doubt(hubId: HubId, doubted: boolean, ctx: Context): void {
+    const { now } = ctx;
     const { state } = this;
     if (state.doubted.has(hubId) === doubted) return;
     if (doubted) state.doubted.add(hubId);
     else state.doubted.delete(hubId);
     const { leadership } = this;
     if (leadership) {
-      if (leadership.doubtsChanged(now) === "step-down") this.#stepDown(now, out);
-      else if (!doubted) leadership.remind(hubId, now, out);
+      if (leadership.doubtsChanged(now) === "step-down") this.#stepDown(ctx);
+      else if (!doubted) leadership.remind(hubId, ctx);
       return;
     }
     this.#failedElections = 0;
@@ -136,15 +137,15 @@ export class Raft {
     else this.#rearm(now);
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
     const { leadership } = this;
     if (leadership) {
-      if (leadership.tick(now, out) === "step-down") this.#stepDown(now, out);
-      else this.#endIfRemoved(now, out);
+      if (leadership.tick(ctx) === "step-down") this.#stepDown(ctx);
+      else this.#endIfRemoved(ctx);
       return;
     }
-    if (this.#electionAt > now) return;
-    if (this.state.isVoter) this.#campaign(true, false, now, out);
+    if (this.#electionAt > ctx.now) return;
+    if (this.state.isVoter) this.#campaign(true, false, ctx);
     else this.#electionAt = Number.POSITIVE_INFINITY;
   }
 
@@ -185,8 +186,8 @@ export class Raft {
   }
 
   /** Requests a read index. The result appears in `readsReady` or `readsAbandoned`. */
-  read(asked: ReadAsked, now: Millis, out: Outbox): void {
-    const ready = this.leadership?.read(asked, now, out);
+  read(asked: ReadAsked, ctx: Context): void {
+    const ready = this.leadership?.read(asked, ctx);
     if (ready) this.readsReady.push(...ready);
     else this.readsAbandoned.push(asked);
   }
@@ -195,73 +196,76 @@ export class Raft {
    * Steps down once a configuration without this leader is committed (Raft thesis §4.2.2). Call it after the commit
    * index advances.
    */
-  #endIfRemoved(now: Millis, out: Outbox): void {
+  #endIfRemoved(ctx: Context): void {
     const { leadership, state } = this;
     if (!leadership || state.isVoter || state.log.configurationIndex > state.commit) return;
-    leadership.passOn(out);
-    this.#stepDown(now, out);
+    leadership.passOn(ctx);
+    this.#stepDown(ctx);
   }
 
   // ── Elections ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #campaign(pre: boolean, transfer: boolean, now: Millis, out: Outbox): void {
+  #campaign(pre: boolean, transfer: boolean, ctx: Context): void {
     const { state } = this;
     state.leader = null;
     this.#following.reset();
     if (!pre) {
-      state.advanceTerm(state.term + 1, out);
-      state.voteFor(state.me, out);
+      state.advanceTerm(state.term + 1, ctx);
+      state.voteFor(state.me, ctx);
     }
     const candidacy = new Candidacy(pre ? state.term + 1 : state.term, pre, state.self, state.replica);
     this.#role = { kind: "candidate", candidacy };
     if (pre) this.#failedElections = Math.min(MAX_DOUBLINGS, this.#failedElections + 1);
     // The real vote gets twice the timeout of the pre-vote. On a slow network, votes would otherwise always arrive too
     // late.
-    this.#electionAt = now + state.randomElectionMs() * 2 ** (pre ? this.#failedElections - 1 : this.#failedElections);
+    this.#electionAt =
+      ctx.now + state.randomElectionMs() * 2 ** (pre ? this.#failedElections - 1 : this.#failedElections);
     for (const { hubId, replica } of replicasOf(state.configuration)) {
       if (hubId === state.self || !isVoter(state.configuration, hubId, replica)) continue;
       const { lastIndex, lastTerm } = state.log;
       const asked = { pre, transfer, lastIndex, lastTerm };
-      out.send(hubId, { kind: "raft-vote", ...state.envelope(replica, candidacy.term), ...asked });
+      ctx.send(hubId, { kind: "raft-vote", ...state.envelope(replica, candidacy.term), ...asked });
     }
-    this.#count(candidacy, now, out);
+    this.#count(candidacy, ctx);
   }
 
   /** Handles TimeoutNow from the leader by starting an election without a pre-vote. */
-  #stand(asker: HubId, now: Millis, out: Outbox): void {
-    if (!this.leadership && asker === this.state.leader && this.state.isVoter) this.#campaign(false, true, now, out);
+  #stand(asker: HubId, ctx: Context): void {
+    if (!this.leadership && asker === this.state.leader && this.state.isVoter) this.#campaign(false, true, ctx);
   }
 
-  #count(candidacy: Candidacy, now: Millis, out: Outbox): void {
+  #count(candidacy: Candidacy, ctx: Context): void {
     switch (candidacy.standing(this.state.configuration, (hubId) => this.state.doubted.has(hubId))) {
       case "open":
         return;
       case "won":
-        return candidacy.pre ? this.#campaign(false, false, now, out) : this.#lead(now, out);
+        return candidacy.pre ? this.#campaign(false, false, ctx) : this.#lead(ctx);
       case "lost":
         this.#role = { kind: "follower" };
-        this.#electionAt = now + this.state.randomElectionMs() * RETRY * 2 ** Math.max(0, this.#failedElections - 1);
+        this.#electionAt =
+          ctx.now + this.state.randomElectionMs() * RETRY * 2 ** Math.max(0, this.#failedElections - 1);
         return;
     }
   }
 
-  #voteAsked(from: HubId, message: MessageOf<"raft-vote">, now: Millis, out: Outbox): void {
+  #voteAsked(from: HubId, message: MessageOf<"raft-vote">, ctx: Context): void {
+    const { now } = ctx;
     const { state } = this;
     const { pre, transfer, term } = message;
     const answer = (granted: boolean, as: number): void => {
-      out.send(from, { kind: "raft-voted", ...state.envelope(message.from, as), pre, granted });
+      ctx.send(from, { kind: "raft-voted", ...state.envelope(message.from, as), pre, granted });
     };
     // If our leader is campaigning for a higher term, it is no longer the leader, even if it had quiesced the group.
     if (term > state.term && from === state.leader) this.leaderGone(now);
     // Leader stickiness (Raft thesis §4.2.3): deny votes while we have a live leader, unless this is a leadership
     // transfer.
     if (term > state.term && !transfer && this.#hearsLeader(now)) {
-      this.leadership?.remind(from, now, out);
+      this.leadership?.remind(from, ctx);
       // Another voter has lost the leader. Leave quiescence, so that we also time out if the leader is down.
       if (isVoter(state.configuration, from, message.from)) this.expectLeader(now);
       return answer(false, state.term);
     }
-    if (!pre && term > state.term) this.#follow(term, now, out);
+    if (!pre && term > state.term) this.#follow(term, ctx);
     if (term < state.term || (pre && term === state.term)) return answer(false, state.term);
     if (!state.isUpToDate(message.lastTerm, message.lastIndex)) return answer(false, state.term);
     if (pre) {
@@ -271,7 +275,7 @@ export class Raft {
     const candidate = { hubId: from, replica: message.from };
     const free = state.mayVoteFor(candidate);
     if (free) {
-      state.voteFor(candidate, out);
+      state.voteFor(candidate, ctx);
       this.#rearm(now);
     }
     return answer(free, state.term);
@@ -289,15 +293,15 @@ export class Raft {
     this.#electionAt = now + this.state.randomElectionMs();
   }
 
-  #voted(from: HubId, { from: replica, pre, granted, term }: MessageOf<"raft-voted">, now: Millis, out: Outbox): void {
+  #voted(from: HubId, { from: replica, pre, granted, term }: MessageOf<"raft-voted">, ctx: Context): void {
     const { state } = this;
-    if (!granted && term > state.term) return this.#follow(term, now, out);
+    if (!granted && term > state.term) return this.#follow(term, ctx);
     if (this.#role.kind !== "candidate") return;
     const { candidacy } = this.#role;
     if (candidacy.pre !== pre || (granted && term !== candidacy.term)) return;
     if (!isVoter(state.configuration, from, replica)) return;
     candidacy.answered(from, replica, granted);
-    this.#count(candidacy, now, out);
+    this.#count(candidacy, ctx);
   }
 
   #hearsLeader(now: Millis): boolean {
@@ -309,35 +313,35 @@ export class Raft {
 
   // ── Roles ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #lead(now: Millis, out: Outbox): void {
+  #lead(ctx: Context): void {
     const { state } = this;
     state.leader = state.self;
     this.#following.reset();
     this.#electionAt = Number.POSITIVE_INFINITY;
-    const leadership = new Leadership(state, this.#keeper.snapshot, now, out);
+    const leadership = new Leadership(state, this.#keeper.snapshot, ctx);
     this.#role = { kind: "leader", leadership };
-    out.log("info", "consensus_leader", { group: state.group, term: state.term });
+    ctx.log("info", "consensus_leader", { group: state.group, term: state.term });
   }
 
   /** Becomes a follower in `term`, whose leader may not be known yet. */
-  #follow(term: number, now: Millis, out: Outbox): void {
+  #follow(term: number, ctx: Context): void {
     const { state } = this;
     if (term > state.term) {
-      state.advanceTerm(term, out);
+      state.advanceTerm(term, ctx);
       state.leader = null;
     }
     this.#resign();
     this.#following.reset();
-    this.#rearm(now);
+    this.#rearm(ctx.now);
   }
 
-  #stepDown(now: Millis, out: Outbox): void {
+  #stepDown(ctx: Context): void {
     const { state } = this;
-    out.log("warn", "consensus_stepped_down", { group: state.group, term: state.term });
+    ctx.log("warn", "consensus_stepped_down", { group: state.group, term: state.term });
     state.leader = null;
     this.#resign();
     this.#following.reset();
-    this.#rearm(now);
+    this.#rearm(ctx.now);
   }
 
   #resign(): void {
@@ -345,34 +349,33 @@ export class Raft {
     this.#role = { kind: "follower" };
   }
 
-  #led(from: HubId, message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">, now: Millis, out: Outbox): boolean {
+  #led(from: HubId, message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">, ctx: Context): boolean {
     const { state } = this;
     if (message.term < state.term) {
       const stale = { pre: false, granted: false };
-      out.send(from, { kind: "raft-voted", ...state.envelope(message.from), ...stale });
+      ctx.send(from, { kind: "raft-voted", ...state.envelope(message.from), ...stale });
       return false;
     }
     if (this.leadership || (state.leader !== null && state.leader !== from)) {
-      out.log("error", "consensus_second_leader", { group: state.group, term: state.term, from });
+      ctx.log("error", "consensus_second_leader", { group: state.group, term: state.term, from });
       return false;
     }
     if (this.#role.kind === "candidate") this.#role = { kind: "follower" };
     if (state.leader !== from) {
       state.leader = from;
-      out.log("debug", "consensus_follows", { group: state.group, term: state.term, leader: from });
+      ctx.log("debug", "consensus_follows", { group: state.group, term: state.term, leader: from });
     }
-    const restored = this.#following.receive(from, message, now, out);
+    const restored = this.#following.receive(from, message, ctx);
     this.#failedElections = 0;
     if (this.#following.quiet && !state.doubted.has(from)) this.#electionAt = Number.POSITIVE_INFINITY;
-    else if (!state.doubted.has(from)) this.#rearm(now);
+    else if (!state.doubted.has(from)) this.#rearm(ctx.now);
     return restored;
   }
 
   #answered(
     from: HubId,
     message: MessageOf<"raft-appended" | "raft-append-refused" | "raft-snapshot-ack">,
-    now: Millis,
-    out: Outbox,
+    ctx: Context,
   ): void {
     const { leadership, state } = this;
     if (message.term !== state.term) return;
@@ -382,13 +385,13 @@ export class Raft {
     }
     switch (message.kind) {
       case "raft-appended":
-        this.readsReady.push(...leadership.appended(from, message, now, out));
-        return this.#endIfRemoved(now, out);
+        this.readsReady.push(...leadership.appended(from, message, ctx));
+        return this.#endIfRemoved(ctx);
       case "raft-append-refused":
-        this.readsReady.push(...leadership.refused(from, message, now, out));
+        this.readsReady.push(...leadership.refused(from, message, ctx));
         return;
       case "raft-snapshot-ack":
-        return leadership.snapshotPart(from, message, now, out);
+        return leadership.snapshotPart(from, message, ctx);
       default:
         return unreachable(message);
     }

@@ -2,7 +2,9 @@
  * One group of hubs on virtual time: real `Gossip` and `TestMessages` over links with delay, loss, duplication and
  * reordering. Every message goes through the wire's codec. For tests.
  */
+
 import { Beat } from "../../common/beat.ts";
+import { contextAt } from "../../common/context.test-helper.ts";
 import { Metrics } from "../../common/metrics.ts";
 import type { Notice, Outbox } from "../../common/outbox.ts";
 import { Random } from "../../common/random.ts";
@@ -151,7 +153,7 @@ export class VirtualHub implements Outbox {
 
   #spread(rumor: Rumor): void {
     this.store.write(rumor);
-    this.gossip.publish(rumor, 0, null, this.group.now, this);
+    this.gossip.publish(rumor, 0, null, contextAt(this.group.now, this));
     this.group.settle(this);
   }
 
@@ -164,7 +166,7 @@ export class VirtualHub implements Outbox {
   notify(notice: Notice): void {
     this.notices.push(notice);
     if (notice.kind === "rumor-applied" && notice.rumor.key.startsWith("test/"))
-      this.tests.applied(notice.rumor, notice.from, notice.hops, this.group.now, this);
+      this.tests.applied(notice.rumor, notice.from, notice.hops, contextAt(this.group.now, this));
   }
   dial(): boolean {
     return true;
@@ -215,7 +217,7 @@ export class VirtualGroup {
       [y, x],
     ] as const) {
       const rttMs = this.#weather.delay(one.id, other.id) + this.#weather.delay(other.id, one.id);
-      one.gossip.peerUp({ hubId: other.id, region: other.self.region, rttMs }, this.now, one);
+      one.gossip.peerUp({ hubId: other.id, region: other.self.region, rttMs }, contextAt(this.now, one));
       one.tests.peerUp(other.id);
       this.settle(one);
     }
@@ -231,7 +233,7 @@ export class VirtualGroup {
       [y, x],
     ] as const) {
       if (!one.alive) continue;
-      one.gossip.peerDown(other.id, this.now, one);
+      one.gossip.peerDown(other.id, contextAt(this.now, one));
       one.tests.peerDown(other.id, this.now);
       this.settle(one);
     }
@@ -276,14 +278,15 @@ export class VirtualGroup {
     if (!hub.alive || !this.linked(from, to)) return;
     const message = decode(messageCodec, bytes, NEWEST_VERSION);
     if (message instanceof DecodeError) throw message;
-    if (message.kind in receiptMessages) hub.tests.receive(from, message as ReceiptMessage, this.now, hub);
-    else hub.gossip.receive(from, message as GossipMessage, this.now, hub);
+    if (message.kind in receiptMessages) hub.tests.receive(from, message as ReceiptMessage, contextAt(this.now, hub));
+    else hub.gossip.receive(from, message as GossipMessage, contextAt(this.now, hub));
     this.settle(hub);
   }
 
   /** What is due at once is done in the same step; for the rest a timer is armed. */
   settle(hub: VirtualHub): void {
-    for (const machine of [hub.gossip, hub.tests]) if (machine.nextDeadline() <= this.now) machine.tick(this.now, hub);
+    for (const machine of [hub.gossip, hub.tests])
+      if (machine.nextDeadline() <= this.now) machine.tick(contextAt(this.now, hub));
     const next = Math.min(hub.gossip.nextDeadline(), hub.tests.nextDeadline());
     if (next === Number.POSITIVE_INFINITY || this.#timers.get(hub.id) === next) return;
     this.#timers.set(hub.id, next);

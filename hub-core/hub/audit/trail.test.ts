@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import { contextAt } from "../../common/context.test-helper.ts";
 import type { Outbox } from "../../common/outbox.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
@@ -161,10 +162,10 @@ test("AUDIT-4: what is refused late leaves the place alone that a later change h
   };
   for (let i = 1; i <= MAX_AUDITED + 1; i++) asked(i);
   expect(kept.get(1)).toBe(MAX_AUDITED + 1);
-  trail.answered("1", refused(409, "revision_mismatch", ""), 0, out);
+  trail.answered("1", refused(409, "revision_mismatch", ""), contextAt(0, out));
   trail.store(out);
   expect(kept.get(1)).toBe(MAX_AUDITED + 1);
-  trail.answered("2", refused(409, "revision_mismatch", ""), 0, out);
+  trail.answered("2", refused(409, "revision_mismatch", ""), contextAt(0, out));
   trail.store(out);
   expect(kept.has(2)).toBe(false);
 });

@@ -4,7 +4,7 @@
  * asked for. Refusals leave nothing. Others are told by gossip. Records are few and count alike changes; the log has a line for each.
  */
 import type { LogFields } from "../../common/log-events.ts";
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context, Outbox } from "../../common/outbox.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../wire/audit-records.ts";
@@ -25,7 +25,7 @@ export interface AuditStore {
   of(hubId: HubId): Iterable<AuditRecord>;
   keep(record: AuditRecord, out: Outbox): void;
   discard(number: number, out: Outbox): void;
-  tell(record: AuditRecord, now: Millis, out: Outbox): void;
+  tell(record: AuditRecord, ctx: Context): void;
 }
 
 interface Entry {
@@ -84,19 +84,19 @@ export class AuditTrail {
     this.#pending.set(id, { entry, change, caller: who });
   }
 
-  answered(id: string, reply: Reply, now: Millis, out: Pick<Outbox, "log">): void {
+  answered(id: string, reply: Reply, ctx: Pick<Context, "now" | "log">): void {
     const pending = this.#pending.get(id);
     if (!pending) return;
     this.#pending.delete(id);
     const { entry, change, caller } = pending;
     const isUnknown = !reply.ok && reply.problem.code === "outcome_unknown";
     if (reply.ok || isUnknown)
-      out.log("info", "change_made", { ...told(pending), outcome: isUnknown ? "unknown" : "done" });
+      ctx.log("info", "change_made", { ...told(pending), outcome: isUnknown ? "unknown" : "done" });
     const { count, unsettled, at } = entry.record;
     entry.awaited -= 1;
     if (reply.ok) {
-      const last = { until: now, target: cut(change.target, TARGET_BYTES), requestId: cut(caller.requestId) };
-      this.#change(entry, { ...last, at: count === 0 ? now : at, count: count + 1, unsettled: unsettled - 1 });
+      const last = { until: ctx.now, target: cut(change.target, TARGET_BYTES), requestId: cut(caller.requestId) };
+      this.#change(entry, { ...last, at: count === 0 ? ctx.now : at, count: count + 1, unsettled: unsettled - 1 });
     } else if (isUnknown) this.#change(entry, {});
     else this.#change(entry, { unsettled: unsettled - 1 });
   }
@@ -117,11 +117,11 @@ export class AuditTrail {
     return next;
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
     for (const entry of this.#open) {
-      if (!isNews(entry) || entry.tellAt > now) continue;
-      this.#store.tell(this.#numbered(entry), now, out);
-      entry.tellAt = now + TELL_EVERY_MS;
+      if (!isNews(entry) || entry.tellAt > ctx.now) continue;
+      this.#store.tell(this.#numbered(entry), ctx);
+      entry.tellAt = ctx.now + TELL_EVERY_MS;
       entry.stored = true;
       this.#open.delete(entry);
     }

@@ -1,31 +1,31 @@
 /** What follows for a hub from a region's removal: its hubs are no members any more, and no link to them stands. */
-import type { HubId, HubIdentity, Millis } from "../../common/types.ts";
+import type { HubId, HubIdentity } from "../../common/types.ts";
 import { isGone } from "../../wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
-import type { StepEffects } from "../effects.ts";
+import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 
 /** In every step: a hub of a removed region may speak up until the last of its peers has heard of the removal. */
-export function followDecisions(hub: Hub, now: Millis, out: StepEffects): void {
-  const changed = hub.decisions.review(hub.agreement.all(), now);
-  if (hub.decisions.removed.size > 0) expelRemoved(hub, now, out);
+export function followDecisions(hub: Hub, ctx: StepContext): void {
+  const changed = hub.decisions.review(hub.agreement.all(), ctx.now);
+  if (hub.decisions.removed.size > 0) expelRemoved(hub, ctx);
   if (!changed) return;
-  hub.agreement.catalogChanged(now, out);
+  hub.agreement.catalogChanged(ctx);
   // How many clusters it takes may be another number now, which its record tells.
-  hub.registry.selfRecords.counted(now);
+  hub.registry.selfRecords.counted(ctx.now);
 }
 
-function expelRemoved(hub: Hub, now: Millis, out: StepEffects): void {
+function expelRemoved(hub: Hub, ctx: StepContext): void {
   const { removed } = hub.decisions;
   const isRemoved = ({ region }: HubIdentity): boolean => region !== hub.self.region && removed.has(region);
   for (const { membership } of hub.groups) {
     for (const { identity, state } of membership.members()) {
       if (isGone(state) || !isRemoved(identity)) continue;
-      out.log("info", "region_removed", { region: identity.region, hub_id: identity.hubId });
-      membership.expel(identity.hubId, now, out);
+      ctx.log("info", "region_removed", { region: identity.region, hub_id: identity.hubId });
+      membership.expel(identity.hubId, ctx);
     }
   }
-  hub.partFrom(isRemoved, out);
+  hub.partFrom(isRemoved, ctx);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Which machine answers which request, and the few that take more than one machine. */
 import type { LogFields } from "../../common/log-events.ts";
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import { hash32 } from "../../common/random.ts";
 import { traceOf } from "../../common/trace.ts";
@@ -14,7 +14,7 @@ import { isKnown } from "../audit/changes.ts";
 import { listAudited } from "../audit/listing.ts";
 import type { Asked } from "../contract.ts";
 import { setDraining } from "../draining.ts";
-import type { StepEffects } from "../effects.ts";
+import type { StepContext } from "../effects.ts";
 import { answerState } from "../eventual.ts";
 import type { Hub } from "../hub.ts";
 import { configOf } from "../reports/config-view.ts";
@@ -28,12 +28,13 @@ import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 type TestStart = Extract<Request, { kind: "test-message-start" }>;
 
 /** Consensus may take its time, and who waits for news; all else answers at once. */
-export function answer(hub: Hub, all: readonly Asked[], now: Millis, out: StepEffects): void {
+export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
+  const { now } = ctx;
   const isSynced = hub.catchUp.done(hub, now);
   for (const asked of all) {
     const { id, request, caller } = asked;
-    out.actFor(caller ?? null);
-    if (traceOf(caller?.trace)?.sampled) out.log("info", "question_asked", aboutQuestion(request));
+    ctx.actFor(caller ?? null);
+    if (traceOf(caller?.trace)?.sampled) ctx.log("info", "question_asked", aboutQuestion(request));
     hub.metrics.count("federation_requests_total");
     const refusal =
       unknownYet(hub, request) ??
@@ -43,20 +44,20 @@ export function answer(hub: Hub, all: readonly Asked[], now: Millis, out: StepEf
       (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??
       tooFast(hub, request, caller, now);
     if (refusal) {
-      out.reply(id, refusal);
+      ctx.reply(id, refusal);
       continue;
     }
     hub.audit.asked(asked, now);
     const own = withinNamespaces(request, caller);
-    if (isConsensusRequest(own)) hub.agreement.request(id, own, now, out);
-    else if (own.kind === "mirror" && own.waitMs !== undefined) awaitNews(hub, id, own, own.waitMs, now, out);
+    if (isConsensusRequest(own)) hub.agreement.request(id, own, ctx);
+    else if (own.kind === "mirror" && own.waitMs !== undefined) awaitNews(hub, id, own, own.waitMs, ctx);
     else {
-      const reply = answerNow(hub, own, now, out);
-      out.reply(id, isSynced ? reply : asFarAsKnown(hub.self.hubId, own, reply));
+      const reply = answerNow(hub, own, ctx);
+      ctx.reply(id, isSynced ? reply : asFarAsKnown(hub.self.hubId, own, reply));
     }
   }
-  out.actFor(null);
-  hub.agreement.requested(now, out);
+  ctx.actFor(null);
+  hub.agreement.requested(ctx);
 }
 
 /** A list has what the caller may see, and its pages are full. An Idempotency-Key of others leads to none of their outcomes. */
@@ -88,7 +89,8 @@ function aboutQuestion(request: Request): LogFields {
   return { question: "route", service: request.question.service, decision_id: request.question.decisionId };
 }
 
-export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>, now: Millis, out: StepEffects): Reply {
+export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>, ctx: StepContext): Reply {
+  const { now } = ctx;
   switch (request.kind) {
     case "health":
       return answered(healthOf(hub, now));
@@ -97,7 +99,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "config":
       return answered(configOf(hub));
     case "metrics":
-      return tellMetrics(hub, now, out);
+      return tellMetrics(hub, ctx);
     case "mirror":
       // The edge decides from this very version.
       hub.decided.mark();
@@ -122,22 +124,22 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
       return locate(hub, request.hubId);
     case "drain":
     case "undrain":
-      return hub.registry.once(request, () => setDraining(hub, request.kind === "drain", now, out), now, out);
+      return hub.registry.once(request, () => setDraining(hub, request.kind === "drain", ctx), ctx);
     case "shutdown": {
-      const begin = () => hub.departure.begin(hub, request, now, out);
-      return hub.registry.once(request, begin, now, out);
+      const begin = () => hub.departure.begin(hub, request, ctx);
+      return hub.registry.once(request, begin, ctx);
     }
     case "gossip-stats":
       return answered({ group: Object.fromEntries(hub.groups.map(({ id, gossip }) => [id, gossip.stats()])) });
     case "test-message-start":
-      return startTest(hub, request, now, out);
+      return startTest(hub, request, ctx);
     case "test-message-report":
       return reportTest(hub, request.messageId, now);
     case "latency-report":
-      return hub.registry.once(request, () => reportLatency(hub, request.observations, now, out), now, out);
+      return hub.registry.once(request, () => reportLatency(hub, request.observations, ctx), ctx);
     case "latency-bounds": {
       const news = hub.router.shorter(request.observations);
-      return news.length === 0 ? answered({ accepted: 0 }, 202) : reportLatency(hub, news, now, out);
+      return news.length === 0 ? answered({ accepted: 0 }, 202) : reportLatency(hub, news, ctx);
     }
     case "route":
       return route(hub, request, now);
@@ -149,22 +151,22 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "state-eventual-delete":
     case "state-eventual-list":
     case "state-conflicts":
-      return answerState(hub, request, now, out);
+      return answerState(hub, request, ctx);
     default:
-      return hub.registry.request(request, now, out);
+      return hub.registry.request(request, ctx);
   }
 }
 
-function awaitNews(hub: Hub, id: string, request: MirrorRequest, waitMs: DurationMs, now: Millis, out: StepEffects) {
-  hub.waits.submit(request, waitMs, now, out, (answer, then, effects) => {
-    effects.reply(id, answered({ ...answer, synced: hub.catchUp.done(hub, then) }));
+function awaitNews(hub: Hub, id: string, request: MirrorRequest, waitMs: DurationMs, ctx: StepContext) {
+  hub.waits.submit(request, waitMs, ctx, (answer, later) => {
+    later.reply(id, answered({ ...answer, synced: hub.catchUp.done(hub, later.now) }));
   });
 }
 
 /** Taken before it is stored: the row that this costs is told the next time. */
-function tellMetrics(hub: Hub, now: Millis, out: Outbox): Reply {
-  const told = metricsOf(hub, now);
-  hub.keptCounts.keep(now, out);
+function tellMetrics(hub: Hub, ctx: Context): Reply {
+  const told = metricsOf(hub, ctx.now);
+  hub.keptCounts.keep(ctx);
   return answered(told);
 }
 
@@ -190,7 +192,7 @@ function locate(hub: Hub, hubId: HubId): Reply<HubLocation> {
   return answered({ hub_id: hubId, region: found.region, address: found.address });
 }
 
-function startTest(hub: Hub, { payload, idempotencyKey: key }: TestStart, now: Millis, out: Outbox): Reply {
+function startTest(hub: Hub, { payload, idempotencyKey: key }: TestStart, ctx: Context): Reply {
   const earlier = key === undefined ? undefined : hub.tests.startedWith(key);
   if (earlier) {
     if (earlier.payload === JSON.stringify(payload)) return answered(earlier.started, 202);
@@ -198,8 +200,8 @@ function startTest(hub: Hub, { payload, idempotencyKey: key }: TestStart, now: M
     return refused(422, "idempotency_key_reused", detail);
   }
   const expected = reachable(hub);
-  const { messageId, record } = hub.tests.start(payload, expected, now, key);
-  hub.registry.publish(recordKeys.test(messageId), record, "urgent", now + TEST_MESSAGE_TTL_MS, now, out);
+  const { messageId, record } = hub.tests.start(payload, expected, ctx.now, key);
+  hub.registry.publish(recordKeys.test(messageId), record, "urgent", ctx.now + TEST_MESSAGE_TTL_MS, ctx);
   return answered({ message_id: messageId, expected }, 202);
 }
 
@@ -218,8 +220,8 @@ function reportTest(hub: Hub, messageId: string, now: Millis): Reply {
     : refused(404, "message_unknown", `${hub.self.hubId} started no test message ${messageId}, or has forgotten it`);
 }
 
-function reportLatency(hub: Hub, observations: readonly LatencyObservation[], now: Millis, out: Outbox): Reply {
-  const report = latencyRecords(observations, hub.registry.catalog, now);
+function reportLatency(hub: Hub, observations: readonly LatencyObservation[], ctx: Context): Reply {
+  const report = latencyRecords(observations, hub.registry.catalog, ctx.now);
   if (!report.ok) return report;
   const { publications, ignored } = report.value;
   const limits = hub.registry.latencyShortage(publications.map(({ key }) => key));
@@ -230,7 +232,7 @@ function reportLatency(hub: Hub, observations: readonly LatencyObservation[], no
     return refused(429, "too_many_observations", detail, { limits });
   }
   for (const { key, record } of publications) {
-    hub.registry.publish(key, record, "bulk", now + REPORT_FRESH_MS, now, out);
+    hub.registry.publish(key, record, "bulk", ctx.now + REPORT_FRESH_MS, ctx);
   }
   return answered({ accepted: publications.length, ignored, catalog_version: hub.registry.catalog.version }, 202);
 }

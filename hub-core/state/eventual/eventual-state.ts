@@ -2,7 +2,7 @@
  * Eventual state: keys that every hub writes at once and all merge without conflict. Each hub says what it has to say of a key in
  * one record of its log; a key is all of these joined. README.md tells how that outlives hubs and is forgotten again.
  */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import { type HubId, type Millis, unreachable } from "../../common/types.ts";
 import { type RecordBody, type Rumor, readStateKey, recordKeys, type StateRecord } from "../../wire/catalog.ts";
@@ -43,12 +43,12 @@ export class EventualState {
     this.#writer = new Writer(around, this.#table, this.#clock);
   }
 
-  request(request: StateRequest, now: Millis, out: Outbox): Reply {
+  request(request: StateRequest, ctx: Context): Reply {
     switch (request.kind) {
       case "state-eventual-put":
-        return this.#writer.put(request, now, out);
+        return this.#writer.put(request, ctx);
       case "state-eventual-delete":
-        return this.#writer.delete(request, now, out);
+        return this.#writer.delete(request, ctx);
       case "state-eventual-get": {
         const value = this.read(request.key);
         return value ? answered(value) : keyUnknown(request.key);
@@ -94,21 +94,21 @@ export class EventualState {
   }
 
   /** What was removed while this hub was away may have been forgotten, so that its own words would bring it back. */
-  awayTooLong(now: Millis, out: Outbox): void {
+  awayTooLong(ctx: Context): void {
     const { self, config } = this.#around;
     const body: StateRecord = { kind: "state", contribution: null, saidIn: this.#around.replica };
-    const expiresAt = now + config.registry.tombstoneTtlMs;
+    const expiresAt = ctx.now + config.registry.tombstoneTtlMs;
     let discarded = 0;
     for (const key of [...this.#table.all()]) {
       for (const { origin, recordKey } of [...key.sources]) {
         if (origin !== self) continue;
-        this.#around.publish(recordKey, body, "normal", expiresAt, now, out);
+        this.#around.publish(recordKey, body, "normal", expiresAt, ctx);
         discarded += 1;
       }
-      key.reset(now);
+      key.reset(ctx.now);
       if (key.isForgotten) this.#table.forget(key.key);
     }
-    if (discarded > 0) out.log("warn", "state_discarded_after_absence", { words: discarded });
+    if (discarded > 0) ctx.log("warn", "state_discarded_after_absence", { words: discarded });
   }
 
   // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -118,12 +118,12 @@ export class EventualState {
     return Math.min(this.#orphanKeeper.nextDeadline(), this.#tombstones.nextDeadline());
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
     const late = this.#skew.takeNews();
-    if (late) out.log("warn", "state_clock_skew", { hub: late.hub, ahead_ms: late.aheadMs });
-    if (this.#presence.hasNews) this.#reviewPresence(now, out);
-    this.#tombstones.tick(now, out);
-    this.#orphanKeeper.tick(now, out);
+    if (late) ctx.log("warn", "state_clock_skew", { hub: late.hub, ahead_ms: late.aheadMs });
+    if (this.#presence.hasNews) this.#reviewPresence(ctx);
+    this.#tombstones.tick(ctx);
+    this.#orphanKeeper.tick(ctx);
   }
 
   // ── What it says of itself ─────────────────────────────────────────────────────────────────────────────────────────
@@ -166,9 +166,10 @@ export class EventualState {
     for (const key of this.#table.all()) if (key.isDead) this.#orphanKeeper.lookAt(key.key, now);
   }
 
-  #reviewPresence(now: Millis, out: Outbox): void {
+  #reviewPresence(ctx: Context): void {
+    const { now } = ctx;
     const { changed, wasAloneFor } = this.#presence.review(now);
-    if (wasAloneFor !== null && wasAloneFor >= this.#around.config.registry.tombstoneTtlMs) this.awayTooLong(now, out);
+    if (wasAloneFor !== null && wasAloneFor >= this.#around.config.registry.tombstoneTtlMs) this.awayTooLong(ctx);
     if (changed.size === 0) return;
     this.#tombstones.changed(now);
     for (const key of this.#table.all()) {

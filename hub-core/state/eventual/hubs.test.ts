@@ -290,7 +290,7 @@ test("STATE-21: a hub that was alone for that long while it ran does the same", 
   world.add("c", "s", "p");
   world.run(1_000);
   const alone = world.node("c").state;
-  const tick = (): void => alone.tick(world.now, { log: () => {} } as never);
+  const tick = (): void => alone.tick({ now: world.now, log: () => {} } as never);
   for (const id of ["a", "b"]) world.stands(id, "failed");
   tick();
   world.now += 25 * 60 * MINUTE;

@@ -2,7 +2,7 @@
  * Sees to it that what a hub says of a key outlives the hub, and that nothing is said for longer than it is needed.
  * Looks at a key when something about it has changed, a few keys at a time.
  */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import { hash32 } from "../../common/random.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
 import { isGone, recordKeys } from "../../wire/catalog.ts";
@@ -54,7 +54,8 @@ export class OrphanedStateKeeper {
     this.#nextAt = Math.min(this.#nextAt, at);
   }
 
-  tick(now: Millis, out: Outbox): void {
+  tick(ctx: Context): void {
+    const { now } = ctx;
     if (this.nextDeadline() > now) return;
     this.#nextRoundAt = now + ROUND_MS;
     const due = [...this.#due].filter(([, at]) => at <= now).slice(0, KEYS_PER_ROUND);
@@ -62,9 +63,9 @@ export class OrphanedStateKeeper {
       this.#due.delete(key);
       const found = this.#table.get(key);
       if (!found) continue;
-      this.#keepWords(found, now, out);
-      if (found.isDead) this.#bury(found, now, out);
-      this.#retireCopies(found, now, out);
+      this.#keepWords(found, ctx);
+      if (found.isDead) this.#bury(found, ctx);
+      this.#retireCopies(found, ctx);
       if (!found.isForgotten) continue;
       this.#table.forget(key);
       this.#tombstones.changed(now);
@@ -73,52 +74,54 @@ export class OrphanedStateKeeper {
   }
 
   /** What only a hub that is gone says of the key is said by this one, unless one before it in line does so first. */
-  #keepWords(key: EventualKey, now: Millis, out: Outbox): void {
+  #keepWords(key: EventualKey, ctx: Context): void {
     const { self } = this.#around;
     const sources = [...key.sources].map((source) => ({ source, gone: this.#presence.goneSince(source) }));
     const away = sources.flatMap(({ source, gone }) => (gone === null ? [] : [{ source, gone }]));
-    if (away.length === 0) return this.#keepMemory(key, now, out);
+    if (away.length === 0) return this.#keepMemory(key, ctx);
     const present = said(sources.filter(({ gone }) => gone === null).map(({ source }) => source));
     for (const { source, gone } of away) {
       if (covers(present, said([source]))) continue;
       const ownTurn = gone + this.#grace(source) + this.#rank(key.key) * RANK_MS;
-      if (ownTurn > now) {
+      if (ownTurn > ctx.now) {
         this.lookAt(key.key, ownTurn);
         continue;
       }
       const before = key.source(self, source.recordKey);
       const word = before ? said([before, source]) : said([source]);
-      if (this.#say(source.recordKey, word, now, out)) this.#around.metrics.count("state_words_taken_over_total");
+      if (this.#say(source.recordKey, word, ctx)) this.#around.metrics.count("state_words_taken_over_total");
     }
-    this.#keepMemory(key, now, out);
+    this.#keepMemory(key, ctx);
   }
 
   /** What nobody says any more, and this hub still remembers. */
-  #keepMemory(key: EventualKey, now: Millis, out: Outbox): void {
+  #keepMemory(key: EventualKey, ctx: Context): void {
     if (key.isForgotten || covers(said(key.sources), key.state)) return;
     const { replica } = this.#around;
     const recordKey = recordKeys.state(replica.toString(36), key.key);
     const ownTurn = key.heardAt + TAKE_OVER_AFTER_MS + this.#rank(key.key) * RANK_MS;
-    if (ownTurn > now) return this.lookAt(key.key, ownTurn);
-    this.#say(recordKey, key.state, now, out);
+    if (ownTurn > ctx.now) return this.lookAt(key.key, ownTurn);
+    this.#say(recordKey, key.state, ctx);
   }
 
   /** All that this hub says of a dead key becomes the whole of it, without what was removed; once all agree, nothing. */
-  #bury(key: EventualKey, now: Millis, out: Outbox): void {
+  #bury(key: EventualKey, ctx: Context): void {
+    const { now } = ctx;
     const { self, config } = this.#around;
     if (now < key.deadSince + BURY_AFTER_MS) return this.lookAt(key.key, key.deadSince + BURY_AFTER_MS);
     const own = [...key.sources].filter(({ origin }) => origin === self);
     for (const source of own) {
-      if (!covers(said([source]), key.state)) this.#say(source.recordKey, key.state, now, out);
+      if (!covers(said([source]), key.state)) this.#say(source.recordKey, key.state, ctx);
     }
     this.#tombstones.changed(now);
     if (!this.#tombstones.isSettled(key) || !this.#tombstones.isKnownToAll(key)) return;
-    for (const { recordKey } of own) this.#retire(recordKey, now + config.registry.tombstoneTtlMs, now, out);
+    for (const { recordKey } of own) this.#retire(recordKey, now + config.registry.tombstoneTtlMs, ctx);
     this.#around.metrics.count("state_keys_forgotten_total");
   }
 
   /** Words of others are given back once those who have a better right to them say as much. */
-  #retireCopies(key: EventualKey, now: Millis, out: Outbox): void {
+  #retireCopies(key: EventualKey, ctx: Context): void {
+    const { now } = ctx;
     const { self, config } = this.#around;
     const copies = [...key.sources].filter((source) => source.origin === self && isOnBehalf(source));
     if (copies.length === 0) return;
@@ -132,23 +135,23 @@ export class OrphanedStateKeeper {
       this.lookAt(key.key, Math.min(...better.map(settledAt).filter((at) => at > now)));
     for (const copy of copies) {
       if (!covers(together, said([copy]))) continue;
-      this.#retire(copy.recordKey, now + config.registry.tombstoneTtlMs, now, out);
+      this.#retire(copy.recordKey, now + config.registry.tombstoneTtlMs, ctx);
     }
   }
 
-  #say(recordKey: string, state: KeyState, now: Millis, out: Outbox): boolean {
+  #say(recordKey: string, state: KeyState, ctx: Context): boolean {
     const contribution = toContribution(state);
     const { replica: saidIn } = this.#around;
     if ((sizeOf(contribution) ?? Number.POSITIVE_INFINITY) > MAX_CONTRIBUTION_BYTES) {
       this.#around.metrics.count("state_words_too_large_total");
       return false;
     }
-    return this.#around.publish(recordKey, { kind: "state", contribution, saidIn }, "normal", null, now, out);
+    return this.#around.publish(recordKey, { kind: "state", contribution, saidIn }, "normal", null, ctx);
   }
 
-  #retire(recordKey: string, expiresAt: Millis, now: Millis, out: Outbox): void {
+  #retire(recordKey: string, expiresAt: Millis, ctx: Context): void {
     const body = { kind: "state", contribution: null, saidIn: this.#around.replica } as const;
-    this.#around.publish(recordKey, body, "normal", expiresAt, now, out);
+    this.#around.publish(recordKey, body, "normal", expiresAt, ctx);
   }
 
   /** How long its hub may still come and say it itself. */

@@ -1,7 +1,7 @@
 /** What eventual state needs of its hub. */
 import type { CatalogView } from "../../common/catalog-view.ts";
 import type { Metrics } from "../../common/metrics.ts";
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { HubConfig } from "../../config/hub-config.ts";
 import type { Priority, RecordBody } from "../../wire/catalog.ts";
@@ -16,12 +16,5 @@ export interface Surroundings {
   /** Hubs of its groups that it knew when it started. */
   readonly expected: readonly HubId[];
   /** One change of the hub's own log. @returns false when the log has no room for it. */
-  publish(
-    key: string,
-    body: RecordBody,
-    priority: Priority,
-    expiresAt: Millis | null,
-    now: Millis,
-    out: Outbox,
-  ): boolean;
+  publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean;
 }

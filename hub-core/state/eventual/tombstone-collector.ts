@@ -4,7 +4,7 @@
  * that has just started may know few. So they tell whom they know, too, and each waits for those that it knew before it started. A hub that is away
  * holds up the forgetting until the federation forgets the hub, and such a hub discards its own words when it comes back (STATE-21).
  */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import { hash32 } from "../../common/random.ts";
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { recordKeys } from "../../wire/catalog.ts";
@@ -80,10 +80,10 @@ export class TombstoneCollector {
     return hash32(ids, 1) * 0x10_0000 + (hash32(ids, 2) & 0xf_ffff);
   }
 
-  tick(now: Millis, out: Outbox): void {
-    if (this.#tellAt > now) return;
+  tick(ctx: Context): void {
+    if (this.#tellAt > ctx.now) return;
     this.#tellAt = Number.POSITIVE_INFINITY;
-    this.#toldAt = now;
+    this.#toldAt = ctx.now;
     const graves: number[] = [];
     for (const key of this.#table.all()) {
       if (graves.length < MAX_TOMBSTONES_PUBLISHED && this.isSettled(key)) graves.push(key.fingerprint);
@@ -93,6 +93,6 @@ export class TombstoneCollector {
     const census = graves.length === 0 ? own.census : this.#census();
     if (graves.length === own.graves.size && graves.every((grave) => own.graves.has(grave)) && census === own.census)
       return;
-    this.#around.publish(recordKeys.stateGraves, { kind: "state-graves", graves, census }, "bulk", null, now, out);
+    this.#around.publish(recordKeys.stateGraves, { kind: "state-graves", graves, census }, "bulk", null, ctx);
   }
 }

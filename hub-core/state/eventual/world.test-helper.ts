@@ -1,5 +1,7 @@
 /** Eventual states of several hubs, and logs that carry their words: in order or not, twice, late, or never. */
+
 import type { CatalogView, HubView } from "../../common/catalog-view.ts";
+import { contextAt } from "../../common/context.test-helper.ts";
 import { Metrics } from "../../common/metrics.ts";
 import type { Outbox } from "../../common/outbox.ts";
 import type { Reply } from "../../common/problem.ts";
@@ -51,7 +53,7 @@ export class StateWorld {
   }
 
   ask(id: HubId, request: StateRequest): Reply {
-    return this.node(id).state.request(request, this.#clockOf(id), this.#outbox(id));
+    return this.node(id).state.request(request, contextAt(this.#clockOf(id), this.#outbox(id)));
   }
 
   put(id: HubId, key: string, op: EventualOp): Reply {
@@ -113,7 +115,7 @@ export class StateWorld {
       this.now += Math.min(stepMs, left);
       for (const { id, state, standing } of this.nodes.values()) {
         if (standing === "failed" || standing === "left") continue;
-        if (state.nextDeadline() <= this.#clockOf(id)) state.tick(this.#clockOf(id), this.#outbox(id));
+        if (state.nextDeadline() <= this.#clockOf(id)) state.tick(contextAt(this.#clockOf(id), this.#outbox(id)));
       }
       this.spread();
     }
@@ -133,7 +135,7 @@ export class StateWorld {
       node.records.set(`${id}|${rumor.key}`, rumor);
       node.state.changed(id, rumor.key, rumor.body, this.now);
     }
-    if (awayTooLong) node.state.awayTooLong(this.now, this.#outbox(id));
+    if (awayTooLong) node.state.awayTooLong(contextAt(this.now, this.#outbox(id)));
     this.#version += 1;
   }
 
@@ -193,7 +195,7 @@ export class StateWorld {
       metrics,
       expected: [...this.nodes.keys()].filter((other) => other !== id),
       catalog: this.#catalog(),
-      publish: (key, body, priority, expiresAt, now) => this.#publish(id, { key, body, priority, expiresAt }, now),
+      publish: (key, body, priority, expiresAt, { now }) => this.#publish(id, { key, body, priority, expiresAt }, now),
     });
     const node: Node = {
       id,

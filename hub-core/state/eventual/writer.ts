@@ -1,5 +1,5 @@
 /** This hub's own words of a key: what it says next, and whether there is room for it. */
-import type { Outbox } from "../../common/outbox.ts";
+import type { Context } from "../../common/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import type { Json, Millis } from "../../common/types.ts";
 import { recordKeys } from "../../wire/catalog.ts";
@@ -30,29 +30,29 @@ export class Writer {
     this.#actor = actorOf(around.self, around.replica);
   }
 
-  put({ key, op }: EventualPut, now: Millis, out: Outbox): Reply {
+  put({ key, op }: EventualPut, ctx: Context): Reply {
     const { config } = this.#around;
     const wanted = parseOp(op);
     if (isRefusal(wanted)) return wanted;
-    const mistake = keyMistake(key, config.state) ?? this.#clockMistake(now) ?? this.#fullness(key);
+    const mistake = keyMistake(key, config.state) ?? this.#clockMistake(ctx.now) ?? this.#fullness(key);
     if (mistake) return mistake;
     const state = this.#table.get(key)?.state ?? EMPTY;
     const isNew = read(key, state, config.state) === undefined;
-    const delta = deltaOf({ key, state, config: config.state, dot: () => this.#dot(now) }, wanted);
+    const delta = deltaOf({ key, state, config: config.state, dot: () => this.#dot(ctx.now) }, wanted);
     if (isRefusal(delta)) return delta;
-    const refusal = this.#say(key, delta, now, out);
+    const refusal = this.#say(key, delta, ctx);
     if (refusal) return refusal;
     const after = this.#table.get(key)?.state ?? EMPTY;
     return answered(read(key, after, config.state) ?? nothingLeft(key, wanted, after), isNew ? 201 : 200);
   }
 
-  delete({ key }: EventualDelete, now: Millis, out: Outbox): Reply {
+  delete({ key }: EventualDelete, ctx: Context): Reply {
     const { config } = this.#around;
-    const mistake = keyMistake(key, config.state) ?? this.#clockMistake(now);
+    const mistake = keyMistake(key, config.state) ?? this.#clockMistake(ctx.now);
     if (mistake) return mistake;
     const found = this.#table.get(key);
     if (!found || found.isDead) return keyUnknown(key);
-    const refusal = this.#say(key, removeAll(found.state, this.#dot(now)), now, out);
+    const refusal = this.#say(key, removeAll(found.state, this.#dot(ctx.now)), ctx);
     return refusal ?? answered({ key, value: null, ...stamped(key, found.state) });
   }
 
@@ -64,7 +64,7 @@ export class Writer {
    * What this hub says of the key covers all that it said before. Of the two words that do, the shorter: what it said before
    * and this change, or all that it knows.
    */
-  #say(key: string, delta: KeyState, now: Millis, out: Outbox): Refusal | null {
+  #say(key: string, delta: KeyState, ctx: Context): Refusal | null {
     const { self, replica } = this.#around;
     const recordKey = recordKeys.state(replica.toString(36), key);
     const found = this.#table.get(key);
@@ -77,12 +77,12 @@ export class Writer {
       .map((contribution) => ({ contribution, bytes: sizeOf(contribution) ?? Number.POSITIVE_INFINITY }));
     const { contribution, bytes } = words.reduce((least, each) => (each.bytes < least.bytes ? each : least));
     if (bytes > MAX_CONTRIBUTION_BYTES) return tooLarge("max_contribution_bytes", MAX_CONTRIBUTION_BYTES, bytes);
-    return this.#publish(recordKey, contribution, now, out) ? null : noRoom();
+    return this.#publish(recordKey, contribution, ctx) ? null : noRoom();
   }
 
-  #publish(recordKey: string, contribution: Contribution, now: Millis, out: Outbox): boolean {
+  #publish(recordKey: string, contribution: Contribution, ctx: Context): boolean {
     const body = { kind: "state", contribution, saidIn: this.#around.replica } as const;
-    return this.#around.publish(recordKey, body, "normal", null, now, out);
+    return this.#around.publish(recordKey, body, "normal", null, ctx);
   }
 
   #clockMistake(now: Millis): Refusal | null {

@@ -2,6 +2,7 @@
  * Replicas, each state of one once: a replica is a function of what happened to it, so what an event does in a state is found out
  * once, on the real machine, and looked up from then on. A machine is got to a state by what first led there, since its start.
  */
+import { contextAt } from "../../../hub-core/common/context.test-helper.ts";
 import type { StoredLog } from "../../../hub-core/common/outbox.ts";
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { HubId } from "../../../hub-core/common/types.ts";
@@ -270,21 +271,21 @@ function perform(running: Running, event: ReplicaEvent): void {
       return;
     case "time-out":
       running.now = Math.max(now, raft.nextDeadline());
-      raft.tick(running.now, outbox);
+      raft.tick(contextAt(running.now, outbox));
       return;
     case "silence":
       running.now = now + EPOCH_MS;
       return;
     case "propose": {
       const session = { hubId: event.proposer, replica: 1, incarnation: 1, seq: event.number, floor: 0 };
-      leadership?.propose([{ session, idempotency: null, operation: { kind: "lapse" } }], now, outbox);
+      leadership?.propose([{ session, idempotency: null, operation: { kind: "lapse" } }], contextAt(now, outbox));
       return;
     }
     case "configure":
-      leadership?.changeConfiguration(event.configuration, now, outbox);
+      leadership?.changeConfiguration(event.configuration, contextAt(now, outbox));
       return;
     case "transfer":
-      leadership?.transferTo(event.to, now, outbox);
+      leadership?.transferTo(event.to, contextAt(now, outbox));
       return;
     case "restart":
       throw new Error("a restart is another machine");
@@ -295,5 +296,5 @@ function perform(running: Running, event: ReplicaEvent): void {
 function receive({ raft, outbox, now }: Running, { from, message }: Carried): void {
   const invites = message.kind === "raft-append" || message.kind === "raft-snapshot" || message.kind === "raft-vote";
   if (invites && raft.state.lineage === 0) raft.state.join(message.lineage, outbox);
-  if (message.lineage === raft.state.lineage) raft.receive(from, message, now, outbox);
+  if (message.lineage === raft.state.lineage) raft.receive(from, message, contextAt(now, outbox));
 }

@@ -55,8 +55,8 @@ const ELECTIONS: readonly Mutant[] = [
   {
     name: "is elected by those who would vote, and never asks them to",
     file: `${RAFT}/raft.ts`,
-    find: "return candidacy.pre ? this.#campaign(false, false, now, out) : this.#lead(now, out);",
-    replace: "if (candidacy.pre) this.state.advanceTerm(candidacy.term, out);\n        return this.#lead(now, out);",
+    find: "return candidacy.pre ? this.#campaign(false, false, ctx) : this.#lead(ctx);",
+    replace: "if (candidacy.pre) this.state.advanceTerm(candidacy.term, ctx);\n        return this.#lead(ctx);",
     scenario: group(3, LEADERS, 1),
     withinSeeds: 6,
   },
@@ -80,8 +80,8 @@ const ELECTIONS: readonly Mutant[] = [
   {
     name: "never gives leadership back to the parent",
     file: "hub-core/consensus/group-maintenance.ts",
-    find: "if (this.#transfer(leadership, parent, now, out)) this.#returnedIn = term;",
-    replace: "if (now < 0 && this.#transfer(leadership, parent, now, out)) this.#returnedIn = term;",
+    find: "if (this.#transfer(leadership, parent, ctx)) this.#returnedIn = term;",
+    replace: "if (now < 0 && this.#transfer(leadership, parent, ctx)) this.#returnedIn = term;",
     scenario: group(3, "silent-death,isolation", 1),
     withinSeeds: 6,
   },
@@ -148,7 +148,7 @@ const LOG: readonly Mutant[] = [
   {
     name: "begins its term without an entry of its own",
     file: `${RAFT}/leadership.ts`,
-    find: 'this.#noop = state.appendOwn({ kind: "noop" }, now, out);',
+    find: 'this.#noop = state.appendOwn({ kind: "noop" }, ctx);',
     replace: "this.#noop = state.log.lastIndex;",
     scenario: group(5, LEADERS),
     withinSeeds: 12,

@@ -100,7 +100,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   {
     name: "counts a retry with the same Idempotency-Key again",
     file: "hub-core/registry/idempotent-writes.ts",
-    find: "const reply = act();\n    this.#idempotency.record(write, reply, now, out);",
+    find: "const reply = act();\n    this.#idempotency.record(write, reply, ctx);",
     replace: "const reply = act();",
     scenario: written("freeze,slow-hub", "--minutes", "3"),
     withinSeeds: 8,
