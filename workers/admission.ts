@@ -1,4 +1,6 @@
-/** Clients have their rate. Edges that hand requests on, and hubs that dial each other, come from addresses that they share. */
+/**
+ * Applies the per-client rate limit. Forwarding edges and dialling hubs are exempt, because they share IP addresses.
+ */
 import { type Deployment, type Env, peerKeysOf } from "../durable-objects/deployment/index.ts";
 import { bearerToken } from "../durable-objects/links/index.ts";
 import type { Problem } from "../hub-core/common/problem.ts";
@@ -6,7 +8,7 @@ import { clientRefusal } from "./http/index.ts";
 import { FROM_CLIENT, type Handover } from "./hubs/index.ts";
 import { isPeer } from "./peer/index.ts";
 
-/** Null: go on. `path`: without the hub's prefix. */
+/** Returns a 429 problem, or null if the request may proceed. `path` excludes the `/hubs/{id}` prefix. */
 export async function tooManyRequests(
   { headers }: Request,
   path: string,

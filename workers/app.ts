@@ -1,4 +1,4 @@
-/** The HTTP API, put together. What it needs of the world comes with each request: see `EdgeBindings`. */
+/** Assembles the HTTP API. Handlers receive their dependencies with each request, in `EdgeBindings`. */
 import { OpenAPIHono } from "@hono/zod-openapi";
 import { SOFTWARE_VERSION } from "../durable-objects/version.ts";
 import { agentRoutes } from "./agents/index.ts";
@@ -52,14 +52,14 @@ const base = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid });
 base.use(requestId);
 base.use(observed);
 base.use(saysWhenOff);
-// Before what reads bodies: these stream. What their services say to browsers is theirs as well.
+// The proxy comes before the remaining middleware, because it streams bodies and keeps the service's own headers.
 base.route("/", proxyRoutes);
 base.use(securityHeaders);
 base.use(crossOrigin);
 base.use(requestLimits);
 const usualBodies = bodyLimit(MAX_BODY_BYTES);
 const backups = bodyLimit(MAX_BACKUP_BYTES);
-// So much is read for nobody else.
+// Authenticate first, so that only admins can make the edge read a backup-sized body.
 base.use("/admin/restore", requires("admin"));
 base.use((c, next) => (c.req.path === "/admin/restore" ? backups : usualBodies)(c, next));
 base.use(jsonBody);
@@ -114,7 +114,7 @@ export function apiDocument() {
       },
     ],
   });
-  // Of a parameter that holds the rest of the path OpenAPI knows only the name.
+  // OpenAPI has no catch-all path parameters, so `:key{pattern}` becomes `{key}`.
   const paths = Object.entries(document.paths ?? {});
   const named = Object.fromEntries(paths.map(([path, item]) => [path.replace(/:(\w+)\{.*\}/, "{$1}"), item]));
   return { ...document, paths: withPermissions(named, routes.routes) };

@@ -1,6 +1,6 @@
 /**
- * What many requests have to tell is told together, by the first of them. The platform may end that request before it has, and says
- * so to nobody: after a while another one takes its place.
+ * Coalesces the work of many requests into one flush, which the first request runs. The platform may cancel that
+ * request silently, so a later request takes over after a timeout.
  */
 import type { DurationMs, Millis } from "../hub-core/common/types.ts";
 
@@ -18,7 +18,7 @@ export class Coalescer {
     return now - this.#begunAt < this.#gatherMs + LOST_AFTER_MS;
   }
 
-  /** For `waitUntil`; null when somebody else's request is about to tell. */
+  /** Schedules a flush and returns its promise for `waitUntil`. Null if another request has scheduled one. */
   begin(now: Millis, tell: () => Promise<unknown>): Promise<void> | null {
     if (this.isUnderWay(now)) return null;
     this.#begunAt = now;

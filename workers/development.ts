@@ -25,7 +25,7 @@ const DEFAULTS: Partial<Env> = {
   MPREG_PEER_KEY: "a public key for development on one machine",
 };
 
-/** The edge caches by the identity of its environment. */
+/** Reuse one object, because the edge keys its caches by the identity of `env`. */
 let completed: Env | undefined;
 
 function withDefaults(env: Env): Env {

@@ -1,4 +1,4 @@
-/** What every handler of one request has at hand. */
+/** Per-request dependencies of the route handlers. */
 import type { Deployment, Env } from "../durable-objects/deployment/index.ts";
 import type { ClusterId, HubId } from "../hub-core/common/types.ts";
 import type { Caller, Request as HubRequest } from "../hub-core/hub/index.ts";
@@ -13,41 +13,41 @@ import type { CatalogFeeds } from "./watch/catalog/feeds.ts";
 
 export interface EdgeBindings {
   readonly deployment: Deployment;
-  /** Anyone, until the route has asked for a token. */
+  /** Anonymous until the route's middleware has verified a token. */
   caller: Caller;
-  /** Of the routing decision that was made for the request. */
+  /** Id of the routing decision made for this request. */
   decisionId?: string | null;
   readonly hubs: Hubs;
   readonly telemetry: Telemetry;
-  /** Hands what this isolate has counted to a hub of this region. */
+  /** Flushes this isolate's metrics to a hub of this region. */
   readonly handInCounts: () => Promise<void>;
-  /** The hub that the path named, when it did. */
+  /** The hub named by a `/hubs/{id}` path prefix, if any. */
   readonly addressed: HubId | null;
-  /** What the edge that handed the request on says of it; `FROM_CLIENT` when none did. */
+  /** Forwarding metadata from the previous edge. `FROM_CLIENT` if the request was not forwarded. */
   readonly handover: Handover;
   readonly handovers: Handovers;
-  /** Whose hubs answer while those of this region have just started. */
+  /** Fallback for requests while this region's hubs are still starting. */
   readonly otherRegions: OtherRegions;
-  /** Decides from this isolate's memory; null: every question goes to a hub. */
+  /** Makes routing decisions from this isolate's catalog mirror. If null, every decision is made by a hub. */
   readonly decider: ((question: RouteQuestion) => Promise<Decided | null>) | null;
-  /** Catalogs that clients of this isolate watch. */
+  /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
-  /** This edge could not reach the cluster: its hub looks at once. */
+  /** Reports an unreachable cluster to its hub, which checks it at once. */
   readonly doubt: (cluster: ClusterId, owner: HubId) => void;
-  /** For a hub of this region to hear, once the client has its answer. */
+  /** Sends a request to a hub of this region in the background. */
   readonly tell: (question: HubRequest) => void;
-  /** The hubs know of every decision that was made here before. */
+  /** Flushes this isolate's buffered routing decisions to the hubs. */
   readonly tellDecisions: () => Promise<void>;
-  /** Where the network says that the client is. */
+  /** The client's position according to IP geolocation. */
   readonly network: Position;
   readonly findPlace: PlaceFinder;
-  /** The network in which the proxy looks for clusters; null: the platform's own. */
+  /** The binding through which the proxy reaches clusters. Null means the global `fetch`. */
   readonly clusters: Fetcher | null;
-  /** The files of the console; null where none were deployed. */
+  /** The console's static files, or null if they were not deployed. */
   readonly assets: Env["ASSETS"] | null;
-  /** What users' tokens are checked with. */
+  /** Keys that verify user tokens. */
   readonly tokenKeys: TokenKeys;
-  /** The federation's keys, by which peers prove who they are; without any, nobody is a peer. */
+  /** Keys that sign and verify peer tokens. If empty, all peers are rejected. */
   readonly peerKeys: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Two regions' edges, with hubs that answer as a test says: what each was asked can be seen. */
+/** Test fixture: the edges of two regions, with scripted hubs that record their requests. */
 import { SignJWT } from "jose";
 import { afterEach, beforeEach, vi } from "vitest";
 import type { Env } from "../durable-objects/deployment/index.ts";
@@ -24,7 +24,7 @@ ${localHubs.map((id) => `  - { id: ${id}, region: us-east, hub_tier: local, pare
 consensus: { proposal_timeout: 10.0 }
 `;
 
-/** As hubs tell it: `regional-ap` joined later. */
+/** The hubs in the catalog. `regional-ap` joined later, so it is not in the configuration. */
 const HUBS = [
   ["global-hub", "global", "us-east"],
   ["regional-us", "regional", "us-east"],
@@ -35,24 +35,24 @@ const HUBS = [
 export type Says = (hub: string, question: HubRequest) => Reply | Promise<Reply> | "dead" | "silent";
 
 export interface EdgeWorld {
-  /** The questions that hubs were asked, but for those about where hubs are. */
+  /** Requests that the hubs received, except hub lookups. */
   readonly asked: { readonly hub: string; readonly question: HubRequest }[];
-  /** Who asked them, by the word of the edge. */
+  /** The caller that the edge attached to each request. */
   readonly callers: (Caller | undefined)[];
   says: Says;
-  /** None of them answers anything. */
+  /** Makes every hub request fail. */
   hubsAway: boolean;
-  /** In us-east, besides `local-us`. */
+  /** Additional local hubs in us-east, besides `local-us`. */
   localHubs: readonly string[];
-  /** Regions whose edge does not answer the others. */
+  /** Regions whose edge is partitioned from the others. */
   readonly cut: Set<string>;
-  /** Regions whose machine is there, and has nothing that listens. */
+  /** Regions whose edge refuses connections. */
   readonly down: Set<string>;
-  /** What was deployed beside the code; null: nothing. */
+  /** The static assets binding, if any. */
   assets: NonNullable<Env["ASSETS"]> | null;
-  /** At the edge of `region`, by default us-east. */
+  /** Sends a request to the edge of `init.region` (default: us-east). */
   send(path: string, init?: SendOptions): Promise<Response>;
-  /** The same, with time that passes as fast as it can. */
+  /** Like `send`, but advances fake timers until the response arrives. */
   sendAndWait(path: string, init?: SendOptions): Promise<Response>;
 }
 
@@ -65,7 +65,7 @@ interface SendOptions {
   readonly body?: string;
 }
 
-/** For the tests of one file: fresh before each. */
+/** Call once per test file. The fixture is reset before each test. */
 export function edgeWorld(): EdgeWorld {
   const world: EdgeWorld = {
     localHubs: [],
@@ -89,7 +89,7 @@ export function edgeWorld(): EdgeWorld {
     world.hubsAway = false;
     world.assets = null;
     vi.spyOn(console, "warn").mockReturnValue();
-    // Node wants to hear it of a body that is a stream; the platform's types do not know it.
+    // Node requires `duplex` for a streaming body, but the Workers types do not declare it.
     const streamed = { duplex: "half" } as RequestInit;
     vi.spyOn(globalThis, "fetch").mockImplementation(async (input, init) => {
       const request = new Request(input, { ...init, ...streamed });
@@ -98,7 +98,7 @@ export function edgeWorld(): EdgeWorld {
       if (world.cut.has(region) || !REGIONS.includes(region)) throw new Error("Network connection lost.");
       return abortable(arrive(world, request), init?.signal ?? null);
     });
-    // Of the clock that tests may wind.
+    // Make `AbortSignal.timeout` obey fake timers.
     vi.spyOn(AbortSignal, "timeout").mockImplementation((ms) => {
       const late = new AbortController();
       setTimeout(() => late.abort(new Error("too late")), ms);
@@ -155,7 +155,7 @@ function envOf(world: EdgeWorld, region: string): Env {
   const get = (hub: string) => ({
     ask: async (question: RpcMessage<Question>) => copied(await heard(hub, received(question))),
     gather: async () => undefined,
-    /** As every build answers whoever is no peer; an older one, also an agent. */
+    /** The response to a request without a peer token. Older builds also give it to agents. */
     fetch: async () => Response.json({ code: "unauthenticated" }, { status: 401 }),
     askAll: (questions: readonly RpcMessage<Question>[]) =>
       Promise.all(questions.map(async (question) => copied(await heard(hub, received(question))))),
@@ -170,7 +170,7 @@ function envOf(world: EdgeWorld, region: string): Env {
   };
 }
 
-/** As the platform hands a reply over. */
+/** Copies a reply the way Durable Object RPC does. */
 const copied = (reply: Reply): RpcMessage<Reply> => structuredClone(sent(reply));
 
 function tokenOf(role: string): Promise<string> {
@@ -190,7 +190,7 @@ async function passingTime(response: Promise<Response>): Promise<Response> {
     settled = true;
   });
   while (!settled) {
-    // Signing takes time that no clock here knows of.
+    // Signing tokens takes real time, which fake timers cannot advance.
     await new Promise((resolve) => realTimeout(resolve, 5));
     await vi.advanceTimersByTimeAsync(500);
   }

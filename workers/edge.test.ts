@@ -27,7 +27,7 @@ let says: (hub: string, nth: number, request: HubRequest) => Reply;
 beforeEach(() => {
   asked = [];
   says = (hub) => answered({ cluster_id: "c1", hub_id: hub }, 201);
-  // Node wants to hear it of a body that is a stream; the platform's types do not know it.
+  // Node requires `duplex` for a streaming body, but the Workers types do not declare it.
   const streamed = { duplex: "half" } as RequestInit;
   vi.spyOn(globalThis, "fetch").mockImplementation((input, init) => {
     return arrive(new Request(input, { ...init, ...streamed }));

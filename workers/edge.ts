@@ -1,4 +1,4 @@
-/** From a request of the world to one that a handler can answer: which hub is meant, and where that hub is. */
+/** The edge's request entry point. It resolves the addressed hub, then forwards the request or passes it to the app. */
 import { DeploymentError, type Env } from "../durable-objects/deployment/index.ts";
 import type { Problem } from "../hub-core/common/problem.ts";
 import type { Coordinates, HubId } from "../hub-core/common/types.ts";
@@ -38,7 +38,7 @@ import { clientPosition, coordinatesOf, networkPosition } from "./position/index
 import { type HubClient, plainRoute } from "./routing/index.ts";
 import { CounterFlush, continued, count, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry/index.ts";
 
-/** The open-source runtime makes the address of a request from its `Host`, whatever that contains. RFC 9112 §3.2 asks for 400. */
+/** workerd builds the request URL from `Host` without validating it. RFC 9112 §3.2 requires a 400 response. */
 const INVALID_HOST = invalid([{ path: "header.host", message: "expected a host name or an IP address, and a port" }]);
 
 export async function handle(request: Request, env: Env, ctx: ExecutionContext): Promise<Response> {
@@ -70,7 +70,7 @@ async function answer(request: Request, env: Env, isolate: Isolate, ctx: Executi
   const caller = anyone(requestIdOf(request.headers), continued(request.headers));
   const telemetry = telemetryOf(env, caller, deployment.federation.settings.monitoring.logLevel);
   const stubOf = stubsFor(env, isolate, ctx);
-  // Whatever becomes of this request, it is counted.
+  // Schedule the metrics flush first, so that it also covers requests that fail early.
   const handedIn = counterFlush.soon(startedAt, () => handIn(isolate, stubOf));
   if (handedIn) ctx.waitUntil(handedIn);
   if (!URL.canParse(request.url)) {
@@ -107,7 +107,7 @@ function handIn({ here, deployment }: Isolate, stubOf: StubOf): Promise<void> {
 
 interface Surroundings {
   readonly search: string;
-  /** The hub that the path names. */
+  /** The hub named by a `/hubs/{id}` path prefix, if any. */
   readonly hub: HubId | null;
   readonly handover: Handover;
   readonly isolate: Isolate;
@@ -119,14 +119,14 @@ interface Surroundings {
   readonly ctx: ExecutionContext;
 }
 
-/** By way of this request: the platform lets nobody use another's. */
+/** Creates stubs for this request. Workers cannot share stubs between requests. */
 function stubsFor({ HUB }: Env, { deployment, calls, arrivals, router }: Isolate, ctx: ExecutionContext): StubOf {
   const keep = (call: Promise<unknown>): void => ctx.waitUntil(call);
   const stubOf = namespaceStubs(HUB, deployment.region);
   return arrivals.through(router.writes.noted(calls.through(stubOf, keep)), keep);
 }
 
-/** Hubs that are asked for their catalog, one after the other: each may take seconds to be given up. */
+/** Maximum hubs to try for a catalog. Each attempt may take seconds to time out. */
 const MAX_MIRRORED = 3;
 
 function behindOf({ isolate: { widest }, stubOf, telemetry, ctx }: Surroundings): HubClient {
@@ -159,7 +159,7 @@ function bindingsOf(about: Surroundings, network: Position, behind: HubClient): 
     caller,
     telemetry,
     handInCounts: () => handIn(isolate, stubOf),
-    // Most routes are decided without any.
+    // Created lazily, because most route requests never contact a hub.
     get hubs() {
       const candidates = hub === null ? nearest : () => [hub];
       hubs ??= new Hubs({ candidates: candidates(), stubOf: onBehalfOf(stubOf, () => bindings.caller), telemetry });
@@ -195,7 +195,7 @@ function withPath(address: string, path: string): URL {
   return url;
 }
 
-/** Only to choose whom to ask: what is wrong with it is said by the route's own schema. */
+/** Leniently reads the position from the query, only to pick a hub. The route's schema reports invalid values. */
 function saidCoordinates(query: URLSearchParams): { lat?: number; lon?: number; from?: string } {
   const coordinates: Coordinates | null = coordinatesOf(query.get("lat"), query.get("lon"));
   if (coordinates) return { lat: coordinates.latitude, lon: coordinates.longitude };
@@ -203,14 +203,14 @@ function saidCoordinates(query: URLSearchParams): { lat?: number; lon?: number; 
   return from === null ? {} : { from };
 }
 
-/** The way that a request has come by goes with it, so it cannot go in circles. */
+/** Forwards a request to the edge that hosts `hub`. The request lists the edges it has passed, which prevents loops. */
 async function elsewhere(request: Request, hub: HubId, env: Env, isolate: Isolate, bindings: EdgeBindings) {
   const startedAt = Date.now();
   const { telemetry, caller } = bindings;
   const { deployment, handovers, widest } = isolate;
   const { federation, region, hosted } = deployment;
   const { security } = federation.settings;
-  // The edge that it goes to sees a request of this machine.
+  // The first edge must check for remote callers, because the next one only sees a loopback request.
   const isFirst = security.method === "none" && bindings.handover.passed.length === 0;
   const stranger = isFirst
     ? refuseRemoteWhenAuthIsOff(request, security, !["GET", "HEAD"].includes(request.method))

@@ -1,4 +1,4 @@
-/** Where a cluster's agent connects. Its socket is held by a hub, where it can outlive the memory of both. */
+/** The WebSocket endpoint for agents. A hub holds the socket, which stays open while the hub hibernates. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { decodeJwt } from "jose";
@@ -33,7 +33,7 @@ export const agentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const problem = { status: 426, code: "upgrade_required", detail: "agents speak over a WebSocket: ask for one" };
     return sendProblem(c, problem, { upgrade: "websocket" });
   }
-  // Passes over those that have left, drain, or have only just started.
+  // The health request selects a hub, skipping those that have left, are draining or have just started.
   const { hubId, reply } = await c.env.hubs.ask({ kind: "health" });
   if (!reply.ok) return sendProblem(c, reply.problem);
   const socket = await socketOf(c, hubId);
@@ -58,7 +58,7 @@ async function socketOf(c: Context<EdgeEnv>, hubId: HubId): Promise<WebSocket | 
   }
 }
 
-/** The token is good, as the request came this far; without authentication there is none. */
+/** Expiry time of the already verified token. Null if authentication is off. */
 function expiryOf(c: Context<EdgeEnv>): Millis | null {
   const token = bearerToken(c.req.header("authorization"));
   if (token === null || c.env.deployment.federation.settings.security.method === "none") return null;

@@ -1,4 +1,4 @@
-/** What an edge does by way of several questions, or of none, is told to a hub as one change. */
+/** Writes one audit record for an edge operation that takes several hub requests, or none. */
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { NotedAction } from "../../hub-core/hub/index.ts";

@@ -1,4 +1,4 @@
-/** Who changed what, when, and at which hub. */
+/** Route that lists the audit log. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";

@@ -1,4 +1,4 @@
-/** Who changed what, as users ask for it and get it. */
+/** Request and response schemas of the audit log. */
 import { z } from "@hono/zod-openapi";
 import { cursorSchema, idSchema, limitSchema } from "../http/index.ts";
 

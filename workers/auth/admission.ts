@@ -1,4 +1,4 @@
-/** Whether a request may go on: who sent it, and whether they may do what the route does. */
+/** Authenticates a request and checks the caller's permission for the route. */
 import type { Context } from "hono";
 import { bearerToken } from "../../durable-objects/links/index.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
@@ -11,12 +11,12 @@ import { identify, type User } from "./user-token.ts";
 import { roleWithin, verbOf } from "./verbs.ts";
 
 /**
- * What a route changes: `federation`, which takes a token without limits; or `namespace`, where the route and its hub see to it that
- * a limited token stays within its own. Reading what belongs to nobody in particular is free to all.
+ * The scope of a route's writes. `federation` requires a token that is not limited to namespaces. With `namespace`, the
+ * route and the hub check the token's namespaces themselves.
  */
 export type Reach = "federation" | "namespace";
 
-/** The refusal; null: it may go on, and hubs are told who it is from. */
+/** Returns an error response if the caller lacks `role`. Otherwise sets `c.env.caller` and returns null. */
 export async function refusalFor(
   c: Context<EdgeEnv>,
   role: Role,
@@ -24,7 +24,7 @@ export async function refusalFor(
 ): Promise<Response | null> {
   const { security } = c.env.deployment.federation.settings;
   if (security.method === "none") {
-    // Another edge has looked before it handed the request on.
+    // A forwarded request was already checked by the first edge.
     const stranger =
       c.env.handover.passed.length > 0 ? null : refuseRemoteWhenAuthIsOff(c.req.raw, security, role !== "viewer");
     return stranger ? sendProblem(c, stranger) : letIn(c);

@@ -1,4 +1,4 @@
-/** Who asks, as hubs are told. */
+/** Builds the caller identity that accompanies each request to a hub. */
 import type { Caller } from "../../hub-core/hub/index.ts";
 import type { User } from "./user-token.ts";
 

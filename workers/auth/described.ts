@@ -1,9 +1,9 @@
-/** The permissions of routes in an OpenAPI document, taken from the routes themselves. */
+/** Adds each route's declared permission to the OpenAPI document. */
 import type { Hono } from "hono";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type Permission, permissionOf } from "./permissions.ts";
 
-/** OpenAPI 3.1 lets a requirement name the roles that it takes. */
+/** OpenAPI 3.1 allows role names in a security requirement. */
 export function withPermissions<P extends object>(paths: P, routes: Hono<EdgeEnv>["routes"]): P {
   const permissions = new Map<string, Permission>();
   for (const { method, path, handler } of routes) {

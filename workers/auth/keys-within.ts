@@ -1,17 +1,17 @@
-/** Keys that a caller who is limited to namespaces may not touch: the first segment of a key is its namespace. */
+/** Restricts key access to the token's namespaces. A key's namespace is its first path segment. */
 import type { Context } from "hono";
 import { coversKey, coversKeysUnder, type Namespaces } from "../../hub-core/common/namespaces.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 
-/** Null: it may touch them all. */
+/** Returns a 403 problem if any key is outside the caller's namespaces, otherwise null. */
 export function keysOutside(c: Context<EdgeEnv>, ...keys: readonly string[]): Problem | null {
   const { namespaces = null } = c.env.caller;
   const key = keys.find((each) => !coversKey(namespaces, each));
   return key === undefined ? null : forbidden(`the key ${key} is in the namespace ${key.split("/", 1)[0]}`, namespaces);
 }
 
-/** For lists and watches, which are refused rather than shown with holes. */
+/** Rejects a list or watch whose prefix spans other namespaces, instead of silently filtering the result. */
 export function prefixOutside(c: Context<EdgeEnv>, prefix: string): Problem | null {
   const { namespaces = null } = c.env.caller;
   if (coversKeysUnder(namespaces, prefix)) return null;

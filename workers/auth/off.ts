@@ -1,4 +1,4 @@
-/** Where authentication is off, every answer says so, and the log once a process; and nobody but this machine is served. */
+/** Safeguards for running without authentication: a response header, a log warning, and loopback-only access. */
 import type { MiddlewareHandler } from "hono";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import { type Federation, isLoopback } from "../../hub-core/config/index.ts";
@@ -16,8 +16,8 @@ export const saysWhenOff: MiddlewareHandler<EdgeEnv> = async (c, next) => {
 };
 
 /**
- * Whoever reaches the edge may do all. A page in a browser here could reach it by a name of its own; or by the right one, as browsers
- * send also what a page may not read the answer of, and there is no token that it lacks. Null: go on.
+ * With authentication off, accept only loopback requests that no foreign web page could have sent. The host check stops
+ * DNS rebinding, and the origin check stops cross-site writes. Returns null if the request may proceed.
  */
 export function refuseRemoteWhenAuthIsOff(
   { url, headers }: Request,

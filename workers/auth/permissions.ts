@@ -1,6 +1,6 @@
 /**
- * Who may call a route, said where the route is described: `createRoute({ middleware: requires("operator"), … })`. The OpenAPI
- * document says it too. A test finds every route that says nothing, and compares what each says with what it does.
+ * Middleware that declares who may call a route: `createRoute({ middleware: requires("operator"), … })`. The OpenAPI
+ * document is derived from it. A test checks that every route declares and enforces a permission.
  */
 import type { MiddlewareHandler } from "hono";
 import type { OpenPath } from "../../hub-core/config/index.ts";
@@ -9,36 +9,36 @@ import { type Reach, refusalFor } from "./admission.ts";
 import { refusalOfRevoked } from "./revocation-check.ts";
 import type { Role } from "./roles.ts";
 
-/** `public`: anyone, unless the configuration closes the path; then it takes a viewer. `peer`: hubs of the federation. */
+/** `public` needs no token, or a viewer's if the configuration closes the path. `peer` needs a hub's token. */
 export type Permission = "public" | Role | "peer";
 
 const declared = new WeakMap<object, Permission>();
 
-/** What a route's middleware declares; undefined for any other handler. */
+/** The permission that a middleware declares, or undefined for any other handler. */
 export function permissionOf(handler: object): Permission | undefined {
   return declared.get(handler);
 }
 
-/** Lets through who holds the role. `reach`: what the route changes. */
+/** Requires at least `role`. `reach` is the scope of the route's writes. */
 export function requires(role: Role, reach: Reach = "federation"): MiddlewareHandler<EdgeEnv> {
   return declare(role, async (c, next) => (await refusalFor(c, role, reach)) ?? next());
 }
 
-/** Lets everyone through where `authorization.open` has the path, else who holds the role viewer. */
+/** Requires no token if `authorization.open` lists the path, and the viewer role otherwise. */
 export function opens(path: OpenPath): MiddlewareHandler<EdgeEnv> {
   return declare("public", async (c, next) => {
     const { security } = c.env.deployment.federation.settings;
     if (security.method === "jwt" && security.open.includes(path)) return next();
     const refusal = await refusalFor(c, "viewer");
-    // The document is the edge's own; for the rest a hub is asked.
+    // Hubs check for revoked tokens. No hub is involved in serving /openapi.json, so check explicitly.
     return refusal ?? (path === "/openapi.json" ? await refusalOfRevoked(c) : null) ?? next();
   });
 }
 
-/** What holds nothing of the federation: the console's own files. */
+/** Marks routes that expose no federation data, such as the console's static files. */
 export const forEveryone: MiddlewareHandler<EdgeEnv> = declare("public", (_, next) => next());
 
-/** The hub that is called looks at its caller's token itself. */
+/** Marks routes for other hubs. The receiving hub or route verifies the peer token itself. */
 export const forPeers: MiddlewareHandler<EdgeEnv> = declare("peer", (_, next) => next());
 
 function declare(permission: Permission, middleware: MiddlewareHandler<EdgeEnv>): MiddlewareHandler<EdgeEnv> {

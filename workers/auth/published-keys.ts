@@ -1,17 +1,17 @@
 /**
- * Keys that an issuer publishes (RFC 7517), fetched when a token needs them. While the issuer is away those that it published last
- * go on counting; it is asked again after a while, and not for each token.
+ * Fetches and caches an issuer's JWKS (RFC 7517). While the issuer is unreachable, the cached keys stay valid and
+ * fetches are rate-limited.
  */
 import { createLocalJWKSet, createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import { isolateLog } from "../telemetry/index.ts";
 
 const FETCH_TIMEOUT_MS: DurationMs = 3_000;
-/** After that they are fetched anew: a key that the issuer has withdrawn counts no longer. */
+/** Cache lifetime, which bounds how long a withdrawn key stays valid. */
 const MAX_AGE_MS: DurationMs = 600_000;
-/** Between two fetches, whatever key ids clients make up and however often the issuer fails. */
+/** Minimum time between fetches, so that unknown key ids or failures cannot flood the issuer. */
 const COOL_DOWN_MS: DurationMs = 30_000;
-/** While none of its keys are known, nobody can sign in: it is asked sooner. */
+/** Shorter retry delay while no keys are cached, because no token can be verified until then. */
 const FIRST_RETRY_MS: DurationMs = 1_000;
 const MAX_BYTES = 262_144;
 
@@ -29,7 +29,7 @@ export function publishedKeys(url: URL): JWTVerifyGetKey {
     const last = published.jwks();
     const isKnown = published.fresh && last?.keys.some(({ kid }) => kid !== undefined && kid === header.kid);
     if (isKnown || Date.now() >= askAgainAt) {
-      // On this platform no request can wait for the fetch of another: while one asks, the others go by what is known.
+      // A Worker request cannot await another request's fetch, so concurrent requests use the cached keys.
       if (last && !isKnown) askAgainAt = Date.now() + FETCH_TIMEOUT_MS;
       try {
         const key = await published(header, token);

@@ -1,10 +1,10 @@
-/** For what an edge does without asking a hub a question: only hubs know which tokens were revoked. */
+/** Checks for a revoked token on routes that would not otherwise contact a hub. Only hubs store revocations. */
 import type { Context } from "hono";
 import type { Refusal } from "../../hub-core/common/problem.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 
-/** The refusal; null: the caller's token stands, or no hub can say. */
+/** Returns the error if the caller's token is revoked. Null if it is valid or no hub is reachable. */
 export async function revocationOf(c: Context<EdgeEnv>): Promise<Refusal | null> {
   const { reply } = await c.env.hubs.ask({ kind: "health" });
   return !reply.ok && reply.problem.code === "token_revoked" ? reply : null;

@@ -1,14 +1,14 @@
-/** Whether a token is signed by one of the keys, each with the algorithm that is its own: RFC 8725 §3.1, §3.2. */
+/** Verifies token signatures. Each kind of key accepts only its own algorithms (RFC 8725 §3.1, §3.2). */
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
 import type { TokenKeys } from "./token-keys.ts";
 
 const OF_ISSUERS = ["RS256", "ES256", "EdDSA", "Ed25519"];
-/** Others are tokens for something else (RFC 8725 §3.11), such as those of peers. */
+/** Accepted `typ` headers. This keeps out tokens for other purposes, such as peer tokens (RFC 8725 §3.11). */
 const TYPES = ["jwt", "at+jwt"];
-/** Times are judged later, and by rules of our own. */
+/** Disables jose's time checks. user-token.ts applies its own. */
 const WHENEVER = { clockTolerance: Number.MAX_SAFE_INTEGER };
 
-/** Null: by none. */
+/** Returns the token's claims, or null if no key verifies the signature. */
 export async function signedClaims(token: string, keys: TokenKeys): Promise<JWTPayload | null> {
   try {
     const { alg, typ = "JWT" } = decodeProtectedHeader(token);
@@ -16,7 +16,7 @@ export async function signedClaims(token: string, keys: TokenKeys): Promise<JWTP
     if (alg === "HS256") return await bySecret(token, keys.secrets);
     return keys.issuer && (await byIssuer(token, keys.issuer));
   } catch (error) {
-    // Of what is no token at all, jose says TypeError.
+    // The jose library throws TypeError for a malformed token.
     if (error instanceof errors.JOSEError || error instanceof TypeError) return null;
     throw error;
   }
@@ -30,7 +30,7 @@ async function bySecret(token: string, secrets: readonly Uint8Array[]): Promise<
   return null;
 }
 
-/** By the key that the token names (`kid`); when it names none, by whichever fits. */
+/** Verifies with the key named by `kid`, or tries every matching key if there is no `kid`. */
 async function byIssuer(token: string, issuer: JWTVerifyGetKey): Promise<JWTPayload | null> {
   const options = { algorithms: OF_ISSUERS, ...WHENEVER };
   try {
@@ -45,7 +45,7 @@ async function byIssuer(token: string, issuer: JWTVerifyGetKey): Promise<JWTPayl
   }
 }
 
-/** Null when it was another key. */
+/** Returns the claims, or null if the signature does not match this key. */
 async function unless(verified: ReturnType<typeof jwtVerify>): Promise<JWTPayload | null> {
   try {
     return (await verified).payload;

@@ -1,13 +1,13 @@
-/** What signatures of users' tokens are checked with: secrets that are shared (HS256), and public keys of an issuer. */
+/** Keys that verify user tokens: shared secrets (HS256) and an issuer's public keys. */
 import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
 import { acceptedKeys } from "../../hub-core/common/shared-key.ts";
 import type { SecurityConfig } from "../../hub-core/config/index.ts";
 import { publishedKeys } from "./published-keys.ts";
 
 export interface TokenKeys {
-  /** The present one first, then those before it. */
+  /** Shared secrets: the current one first, then the previous ones. */
   readonly secrets: readonly Uint8Array[];
-  /** Null: tokens of this kind are not taken. */
+  /** Resolves the issuer's public keys. Null if no JWKS is configured. */
   readonly issuer: JWTVerifyGetKey | null;
 }
 
@@ -18,16 +18,16 @@ export interface SecretBindings {
 
 type KeySettings = Pick<SecurityConfig, "secretKey" | "previousSecretKeys" | "jwks" | "jwksUrl">;
 
-/** Of one isolate, whose bindings stay the same: what was learnt with them (an issuer's keys, good tokens) goes with them. */
+/** Cached per isolate, because the JWKS cache and the verified-token cache are tied to the `TokenKeys` object. */
 const known = new WeakMap<KeySettings, { readonly bound: string; readonly keys: TokenKeys }>();
 
-/** The configuration's keys come before the deployment's. */
+/** A key in the configuration takes precedence over the `JWT_SECRET_KEY` secret. */
 export function tokenKeysOf(security: KeySettings, bindings: SecretBindings): TokenKeys {
   const { JWT_SECRET_KEY: present = "", JWT_SECRET_KEY_PREVIOUS: previous = "" } = bindings;
   const bound = JSON.stringify([present, previous]);
   const cached = known.get(security);
   if (cached?.bound === bound) return cached.keys;
-  // The whole counts too: a key of two lines is a key.
+  // Each line is a key. So is the whole value, because a single key may contain line breaks.
   const before = [...security.previousSecretKeys, ...previous.split("\n"), previous];
   const secrets = new Set([security.secretKey ?? present, ...before].flatMap(acceptedKeys));
   const keys = {

@@ -1,4 +1,4 @@
-/** Users' tokens: JWT (RFC 7519), judged as RFC 8725 recommends. */
+/** Validates user tokens (JWT, RFC 7519) as RFC 8725 recommends. */
 import type { JWTPayload } from "jose";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { SecurityConfig } from "../../hub-core/config/index.ts";
@@ -12,9 +12,9 @@ export interface User {
   readonly ok: true;
   readonly subject: string;
   readonly role: Role | null;
-  /** Null: all that the role allows. */
+  /** Verbs that the token is limited to. Null means all that the role allows. */
   readonly verbs: readonly Verb[] | null;
-  /** Null: all. A name may end in `*`. */
+  /** Namespaces that the token is limited to, each optionally ending in `*`. Null means all. */
   readonly namespaces: readonly string[] | null;
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
@@ -22,7 +22,7 @@ export interface User {
 
 export type Identified =
   | User
-  /** `isAway`: whether the token is good cannot be told now. */
+  /** `isAway` means that the issuer is unreachable, so the token could not be checked. */
   | { readonly ok: false; readonly reason: string; readonly isAway?: true };
 
 export type TokenRules = Pick<
@@ -40,9 +40,9 @@ export type TokenRules = Pick<
 const MAX_TOKEN_BYTES = 8_192;
 const MAX_NAMESPACES = 64;
 
-/** Of tokens that were found good: a signature costs as much as all else that an edge does for a small request. */
+/** Size of the verified-token cache. Verifying a signature doubles the cost of a small request. */
 const MAX_REMEMBERED = 1_024;
-/** An issuer that withdraws a key ends the tokens that it signed. */
+/** Cache entries expire so that tokens stop working when the issuer withdraws their key. */
 const REMEMBERED_MS: DurationMs = 60_000;
 
 interface Judged {
@@ -50,7 +50,7 @@ interface Judged {
   readonly goodUntil: Millis;
 }
 
-/** By the keys that they were judged with, oldest first. Whether one was revoked since, hubs say of every question. */
+/** Verified tokens per key set, oldest first. Hubs still check for revocation on every request. */
 const remembered = new WeakMap<TokenKeys, Map<string, Judged>>();
 
 export async function identify(token: string, keys: TokenKeys, rules: TokenRules): Promise<Identified> {
@@ -72,7 +72,7 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
   const refused = (reason: string): Judged => ({ who: { ok: false, reason }, goodUntil: 0 });
   try {
     const claims = await signedClaims(token, keys);
-    // Whoever has forged it learns nothing else.
+    // Check the signature first, so that a forger learns nothing about the expected claims.
     if (claims === null) return refused("the token is not signed by this federation or its issuer");
     const fault = faultOf(claims, rules, Date.now());
     if (fault !== null) return refused(fault);
@@ -106,7 +106,7 @@ function faultOf(claims: JWTPayload, rules: TokenRules, now: Millis): string | n
   return lifetimeFault(claims, rules, now) ?? limitFault(claims);
 }
 
-/** A token that says no `iat` was issued now, to its advantage. */
+/** Checks the maximum lifetime. A token without `iat` is treated as issued now. */
 function lifetimeFault(claims: JWTPayload, rules: TokenRules, now: Millis): string | null {
   const { iat, exp = 0 } = claims;
   const { clockToleranceMs } = rules;
@@ -120,7 +120,7 @@ function lifetimeFault(claims: JWTPayload, rules: TokenRules, now: Millis): stri
   return `the token holds for ${lifetime} s; ${setting} allows ${most} s at most`;
 }
 
-/** What a program holds for months can do little: it only reads, or changes only what is in its namespaces. */
+/** Whether the token may have the longer service lifetime: it must be read-only or limited to namespaces. */
 function mayLast({ roles, namespaces, verbs }: JWTPayload, rules: TokenRules): boolean {
   const role = rules.rbacEnabled ? highestRole(roles, rules) : "admin";
   if (role === "admin") return false;
@@ -129,7 +129,7 @@ function mayLast({ roles, namespaces, verbs }: JWTPayload, rules: TokenRules): b
   return isLimited || role === "viewer" || wordsOf(verbs)?.every((verb) => verb === "read") === true;
 }
 
-/** A limit that cannot be read would be none. */
+/** Rejects malformed `namespaces` and `verbs` claims, because ignoring them would grant more access. */
 function limitFault({ namespaces, verbs }: JWTPayload): string | null {
   const spaces = wordsOf(namespaces);
   if (spaces && (spaces.length > MAX_NAMESPACES || !spaces.every((name) => /^[A-Za-z0-9._:@-]{0,128}\*?$/.test(name))))
@@ -140,7 +140,7 @@ function limitFault({ namespaces, verbs }: JWTPayload): string | null {
   return null;
 }
 
-/** A list, or one string of words, as `roles` and OAuth's `scope` are; null when there is no such claim. */
+/** Parses a claim that is an array or a separated string, like OAuth's `scope`. Null if the claim is absent. */
 function wordsOf(claim: unknown): readonly string[] | null {
   if (claim === undefined) return null;
   if (typeof claim === "string") return claim.split(/[\s,]+/).filter((word) => word !== "");

@@ -1,10 +1,10 @@
-/** What a token may be limited to, of all that its role allows. */
+/** Verbs restrict a token to a subset of what its role allows. */
 import { includes, type Role } from "./roles.ts";
 
 export const VERBS = ["read", "write", "admin"] as const;
 export type Verb = (typeof VERBS)[number];
 
-/** What is done on a route that needs this role. */
+/** The verb needed for routes that require `role`. */
 export function verbOf(role: Role): Verb {
   switch (role) {
     case "viewer":
@@ -18,7 +18,7 @@ export function verbOf(role: Role): Verb {
 
 const HIGHEST_FIRST: readonly Role[] = ["admin", "operator", "viewer"];
 
-/** What is left of a role: hubs, and pages that show what their user may do, need not know of verbs. */
+/** The effective role after applying `verbs`, so that hubs and the console only have to deal with roles. */
 export function roleWithin(held: Role | null, verbs: readonly Verb[] | null): Role | null {
   if (held === null || verbs === null) return held;
   return HIGHEST_FIRST.find((role) => includes(held, role) && verbs.includes(verbOf(role))) ?? null;

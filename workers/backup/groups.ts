@@ -1,4 +1,4 @@
-/** Of whom a backup is: a region that was removed is no part of the federation, and may be gone for good. */
+/** Lists the groups to back up. Removed regions are excluded, because they may no longer exist. */
 import type { Context } from "hono";
 import type { GroupId } from "../../hub-core/common/types.ts";
 import { REGIONS } from "../../hub-core/hub/index.ts";
@@ -19,7 +19,7 @@ export async function groupsOf(c: Context<EdgeEnv>): Promise<GroupId[]> {
     allGroups(c.env.deployment, c.env.hubs),
     askHere(c, GLOBAL_GROUP, { kind: "state-list", group: GLOBAL_GROUP, ...page }, { effect: "read" }),
   ]);
-  // Whoever cannot say which were removed has no more to say when the groups themselves are asked for.
+  // Ignore a failure here. Reading the groups themselves will fail and report it.
   const { keys } = decided.ok ? (decided.value as Decided) : { keys: [] };
   const removed = keys.filter(({ value }) => value.state === "removed").map(({ key }) => key.slice(REGIONS.length));
   return all.filter((group) => !removed.includes(group));

@@ -1,6 +1,6 @@
 /**
- * A group is read and written by the edge of a region that has members of it. Another region's group is that edge's matter, which is
- * asked as a user would ask it.
+ * Reaches a group for backup and restore: directly if this region hosts a member, otherwise through the public API of
+ * that group's edge.
  */
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
@@ -19,7 +19,7 @@ import {
   type TurnOptions,
 } from "../hubs/index.ts";
 
-/** Thousands of keys, each agreed on. */
+/** Generous, because a restore commits thousands of keys. */
 const GROUP_WITHIN_MS: DurationMs = 600_000;
 
 export function isHere({ env }: Context<EdgeEnv>, group: GroupId): boolean {
@@ -37,7 +37,7 @@ export function askHere(
   return askInTurn(c, hostedMembers(group, deployment), question, { withinMs, ...options });
 }
 
-/** The same path there, with this query and body. */
+/** Sends a request for the current path, with the given query and body, to the edge of the group's region. */
 export async function askElsewhere<T>(
   c: Context<EdgeEnv>,
   group: GroupId,
@@ -46,7 +46,7 @@ export async function askElsewhere<T>(
 ): Promise<Reply<T>> {
   const { deployment, hubs, handover } = c.env;
   let last: Reply | null = null;
-  // An edge that asks so thinks that this is the place; one that only hands a client's request on has counted nothing.
+  // Never redirect twice: a nonzero count means that another edge already expected the group here.
   const members = handover.redirects > 0 ? [] : membersOf(group, deployment, hubs);
   for await (const hub of members) {
     const url = new URL(c.req.url);

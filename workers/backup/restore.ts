@@ -1,6 +1,6 @@
 /**
- * A group's keys as a backup has them. Nothing is written before the group was found empty, or holding nothing but a part of the same
- * backup: a restore that broke off is gone on with by asking again.
+ * Restores a group's keys. Unless `replace` is set, the group must be empty or hold only part of the same backup, so an
+ * interrupted restore can be repeated.
  */
 import type { Context } from "hono";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
@@ -14,9 +14,9 @@ import { askHere } from "./reach.ts";
 import type { GroupBackup, RestoredGroup } from "./schemas.ts";
 import { type Snapshot, snapshotOf } from "./snapshot.ts";
 
-/** As etcd advises: more than a group can have written between the backup and its loss. */
+/** Revision bump on restore, as in etcd. It exceeds the number of writes possible since the backup. */
 export const REVISIONS_SKIPPED = 1_000_000_000;
-/** Written at a time: so many, or so long together. */
+/** Limits on the count and total size of concurrent writes. */
 const MAX_WRITES = 128;
 const MAX_WRITE_CHARACTERS = 512 * 1_024;
 const TRIES = 5;
@@ -27,12 +27,12 @@ interface Plan {
   readonly group: GroupId;
   readonly revision: number;
   readonly keys: number;
-  /** JSON, by key. */
+  /** Keys to write, with their values as JSON text. */
   readonly missing: readonly (readonly [key: string, value: string])[];
   readonly surplus: readonly string[];
 }
 
-/** `check`: says what would be done, and writes nothing. */
+/** With `check`, reports what would be done without writing. */
 export async function restoreHere(
   c: Context<EdgeEnv>,
   backup: GroupBackup,
@@ -46,13 +46,13 @@ export async function restoreHere(
   return answered({ group, revision, keys, written: missing.length, deleted: surplus.length });
 }
 
-/** What is to be done, or why it is not: 409 `not_empty`. */
+/** Computes the writes and deletions, or fails with 409 `not_empty`. */
 async function planFor(c: Context<EdgeEnv>, backup: GroupBackup, replace: boolean): Promise<Reply<Plan>> {
   const { group } = backup;
   const revision = backup.revision + REVISIONS_SKIPPED;
   const present = await snapshotOf(c, group);
   if (!present.ok) return present;
-  // Decisions are copied into the other groups by the hubs themselves.
+  // Hubs copy the reserved keys from the global group to the other groups, so skip them there.
   const ours = ([key]: readonly [string, unknown]): boolean => group === GLOBAL_GROUP || !key.startsWith(RESERVED);
   const wanted = new Map(backup.keys.map(({ key, value }) => [key, JSON.stringify(value)] as const).filter(ours));
   const here = [...present.value.keys].filter(ours);
@@ -61,7 +61,7 @@ async function planFor(c: Context<EdgeEnv>, backup: GroupBackup, replace: boolea
   const surplus = [...here.map(([key]) => key), ...present.value.leased].filter(
     (key) => !wanted.has(key) && !isBalloted(key),
   );
-  // What was agreed of the configuration stands until something else is. Regions that were removed since then stay so: they may be gone.
+  // Reset configuration overrides that the backup lacks. Removed regions stay removed, because they may be gone.
   const undone = here.filter(([key]) => key === CONFIG_KEY && !wanted.has(key)).map(([key]) => [key, "{}"] as const);
   const missing = [...wanted, ...undone].filter(([key, value]) => present.value.keys.get(key) !== value);
   return answered({ group, revision, keys: wanted.size, missing, surplus });
@@ -83,7 +83,7 @@ async function carryOut(c: Context<EdgeEnv>, { group, revision, missing, surplus
     );
     if (refusal) return refusal;
   }
-  // What the federation has decided about itself comes last, as it may remove a region. It is voted on again.
+  // Federation decisions need a new ballot. They come last, because one may remove a region.
   for (const [key, value] of missing.filter(([key]) => isBalloted(key))) {
     const decision = { key, value: JSON.parse(value) as Json, idempotencyKey: crypto.randomUUID() };
     const decided = await decide(c, { ...decision, isRestored: true }, askHere);
@@ -107,7 +107,7 @@ type Write =
   | { readonly kind: "state-delete"; readonly group: GroupId; readonly key: string }
   | { readonly kind: "state-put"; readonly group: GroupId; readonly key: string; readonly value: Json };
 
-/** Each of these may be done twice: what passes is waited for. */
+/** Retries an idempotent write on transient errors. The error code `asGood` counts as success. */
 async function insist(c: Context<EdgeEnv>, group: GroupId, write: Write, asGood?: string): Promise<Reply> {
   const idempotencyKey = crypto.randomUUID();
   for (let tries = 1; ; tries++) {

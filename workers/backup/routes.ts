@@ -1,4 +1,4 @@
-/** What the federation has agreed on, taken out whole, and put back. */
+/** Routes that back up and restore the strong keys. */
 import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
@@ -53,7 +53,7 @@ const postRestore = createRoute({
 
 export const backupRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(postBackup, async (c) => {
-    // Which groups there are is told also when none is asked for.
+    // Even an empty backup reveals the group names, so check for revocation first.
     const revoked = await refusalOfRevoked(c);
     if (revoked) return revoked;
     const known = await groupsOf(c);
@@ -70,7 +70,7 @@ export const backupRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     return c.json(await documentOf(c, known, groups), 200);
   })
   .openapi(postRestore, async (c) => {
-    // Its checksum is of the digits as they were written.
+    // Use the exact numbers, because the checksum covers their original digits.
     const { groups: given } = exactBody(c) as unknown as Pick<Backup, "groups">;
     const backup = { ...c.req.valid("json"), groups: given };
     const { replace, check } = c.req.valid("query");
@@ -78,7 +78,7 @@ export const backupRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     if (fault) return sendProblem(c, fault);
     const groups = backup.groups.toSorted((a, b) => rank(a) - rank(b));
     const restored: RestoredGroup[] = [];
-    // No group is written while another refuses.
+    // Check all groups before writing any.
     for (const isCheck of check === "only" ? [true] : [true, false]) {
       restored.length = 0;
       for (const group of groups) {
@@ -106,7 +106,7 @@ async function restore(
   return reply.ok ? answered(reply.value.groups[0]) : reply;
 }
 
-/** The global group has what was decided about the regions of the others. */
+/** Restore the global group last, because it holds decisions that may remove other regions. */
 const rank = ({ group }: GroupBackup): number => Number(group === GLOBAL_GROUP);
 
 async function backupOf(c: Context<EdgeEnv>, group: GroupId): Promise<Reply<GroupBackup>> {

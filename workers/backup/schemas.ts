@@ -1,13 +1,13 @@
-/** A backup as it travels and as it is kept: a file has one such document a line. */
+/** The backup document. A backup file contains one such document per line. */
 import { z } from "@hono/zod-openapi";
 
 export const FORMAT = "mpreg-backup";
 export const VERSION = 1;
-/** Of one document: what a group holds at most, with room for how JSON says it. */
+/** Maximum size of one document: a full group plus JSON overhead. */
 export const MAX_BACKUP_BYTES = 24 * 1_024 * 1_024;
 
 const groupName = z.string().min(1).max(128);
-/** As it is, and not made anew from its names and values as zod would, which forgets a `__proto__`. */
+/** Passes the value through unchanged. Zod would copy objects and drop a `__proto__` key. */
 const value = z
   .custom<unknown>((given) => given !== undefined, "is missing: any JSON")
   .openapi({ type: ["object", "array", "string", "number", "boolean", "null"] });

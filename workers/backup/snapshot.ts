@@ -1,6 +1,6 @@
 /**
- * All keys of a group as they were at one revision. They are read page by page while others write: what changed since the first
- * page is laid over it, in order, until both are at the same revision.
+ * Takes a consistent snapshot of a group's keys while writes continue. After each page, it applies the changes made
+ * since the first page until it reaches that page's revision.
  */
 import type { Context } from "hono";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
@@ -27,9 +27,9 @@ interface Changes {
 
 export interface Snapshot {
   readonly revision: number;
-  /** JSON, by key. */
+  /** Values as JSON text, by key. */
   readonly keys: ReadonlyMap<string, string>;
-  /** Keys that go with a lease. */
+  /** Keys attached to a lease. */
   readonly leased: ReadonlySet<string>;
 }
 

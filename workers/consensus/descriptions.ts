@@ -1,4 +1,4 @@
-/** The operations on proposals as OpenAPI describes them. */
+/** OpenAPI route definitions for proposals and votes. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import { body, idempotencyHeader, idSchema, json, problems } from "../http/index.ts";

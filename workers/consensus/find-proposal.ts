@@ -1,4 +1,4 @@
-/** A proposal is known to the members of its group, and its id does not say which that is. */
+/** Searches for a proposal. Only members of its group know it, and its id does not reveal the group. */
 import type { Context } from "hono";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
@@ -11,8 +11,8 @@ const STARTING = "hub_starting";
 const ELSEWHERE_WITHIN_MS = 5_000;
 
 /**
- * From the hubs that live here, then from a hub of each other region, all at once. 404 `proposal_unknown` when none of them knows it,
- * with those that did not say, as one of them may. 403 when its key is in a namespace that the caller's token leaves out.
+ * Asks this region's hubs, then one hub of every other region in parallel. Fails with 404 `proposal_unknown`, listing
+ * hubs that did not reply, or with 403 if the key is outside the caller's namespaces.
  */
 export async function findProposal(
   c: Context<EdgeEnv>,
@@ -38,7 +38,7 @@ async function lookFor(c: Context<EdgeEnv>, proposalId: string, addressed: HubId
   const heard = await Promise.all(others.map((hub) => askHub(c, hub, question, options)));
   const found = heard.find(({ reply }) => reply.ok)?.reply;
   if (found) return found;
-  // It may be a proposal of this very region.
+  // A hub in this region is still starting and may have the proposal, so do not answer 404.
   if (here.problem.code === STARTING) return here;
   const silent = heard.flatMap(({ hubId, reply }) => (!reply.ok && reply.problem.code !== UNKNOWN ? [hubId] : []));
   const detail = `no hub knows a proposal ${proposalId}, or all have forgotten it`;
@@ -46,10 +46,10 @@ async function lookFor(c: Context<EdgeEnv>, proposalId: string, addressed: HubId
   return refused(404, UNKNOWN, `${detail}; ${silent.join(", ")} did not say`, { silent });
 }
 
-/** The hubs that live here and have a vote in it, the nearest first; when there is none all of them, one of which may say why. */
+/** This region's voters on the proposal, nearest first. Falls back to all its hubs, so that one returns the error. */
 export async function votersHere(c: Context<EdgeEnv>, proposalId: string): Promise<readonly HubId[]> {
   const { candidates } = c.env.hubs;
-  // Also of a hub that the path names.
+  // There is also only one candidate when the path names a hub.
   if (candidates.length === 1) return candidates;
   const known = await findProposal(c, proposalId);
   if (!known.ok) return candidates;
@@ -58,13 +58,13 @@ export async function votersHere(c: Context<EdgeEnv>, proposalId: string): Promi
   return here.length > 0 ? here : candidates;
 }
 
-/** For a vote that was given for hubs that do not know the proposal: 403 `not_a_voter` when it is another group's. */
+/** Turns an "unknown proposal" result of a vote into 403 `not_a_voter` if the proposal belongs to another group. */
 export async function ofAnotherGroup(c: Context<EdgeEnv>, proposalId: string): Promise<Refusal | null> {
   const known = await findProposal(c, proposalId, null);
   if (!known.ok) return null;
   const { candidates } = c.env.hubs;
   const voters = electorateOf(known.value);
-  // One of them has not heard of it yet.
+  // A hub here is a voter but has not received the proposal yet.
   if (candidates.some((hub) => voters.includes(hub))) return null;
   const detail = `${candidates.join(", ")}: no vote in "${proposalId}"; its voters are ${voters.join(", ")}.`;
   return refused(403, "not_a_voter", detail, { voters });

@@ -1,4 +1,4 @@
-/** What the hubs of a group decide together, and how they voted. */
+/** Routes for consensus status, proposals and votes. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { type Problem, type Reply, refused } from "../../hub-core/common/problem.ts";
@@ -54,7 +54,7 @@ export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
     if (!reply.ok) return sendProblem(c, reply.problem);
     const page = reply.value as z.output<typeof proposalPageSchema>;
     if (!c.env.caller.namespaces) return c.json(page, 200);
-    // Shorter for it, and its cursor leads on all the same.
+    // Filtering by namespace shortens the page, but its cursor stays valid.
     return c.json({ ...page, proposals: page.proposals.filter(({ key }) => !keysOutside(c, key)) }, 200);
   })
   .openapi(getProposal, async (c) => {
@@ -82,7 +82,7 @@ export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
     const proposalId = c.req.valid("param").id;
     const voters = await votersHere(c, proposalId);
     const question = { kind: "proposal-vote", proposalId, vote, ...(reason && { reason }), idempotencyKey } as const;
-    // Given for one hub: another one is asked only when that one has no part in the proposal.
+    // A vote is cast for one hub, so try another only if that hub does not know the proposal.
     const reply = await askInTurn(c, voters, question, {
       withinMs: agreementWithin(deployment.federation.settings.consensus),
       effect: "write-once",
@@ -109,19 +109,19 @@ function only(group: GroupId, groups: Groups): Groups | null {
   return found.length === 0 ? null : Object.fromEntries(found);
 }
 
-/** Of a hub that the path names. */
+/** The error for an addressed hub that is not a member of `group`. */
 function notOf(group: GroupId, groups: Groups): Problem {
   const known = Object.keys(groups);
   const detail = `this hub is no member of a group named ${group}; its groups: ${known.join(", ")}`;
   return { status: 404, code: "group_unknown", detail, extra: { groups: known } };
 }
 
-/** The refusal, when it takes more than an operator. */
+/** Reserved keys require the admin role. */
 async function forbiddenKey(c: Context<EdgeEnv>, key: string): Promise<Response | undefined> {
   return key.startsWith(RESERVED) ? ((await refusalFor(c, "admin")) ?? undefined) : undefined;
 }
 
-/** Without a group: of the hub here that is a member of most. */
+/** Reads from a member of `group`, or by default from the hub in this region that belongs to the most groups. */
 function look(c: Context<EdgeEnv>, group: GroupId | undefined, question: HubRequest): Promise<Reply> {
   const { addressed, deployment } = c.env;
   if (group !== undefined) return askGroup(c, group, question, { effect: "read" });
@@ -132,7 +132,7 @@ function look(c: Context<EdgeEnv>, group: GroupId | undefined, question: HubRequ
 
 async function propose(c: Context<EdgeEnv>, proposal: z.output<typeof createProposalSchema>): Promise<Reply> {
   const { kind, key, expect, threshold, timeout_ms: timeoutMs } = proposal;
-  // A decision is about settings of MPREG, where 5.0 is 5. Any other value is the user's.
+  // User values keep their exact digits. In MPREG's own settings, 5.0 equals 5.
   const { value } = key.startsWith(RESERVED)
     ? (proposal as { readonly value: Json })
     : (exactBody(c) as { readonly value: Json });
@@ -144,7 +144,7 @@ async function propose(c: Context<EdgeEnv>, proposal: z.output<typeof createProp
     return refused(413, "value_too_large", detail, { limit: VALUE_BYTES, bytes });
   }
   const { addressed, deployment } = c.env;
-  // Of two hubs that are asked in turn, both must take it for the same group's.
+  // Fix the group here, because a retry at another hub could otherwise default to a different group.
   const group = proposal.group ?? (addressed === null ? GLOBAL_GROUP : undefined);
   const idempotencyKey = writeKey(c);
   const question = {
@@ -158,7 +158,7 @@ async function propose(c: Context<EdgeEnv>, proposal: z.output<typeof createProp
     ...(threshold !== undefined && { threshold }),
     ...(timeoutMs !== undefined && { timeoutMs }),
   } as const;
-  // A ballot goes on without whoever proposed it: until it is opened is all that is waited for.
+  // For a ballot, wait only until it is opened. Voting continues after the response.
   const waitMs = kind === "write" ? timeoutMs : undefined;
   const withinMs = agreementWithin(deployment.federation.settings.consensus, waitMs);
   return askGroup(c, group ?? GLOBAL_GROUP, question, { effect: "write", idempotencyKey, withinMs });

@@ -1,4 +1,4 @@
-/** The operations on the configuration as OpenAPI describes them. */
+/** OpenAPI route definitions for the runtime configuration. */
 import { createRoute } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import { body, idempotencyHeader, json, mustNotBeEmpty, problems } from "../http/index.ts";

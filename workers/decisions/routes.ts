@@ -1,4 +1,4 @@
-/** The configuration as it is in force, and the part of it that the federation may agree on anew. */
+/** Routes that read the effective configuration and change it by ballot. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
@@ -11,7 +11,7 @@ import { ask, askGroup, reading, writeKey } from "../hubs/index.ts";
 import { getConfig, putConfig } from "./descriptions.ts";
 import type { configSchema, decidedSchema } from "./schemas.ts";
 
-/** Hubs give their votes a second after a ballot is opened: operators may speak for them before. */
+/** How long to wait for a ballot. Hubs vote one second after it opens, so that operators can vote first. */
 const DECIDED_WITHIN_MS: DurationMs = 6_000;
 const LOOK_AGAIN_MS: DurationMs = 200;
 
@@ -25,7 +25,7 @@ interface Decision {
   readonly key: string;
   readonly value: Json;
   readonly idempotencyKey: string;
-  /** Out of a backup. */
+  /** Set when the decision is restored from a backup. */
   readonly isRestored?: true;
 }
 
@@ -42,7 +42,7 @@ export const decisionsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
     return c.json(reply.value as z.output<typeof decidedSchema>, reply.status === 200 ? 200 : 202);
   });
 
-/** Put to the vote, and waited for: 200 once it is in force, 202 while it is open, 409 `rejected` with the reasons. */
+/** Opens a ballot and waits. Returns 200 if committed, 202 if still pending, or 409 with the voters' reasons. */
 export async function decide(c: Context<EdgeEnv>, decision: Decision, ask: typeof askGroup = askGroup): Promise<Reply> {
   const { idempotencyKey } = decision;
   const ballot = { kind: "proposal-create", proposalKind: "ballot", group: GLOBAL_GROUP, ...decision } as const;

@@ -1,8 +1,8 @@
-/** The shapes of what is decided, as users send and get them. */
+/** Request and response schemas for the runtime configuration. */
 import { z } from "@hono/zod-openapi";
 import { hotSettings } from "../../hub-core/config/index.ts";
 
-// Made anew: in the bundle the core's schemas are made before `openapi` is there.
+// Rebuilt from its shape, because the bundle creates the core's schemas before zod gains `.openapi()`.
 export const agreedSchema = z.strictObject(hotSettings.shape).openapi("AgreedConfig", {
   description:
     "The part that may change while hubs run, in the words of the configuration file. What is left out is as in the file.",

@@ -1,4 +1,4 @@
-/** Where the metrics are: Prometheus asks, so that nobody has to write its targets down. */
+/** Prometheus HTTP service discovery for edges, hubs and clusters. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
@@ -55,7 +55,7 @@ export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   getTargets,
   async (c) => {
     const { kind } = c.req.valid("query");
-    // Edges are told without a hub.
+    // Listing edges contacts no hub, so check for revocation explicitly.
     const revoked = kind === "edge" ? await refusalOfRevoked(c) : null;
     if (revoked) return revoked;
     const groups: TargetGroup[] = kind === undefined || kind === "edge" ? edges(c) : [];
@@ -75,7 +75,7 @@ export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   },
 );
 
-/** As this edge reaches them; itself as it was reached, where nothing says more. */
+/** The region's configured URL, falling back to the origin of this request. */
 function urlOf(c: Context<EdgeEnv>, region: RegionId): string {
   return c.env.deployment.regionUrls.get(region) ?? new URL(c.req.url).origin;
 }
@@ -97,7 +97,7 @@ async function hubs(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
   return answered(value);
 }
 
-/** Hubs that are away are what monitoring is for. Of clusters only hubs know: then Prometheus keeps the targets that it has. */
+/** Lists hubs from the configuration when none is reachable, so that they are still monitored during an outage. */
 function configured(c: Context<EdgeEnv>): Omit<HubLine, "state">[] {
   return c.env.deployment.federation.hubs.map(({ id, tier, region }) => ({ hub_id: id, tier, region }));
 }

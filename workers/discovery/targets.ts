@@ -1,4 +1,4 @@
-/** What Prometheus can scrape, in the shape of its HTTP service discovery. */
+/** Scrape targets in the format of Prometheus HTTP service discovery. */
 
 export const TARGET_KINDS = ["edge", "hub", "cluster"] as const;
 export type TargetKind = (typeof TARGET_KINDS)[number];
@@ -8,7 +8,7 @@ export interface TargetGroup {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** `url`: the base of what has `/metrics`. Labels that begin with `__` are for Prometheus, which drops them afterwards. */
+/** `url` is the base URL, without `/metrics`. Prometheus drops labels that begin with `__` after relabelling. */
 export function targetAt(url: string, kind: TargetKind, labels: Readonly<Record<string, string>>): TargetGroup {
   const { host, protocol, pathname } = new URL(url);
   return {

@@ -1,6 +1,6 @@
-/** The list of operations as one page, complete in itself: it loads nothing from anywhere. */
+/** Renders the API reference as one self-contained HTML page. */
 
-/** What the page uses of an OpenAPI document. */
+/** The parts of an OpenAPI document that the page uses. */
 export interface ApiDocument {
   readonly info: { readonly title: string; readonly version: string; readonly description?: string | undefined };
   readonly paths?: Readonly<Record<string, object>> | undefined;
@@ -11,7 +11,7 @@ interface Operation {
   readonly path: string;
   readonly tag: string;
   readonly summary: string;
-  /** Whose token it takes; null: none. */
+  /** The required role or kind of token. Null for a public operation. */
   readonly needs: string | null;
   readonly parameters: readonly {
     readonly name: string;
@@ -79,7 +79,7 @@ function operationOf(method: string, path: string, described: Record<string, unk
   };
 }
 
-/** The role, or which kind of token it is. */
+/** Returns the required role, or else the name of the security scheme. */
 function needsOf(security: unknown): string | null {
   const [requirement] = Array.isArray(security) ? security.filter(isRecord) : [];
   const [kind, roles] = Object.entries(requirement ?? {})[0] ?? [];

@@ -1,25 +1,25 @@
 /**
- * Clusters that this edge could not reach, told in small batches to the hubs that own them, which look at once. Word that gets lost is
- * given again: who is still asked there fails again. A quiet edge says nothing.
+ * Reports clusters that this edge could not reach ("doubts") to their owning hubs, which check them at once. Reports
+ * are batched and not retried: the next failed request triggers a new one.
  */
 import type { ClusterId, DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import { Coalescer } from "../coalescer.ts";
 
 const GATHER_MS: DurationMs = 50;
-/** An owner looks no more often than that. */
+/** Minimum interval between reports of one cluster. Its hub would not check it more often anyway. */
 const AGAIN_AFTER_MS: DurationMs = 1_000;
 const MAX_TOLD = 1_024;
 export const MAX_DOUBTS_AT_ONCE = 128;
 
 export type Tell = (owner: HubId, clusters: readonly ClusterId[]) => Promise<unknown>;
 
-/** Of one isolate. */
+/** One instance per isolate. */
 export class Doubts {
   readonly #toldAt = new Map<ClusterId, Millis>();
   #waiting = new Map<ClusterId, HubId>();
   readonly #coalescer = new Coalescer(GATHER_MS);
 
-  /** @returns the telling, when this is the first of a batch: whose request it is lets it end. */
+  /** Queues a report. The call that starts a batch gets the flush promise and must pass it to `waitUntil`. */
   add(cluster: ClusterId, owner: HubId, tell: Tell, now: Millis): Promise<void> | null {
     if (now - (this.#toldAt.get(cluster) ?? -Infinity) < AGAIN_AFTER_MS) return null;
     if (!this.#coalescer.isUnderWay(now)) this.#waiting.clear();

@@ -1,4 +1,4 @@
-/** Edges of other regions tell which clusters of a hub they could not reach. */
+/** Receives reports of unreachable clusters from the edges of other regions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { MiddlewareHandler } from "hono";
 import { bearerToken } from "../../durable-objects/links/index.ts";
@@ -9,7 +9,7 @@ import { isPeer } from "../peer/index.ts";
 import { MAX_DOUBTS_AT_ONCE } from "./doubts.ts";
 import { checkAt } from "./tell-owner.ts";
 
-/** Before anything is said about what is wrong with the rest. */
+/** Verifies the peer token before input validation, so that unauthenticated callers always get 401. */
 const proven: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const { deployment, peerKeys } = c.env;
   const token = bearerToken(c.req.header("authorization"));

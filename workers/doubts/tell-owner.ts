@@ -1,4 +1,4 @@
-/** By which way a hub is told: itself where it lives here, else by way of the edge in front of it, to which this one is a peer. */
+/** Reports unreachable clusters to their owning hub: directly within this region, otherwise through its edge. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
 import type { ClusterId, DurationMs, HubId } from "../../hub-core/common/types.ts";
@@ -24,7 +24,7 @@ export async function tellOwner(owner: HubId, clusters: readonly ClusterId[], by
   const body = JSON.stringify({ clusters });
   const signal = AbortSignal.timeout(WITHIN_MS);
   try {
-    // An edge of before it could be told says 404, and nothing is lost.
+    // Older edges answer 404. That is harmless, because regular health checks still run.
     const answer = await fetch(`${to.url}/peer/${encodeURIComponent(owner)}/doubts`, {
       method: "POST",
       headers,
@@ -41,7 +41,7 @@ export async function checkAt(owner: HubId, clusters: readonly ClusterId[], hubs
   await Promise.all(clusters.map((clusterId) => hubs.askAt(owner, { kind: "cluster-check", clusterId })));
 }
 
-/** This edge speaks for the first of its hubs. */
+/** Builds the Authorization header. An edge authenticates as the first hub that it hosts. */
 async function proofFor(owner: HubId, { deployment, peerKeys }: Teller): Promise<string | null> {
   const { federation, region, hosted } = deployment;
   const self = federation.hubs.find(({ id }) => id === hosted[0]);

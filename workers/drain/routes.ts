@@ -1,4 +1,4 @@
-/** A hub hands over its duties, and takes them back: it goes on answering all the while. */
+/** Routes that drain and undrain a hub. A draining hub hands over its work but keeps serving requests. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -43,7 +43,7 @@ const postUndrain = createRoute({
 export const drainRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(postDrain, async (c) => {
     const { hubs } = c.env;
-    // The hub that is meant and no other: a second one would drain in place of one that is slow.
+    // Do not fail over: if the hub is slow, that would drain a second hub.
     const { idempotencyKey } = writeOptions(c);
     const { reply } = await hubs.askAt(hubs.candidates[0] ?? "", { kind: "drain", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
@@ -54,7 +54,7 @@ export const drainRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const { idempotencyKey } = writeOptions(c);
     const ask = () => hubs.askAt(hubs.candidates[0] ?? "", { kind: "undrain", idempotencyKey });
     const first = await ask();
-    // One that had left breaks off without an answer: its next run gives it.
+    // A hub that had left restarts without replying, so ask the new instance.
     const isAway = !first.reply.ok && first.reply.problem.code === "hub_unreachable";
     const { reply } = isAway ? await ask() : first;
     if (!reply.ok) return sendProblem(c, reply.problem);

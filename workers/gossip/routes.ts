@@ -1,4 +1,4 @@
-/** How gossip is doing, and proof that it reaches everyone. */
+/** Routes for gossip statistics and test messages. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Json } from "../../hub-core/common/types.ts";
 import { requires } from "../auth/index.ts";

@@ -1,4 +1,4 @@
-/** Is this hub well, and what is it doing. */
+/** Routes for a hub's health and status. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import { opens, requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -37,7 +37,7 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
   .openapi(getHealth, async (c) => {
     const reply = await ask(c, { kind: "health" });
     if (!reply.ok && reply.problem.status === 401) return sendProblem(c, reply.problem) as never;
-    // A hub that cannot say how it is, is not well: whatever the reason, the status is that of an unhealthy one.
+    // A hub that cannot report its health counts as unhealthy, so every error becomes 503.
     if (!reply.ok) return c.json(problemBody({ ...reply.problem, status: 503 }), 503, { "content-type": PROBLEM_TYPE });
     const health = reply.value as z.output<typeof healthSchema>;
     return c.json(health, health.status === "unhealthy" || health.draining ? 503 : 200);
@@ -47,7 +47,7 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     if (!reply.ok) return sendProblem(c, reply.problem);
     const { count: requests, oldest } = openRequests;
     const edge = { requests, oldest_at: oldest === null ? null : new Date(oldest).toISOString() };
-    // One hub that was named says nothing of the others.
+    // Omit region-wide figures when the request addresses a single hub.
     const region_memory = c.env.addressed === null ? await regionMemoryAt(c.env.hubs) : null;
     return c.json({ ...(reply.value as object), edge, region_memory } as never, 200);
   });

@@ -1,6 +1,6 @@
 /**
- * Bodies are bounded. What is too large is still read, up to a point, and thrown away: a client that is writing hears no
- * answer before it has written, and a connection that is closed under its hands is a reset to it and not a 413.
+ * Limits the size of request bodies. An oversized body is still read and discarded, within bounds, because a client
+ * that is still uploading would otherwise see a connection reset instead of the 413.
  */
 import type { Context, MiddlewareHandler } from "hono";
 import type { DurationMs } from "../../hub-core/common/types.ts";
@@ -8,7 +8,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import type { Telemetry } from "../telemetry/index.ts";
 import { sendProblem } from "./problem.ts";
 
-/** Read past the limit before the client is cut off all the same. */
+/** How much of an oversized body is discarded before the upload is cancelled. */
 const DISCARD_BYTES = 8 * 1_024 * 1_024;
 const DISCARD_MS: DurationMs = 5_000;
 
@@ -28,7 +28,7 @@ export function bodyLimit(maxBytes: number): MiddlewareHandler<EdgeEnv> {
   };
 }
 
-/** 413, once the client has written `rest`, or has had its chance. */
+/** Discards the `rest` of the body, then responds with 413. */
 export async function refuseLarge(
   c: Context<EdgeEnv>,
   maxBytes: number,
@@ -39,7 +39,7 @@ export async function refuseLarge(
   return sendProblem(c, { status: 413, code: "body_too_large", detail, extra: { limit: maxBytes } });
 }
 
-/** Null when there is more. */
+/** Reads the whole body, or returns null if it exceeds `maxBytes`. */
 async function readUpTo(reader: ReadableStreamDefaultReader<Uint8Array>, maxBytes: number): Promise<Blob | null> {
   const parts: Uint8Array<ArrayBuffer>[] = [];
   for (let size = 0; ; ) {
@@ -51,7 +51,7 @@ async function readUpTo(reader: ReadableStreamDefaultReader<Uint8Array>, maxByte
   }
 }
 
-/** A client that breaks off, or is slow, has had its chance. */
+/** Discards the body, giving up after `DISCARD_MS`. */
 async function discard(reader: ReadableStreamDefaultReader<Uint8Array>, telemetry: Telemetry): Promise<void> {
   let clock: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<void>((resolve) => {

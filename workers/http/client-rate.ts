@@ -1,24 +1,24 @@
 /**
- * How much one client may ask of an edge in ten seconds. The platform counts, for all isolates of a location, where the deployment
- * binds its counter (wrangler.toml does); elsewhere each isolate counts for itself.
+ * The per-client rate limit. It uses Cloudflare's rate limit binding, which counts per location, if one is configured.
+ * Otherwise each isolate counts separately.
  */
 import type { Problem } from "../../hub-core/common/problem.ts";
 import { RateLimit as Buckets } from "../../hub-core/common/rate-limit.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { LimitsConfig } from "../../hub-core/config/index.ts";
 
-/** The platform knows ten seconds and sixty. */
+/** Cloudflare's rate limit binding supports only periods of 10 and 60 seconds. */
 export const PERIOD_MS: DurationMs = 10_000;
 
-/** Set by the platform, which lets no client set it. Behind anything else clients are not told apart, and not limited. */
+/** Cloudflare sets this header, and clients cannot forge it. Requests without it are not limited. */
 const CLIENT_HEADER = "cf-connecting-ip";
 
 type Limits = Pick<LimitsConfig, "maxRequestsPerClient">;
 
-/** An isolate is of one deployment, which has one configuration. */
+/** Cached per configuration object, of which an isolate has only one. */
 const ofIsolate = new WeakMap<Limits, Buckets>();
 
-/** Null: go on. */
+/** Returns a 429 problem if the client exceeds its rate, otherwise null. */
 export async function clientRefusal(
   headers: Headers,
   limits: Limits,
@@ -48,11 +48,11 @@ function bucketsOf(limits: Limits): Buckets {
   return buckets;
 }
 
-/** All Workers of all zones ask from this one, and the platform names the zone. */
+/** The source address of all cross-zone Worker requests. The `cf-worker` header distinguishes the zones. */
 const WORKERS = "2a06:98c0:3600::103";
 const ZONE_HEADER = "cf-worker";
 
-/** Null: nobody says who it is. */
+/** The client's rate limit key, or null if its address is unknown. */
 export function clientOf(headers: Headers): string | null {
   const address = headers.get(CLIENT_HEADER);
   if (address === null) return null;
@@ -60,7 +60,7 @@ export function clientOf(headers: Headers): string | null {
   return zone === null ? networkOf(address) : `worker ${zone}`;
 }
 
-/** Whoever has one IPv6 address has the 2⁶⁴ beside it. */
+/** Reduces an IPv6 address to its /64 prefix, because one client typically controls the whole prefix. */
 export function networkOf(address: string): string {
   if (!address.includes(":")) return address;
   const [head = "", tail] = address.toLowerCase().split("::");

@@ -1,4 +1,4 @@
-/** Which pages of other origins may call this API from a browser: those that `security.cors` names, and by default none. */
+/** CORS for the origins listed in `security.cors`. By default no other origin is allowed. */
 import type { MiddlewareHandler } from "hono";
 import { cors } from "hono/cors";
 import type { CorsConfig } from "../../hub-core/config/index.ts";
@@ -19,7 +19,7 @@ const EXPOSED = [
   "x-mpreg-hub",
 ];
 
-/** An isolate is of one deployment, which has one configuration. */
+/** Cached per configuration object, of which an isolate has only one. */
 const made = new WeakMap<CorsConfig, MiddlewareHandler>();
 
 function corsFor(config: CorsConfig): MiddlewareHandler {
@@ -29,7 +29,7 @@ function corsFor(config: CorsConfig): MiddlewareHandler {
   const middleware = cors({
     origin: allowedOrigins.includes("*") ? "*" : [...allowedOrigins],
     allowMethods: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"],
-    // Without a list of allowed headers those that the page asks for are allowed.
+    // Without `allowHeaders`, Hono allows the headers that the preflight requests.
     exposeHeaders: EXPOSED,
     credentials: allowCredentials,
     maxAge: Math.round(maxAgeMs / 1_000),
@@ -40,7 +40,7 @@ function corsFor(config: CorsConfig): MiddlewareHandler {
 
 export const crossOrigin: MiddlewareHandler<EdgeEnv> = (c, next) => {
   const { cors: config } = c.env.deployment.federation.settings.security;
-  // A federation that an older build resolved has none.
+  // `cors` is absent from a configuration that an older build resolved.
   const applies = config && c.req.header("origin") !== undefined && c.req.header("upgrade") === undefined;
   return applies ? corsFor(config)(c, next) : next();
 };

@@ -1,4 +1,4 @@
-/** What goes wrong outside the handlers: no such path, wrong method, unreadable body, a defect. */
+/** Responses for errors outside the handlers: unknown path, wrong method, unreadable body, uncaught exception. */
 import type { Context } from "hono";
 import { HTTPException } from "hono/http-exception";
 import type { Problem } from "../../hub-core/common/problem.ts";

@@ -1,6 +1,6 @@
 /**
- * The JSON body of a request. Text from Windows is read as it was saved, and a mistake is refused with its line and column. Handlers get
- * usual numbers by `c.req.valid("json")`; those that keep what users give them take it from `exactBody`, with all digits.
+ * Parses JSON request bodies. It accepts Windows text encodings and reports syntax errors with line and column.
+ * `c.req.valid("json")` has ordinary numbers. Handlers that store user values use `exactBody`, which keeps all digits.
  */
 import type { Context, MiddlewareHandler } from "hono";
 import { decodeText } from "../../hub-core/common/decode-text.ts";
@@ -10,13 +10,13 @@ import type { Problem } from "../../hub-core/common/problem.ts";
 import type { Json } from "../../hub-core/common/types.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 
-/** The body with exact numbers, for handlers that read it after validation, or the reason why it could not be read. */
+/** Context variables: the body with exact numbers, or the error from parsing it. */
 export interface BodyVariables {
   exactBody?: Json;
   badBody?: Problem;
 }
 
-/** Reads nothing until validation asks for the body: many clients send a content type with requests that need none. */
+/** Reads the body lazily, because many clients send a content type even without a body. */
 export const jsonBody: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const { req } = c;
   let whole: Promise<never> | undefined;
@@ -27,7 +27,7 @@ export const jsonBody: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   return next();
 };
 
-/** With the digits that the client typed; see `exact-json.ts`. Undefined when there was no body. */
+/** The body with the exact digits of its numbers (see `exact-json.ts`). Undefined if there was no body. */
 export function exactBody(c: Context<EdgeEnv>): Json | undefined {
   return c.get("exactBody");
 }
@@ -36,18 +36,18 @@ function read(c: Context<EdgeEnv>, bytes: Uint8Array): unknown {
   const decoded = decodeText(bytes);
   if (!decoded.ok) throw refuse(c, decoded.reason, { line: decoded.line });
   const { text } = decoded;
-  // An edge to which the request is handed on gets this text.
+  // Forwarding to another edge sends the decoded text.
   c.req.text = () => Promise.resolve(text);
   const value = parsed(c, text);
   const { names, losesDigits } = jsonFacts(text);
   c.set("exactBody", value);
   try {
-    // Only one of two values with the same name is in `value`.
+    // `JSON.parse` drops duplicate names, so a higher count in the text reveals one.
     const repeated = names > namesIn(value) ? repeatedName(text) : null;
     if (repeated) throw refuseMistake(c, repeated);
     if (losesDigits) c.set("exactBody", parseExactly(text));
   } catch (error) {
-    // Nested too deep to be looked through: the schemas refuse it and say so.
+    // A RangeError is a stack overflow from deep nesting, which the schemas reject with a clear message.
     if (!(error instanceof RangeError)) throw error;
   }
   return value;
@@ -61,7 +61,7 @@ function parsed(c: Context<EdgeEnv>, text: string): Json {
   }
 }
 
-/** With loops, because they take a tenth of the time that `Object.values` does. */
+/** Counts property names recursively. Plain loops are ten times faster than `Object.values`. */
 function namesIn(value: Json): number {
   let names = 0;
   if (typeof value !== "object" || value === null) return names;
@@ -80,7 +80,7 @@ function refuseMistake(c: Context<EdgeEnv>, { line, column, reason }: JsonMistak
   return refuse(c, `line ${line}, column ${column}: ${reason}`, { line, column });
 }
 
-/** The validator hides what it catches, so the reason waits in the context. */
+/** Hono's validator swallows the thrown error, so store the problem in the context. */
 function refuse(c: Context<EdgeEnv>, reason: string, extra: NonNullable<Problem["extra"]>): BadBody {
   const detail = `the body is not JSON: ${reason}`;
   c.set("badBody", { status: 400, code: "invalid_json", detail, extra });

@@ -1,10 +1,10 @@
-/** A body that is not there, or empty, whatever type its sender gives it: many clients name one with every request. */
+/** Handles empty bodies. Many clients send a content type with every request, even without a body. */
 import type { Context, MiddlewareHandler } from "hono";
 import type { EdgeEnv } from "../edge-env.ts";
 import { invalid } from "./invalid-input.ts";
 import { sendProblem } from "./problem.ts";
 
-/** For a route that takes a body and does without: an empty one is none, and not bad JSON. */
+/** For routes with an optional body: treats an empty body as absent instead of as invalid JSON. */
 export const mayBeEmpty: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const { raw } = c.req;
   if (c.req.header("content-type") !== undefined && (await isEmpty(c))) {
@@ -15,7 +15,7 @@ export const mayBeEmpty: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   return next();
 };
 
-/** For a route that takes any JSON, or an object of which all may be left out: validation reads `{}` where there is nothing. */
+/** Rejects an empty body. Needed where `{}` is valid, because the validator treats a missing body as `{}`. */
 export const mustNotBeEmpty: MiddlewareHandler<EdgeEnv> = async (c, next) =>
   (await isEmpty(c)) ? sendProblem(c, invalid([{ path: "body", message: "is missing" }])) : next();
 

@@ -1,4 +1,4 @@
-/** What the descriptions of routes share. */
+/** Helpers for OpenAPI route definitions. */
 import { type OpenAPIHono, z } from "@hono/zod-openapi";
 import { problemSchema } from "./problem.ts";
 
@@ -13,12 +13,11 @@ export function json<S extends z.ZodType>(schema: S, description: string) {
   return { description, content: { "application/json": { schema } } } as const;
 }
 
-/** A body that must be there. */
+/** A required JSON request body. */
 export function body<S extends z.ZodType>(schema: S) {
   return { required: true, content: { "application/json": { schema } } } as const;
 }
 
-/** Refused at the edge with the path of what is wrong, before any hub hears of it. */
 const BEARER = "bearer";
 
 export function registerSecurity({ openAPIRegistry: registry }: Pick<OpenAPIHono, "openAPIRegistry">): void {

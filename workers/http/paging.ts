@@ -1,4 +1,4 @@
-/** Lists come page by page. */
+/** Query parameters for pagination. */
 import { z } from "@hono/zod-openapi";
 
 export const limitSchema = z
@@ -8,7 +8,7 @@ export const limitSchema = z
   .default(100)
   .openapi({ type: "integer" });
 
-/** Opaque; the longest holds a key. */
+/** An opaque cursor. The length limit leaves room for an encoded state key. */
 export const cursorSchema = z
   .string()
   .min(1)

@@ -1,4 +1,4 @@
-/** Refusals as RFC 9457 says: `application/problem+json`. */
+/** Error responses in the `application/problem+json` format (RFC 9457). */
 import { z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { ContentfulStatusCode } from "hono/utils/http-status";
@@ -48,9 +48,9 @@ const TITLES: Readonly<Record<number, string>> = {
   508: "Loop detected",
 };
 
-/** Has `errors`, also where no schema has refused it. */
+/** Responses with these statuses always include `errors`, even if no schema rejected the input. */
 const BAD_INPUT = [400, 422];
-/** Where in the request that is; of others, in the body. */
+/** The request field that each error code refers to. The default is `body`. */
 const PATHS: Readonly<Record<string, string>> = {
   cursor_invalid: "query.cursor",
   idempotency_key_reused: "header.idempotency-key",
@@ -68,7 +68,7 @@ export function problemBody({ status, code, detail, extra }: Problem): ProblemBo
   return { ...errors, ...extra, type: `urn:mpreg:problem:${code}`, title, status, detail, code };
 }
 
-/** Seconds after which asking again is likely to end otherwise. */
+/** Retry-After in seconds, by error code. */
 const RETRY_AFTER: Readonly<Record<string, string>> = {
   hub_starting: "1",
   owner_unsettled: "1",
@@ -85,12 +85,12 @@ export function retryAfter({ code, extra }: Problem): { readonly "retry-after"?:
   return again === undefined ? {} : { "retry-after": again };
 }
 
-/** Statuses of failure; the ones of success belong to the routes. */
+/** Excludes success statuses, so that problems do not appear in a route's success types. */
 type FailureStatus = Exclude<ContentfulStatusCode, 200 | 201 | 202>;
 
 export function sendProblem(c: Context, problem: Problem, headers: Record<string, string> = {}) {
   const status = problem.status as FailureStatus;
-  // RFC 9110 §15.5.2; who refuses for another reason says it in `headers`.
+  // A 401 must carry a challenge (RFC 9110 §15.5.2). Callers can override it in `headers`.
   const challenge = status === 401 ? { "www-authenticate": 'Bearer realm="mpreg", error="invalid_token"' } : {};
   const always = { "content-type": PROBLEM_TYPE, ...challenge, ...retryAfter(problem) };
   return c.json(problemBody(problem), status, { ...always, ...headers });

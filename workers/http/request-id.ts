@@ -1,4 +1,4 @@
-/** Every answer carries `x-request-id`: the caller's own, when it is a sane one, else a fresh one. */
+/** Sets `x-request-id` on every response. It echoes the caller's id if valid, and generates one otherwise. */
 import type { MiddlewareHandler } from "hono";
 import type { EdgeEnv } from "../edge-env.ts";
 
@@ -12,6 +12,6 @@ export function requestIdOf(headers: Headers): string {
 export const requestId: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const { requestId: id } = c.env.caller;
   await next();
-  // A WebSocket upgrade's headers are the hub's, and immutable.
+  // The headers of a WebSocket upgrade come from the hub and are immutable.
   if (!c.res.webSocket) c.res.headers.set(REQUEST_ID_HEADER, id);
 };

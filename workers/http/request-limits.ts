@@ -1,4 +1,4 @@
-/** What a request may weigh before anything reads it: its address, and all of its headers together. */
+/** Size limits for a request's URL, query and headers. */
 import type { MiddlewareHandler } from "hono";
 import { sendProblem } from "./problem.ts";
 

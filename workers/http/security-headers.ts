@@ -1,4 +1,4 @@
-/** What browsers are told about answers: to guess at nothing, load nothing, frame nothing, and keep nothing that is private. */
+/** Default security headers, which forbid MIME sniffing, subresources, framing and caching. */
 import type { Context, MiddlewareHandler } from "hono";
 
 const NOTHING_AT_ALL = "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -11,25 +11,25 @@ const OVER_HTTP: Readonly<Record<string, string>> = {
   "x-frame-options": "DENY",
   "cache-control": "no-store",
 };
-/** Of this name alone: those below it may be somebody else's. */
+/** HSTS omits `includeSubDomains`, because subdomains may belong to other services. */
 const OVER_TLS = { ...OVER_HTTP, "strict-transport-security": "max-age=15552000" };
 
-/** Of an answer that has none of its own. */
+/** The default security headers for a response to `url`. */
 export function usualHeaders(url: string): Readonly<Record<string, string>> {
   return url.startsWith("https:") ? OVER_TLS : OVER_HTTP;
 }
 
 export const securityHeaders: MiddlewareHandler = async (c, next) => {
   await next();
-  // An upgrade's headers are the hub's, and immutable.
+  // The headers of a WebSocket upgrade come from the hub and are immutable.
   if (c.req.header("upgrade") !== undefined) return;
   const { headers } = c.res;
   const usual = usualHeaders(c.req.url);
-  // A page brings its own policy.
+  // Keep headers that the handler set, such as a page's own Content-Security-Policy.
   for (const name in usual) if (!headers.has(name)) headers.set(name, usual[name] as string);
 };
 
-/** For a page whose only resource is a style of its own. */
+/** Sets a Content-Security-Policy that allows only the given inline style. */
 export async function allowStyle(c: Context, style: string): Promise<void> {
   const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(style)));
   const hash = btoa(String.fromCharCode(...digest));

@@ -1,4 +1,4 @@
-/** `/hubs/{hub_id}/…` names the hub that answers; the rest of the path is the same as without it. */
+/** Parses the `/hubs/{hub_id}` prefix, which directs any API path to a specific hub. */
 import type { HubId } from "../../hub-core/common/types.ts";
 
 export interface Addressed {
@@ -7,7 +7,7 @@ export interface Addressed {
   readonly path: string;
 }
 
-/** Of an address as the platform gives it, whole and without a fragment: to read all of it as a `URL` takes ten times as long. */
+/** Splits an absolute URL without a fragment into path and query. This is ten times faster than `new URL`. */
 export function askedOf(url: string): { readonly pathname: string; readonly search: string } {
   const path = url.indexOf("/", url.indexOf("//") + 2);
   const query = url.indexOf("?", path);
@@ -23,7 +23,7 @@ export function addressOf(pathname: string): Addressed {
   try {
     return { hub: decodeURIComponent(id), path };
   } catch {
-    // A broken escape is an id that no hub has.
+    // Keep an id with invalid percent-encoding as it is. It will match no hub.
     return { hub: id, path };
   }
 }

@@ -1,24 +1,24 @@
 /**
- * Hubs of this region that have answered this isolate at least once. After the start of a region a hub may take seconds until it answers
- * anything. What it is asked in that time it may still carry out later, so it is asked nothing before it has shown that it is there.
+ * Holds back requests until a hub has responded to this isolate once. A starting hub may be unresponsive for seconds
+ * and still execute a timed-out request later, so it first gets a harmless probe.
  */
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import type { Keep } from "./calls.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 
-/** Loading a hub takes tens of milliseconds, and a way round the world a few hundred. */
+/** Timeout of the first probe. It covers loading a hub and a round trip around the world. */
 const ARRIVES_WITHIN_MS: DurationMs = 1_000;
-/** For one that is later than that, each time that it is wanted. */
+/** Probe timeout for a hub that has already missed the first deadline. */
 const LOOK_MS: DurationMs = 50;
 
-/** Each isolate has its own. */
+/** One instance per isolate. */
 export class Arrivals {
   readonly #arrived = new Set<HubId>();
-  /** When each hub was asked for first. */
+  /** Time of the first probe of each hub. */
   readonly #wantedAt = new Map<HubId, Millis>();
 
-  /** Stubs that answer 503 `hub_starting` for a hub that is not there yet. */
+  /** Wraps stubs so that they return 503 `hub_starting` until the hub has responded to a probe. */
   through(stubOf: StubOf, keep: Keep): StubOf {
     return (hub) => {
       const stub = stubOf(hub);
@@ -37,7 +37,7 @@ export class Arrivals {
     const now = Date.now();
     const wantedAt = this.#wantedAt.get(hub) ?? now;
     this.#wantedAt.set(hub, wantedAt);
-    // A hub that breaks is there: whoever asks it deals with that.
+    // An error also counts as a response. The actual request will handle it.
     const shown = stub.gather({ counters: [], histograms: [] }).then(
       () => true,
       () => true,

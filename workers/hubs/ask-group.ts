@@ -1,4 +1,4 @@
-/** Asks what a group agrees on: of the hub that the path names, else of the group's members. */
+/** Sends a consensus request to the addressed hub, or else to the members of the group. */
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { GroupId, HubId } from "../../hub-core/common/types.ts";
@@ -11,8 +11,8 @@ import { agreementWithin } from "./patience.ts";
 type GroupOptions = Omit<TurnOptions, "withinMs"> & { readonly withinMs?: TurnOptions["withinMs"] };
 
 /**
- * A write should carry `writeKey`: then a member that does not answer is passed over for the next. 404 `group_unknown`; for a write
- * 504 `outcome_unknown` when nobody said how it ended.
+ * A write should carry `writeKey`, which makes failover to the next member safe. Fails with 404 `group_unknown`, or
+ * with 504 `outcome_unknown` if no hub reported the result of a write.
  */
 export async function askGroup(
   c: Context<EdgeEnv>,
@@ -29,7 +29,7 @@ export async function askGroup(
   return askInTurn(c, startingWith(nearest.value, members), question, patient);
 }
 
-/** The client's own key, or one for this request alone: members that are asked both apply it once. */
+/** The client's Idempotency-Key or a generated one, so that a write sent to several members is applied once. */
 export function writeKey(c: Context<EdgeEnv>): string {
   return c.req.header("idempotency-key") ?? crypto.randomUUID();
 }

@@ -1,6 +1,6 @@
 /**
- * Hubs are asked one after another until one answers for good. A read does not wait for a hub that is slow: the next one is asked as
- * well, and the first answer counts. A write does: while only one hub was asked, that it was not applied can be said for certain.
+ * Tries hubs in order until one gives a final reply. Reads are hedged: a slow hub's request stays open while the next
+ * hub is tried. Writes are not, because a write can be reported as not applied only if no other hub has it.
  */
 import type { Context } from "hono";
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
@@ -11,28 +11,28 @@ import { type AskOptions, answeredBy, askHub } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 
 /**
- * Enough to get past a dead hub and a dead region; more would only add to what an overloaded group must do. Hubs that have just
- * started and hubs of other groups do not count.
+ * Enough attempts to get past a dead hub and a dead region without piling load on a struggling group. Starting hubs and
+ * hubs of other groups do not count.
  */
 const MAX_ASKED = 3;
 const PATIENCE_MS: DurationMs = 3_000;
-/** With the next, once a hub has said that it has no quorum: most likely the rest are out of reach, and that is to be told at once. */
+/** Shorter hedging delay after a hub has reported no quorum, so that the client gets that error quickly. */
 const SECOND_OPINION_MS: DurationMs = 750;
-/** Times that a hub may take until it is given up, all hubs together. */
+/** Total time budget of a write, as a multiple of the per-hub timeout. */
 const WRITE_TRIES = 2;
 
 export interface TurnOptions {
-  /** For one hub to answer a write; for all of them together to answer a read. */
+  /** Timeout per hub for a write, and in total for a read. */
   readonly withinMs: DurationMs;
   /**
-   * `read`; `write`: carries a key by which all hubs of the group tell that it is the same one; `write-once`: each hub that is asked
-   * may carry it out, so one that may have done so is the last.
+   * A `write` has an idempotency key that the whole group recognises, so it can fail over. A `write-once` has none, so
+   * it stops at the first hub that may have applied it.
    */
   readonly effect: "read" | "write" | "write-once";
   readonly idempotencyKey?: string;
-  /** Where the question is not the client's own: what the edge of another region is asked. */
+  /** The HTTP request to send to another region's edge, if it differs from the client's. */
   readonly instead?: AskOptions["instead"];
-  /** Codes by which a hub says that this is another one's matter: of those any number is asked, within the time. */
+  /** Error codes that mean "try another hub". These replies do not count towards `MAX_ASKED`. */
   readonly passOn?: readonly string[];
 }
 
@@ -53,11 +53,11 @@ export async function askInTurn(
 
 type Standing =
   | "answer"
-  /** It did not act, and another hub may. */
+  /** The hub did not apply the request, and another hub may. */
   | "pass"
-  /** It did not act, as it cannot reach enough others. */
+  /** The hub did not apply the request, because it has no quorum. */
   | "no-quorum"
-  /** It may have acted, or may yet. */
+  /** The hub may have applied the request, or may still do so. */
   | "unknown";
 
 class Turn {
@@ -68,7 +68,7 @@ class Turn {
   readonly #asked: HubId[] = [];
   readonly #waiting = new Set<Promise<Asked>>();
   readonly #heard: Asked[] = [];
-  /** Whose edges did not answer: their other hubs are behind the same ones. */
+  /** Regions whose edge did not respond. Their other hubs are skipped. */
   readonly #silentRegions = new Set<unknown>();
 
   constructor(c: Context<EdgeEnv>, question: HubRequest, options: TurnOptions) {
@@ -78,7 +78,7 @@ class Turn {
     this.#deadline = Date.now() + (options.effect === "write" ? WRITE_TRIES : 1) * options.withinMs;
   }
 
-  /** The answer that counts; null: ask the next. */
+  /** Returns the final reply, or null if the next hub should be tried. */
   async ask(hub: HubId): Promise<Asked | null> {
     const { federation } = this.#c.env.deployment;
     if (this.#silentRegions.has(federation.hubs.find(({ id }) => id === hub)?.region)) return null;
@@ -105,7 +105,8 @@ class Turn {
     switch (this.#o.effect) {
       case "read":
         return false;
-      // That nothing was applied can only be said while no other hub was asked to; and another one would wait as long in vain.
+      // Stop on no quorum or unknown outcome. Another hub would wait in vain too, and would make "not applied"
+      // uncertain.
       case "write":
         return standings.includes("no-quorum") || this.#heard.some(({ reply }) => saysUnknown(reply));
       case "write-once":
@@ -115,7 +116,7 @@ class Turn {
     }
   }
 
-  /** Of all that were asked, when none has answered yet. */
+  /** Waits for outstanding requests, then returns the most informative error if none succeeded. */
   async end(): Promise<Reply> {
     const isTold = this.#o.effect === "read" && this.#lacksQuorum;
     while (this.#waiting.size > 0 && !isTold) {
@@ -150,7 +151,7 @@ class Turn {
       case "owner_unsettled":
         return "pass";
       case "no_quorum":
-        // A hub that has just started has not met the others of its group yet, and these may have a quorum.
+        // A hub that has just started may lack links to a group that does have a quorum.
         return isIncomplete(reply) ? "pass" : "no-quorum";
       case "region_unreachable":
         return reply.problem.extra?.reached === false ? "pass" : "unknown";
@@ -168,7 +169,7 @@ class Turn {
 
   #outcomeUnknown(reply: Reply): Reply {
     const { idempotencyKey, effect } = this.#o;
-    // Only where all hubs know the write by its key may it be repeated at whichever hub answers next.
+    // Suggest a retry only if every hub can deduplicate the write by its key.
     const key = effect === "write" && idempotencyKey !== undefined ? { idempotency_key: idempotencyKey } : null;
     const own = saysUnknown(reply) ? reply.problem : null;
     const said = this.#heard.flatMap(({ reply: heard }) => (heard.ok ? [] : [heard.problem.detail]));
@@ -181,12 +182,12 @@ class Turn {
   }
 }
 
-/** A hub that has waited as long as it takes says so itself. */
+/** Whether the hub itself timed out and replied `outcome_unknown`. */
 function saysUnknown(reply: Reply): reply is Reply<never> & { readonly ok: false } {
   return !reply.ok && reply.problem.code === "outcome_unknown";
 }
 
-/** Null when none has come after `patienceMs`. */
+/** Returns the first reply, or null if none arrives within `patienceMs`. */
 async function soonest(
   waiting: readonly Promise<Asked>[],
   patienceMs: DurationMs,

@@ -1,4 +1,4 @@
-/** Asks a hub that knows all that there is to know: of this region, or of another one while those here have just started. */
+/** Sends a request to a hub with a complete catalog, in another region if this region's hubs are still starting. */
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
@@ -8,23 +8,23 @@ import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import type { Elsewhere } from "./other-regions.ts";
 
-/** Carried out by two hubs they do the same as by one. When two take the same registration, one of them gives the cluster up. */
+/** Writes that are safe to apply at two hubs. If two hubs register the same cluster, one of them yields. */
 const HARMLESS: ReadonlySet<HubRequest["kind"]> = new Set(["cluster-heartbeat", "cluster-check", "cluster-register"]);
 
 const DEATH_NOTICED_WITHIN_MS: DurationMs = 5_000;
 const LOOK_AGAIN_MS: DurationMs = 250;
-/** Most federations have started by then, and clients have more patience than that. */
+/** How long a request waits for starting hubs: longer than a typical startup, shorter than client timeouts. */
 const STARTED_WITHIN_MS: DurationMs = 8_000;
 const LONGEST_PAUSE_MS: DurationMs = 1_000;
 
 export interface SyncedOptions extends AskOptions {
-  /** Also when no hub here answers. Default: where a question that a silent hub has heard does no harm elsewhere. */
+  /** Also try other regions if no hub here responds. Defaults to true for requests that are safe to repeat. */
   readonly whenSilent?: boolean;
 }
 
 /**
- * For questions that say the same as the client's request, or as `instead`: that is what another region is asked. While all hubs that can
- * be asked have just started, the request waits for them.
+ * Waits while all reachable hubs are still starting. Other regions receive the client's HTTP request (or `instead`), so
+ * it must be equivalent to `question`.
  */
 export async function askSynced(
   c: Context<EdgeEnv>,
@@ -32,7 +32,7 @@ export async function askSynced(
   options: SyncedOptions = {},
 ): Promise<Reply> {
   const { addressed, handover } = c.env;
-  // Another edge or the client itself decides what to do next.
+  // Do not wait on a forwarded or explicitly addressed request. Its sender decides how to retry.
   const mayWait = addressed === null && handover.passed.length === 0;
   const deadline = Date.now() + STARTED_WITHIN_MS;
   for (let pauseMs = LOOK_AGAIN_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
@@ -56,7 +56,7 @@ async function askOnce(
   if (!isRefused && !((whenSilent ?? mayRepeat) && isSilent(here))) return answeredBy(c, here);
   const there = addressed === null ? await otherRegions.ask(c, question, { ...options, mayRepeat }) : UNASKED;
   if (there.answer) return answeredBy(c, there.answer);
-  // Where nobody else will know more, this hub decides by what it has. A registration says all that there is to know.
+  // Accept an unsynced hub if no other region will know more. A registration is self-contained, so it never waits.
   const isUpToUs = !there.isStarting || question.kind === "cluster-register";
   const isConditional = "onlyIfSynced" in question && question.onlyIfSynced === true;
   const mayDecide = isRefused && isConditional && isUpToUs && handover.passed.length === 0;
@@ -64,8 +64,8 @@ async function askOnce(
 }
 
 /**
- * For records, which local hubs hold in full only of their own region: the nearest hub's when its region owns it, since that
- * hub may be the writer, else that of the hub that sees most of the federation.
+ * Reads a record in full detail. Local hubs hold full records only for their own region, so a record owned elsewhere is
+ * read from the highest-tier hub.
  */
 export async function askFullest(c: Context<EdgeEnv>, question: HubRequest): Promise<Reply> {
   const reply = await askSynced(c, question);
@@ -77,7 +77,7 @@ export async function askFullest(c: Context<EdgeEnv>, question: HubRequest): Pro
   return fuller.reply.ok && !isIncomplete(fuller.reply) ? fuller.reply : reply;
 }
 
-/** The hubs name an owner that has just died until they have noticed its death, and then another hub takes its clusters. */
+/** Retries while hubs still redirect to a dead owner, until they detect the failure and adopt its clusters. */
 async function askOwner(
   c: Context<EdgeEnv>,
   question: HubRequest,
@@ -94,13 +94,13 @@ async function askOwner(
 
 function isOwnerAway({ reply }: Asked, mayRepeat: boolean): boolean {
   if (reply.ok) return false;
-  // The record of the new owner is still on its way to the hub that was asked (REG-98).
+  // The hub has not received the new owner's record yet (REG-98).
   if (reply.problem.extra?.changing_owner === true) return true;
   if (reply.problem.code !== "region_unreachable") return false;
   return mayRepeat || reply.problem.extra?.reached === false;
 }
 
-/** The client wants to hear this hub, and others may know more. */
+/** Placeholder result when the client addressed one hub, so other regions are not tried. */
 const UNASKED: Elsewhere = { answer: null, isStarting: true };
 
 function isSilent({ reply }: Asked): boolean {

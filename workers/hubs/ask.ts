@@ -1,4 +1,4 @@
-/** Asks, and follows a hub that says which other hub to ask. */
+/** Sends a request to a hub and follows redirects to other hubs. */
 import type { Context } from "hono";
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
@@ -10,7 +10,7 @@ import { forwardedWithin } from "./patience.ts";
 import { whereabouts } from "./whereabouts.ts";
 
 const MAX_REDIRECTS = 3;
-/** Who answered, for people with a question about it. */
+/** Response header that names the answering hub, for debugging. */
 export const HUB_HEADER = "x-mpreg-hub";
 
 interface WriteOptions {
@@ -20,7 +20,7 @@ interface WriteOptions {
   readonly onlyIfSynced?: boolean;
 }
 
-/** What the headers of a write say about it. A hub that another one has named takes it also while it starts. */
+/** Derives write options from the request headers. A redirected write is accepted even by an unsynced hub. */
 export function writeOptions(c: Context<EdgeEnv>): WriteOptions {
   const key = c.req.header("idempotency-key");
   const { redirects } = c.env.handover;
@@ -31,37 +31,37 @@ export function writeOptions(c: Context<EdgeEnv>): WriteOptions {
 }
 
 export interface AskOptions {
-  /** How long a hub has to answer. */
+  /** Timeout per hub. */
   readonly withinMs?: DurationMs;
-  /** Goes with a request that another edge is asked, when the client sent none. */
+  /** Idempotency-Key to add when the request is forwarded to another edge. */
   readonly idempotencyKey?: string;
-  /** What another edge is asked in place of the client's own request. */
+  /** The HTTP request to forward instead of the client's own. */
   readonly instead?: Instead;
 }
 
 export interface Instead {
   readonly method: string;
   readonly url: string;
-  /** JSON. */
+  /** JSON text. */
   readonly body: string | null;
 }
 
-/** For what is looked at on the way to something else: the client may have sent a write, which another edge would carry out. */
+/** Builds a GET for an intermediate lookup. Forwarding the client's own request could execute a write. */
 export function reading({ req }: Context<EdgeEnv>, path: string): Instead {
   return { method: "GET", url: new URL(path, req.url).href, body: null };
 }
 
-/** The first of the candidates that answers. */
+/** Returns the reply of the first candidate hub that responds. */
 export async function ask(c: Context<EdgeEnv>, question: HubRequest, options: AskOptions = {}): Promise<Reply> {
   return answeredBy(c, await askNearest(c, question, options));
 }
 
-/** The same, for whoever may go on to another hub. */
+/** Like `ask`, but also returns the hub's id and leaves the response header unset. */
 export async function askNearest(c: Context<EdgeEnv>, question: HubRequest, options: AskOptions): Promise<Asked> {
   return followed(c, question, await c.env.hubs.ask(question, options.withinMs), options);
 }
 
-/** One hub, wherever it lives. */
+/** Asks a specific hub, in this or another region. */
 export async function askHub(
   c: Context<EdgeEnv>,
   hub: HubId,
@@ -81,7 +81,7 @@ export function answeredBy(c: Context<EdgeEnv>, { hubId, reply }: Asked): Reply 
 async function followed(c: Context<EdgeEnv>, question: HubRequest, first: Asked, options: AskOptions): Promise<Asked> {
   const { hubs, deployment, handover } = c.env;
   let asked = first;
-  // It is given for one hub, and never for another.
+  // A vote is cast for one specific hub, so it is never redirected.
   if (question.kind === "proposal-vote") return first;
   for (let redirects = handover.redirects + 1; ; redirects++) {
     const target = redirectOf(asked.reply);
@@ -92,7 +92,7 @@ async function followed(c: Context<EdgeEnv>, question: HubRequest, first: Asked,
   }
 }
 
-/** For what one hub of the region knows and the others do not: the first that has an answer. */
+/** Asks all hubs of the region after a 404, for data that only one of them has. */
 export async function askAny(c: Context<EdgeEnv>, question: HubRequest): Promise<Reply> {
   const reply = await ask(c, question);
   if (reply.ok || (reply.problem.status !== 404 && reply.problem.code !== "hub_starting")) return reply;
@@ -100,7 +100,7 @@ export async function askAny(c: Context<EdgeEnv>, question: HubRequest): Promise
   return others.find((other) => other.reply.ok)?.reply ?? reply;
 }
 
-/** A write that was sent on is taken where it arrives, or the hubs could send it in circles. */
+/** Marks a redirected write as assigned to its target, which prevents redirect loops. */
 function sentOn(question: HubRequest, redirects: number): HubRequest {
   switch (question.kind) {
     case "cluster-register":
@@ -124,11 +124,11 @@ async function askElsewhere(c: Context<EdgeEnv>, hub: HubId, redirects: number, 
       ? await replyOf(answer).catch((e) => regionUnreachable(hub, e, c.env.telemetry))
       : answer;
   const code = reply.ok ? null : reply.problem.code;
-  // Of `hub_unknown`: the client named another hub, which is there.
+  // `hub_unknown` would mislead the client, which never named the redirect target.
   return code === "hub_unknown" || code === "owner_unsettled" ? unsettled(hub) : { hubId: hub, reply };
 }
 
-/** A new search, for another hub than the one that the client named: only the count of redirects goes on. */
+/** Forwards the request to `hub`. The list of passed edges starts empty, but the redirect count carries over. */
 export async function handOn(
   c: Context<EdgeEnv>,
   hub: HubId,
@@ -157,14 +157,14 @@ async function ownRequest({ req }: Context<EdgeEnv>): Promise<Instead> {
   return { method, url, body: method === "GET" || method === "HEAD" ? null : (await req.text()) || null };
 }
 
-/** What the client's headers say is of its own. */
+/** Replaces the content headers, which describe the client's original body. */
 function describeBody(headers: Headers, body: string | null): void {
   headers.delete("content-length");
   if (body === null) headers.delete("content-type");
   else headers.set("content-type", "application/json");
 }
 
-/** Hubs name each other for a moment while many write one cluster, or a hub has just gone. */
+/** The error for a redirect loop, which occurs briefly after concurrent writes to a cluster or a hub failure. */
 function unsettled(hubId: HubId): Asked {
   const detail = `the hubs do not agree yet which of them it is that answers; ${hubId} was named: try again`;
   return { hubId, reply: refused(503, "owner_unsettled", detail, { hub_id: hubId }) };

@@ -1,54 +1,53 @@
 /**
- * Questions of many clients that go to one hub in one call. A call costs an isolate and a hub far more than a question does, so
- * while calls are under way those who ask wait a moment for company; who asks alone does not wait.
+ * Batches the requests of many clients into one RPC per hub, because an RPC costs far more than a request. A request
+ * waits for a batch only while other RPCs are in flight.
  *
- * A call belongs to the request that makes it, with its stub and its time-out. The others only wait for a promise, which the
- * platform lets them do across requests (compatibility flag `handle_cross_request_promise_resolution`).
+ * The first request makes the RPC with its own stub. The others await a promise, which works across requests under the
+ * compatibility flag `handle_cross_request_promise_resolution`.
  */
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 
-/** At most so long, and no longer than a part of what calls take. */
+/** Maximum batching delay. The delay is also capped at a fraction of the last RPC's duration. */
 export const GATHER_MS: DurationMs = 4;
 const GATHER_PART = 1 / 4;
 export const MAX_QUESTIONS = 128;
-/** Hubs and groups are few, but a client may make groups up. */
+/** Bounds the batch queues, because clients can send arbitrary group names. */
 const MAX_LANES = 256;
 
-/** Lets a call end although the client of the request that makes it has gone. */
+/** Keeps an RPC running after its client disconnects (`waitUntil`). */
 export type Keep = (call: Promise<unknown>) => void;
 
 interface Lane {
   gathering: Batch | null;
   underWay: number;
   calledAt: Millis;
-  /** What the last call took. */
+  /** Duration of the last RPC. */
   tookMs: DurationMs;
 }
 
-/** The platform may end the request that was to make the call, and tells nobody: then another one does. */
+/** Abandon a batch after this long, because the platform may silently cancel the request that was to send it. */
 const LOST_AFTER_MS: DurationMs = 1_000;
 
 class Batch {
   readonly begunAt: Millis = Date.now();
   readonly questions: Question[] = [];
-  /** In the order of the questions; rejects when the hub breaks. */
+  /** Replies in request order. Rejects if the RPC fails. */
   readonly replies = Promise.withResolvers<readonly Reply[]>();
 
-  /** @returns its reply. */
   async add(question: Question): Promise<Reply> {
     const at = this.questions.push(question) - 1;
     return (await this.replies.promise)[at] as Reply;
   }
 }
 
-/** Of one isolate. */
+/** One instance per isolate. */
 export class Calls {
   readonly #lanes = new Map<string, Lane>();
 
-  /** Stubs that gather. */
+  /** Wraps stubs so that they batch requests. */
   through(stubOf: StubOf, keep: Keep): StubOf {
     return (hub) => {
       const stub = stubOf(hub);
@@ -106,7 +105,7 @@ async function call(lane: Lane, batch: Batch, stub: HubStub, waitMs: DurationMs)
   lane.tookMs = Date.now() - calledAt;
 }
 
-/** What ends at about the same time may share a call; null: it goes alone. */
+/** The batching key: requests with similar latency share an RPC. Null means that the request is not batched. */
 function laneOf(question: Question): string | null {
   switch (question.kind) {
     case "state-put":

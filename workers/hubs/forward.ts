@@ -1,4 +1,4 @@
-/** Hands a request on to the region where its hub lives. */
+/** Forwards a request to the region that hosts its hub. */
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../hub-core/common/types.ts";
@@ -9,33 +9,33 @@ import type { Handover, Handovers } from "./handover.ts";
 import { isStream } from "./patience.ts";
 
 const MAX_FORWARDS = 3;
-/** Cloudflare says so of an origin that refuses connections, or to which no road leads. */
+/** Cloudflare's statuses for an origin that refuses connections or is unreachable. */
 const NOT_REACHED: readonly number[] = [521, 523];
 
 export interface Destination {
   readonly hub: HubId;
   readonly region: RegionId;
-  /** Base URL of the edge in front of it: http or https. */
+  /** HTTP(S) base URL of the hub's edge. */
   readonly url: string;
 }
 
 export interface Sender {
-  /** Names this edge among all others: `edgeName`. */
+  /** Unique name of this edge, from `edgeName`. */
   readonly edge: string;
   readonly handovers: Handovers;
-  /** How long it waits for the whole answer; of a stream, for its beginning. */
+  /** Timeout for the whole response, or for the headers of a stream. */
   readonly withinMs: DurationMs;
   readonly telemetry: Telemetry;
-  /** `traceparent` and request id of this edge, which the next goes on with. */
+  /** The trace context and request id to propagate. */
   readonly caller: Pick<Caller, "trace" | "requestId">;
 }
 
-/** A hub lives behind one edge, so any of an edge's hubs tells it from the others, also from those of its region. */
+/** A region can have several edges, but each hub has exactly one, so a hub id makes the name unique. */
 export function edgeName(region: RegionId, hosted: readonly HubId[]): string {
   return `${region}/${hosted[0] ?? ""}`;
 }
 
-/** `request` is as the client sent it, with its path under the hub's prefix. Refuses to go in circles. */
+/** Sends `request` to the destination's edge under `/hubs/{id}`. Returns 404 if it detects a forwarding loop. */
 export async function forward(
   request: Request,
   to: Destination,
@@ -67,7 +67,7 @@ export async function forward(
   }
 }
 
-/** Whether the hub acted, nobody here knows, unless `reached` is false: there was nobody to send it to. */
+/** The error for a failed forward. The hub may have applied the request, unless `reached` is false. */
 export function regionUnreachable(
   hub: HubId,
   error: unknown,
@@ -84,7 +84,7 @@ export function regionUnreachable(
   });
 }
 
-/** An answer of another edge, as one of our hubs would have given it. */
+/** Converts another edge's HTTP response to a hub `Reply`. */
 export async function replyOf(response: Response): Promise<Reply> {
   const text = await response.text();
   const value: unknown = text === "" ? null : parse(text);

@@ -1,13 +1,13 @@
 /**
- * What an edge says of a request that it hands on: the way it has come, and where the client is. A short-lived token (HS256,
- * RFC 7519, over the federation's key) says it, for one hub: what clients write into headers themselves counts for nothing.
+ * Metadata of a forwarded request: the edges that it has passed and the client's position. It travels in a short-lived
+ * JWT signed with the peer key, so that clients cannot forge it.
  */
 import { errors, type JWTPayload, SignJWT } from "jose";
 import { FederationKeys } from "../../durable-objects/links/index.ts";
 import type { Coordinates, HubId, Millis } from "../../hub-core/common/types.ts";
 
 export const HANDOVER_HEADER = "x-mpreg-handover";
-/** Sets it apart from the tokens of peers, which are signed with the same key. */
+/** The `typ` header distinguishes these tokens from peer tokens, which use the same key. */
 const TYPE = "mpreg-handover+jwt";
 const LIFETIME_SECONDS = 60;
 /** Clocks of different regions may differ by this much. */
@@ -15,22 +15,22 @@ const CLOCK_TOLERANCE_SECONDS = 10;
 const MAX_TOKEN_BYTES = 8_192;
 
 export interface Handover {
-  /** The edges that have handed it on in search of one hub, in order. */
+  /** The edges that have forwarded the request, in order. */
   readonly passed: readonly string[];
-  /** How many hubs have sent a write on to another hub. */
+  /** How many times hubs have redirected the request. */
   readonly redirects: number;
-  /** Where the client is, as the first edge saw it. */
+  /** The client's position, as determined by the first edge. */
   readonly client: Coordinates | null;
 }
 
-/** Of a request that comes from a client. */
+/** The value for a request that was not forwarded. */
 export const FROM_CLIENT: Handover = { passed: [], redirects: 0, client: null };
 
 export class Handovers {
   readonly #federation: string;
   readonly #keys: FederationKeys;
 
-  /** Without a key nothing is said, and nothing believed. */
+  /** Without keys, the header is neither written nor trusted. */
   constructor(federation: string, keys: readonly string[]) {
     this.#federation = federation;
     this.#keys = new FederationKeys(keys);
@@ -52,7 +52,7 @@ export class Handovers {
     headers.set(HANDOVER_HEADER, token);
   }
 
-  /** `to`: the hub that the request is for; null when it names none, as then no edge has handed it on. */
+  /** `to` is the addressed hub. Forwarded requests always address one, so null means a direct request. */
   async read(headers: Headers, to: HubId | null, now: Millis = Date.now()): Promise<Handover> {
     const token = headers.get(HANDOVER_HEADER);
     if (token === null || to === null || token.length > MAX_TOKEN_BYTES) return FROM_CLIENT;

@@ -9,16 +9,16 @@ import type { Question } from "../../hub-core/hub/index.ts";
 
 export interface HubStub {
   ask(question: Question): Promise<Reply>;
-  /** A reply to each, in their order, when all are answered. */
+  /** Sends a batch and returns the replies in request order. */
   askAll(questions: readonly Question[]): Promise<Reply[]>;
-  /** What an isolate of this edge has counted. */
+  /** Delivers the metrics that an edge isolate has accumulated. */
   gather(counts: Counts): Promise<void>;
   introduce(hubs: readonly HubIdentity[]): Promise<Reply>;
-  /** The peer WebSocket. */
+  /** Carries HTTP and WebSocket requests of peers and agents. */
   fetch(request: Request): Promise<Response>;
 }
 
-/** The same as the platform gives it: what it carries is copied. */
+/** The raw Durable Object stub, whose arguments and results are structured-cloned. */
 interface HubObjectStub extends Omit<HubStub, "ask" | "askAll"> {
   ask(question: RpcMessage<Question>): Promise<RpcMessage<Reply>>;
   askAll(questions: readonly RpcMessage<Question>[]): Promise<RpcMessage<Reply>[]>;

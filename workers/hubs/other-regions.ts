@@ -44,7 +44,7 @@ export interface ElsewhereOptions extends AskOptions {
   readonly mayRepeat: boolean;
 }
 
-/** Each isolate has its own. */
+/** One instance per isolate. */
 export class OtherRegions {
   /** Hubs that could not answer a moment ago. */
   readonly #resting = new Map<HubId, { readonly until: Millis; readonly failure: Failure }>();

@@ -14,7 +14,7 @@ export interface Way {
   readonly rttMs: DurationMs;
 }
 
-/** Of one isolate. */
+/** One instance per isolate. */
 export class Ways {
   #of = new Map<ClusterId, { leastMs: DurationMs; answers: number }>();
   #toldAt: Millis | null = null;

@@ -20,7 +20,7 @@ export const observed: MiddlewareHandler<EdgeEnv> = async (c, next) => {
     startedAt,
     decisionId,
   });
-  // A WebSocket upgrade's headers are the hub's, and immutable.
+  // The headers of a WebSocket upgrade come from the hub and are immutable.
   if (!c.res.webSocket && caller.trace) c.res.headers.set(TRACEPARENT, caller.trace);
 };
 
