@@ -1,6 +1,9 @@
-/** Lifeguard's local health multiplier (Dadgar 2018 §IV-A): a hub that hears too little suspects itself first. */
+/**
+ * Lifeguard's local health multiplier (Dadgar 2018 §IV-A). A hub that misses many responses assumes that it is slow
+ * itself, and waits longer before it suspects others.
+ */
 
-/** Memberlist's maximum; 0 is well. */
+/** The worst score, as in memberlist. A score of 0 means healthy. */
 export const AWARENESS_MAX = 8;
 
 export class Awareness {
@@ -10,12 +13,12 @@ export class Awareness {
     return this.#score;
   }
 
-  /** Positive for signs that this hub is the slow one, negative for answered probes. */
+  /** Adjusts the score. `delta` is positive for signs that this hub is slow, and negative for an answered probe. */
   apply(delta: number): void {
     this.#score = Math.min(AWARENESS_MAX, Math.max(0, this.#score + delta));
   }
 
-  /** Probe time-outs and intervals stretch by this. */
+  /** The factor applied to probe timeouts and intervals. */
   get multiplier(): number {
     return this.#score + 1;
   }

@@ -1,10 +1,10 @@
-/** Hubs to dial although no link with them is due: those that were never reached, and the failed, in turn. Bounded. */
+/** A bounded list of hubs to redial round-robin, because they have failed or were never reached. */
 import type { HubId, HubIdentity, Millis } from "../common/types.ts";
 
 export const MAX_CONTACTS = 256;
 
 interface Contact {
-  /** Configured, or a parent or child: dialled for as long as this hub runs. */
+  /** A pinned contact never expires. Seeds, the parent and children are pinned. */
   readonly pinned: boolean;
   readonly since: Millis;
 }
@@ -17,7 +17,7 @@ export class Contacts {
     return this.#contacts.size;
   }
 
-  /** When full, an unpinned contact makes room for a pinned one; else the newcomer is dropped and this answers false. */
+  /** Adds a contact. Returns false if the list is full, unless the contact is pinned and can evict an unpinned one. */
   add(hub: HubIdentity, pinned: boolean, now: Millis): boolean {
     const known = this.#contacts.get(hub.hubId);
     if (!known && this.#contacts.size >= MAX_CONTACTS && !(pinned && this.#dropOneUnpinned())) return false;
@@ -33,14 +33,14 @@ export class Contacts {
     return this.#contacts.keys();
   }
 
-  /** Drops the unpinned that were added before `before`. */
+  /** Removes unpinned contacts that were added before `before`. */
   expire(before: Millis): void {
     for (const [id, contact] of this.#contacts) {
       if (!contact.pinned && contact.since < before) this.#contacts.delete(id);
     }
   }
 
-  /** The next of `candidates` in turn, in id order after the last one dialled. */
+  /** Picks the next candidate, round-robin in id order. */
   next(candidates: readonly HubId[]): HubId | undefined {
     const sorted = [...candidates].sort();
     const last = this.#lastDialled;

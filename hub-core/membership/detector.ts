@@ -1,7 +1,7 @@
 /**
- * The failure detector (SWIM §4.3). Each hub watches its successor in the first ring, which it probes when it has heard
- * nothing for an interval; and every other interval it probes the neighbour unheard for longest. Who does not answer is
- * asked again, then asked through others, then accused. Any frame is as good as an answer.
+ * The failure detector (SWIM §4.3). A hub probes its successor on the first ring after one interval of silence. Every
+ * second interval, it also probes the neighbour that has been silent longest. An unresponsive member is probed again,
+ * then indirectly, and then suspected. Any frame from the member counts as an ack.
  */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
@@ -11,32 +11,38 @@ import { type Accuse, piggyback, type Shared } from "./shared.ts";
 
 export const MAX_CHECKS = 64;
 const MAX_PINGS = 256;
-/** A check's attempts have to fit in here, whatever the round trip. */
+/** Time budget for all attempts of one probe. Slower links get fewer attempts. */
 const CHECK_BUDGET_MS: DurationMs = 1_200;
 const MOST_ATTEMPTS = 4;
 const ROTATION_INTERVALS = 2;
 const CONFIRMING_ATTEMPTS = 2;
-/** A link that the other end always asks first is still probed this often from here, for its round trip. */
+/**
+ * A link is probed at least this often to refresh its round-trip time, even if the peer's traffic already proves
+ * liveness.
+ */
 const RTT_STALE_MS: DurationMs = 20_000;
 const RTT_STALE_INTERVALS = 10;
-/** A dial and its hello, or the way through a helper. */
+/** Probe timeout for a member without a link. It covers a dial and handshake, or an indirect probe. */
 const UNLINKED_TIMEOUT_MS: DurationMs = 500;
-/** A wanted neighbour without a link is the links' business for this long. */
+/** Time that the link layer gets to connect a neighbour before the detector probes it. */
 const UNLINKED_GRACE_MS: DurationMs = 2_000;
-/** So long after a refusal the peer is left to those that it has links with; the links ask it again meanwhile. */
+/** A peer that refused a link is not probed for this long. Its linked members monitor it instead. */
 const REFUSAL_HOLDS_MS: DurationMs = 600_000;
-/** A longer way than this is not the network's. */
+/** Round trips above this are discarded, because they indicate a stalled process rather than network latency. */
 const RTT_IGNORED_MS: DurationMs = 2_000;
 
 interface Check {
-  /** A routine probe or a lost link, against a juror's own look: the former goes through helpers too. */
+  /**
+   * True for a routine probe or a lost link, which escalate to indirect probes. False when confirming an existing
+   * suspicion.
+   */
   readonly thorough: boolean;
-  /** When the first answer was due: since when the target is known to be silent. */
+  /** When the first ack was due. The target's silence is measured from this time. */
   since: Millis;
   attempts: number;
   readonly limit: number;
   nextAt: Millis;
-  /** Helpers that came back to us, with good news or bad. */
+  /** Number of responses (ack or nack) to indirect probes. */
   reported: number;
 }
 
@@ -44,9 +50,9 @@ export class Detector {
   readonly #shared: Shared;
   readonly #accuse: Accuse;
   readonly #checks = new Map<HubId, Check>();
-  /** Questions out, by sequence number; the oldest is given up when there are too many. */
+  /** Unanswered pings by sequence number. The oldest is evicted at `MAX_PINGS`. */
   readonly #pings = new Map<number, { readonly target: HubId; readonly sentAt: Millis; readonly indirect: boolean }>();
-  /** Neighbours that have no link to spare for this hub, and when they said so. */
+  /** Neighbours that refused a link because they are at their limit, with the time of the refusal. */
   readonly #refused = new Map<HubId, Millis>();
   #seq = 0;
   #nextProbeAt: Millis = Number.POSITIVE_INFINITY;
@@ -79,14 +85,14 @@ export class Detector {
     this.schedule(now);
   }
 
-  /** Probing goes on while there is anyone to probe. */
+  /** Keeps the probe timer running while the group has another live member. */
   schedule(now: Millis): void {
     const idle = this.#shared.roster.live <= 1;
     if (idle) this.#nextProbeAt = Number.POSITIVE_INFINITY;
     else if (this.#nextProbeAt === Number.POSITIVE_INFINITY) this.#nextProbeAt = this.#nextTurn(now);
   }
 
-  /** A frame from the peer, or word of it. */
+  /** Records a sign of life from the peer: any frame, or a successful indirect probe. */
   heard(peer: HubId, now: Millis): void {
     this.#heardAnyoneAt = now;
     this.#shared.roster.heard(peer, now);
@@ -108,7 +114,7 @@ export class Detector {
     if (coordinate) vivaldi.observe(coordinate, median);
   }
 
-  /** A helper's report on a target. */
+  /** Handles the result of an indirect probe. */
   relayed(seq: number, heard: boolean, now: Millis): void {
     const ping = this.#pings.get(seq);
     if (!ping?.indirect) return;
@@ -117,7 +123,7 @@ export class Detector {
     if (heard) this.heard(ping.target, now);
   }
 
-  /** Looks at `target` now: by its link when there is one, else through others, dialling at the same time. */
+  /** Starts probing `target`. If there is no link, it dials the target and probes indirectly at the same time. */
   check(target: HubId, thorough: boolean, ctx: Context): void {
     if (!this.#canCheck(target)) return;
     const affordable = Math.floor(CHECK_BUDGET_MS / this.#timeout(target));
@@ -128,7 +134,7 @@ export class Detector {
     this.#advance(target, check, ctx);
   }
 
-  /** A redial failed as it does when nobody is there. */
+  /** Suspects `target` after a redial was refused or could not reach it. */
   unreachable(target: HubId, ctx: Context): void {
     const since = this.#checks.get(target)?.since ?? ctx.now;
     this.#accuse(target, "closed", since, ctx);
@@ -143,7 +149,7 @@ export class Detector {
     this.#refused.set(peer, now);
   }
 
-  /** After a pause: what was asked before it proves nothing. */
+  /** Discards pending probes after this hub was paused, because their timeouts say nothing about the targets. */
   reset(now: Millis): void {
     this.#checks.clear();
     this.#pings.clear();
@@ -155,7 +161,10 @@ export class Detector {
     if (target !== undefined) this.check(target, true, ctx);
   }
 
-  /** Nobody, when all were heard within the interval: liveness rides on traffic. */
+  /**
+   * Returns the neighbour that has been silent longest, or undefined if all of them sent something within the probe
+   * interval.
+   */
   #longestUnheard(now: Millis): HubId | undefined {
     const { links, roster, selfId, options } = this.#shared;
     let chosen: HubId | undefined;
@@ -211,10 +220,11 @@ export class Detector {
   #conclude(target: HubId, check: Check, ctx: Context): void {
     const { awareness, options } = this.#shared;
     options.metrics.count("membership_probes_total", 1, { result: "unanswered" });
-    // Lifeguard's missing nacks: when neither a helper nor anyone else was heard, the deaf one is probably here.
+    // Lifeguard's missed nacks: if no other member responded either, the fault is probably local.
     if (check.reported === 0 && this.#heardAnyoneAt < check.since) awareness.apply(1);
     const { since } = check;
-    // A suspect goes on being asked, at a probe's pace: it may yet answer, and must hear what is said of it.
+    // Keep probing the suspect once per interval. It may still respond, and it must learn of the suspicion to refute
+    // it.
     check.attempts = 0;
     check.nextAt = this.#afterInterval(ctx.now, 1);
     this.#accuse(target, "silence", since, ctx);
@@ -225,7 +235,7 @@ export class Detector {
     ctx.send(target, { kind: "ping", seq, ...piggyback(this.#shared, target, ctx.now) });
   }
 
-  /** Helpers near the target in the overlay are likely to have a link with it. */
+  /** Sends indirect probes. The target's overlay neighbours are preferred, because they probably have a link to it. */
   #askHelpers(target: HubId, ctx: Context): void {
     const { links, roster, options } = this.#shared;
     const near = new Set(roster.overlay.neighboursOf(target));
@@ -272,7 +282,10 @@ export class Detector {
     return !this.#checks.has(target) && this.#checks.size < MAX_CHECKS;
   }
 
-  /** When the watched successor has been silent for an interval; without a link to it, the rotation sees to it. */
+  /**
+   * Returns when the ring successor will have been silent for one interval. Without a link, the regular probe rotation
+   * covers it instead.
+   */
   #watchAt(): Millis {
     const { roster, links, selfId, awareness, options } = this.#shared;
     if (this.#watched.version !== roster.version) {

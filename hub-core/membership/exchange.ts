@@ -1,6 +1,6 @@
 /**
- * Push/pull of whole views (SWIM's anti-entropy, as memberlist does it), but only between hubs whose views differ: eight
- * bytes of digest first.
+ * Push/pull of complete membership lists, as in memberlist. Hubs first compare an 8-byte digest, and exchange the lists
+ * only if it differs.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
@@ -8,9 +8,9 @@ import { MAX_NEWS, type MemberUpdate } from "../wire/membership-messages.ts";
 import { announcementOf, type Shared } from "./shared.ts";
 
 const ROUND_MS: DurationMs = 30_000;
-/** A hub that is still joining asks again: its first exchange may have been cut short. */
+/** Push/pull interval while joining. It is short, because the first exchange may have been interrupted. */
 const JOINING_ROUND_MS: DurationMs = 1_000;
-/** The same view is not sent twice to the same peer within this. */
+/** Minimum interval before an unchanged membership list is sent to the same peer again. */
 const SAME_VIEW_MS: DurationMs = 1_000;
 const NEXT_VIEW_MS: DurationMs = 100;
 
@@ -30,7 +30,7 @@ export class Exchange {
     out.send(peer, { kind: "view-digest", digest: this.#shared.roster.digest, answer: false });
   }
 
-  /** True when the peer's view is the same as this one. */
+  /** Returns true if the peer's digest matches ours. Otherwise sends it our membership list. */
   digestReceived(from: HubId, [high, low]: readonly [number, number], isAnswer: boolean, ctx: Context): boolean {
     const { roster } = this.#shared;
     if (roster.digest[0] === high && roster.digest[1] === low) return true;
@@ -60,7 +60,7 @@ export class Exchange {
     }
   }
 
-  /** Slower than the probes in every profile. */
+  /** The push/pull interval, which is at least ten probe intervals. */
   #roundMs(): DurationMs {
     return Math.max(ROUND_MS, 10 * this.#shared.options.config.probeIntervalMs);
   }

@@ -44,7 +44,7 @@ export interface WorldOptions {
   readonly seed: number;
   readonly config?: MembershipConfig;
   readonly maxNeighbours?: number;
-  /** One way. */
+  /** One-way latency between two hubs. */
   readonly latencyMs?: (from: number, to: number) => DurationMs;
   readonly loss?: number;
   readonly dialTimeoutMs?: DurationMs;
@@ -65,7 +65,7 @@ interface Node {
   metrics: Metrics;
   incarnation: number;
   instance: number;
-  /** Peer to when it became unwanted, if it is. */
+  /** For each linked peer, when the overlay stopped wanting the link, or null while it is wanted. */
   readonly links: Map<HubId, Millis | null>;
   running: boolean;
   frozenUntil: Millis;
@@ -106,7 +106,7 @@ export class World {
     return node;
   }
 
-  /** Starts all; each knows hub 0 and its predecessor. */
+  /** Starts all hubs. Each has hub 0 and its predecessor as seeds. */
   startAll(): void {
     for (const node of this.nodes) this.start(node.index);
   }
@@ -121,7 +121,9 @@ export class World {
     this.#step(node, (out) => node.membership.start(this.#seedsOf(index), contextAt(this.now, out)));
   }
 
-  /** With `close`, peers see their sockets close and dials are refused; else it is just silent. */
+  /**
+   * With `close`, peers see their sockets close and their dials refused. With `silent`, the hub just stops responding.
+   */
   crash(index: number, how: "close" | "silent"): void {
     const node = this.node(index);
     node.running = false;
@@ -267,7 +269,7 @@ export class World {
     this.#arm(node);
   }
 
-  /** Lower ids dial what the overlay wants; unwanted links linger, and are closed with a goodbye. */
+  /** The hub with the lower id dials each overlay link. Unwanted links are closed gracefully after `LINGER_MS`. */
   #weave(node: Node): void {
     const wanted = new Set(node.membership.neighbours());
     for (const peer of wanted) {

@@ -1,4 +1,7 @@
-/** A hub that lost all its links at once is the one that is cut off: it doubts itself before it doubts the others. */
+/**
+ * Detects that this hub lost all its links at once. It then assumes that it is isolated, not that the other hubs have
+ * failed.
+ */
 import type { DurationMs, Millis } from "../common/types.ts";
 
 const AT_ONCE_MS: DurationMs = 1_000;
@@ -11,7 +14,7 @@ export class Isolation {
     return this.#doubting;
   }
 
-  /** A link closed without a goodbye; `linksLeft` remain, in a group of `groupSize`. True when doubt begins. */
+  /** Records an unexpected link closure. Returns true if this hub has just become isolated. */
   closed(linksLeft: number, groupSize: number, now: Millis): boolean {
     this.#closures = [...this.#closures.filter((at) => now - at <= AT_ONCE_MS), now].slice(-2);
     const begins = !this.#doubting && linksLeft === 0 && groupSize > 2 && this.#closures.length >= 2;
@@ -19,7 +22,7 @@ export class Isolation {
     return begins;
   }
 
-  /** True when this ends the doubt. */
+  /** Records a new link. Returns true if this hub was isolated until now. */
   linked(): boolean {
     const ends = this.#doubting;
     this.#doubting = false;

@@ -1,12 +1,12 @@
 /**
- * Who judges a suspect: those who would be its neighbours in the overlay if only unsuspected members were left. Every
- * member can work it out, and in a partition the jury is always found on one's own side.
+ * Chooses the jury of a suspect, the members that confirm the suspicion: its nearest unsuspected neighbours on each
+ * ring. Every member can compute the jury locally, and during a partition it ends up on that member's own side.
  */
 import type { HubId } from "../common/types.ts";
 import { isLive } from "./member.ts";
 import type { Roster } from "./roster.ts";
 
-/** Independent accusers that settle a suspicion when the jury is large enough. */
+/** Number of independent accusers that fully confirm a suspicion, if the group has that many. */
 export const MOST_NEEDED = 3;
 
 export function juryOf(suspect: HubId, roster: Roster): readonly HubId[] {

@@ -1,17 +1,20 @@
-/** What probes say of one link: smoothed round trip and its spread (RFC 6298), and the share of probes that got lost. */
+/** Probe statistics of one link: smoothed round-trip time and its variation (RFC 6298), and the loss rate. */
 import type { DurationMs, Millis } from "../common/types.ts";
 
-/** Weight of a new sample: 1/8 for the mean, 1/4 for the spread (RFC 6298 §2); losses are slower to forget. */
+/** Weight of a new sample in the mean and the variation (RFC 6298 §2). The loss rate adapts more slowly. */
 const MEAN_GAIN = 1 / 8;
 const SPREAD_GAIN = 1 / 4;
 const LOSS_GAIN = 1 / 32;
 const MEDIAN_OF = 3;
-/** Busy machines only add to an answer: the least of so many is the way itself (LEDBAT, RFC 6817 §3.1.1). */
+/**
+ * Window of the minimum filter. Load only adds delay, so the minimum estimates the network's base delay (LEDBAT, RFC
+ * 6817 §3.1.1).
+ */
 const LEAST_OF = 16;
 const FASTEST_TIMEOUT_MS = 100;
-/** The first probe of a link knows nothing yet. */
+/** Probe timeout before the first round-trip sample. */
 const UNKNOWN_TIMEOUT_MS = 500;
-/** What a scheduler may add on either side. */
+/** Allowance for scheduling delays at both ends. */
 const SLACK_MS = 50;
 
 export class LinkQuality {
@@ -25,12 +28,12 @@ export class LinkQuality {
     return this.#meanMs;
   }
 
-  /** What routes go by; time-outs go by `rttMs`. */
+  /** The minimum recent round-trip time, used for routing. Timeouts use the smoothed `rttMs`. */
   get leastMs(): DurationMs | null {
     return this.#recent.length === 0 ? null : Math.min(...this.#recent);
   }
 
-  /** 0…1. */
+  /** Smoothed fraction of lost probes, from 0 to 1. */
   get loss(): number {
     return this.#loss;
   }
@@ -39,7 +42,7 @@ export class LinkQuality {
     return this.#sampledAt;
   }
 
-  /** A probe came back. Answers the median of the last three samples: one late frame is not a longer way. */
+  /** Records a round-trip sample. Returns the median of the last three, which filters out a single delayed frame. */
   answered(rttMs: DurationMs, now: Millis): DurationMs {
     this.#sampledAt = now;
     this.#loss -= this.#loss * LOSS_GAIN;
@@ -60,7 +63,7 @@ export class LinkQuality {
     this.#loss += (1 - this.#loss) * LOSS_GAIN;
   }
 
-  /** How long to wait for an answer: RFC 6298's time-out with a shorter floor, at most `ceilingMs`. */
+  /** The probe timeout: RFC 6298's retransmission timeout with a lower minimum, capped at `ceilingMs`. */
   timeoutMs(ceilingMs: DurationMs): DurationMs {
     if (this.#meanMs === null) return Math.min(UNKNOWN_TIMEOUT_MS, ceilingMs);
     return Math.min(Math.max(this.#meanMs + 4 * this.#spreadMs + SLACK_MS, FASTEST_TIMEOUT_MS), ceilingMs);

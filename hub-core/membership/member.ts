@@ -1,4 +1,4 @@
-/** One hub as this one sees it. */
+/** The local record of one member, and the precedence of membership updates. */
 import type { HubIdentity, Millis } from "../common/types.ts";
 import { isGone, type Leadership, type MemberState } from "../wire/catalog.ts";
 import type { Coordinate } from "../wire/membership-messages.ts";
@@ -6,24 +6,24 @@ import type { Suspicion } from "./suspicion.ts";
 
 export interface Member {
   readonly identity: HubIdentity;
-  /** Only the hub itself raises it. */
+  /** SWIM incarnation number. Only the member itself increments it. */
   readonly incarnation: number;
-  /** Drawn at every start of that hub. */
+  /** Random id that the hub generates each time it starts. */
   readonly instance: number;
   readonly state: MemberState;
-  /** Of the state. */
+  /** When the member entered its current state. */
   readonly since: Millis;
-  /** Any frame from it, or word of a helper that heard it. */
+  /** Time of the last frame from the member, or of the last successful indirect probe. */
   readonly lastHeardAt: Millis;
-  /** Null until it was told. */
+  /** The member's Vivaldi coordinate, or null until one is received. */
   readonly coordinate: Coordinate | null;
-  /** Of a hub that is here in its parent's place; null for those who belong here. */
+  /** Set if the member is an acting coordinator that replaces its parent in this group. Null for regular members. */
   readonly standsIn: Leadership | null;
   /** Set exactly while the state is `suspect`. */
   readonly suspicion: Suspicion | null;
 }
 
-/** How sure a state is against another of the same incarnation. `left` is last: a hub is believed when it says goodbye. */
+/** Precedence of states with the same incarnation. `left` is highest, because the member announces it itself. */
 const RANK: Record<MemberState, number> = { joining: 0, alive: 1, suspect: 2, failed: 3, left: 4 };
 
 export interface Claim {
@@ -31,13 +31,16 @@ export interface Claim {
   readonly state: MemberState;
 }
 
-/** The total order that makes merging independent of the order of arrival (SWIM §4.2). */
+/**
+ * True if `claim` overrides `known`. The order is total, so merging does not depend on the order of arrival (SWIM
+ * §4.2).
+ */
 export function supersedes(claim: Claim, known: Claim): boolean {
   if (claim.incarnation !== known.incarnation) return claim.incarnation > known.incarnation;
   return RANK[claim.state] > RANK[known.state];
 }
 
-/** Still counted on: part of the overlay, of quorums and of capacity. */
+/** True unless the member has failed or left. Live members count for the overlay, quorums and capacity. */
 export function isLive(state: MemberState): boolean {
   return !isGone(state);
 }

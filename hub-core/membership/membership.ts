@@ -1,4 +1,7 @@
-/** Who is in the group, and whether they live: SWIM with Lifeguard over a bounded overlay. See README.md for the map. */
+/**
+ * Group membership and failure detection: SWIM with Lifeguard, over an overlay of bounded degree. README.md lists the
+ * parts.
+ */
 import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
@@ -27,7 +30,7 @@ import { isPlausible, Vivaldi } from "./vivaldi.ts";
 
 export type MembershipMessage = Extract<Message, { kind: keyof typeof membershipMessages }>;
 
-/** A doubtful member that is heard is told of the doubt at most this often. */
+/** Minimum interval between notifications to a member that it is suspected or considered failed. */
 const TOLD_EVERY_MS = 150;
 const DOUBT_SCORE = 2;
 const RECLAIM_EVERY_MS = 60_000;
@@ -77,21 +80,24 @@ export class Membership {
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** `known`: hubs that may be in the group. Seeds, parent and children among them are looked for as long as this hub runs. */
+  /**
+   * Joins the group through the `known` hubs. Seeds, the parent and children are redialled for as long as this hub
+   * runs.
+   */
   start(known: readonly HubIdentity[], ctx: Context): void {
     const { selfId, contacts, options } = this.#shared;
     for (const hub of known.filter(({ hubId }) => hubId !== selfId)) {
       const kin = hub.hubId === options.self.parent || hub.parent === selfId;
       contacts.add(hub, kin || options.seeds.has(hub.hubId), ctx.now);
     }
-    // The parent is the one that others join: it waits for nobody.
+    // The parent is alive immediately, because the other hubs join through it.
     const isParent = known.some((hub) => hub.parent === selfId);
     this.#own.become(contacts.size > 0 && !isParent ? "joining" : "alive", ctx);
     this.#reconnector.start(ctx);
     this.#settle(ctx);
   }
 
-  /** Someone outside the protocols knows this hub: it is looked for as long as this hub runs. */
+  /** Adds a hub that was discovered outside the protocol. It is redialled for as long as this hub runs. */
   introduce(hub: HubIdentity, ctx: Context): void {
     const { selfId, contacts, roster, links } = this.#shared;
     if (hub.hubId === selfId || this.#own.state === "left") return;
@@ -100,7 +106,7 @@ export class Membership {
     this.#settle(ctx);
   }
 
-  /** Hellos were exchanged. */
+  /** Called when the handshake with a peer has completed. */
   linkOpened(met: Greeted, ctx: Context): void {
     const { hub: peer, incarnation, instance } = met;
     this.#observe(ctx.now);
@@ -122,7 +128,7 @@ export class Membership {
     this.#settle(ctx);
   }
 
-  /** `expected`: the other end said goodbye. Anything else is a hint, and is looked into at once. */
+  /** Called when the peer refuses a link because it has reached its link limit. */
   linkRefused(peer: HubId, now: Millis): void {
     this.#detector.refused(peer, now);
   }
@@ -132,7 +138,7 @@ export class Membership {
     const { links, roster, isolation, awareness, options } = this.#shared;
     if (ctx.connected(peer) || !links.delete(peer) || this.#own.state === "left") return;
     const member = roster.get(peer);
-    // Questions that were on their way went down with the link: their silence proves nothing.
+    // Probes in flight were lost with the link, so their timeouts must not count against the peer.
     this.#detector.drop(peer);
     if (!expected && member && isLive(member.state)) {
       if (isolation.closed(links.size, roster.live, ctx.now)) {
@@ -157,7 +163,7 @@ export class Membership {
         this.#relay.unreachable(peer, ctx);
         break;
       case "unauthorized":
-        // It is there, and does not want us: no evidence of anything.
+        // The peer is running but rejects our credentials, which is no evidence of a failure.
         break;
       default:
         return unreachable(reason);
@@ -165,7 +171,7 @@ export class Membership {
     this.#settle(ctx);
   }
 
-  /** Any valid frame from the peer that is not for this machine. */
+  /** Records a valid frame for another protocol as a sign of life from the peer. */
   heard(peer: HubId, ctx: Context): void {
     const { now } = ctx;
     this.#observe(now);
@@ -199,7 +205,7 @@ export class Membership {
     this.#settle(ctx);
   }
 
-  /** Infinity once this hub has left. */
+  /** Returns when `tick` is next due, or Infinity once this hub has left. */
   nextDeadline(): Millis {
     if (this.#own.state === "left") return Number.POSITIVE_INFINITY;
     return Math.min(
@@ -214,7 +220,7 @@ export class Membership {
     );
   }
 
-  /** Graceful: everyone linked is told, and nothing more is said or concluded by this run. */
+  /** Leaves the group gracefully: notifies all linked members, and then stops taking part in the protocol. */
   leave(ctx: Context): void {
     if (this.#own.state === "left") return;
     const { news, links } = this.#shared;
@@ -223,30 +229,32 @@ export class Membership {
     news.clear();
   }
 
-  /** This hub is here in its parent's place, and has been elected anew. */
+  /** Announces a new term after this hub was re-elected as acting coordinator. */
   standFor(leadership: Leadership, ctx: Context): void {
     if (this.#own.state === "left") return;
     this.#own.standFor(leadership, ctx);
     this.#settle(ctx);
   }
 
-  /** From now on this hub admits the children of `parent`: its own, or those of whom it stands in for. */
+  /**
+   * Makes this hub enforce the capacity for the children of `parent`, which is this hub or the parent that it acts for.
+   */
   admitFor(parent: HubId): void {
     this.#shared.leads.parent = parent;
   }
 
-  /** It is no member any more, whatever it says. */
+  /** Marks a member as `left` without its consent, and announces that to the group. */
   expel(id: HubId, ctx: Context): void {
     const { incarnation } = this.#shared.roster.get(id) ?? { incarnation: 0 };
     this.#merge.apply({ kind: "left", hubId: id, incarnation }, null, ctx);
   }
 
-  /** A member that was here in another's place, has failed, and has no such place any more: nobody need look for it here. */
+  /** Marks a failed former acting coordinator as `left`, so that this hub stops redialling it. */
   excuse(id: HubId, ctx: Context): void {
     if (this.#shared.roster.get(id)?.state === "failed") this.#merge.excuse(id, ctx);
   }
 
-  /** The share of links that the overlay may ask for; changes as the hub's other group grows. */
+  /** Sets this group's share of the hub's link budget. The share changes as the hub's other group grows. */
   setMaxNeighbours(maxNeighbours: number): void {
     this.#neighbours.setMax(maxNeighbours);
   }
@@ -257,7 +265,7 @@ export class Membership {
     return this.#shared.roster.get(id);
   }
 
-  /** This hub included. */
+  /** Returns all members, including this hub. */
   members(): readonly Member[] {
     return [...this.#shared.roster.all()];
   }
@@ -274,12 +282,14 @@ export class Membership {
     return this.#shared.roster.live;
   }
 
-  /** With whom the overlay wants a standing link. */
+  /** Returns the members to which this hub should keep a link open. */
   neighbours(): readonly HubId[] {
     return this.#own.state === "left" || this.#own.refusal !== null ? [] : this.#neighbours.all();
   }
 
-  /** When any other member was last heard; null when there is none that has not left. */
+  /**
+   * Returns the time of the last sign of life from any other member. Null if there is no other member or all have left.
+   */
   lastHeardAt(): Millis | null {
     const { roster, selfId } = this.#shared;
     let latest: Millis | null = null;
@@ -337,7 +347,7 @@ export class Membership {
     for (const update of updates) this.#merge.apply(update, from, ctx);
   }
 
-  /** The first state exchange is done. */
+  /** Moves from `joining` to `alive` after the first push/pull. */
   #joined(ctx: Context): void {
     if (this.#own.state === "joining" && this.#own.refusal === null) this.#own.become("alive", ctx);
   }
@@ -351,7 +361,7 @@ export class Membership {
     this.#relay.heard(peer, ctx);
   }
 
-  /** What is held against a member that is heard: it can refute only what it knows. */
+  /** Notifies the peer that it is suspected or considered failed, so that it can refute that. Rate-limited. */
   #tellDoubt(peer: HubId, ctx: Context): void {
     const link = this.#shared.links.get(peer);
     if (link && ctx.now - link.toldAt >= TOLD_EVERY_MS) tellDoubt(this.#shared, peer, ctx);
@@ -366,7 +376,10 @@ export class Membership {
     return true;
   }
 
-  /** A gap in this hub's own time accuses nobody: what was pending is dropped, and everyone is asked afresh. */
+  /**
+   * Detects that this hub was paused. Pending probes are then dropped and suspicions postponed, so that no peer is
+   * blamed for the gap.
+   */
   #observe(now: Millis): void {
     this.#now = Math.max(this.#now, now);
     const gapMs = this.ownTime.gapMs(now);
@@ -386,7 +399,7 @@ export class Membership {
     this.#merge.reclaim(ctx.now - this.#shared.options.config.reclaimAfterMs, ctx);
   }
 
-  /** After every event: new news leaves, and what should be running is running. */
+  /** Runs after every event. Sends queued updates and arms the timers. */
   #settle(ctx: Context): void {
     const { now } = ctx;
     const { news, links, roster, options } = this.#shared;

@@ -1,4 +1,7 @@
-/** Every change of a member goes through here: merged by incarnation and rank, noticed, remembered, passed on. */
+/**
+ * Applies membership updates. Each is merged by incarnation and state precedence, then reported to the hub, persisted
+ * and rebroadcast.
+ */
 import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
@@ -13,10 +16,10 @@ import { isPlausible } from "./vivaldi.ts";
 type UpdateOf<K extends MemberUpdate["kind"]> = Extract<MemberUpdate, { kind: K }>;
 
 export interface MergeHooks {
-  /** News about this very hub. */
+  /** Called for an update about this hub itself. */
   readonly aboutSelf: (update: MemberUpdate, via: HubId | null, ctx: Context) => void;
   readonly suspected: (now: Millis) => void;
-  /** No longer live, or no longer suspected. */
+  /** Called when a member fails, leaves or is cleared of suspicion. */
   readonly settled: (hub: HubId) => void;
 }
 
@@ -29,7 +32,7 @@ export class Merge {
     this.#hooks = hooks;
   }
 
-  /** `via` is the peer that told us, null for what this hub found out itself. */
+  /** Applies an update. `via` is the peer that sent it, or null for a local observation. */
   apply(update: MemberUpdate, via: HubId | null, ctx: Context): void {
     if (subjectOf(update) === this.#shared.selfId) return this.#hooks.aboutSelf(update, via, ctx);
     switch (update.kind) {
@@ -47,7 +50,10 @@ export class Merge {
     }
   }
 
-  /** A view of long ago, or of the other side of a partition: its dead are asked to speak up before they are believed dead. */
+  /**
+   * Applies an entry from a push/pull. The list may be stale or from across a partition, so `failed` is downgraded to
+   * `suspect` for members that we consider live.
+   */
   applyFromView(update: MemberUpdate, via: HubId, ctx: Context): void {
     const known = this.#shared.roster.get(subjectOf(update));
     if (update.kind === "failed" && known && isLive(known.state)) {
@@ -66,7 +72,7 @@ export class Merge {
     this.apply({ kind: "suspect", hubId: suspect, incarnation, from: selfId, evidence: credible, silentMs }, null, ctx);
   }
 
-  /** The suspicion's time is up. */
+  /** Marks a suspect as failed after its suspicion has timed out. */
   fail(suspect: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(suspect);
     if (member?.state !== "suspect") return;
@@ -74,21 +80,21 @@ export class Merge {
     this.#announce({ kind: "failed", hubId: suspect, incarnation: member.incarnation }, ctx.now, null, ctx.now);
   }
 
-  /** A suspicion that this hub alone held is taken back, and nobody need be told. */
+  /** Withdraws a suspicion that only this hub held. No broadcast is needed. */
   withdraw(suspect: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(suspect);
     if (member?.state === "suspect") this.#change(member, { ...standingOf(member), state: "alive" }, ctx);
   }
 
-  /** Nobody else need hear of it: each finds out for itself. */
+  /** Marks a member as `left` without a broadcast, because every hub reaches this conclusion itself. */
   excuse(id: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(id);
     if (member) this.#change(member, { ...standingOf(member), state: "left" }, ctx);
   }
 
   /**
-   * Tombstones past their time. Hubs that must be found again keep theirs, also when they left: forgotten, they would be
-   * taken for never reached, and dialled for ever.
+   * Removes expired tombstones. Pinned contacts keep theirs, because a hub that left would otherwise look unreached and
+   * be redialled forever.
    */
   reclaim(before: Millis, ctx: Context): void {
     const { roster, contacts, options } = this.#shared;
@@ -114,7 +120,10 @@ export class Merge {
     this.#announce(update, ctx.now, via, ctx.now);
   }
 
-  /** What a linked hub is in this run, it has said and proven itself: who tells otherwise is not believed. */
+  /**
+   * True if gossip about a linked hub contradicts the identity from that hub's authenticated hello. Such gossip is
+   * ignored.
+   */
   #contradicts({ hub, instance }: UpdateOf<"alive">, via: HubId, out: Outbox): boolean {
     const { links, options } = this.#shared;
     const linked = links.get(hub.hubId);
@@ -128,14 +137,17 @@ export class Merge {
     return true;
   }
 
-  /** It came first by way of a hub of the older protocol, which does not pass on in whose place a member is here. */
+  /**
+   * Fills in `standsIn` for a known member. The first update may have come through a hub whose older protocol version
+   * drops that field.
+   */
   #learnRole(known: Member, update: UpdateOf<"alive">, via: HubId | null, ctx: Context): void {
     const { incarnation, standsIn } = update;
     if (!standsIn || incarnation !== known.incarnation || termOf(standsIn) <= termOf(known.standsIn)) return;
     if (this.#change(known, { ...standingOf(known), standsIn }, ctx)) this.#announce(update, ctx.now, via, ctx.now);
   }
 
-  /** Noted as gone, so that its own news cannot bring it back before it asks again as a higher incarnation. */
+  /** Refuses a join and records the hub as `left`, so that it can only return with a higher incarnation. */
   #refuse(known: Member | undefined, { hub, incarnation, instance }: UpdateOf<"alive">, ctx: Context): void {
     const { group, capacity } = this.#shared.options;
     this.#shared.options.metrics.count("membership_joins_refused_total", 1, { group });
@@ -160,7 +172,7 @@ export class Merge {
     if (!suspicion?.accuse(from, evidence, silentSince, now)) return;
     options.metrics.count("membership_suspicions_total", 1, { group: options.group, evidence });
     const heardOf = evidence === "closed" ? suspicion.closedCount() : suspicion.accusers.length;
-    // Lifeguard passes on as many accusers as can matter: everyone has that many from each neighbour.
+    // As in Lifeguard, rebroadcast only the first few accusations. Further ones would not shorten the timeout.
     if (heardOf <= MOST_NEEDED) this.#announce(update, silentSince, via, now);
     this.#hooks.suspected(now);
   }
@@ -173,7 +185,7 @@ export class Merge {
     if (!known || !supersedes({ incarnation, state: "failed" }, known)) return;
     const heardLately = now - known.lastHeardAt < options.config.pauseToleranceMs;
     if (via !== null && links.has(hubId) && heardLately && isLive(known.state)) {
-      // We hear it ourselves: one more accuser, and a word to the suspect, is what this is worth.
+      // We recently received a frame from this member, so count the failure report as just one more accusation.
       return this.#suspect(
         { kind: "suspect", hubId, incarnation, from: via, evidence: "silence", silentMs: 0 },
         via,
@@ -193,7 +205,7 @@ export class Merge {
     this.#announce(update, ctx.now, via, ctx.now);
   }
 
-  /** True when this hub is the parent, or stands in for it, and the places are taken. */
+  /** True if this hub is the candidate's parent, or acts for that parent, and the group is at capacity. */
   isFull(candidate: HubIdentity): boolean {
     const { roster, options, leads } = this.#shared;
     if (candidate.parent !== leads.parent) return false;
@@ -208,7 +220,7 @@ export class Merge {
     const { identity, incarnation, state } = standing;
     const from = known?.state ?? null;
     const knewIdentity = known?.identity;
-    // A member that restarted unnoticed, behind a socket that outlived it, is in the same state and another run.
+    // A member can restart while its socket stays open. Its state is then unchanged, but its incarnation is new.
     const isNew = known?.incarnation !== incarnation || knewIdentity !== identity;
     if (!roster.put(standing, ctx.now)) {
       options.metrics.count("membership_table_full_total", 1, { group: options.group });
@@ -227,7 +239,7 @@ export class Merge {
     return true;
   }
 
-  /** On disk are those worth dialling after a restart: all but who said goodbye. */
+  /** Persists the members to redial after a restart, which are all except those that left. */
   #remember(
     identity: HubIdentity,
     knewIdentity: HubIdentity | undefined,

@@ -1,4 +1,4 @@
-/** With whom this hub wants standing links: its neighbours in the overlay, as many as its share of links allows. */
+/** The overlay neighbours to which this hub keeps links, limited by the group's link budget. */
 import type { HubId } from "../common/types.ts";
 import type { Roster } from "./roster.ts";
 
@@ -6,7 +6,7 @@ export class Neighbours {
   readonly #self: HubId;
   readonly #roster: Roster;
   #max: number;
-  /** Of the members as they were at that version. */
+  /** The neighbours computed for one version of the member table. */
   #cached: { readonly version: number; readonly ids: readonly HubId[] } = { version: -1, ids: [] };
 
   constructor(self: HubId, roster: Roster, max: number) {
@@ -26,7 +26,7 @@ export class Neighbours {
     this.#cached = { version: -1, ids: [] };
   }
 
-  /** The same from both ends when views and budgets agree. */
+  /** Returns the neighbours. The relation is symmetric if both hubs have the same member list and link budget. */
   all(): readonly HubId[] {
     const { version, overlay } = this.#roster;
     if (this.#cached.version !== version) {

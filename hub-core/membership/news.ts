@@ -1,6 +1,7 @@
 /**
- * What is new about members, on its way to the others: pushed at once over every link, then piggybacked on probes until
- * it has been sent λ·log₁₀(n+1) times (SWIM §4.1) or is old: later, views are compared. Keeps only the newest news of each member; bounded.
+ * A bounded queue of membership updates to broadcast. An update is pushed on every link immediately. It is then
+ * piggybacked on probes until it expires or has been sent λ·log₁₀(n+1) times (SWIM §4.1). A newer update about a member
+ * replaces older ones.
  */
 
 import type { Context } from "../common/outbox.ts";
@@ -8,17 +9,17 @@ import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { MAX_NEWS, MAX_PIGGYBACK, type MemberUpdate } from "../wire/membership-messages.ts";
 
 export const MAX_QUEUED = 512;
-/** A first change goes out at once; those that follow within this time share its successor's frame. */
+/** Minimum interval between pushes. The first update is sent immediately, and later ones are batched. */
 export const COALESCE_MS: DurationMs = 10;
 
-/** A push that got lost is repaired by what rides on probes within this, or by the next comparison of views. */
+/** How long an update is piggybacked on probes. After that, only push/pull repairs a lost update. */
 export const REPEATED_FOR_MS: DurationMs = 15_000;
 
 interface Item {
   readonly update: MemberUpdate;
-  /** For a suspicion, since when the suspect is silent. */
+  /** For a suspicion, the time at which the suspect went silent. */
   readonly silentSince: Millis;
-  /** Who told us: they need not be told. */
+  /** The peer that sent us the update. It is skipped when the update is pushed. */
   readonly via: HubId | null;
   readonly since: Millis;
   pushed: boolean;
@@ -46,7 +47,7 @@ export class News {
     return this.#items.size;
   }
 
-  /** Pushed out of a full queue before they were sent often enough; push/pull makes up for them. */
+  /** Number of updates evicted from a full queue. Push/pull repairs the loss. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -64,12 +65,12 @@ export class News {
     return this.#flushAt;
   }
 
-  /** Pushes what is new to all of `peers`, if it is time. */
+  /** Pushes new updates to `peers` if the batching delay has passed. */
   flush(peers: Iterable<HubId>, ctx: Context): void {
     if (ctx.now >= this.#flushAt) this.push(peers, ctx);
   }
 
-  /** Pushes it without waiting for company. */
+  /** Pushes new updates to `peers` immediately. */
   push(peers: Iterable<HubId>, ctx: Context): void {
     this.#flushAt = Number.POSITIVE_INFINITY;
     this.#lastFlushAt = ctx.now;
@@ -87,7 +88,10 @@ export class News {
     }
   }
 
-  /** For a probe or its answer: the most urgent and least sent, less what has been sent often enough in a group of `n`. */
+  /**
+   * Picks updates for a ping or ack, most urgent and least sent first. `n` is the group size, which determines the
+   * retransmit limit.
+   */
   piggyback(n: number, now: Millis): MemberUpdate[] {
     if (this.#items.size === 0) return [];
     const limit = Math.max(2, Math.ceil(this.#retransmitMultiplier * Math.log10(n + 1)));
@@ -126,7 +130,7 @@ export class News {
     return wanted.sort((a, b) => this.#urgency(a) - this.#urgency(b) || a.sent - b.sent);
   }
 
-  /** Lower goes first: this hub's own refutation, then failures. */
+  /** Send priority, lowest number first. Updates about this hub, such as refutations, come before failures. */
   #urgency({ update }: Item): number {
     if (subjectOf(update) === this.#self) return 0;
     switch (update.kind) {
@@ -143,7 +147,7 @@ export class News {
   }
 }
 
-/** Each accuser's suspicion is its own piece of news; of everything else the last one counts. */
+/** The queue key. Suspicions are kept per accuser, and other updates per member. */
 function keyOf(update: MemberUpdate): string {
   return update.kind === "suspect" ? `${update.hubId} ${update.from}` : subjectOf(update);
 }

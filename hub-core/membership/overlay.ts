@@ -1,8 +1,10 @@
 /**
- * Who keeps a standing link with whom: k rings over the live members, each hub linked with its neighbours in every ring
- * (Rapid, Suresh 2018 §4.1). All hubs compute the same rings from the same view, so links are wanted from both ends; the
- * union of random rings is an expander; one hub's coming or going moves at most two links per ring.
- * The third ring runs round the planet, so that some links are short. Hubs with unequal budgets share their first rings.
+ * Determines which members keep links to each other. Live members are arranged on k rings, and each links to its
+ * neighbours on every ring (Rapid, Suresh 2018 §4.1). All hubs compute the same rings, so both ends want each link.
+ * Random rings form an expander graph, and a join or leave changes at most two links per ring.
+ *
+ * The third ring is ordered by region and longitude, so that some links are short. Hubs with different link budgets
+ * share their first rings.
  */
 import { hash32 } from "../common/random.ts";
 import type { HubId, HubIdentity } from "../common/types.ts";
@@ -20,7 +22,7 @@ export class Overlay {
   #maxNeighbours = 0;
   #rings: Place[][] = [];
   readonly #members = new Map<HubId, HubIdentity>();
-  /** Of the members as they are now. */
+  /** Cached neighbours of each member, cleared whenever the members change. */
   readonly #neighbours = new Map<HubId, readonly HubId[]>();
 
   constructor(maxNeighbours: number) {
@@ -68,7 +70,7 @@ export class Overlay {
     });
   }
 
-  /** Next in the first ring; undefined when alone. */
+  /** Returns the next member on the first ring, or undefined if there is no other member. */
   successorOf(hubId: HubId): HubId | undefined {
     const hub = this.#members.get(hubId);
     const ring = this.#rings[0];
@@ -76,7 +78,10 @@ export class Overlay {
     return ring[(lowerBound(ring, keyOf(hub, 0)) + 1) % ring.length]?.hubId;
   }
 
-  /** Predecessor and successor in every ring; everyone, in a group small enough. Without repeats, in ring order. */
+  /**
+   * Returns the predecessor and successor on every ring, without duplicates. In a small group, all members are
+   * neighbours.
+   */
   neighboursOf(hubId: HubId): readonly HubId[] {
     const cached = this.#neighbours.get(hubId);
     if (cached) return cached;
@@ -85,7 +90,7 @@ export class Overlay {
     return found;
   }
 
-  /** The nearest on both sides of every ring of those who are `fit`: the neighbours once the unfit ones are gone. */
+  /** Like `neighboursOf`, but skips the members for which `isFit` is false. */
   nearest(hubId: HubId, isFit: (other: HubId) => boolean): readonly HubId[] {
     const hub = this.#members.get(hubId);
     if (!hub) return [];

@@ -1,11 +1,16 @@
-/** This hub as the others see it: it refutes what is wrong, notices another run of itself, and accepts a refusal. */
+/**
+ * This hub's own membership state. Refutes suspicions, detects clones with the same hub id, and handles a refused join.
+ */
 import type { Context } from "../common/outbox.ts";
 import { type DurationMs, type HubId, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
 import type { MemberUpdate } from "../wire/membership-messages.ts";
 import { announcementOf, type Shared } from "./shared.ts";
 
-/** Two runs under one name would outbid each other for ever: once per this. */
+/**
+ * Minimum interval between reactions to a clone. Without it, two instances with one id would raise their incarnations
+ * in a tight loop.
+ */
 const CLONE_NOTICE_MS: DurationMs = 10_000;
 const REPEAT_MS: DurationMs = 100;
 export const RETRY_AFTER_REFUSAL_MS: DurationMs = 30_000;
@@ -44,7 +49,7 @@ export class OwnStanding {
     return this.#refusal;
   }
 
-  /** A new state of this very hub, told to all. */
+  /** Sets this hub's state and broadcasts it. */
   become(state: MemberState, ctx: Context): void {
     const { now } = ctx;
     const { roster, options, selfId, news } = this.#shared;
@@ -58,13 +63,16 @@ export class OwnStanding {
     ctx.notify({ kind: "member-changed", group, hub: self, incarnation: this.#incarnation, from, to: state });
   }
 
-  /** In another term of its leadership: a new incarnation, so that all hear of it. */
+  /**
+   * Announces a new term as acting coordinator. The incarnation is raised so that the update overrides the previous
+   * one.
+   */
   standFor(leadership: Leadership, ctx: Context): void {
     this.#standsIn = leadership;
     this.#raise(this.#incarnation + 1, ctx);
   }
 
-  /** What others say of this hub. */
+  /** Handles an update about this hub from another member. */
   hear(update: MemberUpdate, via: HubId | null, ctx: Context): void {
     if (this.#state === "left") return;
     const { incarnation } = update;
@@ -87,7 +95,7 @@ export class OwnStanding {
     }
   }
 
-  /** The hello of another hub with this hub's id. */
+  /** Handles a hello from a peer that uses this hub's id. */
   met(address: string, incarnation: number, instance: number, ctx: Context): void {
     if (instance !== this.#shared.options.instance && incarnation >= this.#incarnation) this.#noticeClone(address, ctx);
   }
@@ -101,7 +109,7 @@ export class OwnStanding {
     ctx.log("error", "join_refused_by_parent", { group: options.group, code: "capacity_exhausted", limit });
   }
 
-  /** Asks again, as a new incarnation: the refused one counts as gone. */
+  /** Retries a refused join with a new incarnation, because the refused one is recorded as `left`. */
   retry(ctx: Context): void {
     this.#refusal = null;
     this.#raise(this.#incarnation + 1, ctx);
@@ -126,7 +134,8 @@ export class OwnStanding {
 
   #otherRun(update: Extract<MemberUpdate, { kind: "alive" }>, ctx: Context): void {
     if (update.incarnation < this.#incarnation || !this.#noticeClone(update.hub.address, ctx)) return;
-    // It may as well be our own past, from before storage was lost: outbid it, or nobody will believe in this run.
+    // The update may be our own, from before a storage loss. Exceed its incarnation, or the group will ignore this
+    // instance.
     if (update.incarnation > this.#incarnation) this.#raise(update.incarnation + 1, ctx);
   }
 
@@ -140,7 +149,7 @@ export class OwnStanding {
     return true;
   }
 
-  /** Someone has not heard of our refutation: once more, to them alone. */
+  /** Resends our refutation to a peer that has evidently missed it. */
   #repeatTo(peer: HubId, ctx: Context): void {
     const link = this.#shared.links.get(peer);
     const update = announcementOf(this.#shared, this.#shared.selfId);

@@ -1,12 +1,12 @@
-/** Notices that this hub was not running: frozen, evicted, or starved. */
+/** Detects that this hub was paused (frozen, evicted or starved of CPU). */
 import type { DurationMs, Millis } from "../common/types.ts";
 
-/** Later than its deadline by this, and by two probe intervals, a hub was away. */
+/** A hub counts as paused if it misses its deadline by more than this, and by more than two probe intervals. */
 const PAUSE_MS: DurationMs = 1_000;
 
 export class OwnTime {
   readonly #toleratedMs: DurationMs;
-  /** When this hub asked to run next. */
+  /** The deadline at which this hub expects to run next. */
   #dueAt: Millis = Number.POSITIVE_INFINITY;
 
   #pausedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -15,12 +15,12 @@ export class OwnTime {
     this.#toleratedMs = Math.max(PAUSE_MS, 2 * probeIntervalMs);
   }
 
-  /** When this hub last noticed that it had been away; -Infinity: never in this run. */
+  /** When a pause was last detected, or -Infinity if there was none since the start. */
   get pausedAt(): Millis {
     return this.#pausedAt;
   }
 
-  /** How long this hub was away, if it was; 0 when it runs as it should. */
+  /** Returns the length of the pause that just ended, or 0 if the hub is on time. */
   gapMs(now: Millis): DurationMs {
     const late = now - this.#dueAt;
     if (late <= this.#toleratedMs) return 0;
@@ -29,7 +29,7 @@ export class OwnTime {
     return late;
   }
 
-  /** `at` may have passed already: what is overdue is run by the next tick, and is no second gap. */
+  /** Sets the next deadline. A past deadline is clamped to `now`, so that one pause is not detected twice. */
   due(at: Millis, now: Millis): void {
     this.#dueAt = Math.max(now, at);
   }

@@ -1,10 +1,13 @@
-/** What this hub keeps about an open link with a member. */
+/** Membership state for one open link. */
 import type { DurationMs, HubIdentity, Millis } from "../common/types.ts";
 import type { Coordinate } from "../wire/membership-messages.ts";
 import { LinkQuality } from "./link-quality.ts";
 import { moved } from "./vivaldi.ts";
 
-/** A coordinate is sent again when it moved by this and a part of its distance from the origin, or after a while. */
+/**
+ * Our coordinate is resent when it has moved by more than `MOVED_MS` plus `MOVED_SHARE` of its distance from the
+ * origin.
+ */
 const MOVED_MS = 1;
 const MOVED_SHARE = 0.05;
 const ERROR_CHANGED = 0.25;
@@ -14,11 +17,11 @@ const RESENT_AFTER_MS: DurationMs = 120_000;
 export class PeerLink {
   readonly quality = new LinkQuality();
   readonly instance: number;
-  /** As the hub itself said, which has proven that it is that hub. */
+  /** The identity from the peer's authenticated hello. */
   readonly identity: HubIdentity;
-  /** It has told of another hub what that hub does not say of itself. */
+  /** True once the peer has gossiped a false identity for another hub, so that the warning is logged only once. */
   contradicted = false;
-  /** The last time each was sent, so that repairs cannot become a flood. */
+  /** When a suspicion or refutation, and the member list, were last sent on this link. Used for rate limiting. */
   toldAt: Millis = Number.NEGATIVE_INFINITY;
   viewSentAt: Millis = Number.NEGATIVE_INFINITY;
   viewSentVersion = -1;
@@ -30,7 +33,7 @@ export class PeerLink {
     this.instance = instance;
   }
 
-  /** Null when the peer's idea of our coordinate is good enough. */
+  /** Returns our coordinate if it should be sent now, or null if the peer's copy is still accurate enough. */
   coordinateDue(own: Coordinate, now: Millis): Coordinate | null {
     const last = this.#coordinateSent;
     const elapsed = now - this.#coordinateSentAt;

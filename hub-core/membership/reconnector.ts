@@ -1,13 +1,13 @@
 /**
- * Looks for hubs that are not here: at the start for anyone of the group, later for the failed and the never reached, one
- * per interval. So a partition of any length ends one interval after the network heals: a failed member is dialled, or told of it
- * by a link that the partition has not broken, for each side may hold the other for failed, and then neither says anything.
+ * Dials a few known hubs at startup, and afterwards one failed or never-reached hub per interval. This ends a partition
+ * of any duration soon after the network recovers. If a failed member's link is still open, the member is notified on
+ * that link instead. Otherwise both sides could consider each other failed and stay silent forever.
  */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { type Shared, tellDoubt } from "./shared.ts";
 
-/** Dialled together at the start. */
+/** Number of hubs dialled in parallel at startup. */
 export const FIRST_DIALS = 3;
 const FIRST_BACKOFF_MS: DurationMs = 250;
 
@@ -37,7 +37,10 @@ export class Reconnector {
     this.schedule(ctx.now);
   }
 
-  /** `joined`: in a group already, so the interval is the configured one; else back-off with jitter up to it. */
+  /**
+   * Redials one hub when due. Until this hub has `joined`, the delay backs off exponentially up to the configured
+   * interval.
+   */
   tick(joined: boolean, ctx: Context): void {
     const { now } = ctx;
     if (now >= this.#nextAt) {
@@ -56,7 +59,7 @@ export class Reconnector {
     if (this.#nextAt !== Number.POSITIVE_INFINITY || !this.#anyAbsent()) return;
     const { random, config, beat } = this.#shared.options;
     const at = now + random.jitter(Math.min(this.#backoffMs, config.redialIntervalMs), 0.2);
-    // Until then it looks for anyone at all.
+    // Early join attempts are urgent, so only the full interval is aligned with the hub's shared wake-up times.
     this.#nextAt = this.#backoffMs < config.redialIntervalMs ? at : beat.from(at);
   }
 

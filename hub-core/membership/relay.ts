@@ -1,4 +1,4 @@
-/** Indirect probes on behalf of others: ask the target, dial it when there is no link, and report either way. Bounded. */
+/** Performs indirect probes for other members: pings or dials the target, and replies with an ack or a nack. */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { piggyback, type Shared } from "./shared.ts";
@@ -33,7 +33,7 @@ export class Relay {
     }
     const link = links.get(target);
     const linked = link !== undefined && ctx.connected(target);
-    // The answer is not matched by its number, since every frame from the target will do.
+    // No sequence number is needed, because any frame from the target counts as an ack.
     if (linked) ctx.send(target, { kind: "ping", seq: 0, ...piggyback(this.#shared, target, ctx.now) });
     else ctx.dial(target);
     const patience = linked ? link.quality.timeoutMs(options.config.probeTimeoutMs) : UNLINKED_PATIENCE_MS;

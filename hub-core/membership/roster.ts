@@ -1,4 +1,4 @@
-/** The table of members, and what is derived from it: the overlay, the counts, the digest. Bounded. */
+/** The member table and the data derived from it: overlay, counts per state and digest. */
 import { hash32 } from "../common/random.ts";
 import type { HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
@@ -7,7 +7,7 @@ import { isLive, type Member } from "./member.ts";
 import { Overlay } from "./overlay.ts";
 import { Suspicion } from "./suspicion.ts";
 
-/** Twice the largest group: the living, and as many that are remembered. */
+/** Twice the largest group size, to leave room for the tombstones of failed and departed members. */
 export const MAX_MEMBERS = 512;
 
 export interface Standing {
@@ -30,23 +30,25 @@ export class Roster {
 
   readonly #meets: (hub: HubIdentity) => boolean;
 
-  /** `meets`: whether that hub is met here, and not in another group that both are in: who is not, is no neighbour. */
+  /**
+   * `meets` is false for a hub that we already monitor in another shared group. Such a hub is left out of the overlay.
+   */
   constructor(maxNeighbours: number, meets: (hub: HubIdentity) => boolean) {
     this.overlay = new Overlay(maxNeighbours);
     this.#meets = meets;
   }
 
-  /** Goes up with every change of a member's state or identity. */
+  /** Increases with every change to a member's state or identity. */
   get version(): number {
     return this.#version;
   }
 
-  /** Equal for equal sets of live members, whatever is remembered of the dead, and whoever is suspected. */
+  /** Hash of the live members and their incarnations. Tombstones and suspicions do not affect it. */
   get digest(): readonly [number, number] {
     return this.#digest;
   }
 
-  /** Members that are neither failed nor left, this hub included. */
+  /** Number of members that have neither failed nor left, including this hub. */
   get live(): number {
     return this.#counts.joining + this.#counts.alive + this.#counts.suspect;
   }
@@ -67,12 +69,12 @@ export class Roster {
     return { ...this.#counts };
   }
 
-  /** In the order in which they fell under suspicion. */
+  /** Returns the suspected members, oldest suspicion first. */
   suspects(): Member[] {
     return [...this.#suspects].flatMap((id) => this.#rows.get(id) ?? []);
   }
 
-  /** Sets a member's standing; false when the table is full of others. */
+  /** Inserts or updates a member. Returns false if the member is new and the table is full. */
   put({ identity, incarnation, instance, state, standsIn }: Standing, now: Millis): boolean {
     const { hubId } = identity;
     const row = this.#rows.get(hubId);
@@ -90,7 +92,7 @@ export class Roster {
       coordinate: row?.coordinate ?? null,
       suspicion: state === "suspect" ? suspicionFor(row, incarnation) : null,
     };
-    // The same row object stays in place, so that iteration order is the order of first sight.
+    // Update the row in place. Members are iterated in the order in which they were first seen.
     this.#rows.set(hubId, row ? Object.assign(row, next) : next);
     if (moved && isLive(state) && this.#meets(identity)) this.overlay.put(identity);
     else if (moved) this.overlay.delete(hubId);
@@ -130,7 +132,9 @@ export class Roster {
     this.#mix(row, -1);
   }
 
-  /** A sum is independent of order and can be taken back. */
+  /**
+   * Adds a member to the digest or removes it. A sum of hashes is order-independent and can be updated incrementally.
+   */
   #mix(row: Row, sign: 1 | -1): void {
     if (!isLive(row.state)) return;
     const key = `${row.identity.hubId} ${row.incarnation} ${row.state === "joining"}`;

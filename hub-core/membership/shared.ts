@@ -1,4 +1,4 @@
-/** What the parts of one membership share. `Membership` makes it; each part does one thing with it. */
+/** State and helper functions shared by the parts of `Membership`. */
 
 import type { Beat } from "../common/beat.ts";
 import type { Metrics } from "../common/metrics.ts";
@@ -16,27 +16,27 @@ import type { PeerLink } from "./peer-link.ts";
 import type { Roster } from "./roster.ts";
 import type { Vivaldi } from "./vivaldi.ts";
 
-/** As the runner reports it. */
+/** The reason why opening a link failed. */
 export type DialFailure = "refused" | "timeout" | "unauthorized" | "unreachable";
 
 export interface MembershipOptions {
   readonly group: GroupId;
   readonly self: HubIdentity;
-  /** Set when this hub is in the group in its parent's place. */
+  /** Set if this hub is an acting coordinator that replaces its parent in this group. */
   readonly standsIn: Leadership | null;
-  /** False for hubs that this one meets in another group already: these two leave each other alone here. */
+  /** False for a hub that we already monitor in another shared group. This group neither links to it nor probes it. */
   readonly meets: (hub: HubIdentity) => boolean;
-  /** Named by the configuration: looked for as long as this hub runs. */
+  /** The configured seeds. They are redialled for as long as this hub runs. */
   readonly seeds: ReadonlySet<HubId>;
   readonly incarnation: number;
-  /** Drawn at every start of this hub. */
+  /** Random id that this hub generates each time it starts. */
   readonly instance: number;
-  /** Most children; the group's coordinator enforces it. */
+  /** Maximum number of child hubs. The group's coordinator enforces it. */
   readonly capacity: number;
   readonly config: MembershipConfig;
   readonly beat: Beat;
   readonly maxNeighbours: number;
-  /** Stores and answers a new incarnation of this hub, at least the given one. */
+  /** Persists and returns a new incarnation number of at least `atLeast`. */
   readonly raiseIncarnation: (atLeast: number) => number;
   readonly random: Random;
   readonly metrics: Metrics;
@@ -45,7 +45,7 @@ export interface MembershipOptions {
 export interface Shared {
   readonly options: MembershipOptions;
   readonly selfId: HubId;
-  /** Whose children this hub counts: its own, or those of the parent that it stands in for. */
+  /** The parent whose child limit this hub enforces: this hub itself, or the parent that it acts for. */
   readonly leads: { parent: HubId };
   readonly roster: Roster;
   readonly links: Map<HubId, PeerLink>;
@@ -56,10 +56,10 @@ export interface Shared {
   readonly vivaldi: Vivaldi;
 }
 
-/** Handed to those who find something out about a member, and do not judge it themselves. */
+/** Callback with which the failure detector raises a suspicion. */
 export type Accuse = (suspect: HubId, evidence: Evidence, silentSince: Millis, ctx: Context) => void;
 
-/** What rides on a probe, its answer, or a repair to `peer`: our coordinate when due, and news. */
+/** Returns the data to piggyback on a ping or ack to `peer`: membership updates, and our coordinate if it is due. */
 export function piggyback(
   { roster, links, news, vivaldi }: Shared,
   peer: HubId,
@@ -72,7 +72,7 @@ export function piggyback(
   return { coordinate, updates };
 }
 
-/** What a member must be told so that it can refute it; null when there is nothing to refute. */
+/** Returns the `suspect` or `failed` update that the member needs to refute, or null if there is none. */
 function doubtAbout(roster: Roster, id: HubId, now: Millis): MemberUpdate | null {
   const member = roster.get(id);
   if (!member) return null;
@@ -93,7 +93,7 @@ function doubtAbout(roster: Roster, id: HubId, now: Millis): MemberUpdate | null
   }
 }
 
-/** Over its own link, when there is one, and something is held against it. */
+/** Notifies a linked peer if it is suspected or considered failed, so that it can refute that. */
 export function tellDoubt({ links, roster }: Shared, peer: HubId, ctx: Context): void {
   const link = links.get(peer);
   const doubt = doubtAbout(roster, peer, ctx.now);
@@ -102,7 +102,10 @@ export function tellDoubt({ links, roster }: Shared, peer: HubId, ctx: Context):
   ctx.send(peer, { kind: "news", updates: [doubt] });
 }
 
-/** A member as it is told to others. Suspicion is not passed on so: it spreads with its accusers, or not at all. */
+/**
+ * Describes a member as an update. A suspect is reported as alive, because suspicions spread only as accusations that
+ * name their accuser.
+ */
 export function announcementOf({ roster }: Shared, id: HubId): MemberUpdate | null {
   const member = roster.get(id);
   if (!member) return null;

@@ -1,4 +1,7 @@
-/** Suspicions under way: jurors look for themselves, and a suspect fails when its time is up. */
+/**
+ * Tracks open suspicions. Probes the suspects that this hub must confirm, and declares a suspect failed when its
+ * timeout expires.
+ */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Detector } from "./detector.ts";
@@ -6,14 +9,14 @@ import { accusersNeeded, juryOf } from "./jury.ts";
 import type { Member } from "./member.ts";
 import type { Shared } from "./shared.ts";
 
-/** Added to the tolerated pause: a hub that wakes needs this to be heard again. */
+/** Added to the tolerated pause, so that a resuming hub has time to send its refutation. */
 export const PAUSE_MARGIN_MS: DurationMs = 200;
-/** For a contradiction to arrive, once enough have lost a hub's sockets. */
+/** Time allowed for a refutation after enough members have lost their sockets to a hub. */
 export const SETTLE_MS: DurationMs = 200;
-/** Those who cannot hear the suspect themselves leave it to those who can, and wait for a refutation to travel. */
+/** Extra wait for hubs that do not probe the suspect themselves, because a refutation takes longer to reach them. */
 export const BYSTANDER_GRACE_MS: DurationMs = 400;
 const SOONEST_LOOK_MS: DurationMs = 25;
-/** A wave of accusations is gone through together. */
+/** Minimum interval between rounds of confirming probes, so that a burst of accusations is handled together. */
 const SOONEST_DUTY_MS: DurationMs = 50;
 
 export class SuspicionTracker {
@@ -34,7 +37,7 @@ export class SuspicionTracker {
     return Math.min(this.#nextLookAt, this.#nextDutyAt);
   }
 
-  /** A suspicion began, or was confirmed. */
+  /** Called when a suspicion starts or gains a confirmation. */
   suspected(now: Millis): void {
     this.#nextLookAt = Math.min(this.#nextLookAt, now + SOONEST_LOOK_MS);
     this.#nextDutyAt = Math.min(this.#nextDutyAt, Math.max(now, this.#servedAt + SOONEST_DUTY_MS));
@@ -49,7 +52,7 @@ export class SuspicionTracker {
     for (const { suspicion } of this.#shared.roster.suspects()) suspicion?.postpone(byMs);
   }
 
-  /** Suspicions that only this hub holds, from a time when it could hear nobody: they are taken back. */
+  /** Returns the suspects whose only accuser is this hub. These suspicions are withdrawn when its isolation ends. */
   solitary(): HubId[] {
     const { roster, selfId } = this.#shared;
     return roster.suspects().flatMap(({ identity, suspicion }) => {
@@ -58,7 +61,10 @@ export class SuspicionTracker {
     });
   }
 
-  /** Jury duty: ask the suspect ourselves. It answers, and hears what it has to refute; or we confirm. */
+  /**
+   * Probes each suspect whose jury includes this hub. Either the suspect responds and refutes, or this hub confirms the
+   * suspicion.
+   */
   #serve(ctx: Context): void {
     const { roster, selfId, options } = this.#shared;
     const suspects = roster.suspects();
@@ -79,7 +85,10 @@ export class SuspicionTracker {
     }
   }
 
-  /** May move both ways as accusers, jurors and signs of life come in. Infinity for one that is not suspected. */
+  /**
+   * Returns when the member will be declared failed, or Infinity if it is not suspected. New evidence can move the
+   * deadline either way.
+   */
   deadlineOf({ identity, suspicion, lastHeardAt }: Member, now: Millis): Millis {
     if (!suspicion) return Number.POSITIVE_INFINITY;
     const { roster, selfId, options } = this.#shared;
@@ -94,7 +103,8 @@ export class SuspicionTracker {
     const maxMs = Math.max(suspicionTimeoutMs, 2 * minMs);
     return suspicion.deadline({
       needed,
-      // Alone with the accusation in a group of more: whoever is cut off has to be slow to judge.
+      // If nobody can confirm in a group of three or more, this hub may be the isolated one, so use the longest
+      // timeout.
       minMs: needed === 1 && roster.live > 2 ? maxMs : minMs + grace,
       maxMs: maxMs + grace,
       settleMs: SETTLE_MS + grace / 2,

@@ -1,24 +1,30 @@
-/** One suspicion of one incarnation: who accuses, on what evidence, and when that is enough (Dadgar 2018 §IV-B). */
+/**
+ * The suspicion of one incarnation of a member: its accusers, their evidence and the resulting timeout (Lifeguard,
+ * Dadgar 2018 §IV-B).
+ */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Evidence } from "../wire/membership-messages.ts";
 
-/** More opinions than this change nothing. */
+/** Maximum number of accusers recorded per suspicion. More would not shorten the timeout. */
 export const MAX_ACCUSERS = 8;
 
 export interface SuspicionRules {
-  /** Independent accusers that settle it; 1 when nobody else is left to ask. */
+  /** Number of independent accusers that fully confirm the suspicion. It is 1 if no other member can confirm. */
   readonly needed: number;
-  /** Silence shorter than this never fails a hub, however many confirm it. */
+  /** Minimum silence before a hub is declared failed, regardless of confirmations. */
   readonly minMs: DurationMs;
-  /** With a single accuser. */
+  /** The timeout with a single accuser and no confirmations. */
   readonly maxMs: DurationMs;
-  /** Time that a contradiction has to arrive when sockets closed. */
+  /** Time allowed for a refutation after enough accusers have reported closed sockets. */
   readonly settleMs: DurationMs;
-  /** When this hub last had word from the suspect. */
+  /** Time of the last sign of life that this hub received from the suspect. */
   readonly heardAt: Millis;
 }
 
-/** `confirmations` beyond the first accuser, of `expected`: log-shaped, so that the first ones count most. */
+/**
+ * The timeout falls logarithmically from `maxMs` to `minMs` as `confirmations` approaches `expected`. The first accuser
+ * is not a confirmation.
+ */
 export function suspicionTimeoutMs(
   confirmations: number,
   expected: number,
@@ -37,7 +43,7 @@ interface Accusation {
 
 export class Suspicion {
   readonly incarnation: number;
-  /** Since when the suspect is known not to answer, by the earliest accuser. */
+  /** The earliest start of the suspect's silence that any accuser reported. */
   #silentSince: Millis = Number.POSITIVE_INFINITY;
   readonly #accusations = new Map<HubId, Accusation>();
 
@@ -61,7 +67,7 @@ export class Suspicion {
     return this.#closedTimes().length;
   }
 
-  /** True when this is news: a further accuser, or stronger evidence from a known one. */
+  /** Records an accusation. Returns true for a new accuser, or for stronger evidence from a known one. */
   accuse(from: HubId, evidence: Evidence, silentSince: Millis, now: Millis): boolean {
     const known = this.#accusations.get(from);
     if (known) {
@@ -76,7 +82,9 @@ export class Suspicion {
     return true;
   }
 
-  /** When the suspect fails if nothing more is heard. Closed sockets settle it early, when enough others lost it too. */
+  /**
+   * Returns when the suspect will be declared failed. The deadline is earlier if enough accusers report closed sockets.
+   */
   deadline({ needed, minMs, maxMs, settleMs, heardAt }: SuspicionRules): Millis {
     const timeout = suspicionTimeoutMs(this.#accusations.size - 1, needed - 1, minMs, maxMs);
     const bySilence = Math.max(this.#silentSince + timeout, heardAt + minMs);
@@ -85,14 +93,14 @@ export class Suspicion {
     return Math.min(bySilence, settledAt + settleMs);
   }
 
-  /** No rules could make the deadline earlier than this. */
+  /** A cheap lower bound for `deadline`. */
   earliestDeadline(minMs: DurationMs, settleMs: DurationMs): Millis {
     const settledAt = this.#closedTimes()[1];
     const bySilence = this.#silentSince + minMs;
     return settledAt === undefined ? bySilence : Math.min(bySilence, settledAt + settleMs);
   }
 
-  /** This hub did not run for a while: that time proves nothing. */
+  /** Extends the suspicion after this hub was paused, because it could not receive a refutation during the pause. */
   postpone(byMs: DurationMs): void {
     this.#silentSince += byMs;
     for (const accusation of this.#accusations.values()) accusation.at += byMs;

@@ -1,4 +1,7 @@
-/** Who a peer says it is in its hello, and another run of it that is linked and lively: a restart is slower than that. */
+/**
+ * Detects a cloned peer: a hello carries a new instance id while the linked instance was active too recently to have
+ * restarted.
+ */
 import type { Context } from "../common/outbox.ts";
 import type { HubIdentity } from "../common/types.ts";
 import type { Leadership } from "../wire/catalog.ts";
@@ -7,9 +10,9 @@ import type { Shared } from "./shared.ts";
 export interface Greeted {
   readonly hub: HubIdentity;
   readonly incarnation: number;
-  /** Drawn at every start of that hub. */
+  /** Random id that the hub generates each time it starts. */
   readonly instance: number;
-  /** Set when it is in the group in its parent's place. */
+  /** Set if the peer is an acting coordinator that replaces its parent in this group. */
   readonly standsIn: Leadership | null;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Vivaldi network coordinates (Dabek 2004) as Serf runs them: eight dimensions, a height for the access link, and an
- * adjustment that takes up what no metric space can hold (Ledlie 2007). All in milliseconds.
+ * Vivaldi network coordinates (Dabek 2004), as used by Serf: eight dimensions, a height for the access link, and an
+ * adjustment for triangle-inequality violations (Ledlie 2007). All values are in milliseconds.
  */
 import type { Random } from "../common/random.ts";
 import type { DurationMs } from "../common/types.ts";
@@ -14,11 +14,11 @@ const ERROR_GAIN = 0.25;
 const FORCE_GAIN = 0.25;
 const ADJUSTMENT_WINDOW = 20;
 const HEIGHT_MIN_MS = 0.01;
-/** Distances and round trips below this count as this. */
+/** Smallest distance or round-trip time used in calculations, to avoid division by zero. */
 const ZERO_MS = 1e-3;
-/** Pulls the whole cloud to the origin, lest it drifts; Serf's 150 s. */
+/** Scale of the gravity that keeps the coordinates from drifting away from the origin. Serf also uses 150 s. */
 const GRAVITY_RHO_MS = 150_000;
-/** A sample, or a coordinate, past this is not a network's doing. */
+/** Samples and coordinate components above this are rejected as implausible. */
 const RTT_MAX_MS = 10_000;
 
 export const ORIGIN: Coordinate = {
@@ -66,7 +66,10 @@ export class Vivaldi {
     return this.#coordinate;
   }
 
-  /** One round trip to a hub that stands at `other`. False when the sample makes no sense and was dropped. */
+  /**
+   * Updates our coordinate with a round trip to a hub at `other`. Returns false if the sample is implausible and was
+   * dropped.
+   */
   observe(other: Coordinate, rttMs: DurationMs): boolean {
     if (!(rttMs >= 0 && rttMs <= RTT_MAX_MS) || !isPlausible(other)) return false;
     const rtt = Math.max(rttMs, ZERO_MS);
@@ -105,7 +108,7 @@ export class Vivaldi {
     return { ...own, position, height: Math.max(height, HEIGHT_MIN_MS) };
   }
 
-  /** Two hubs at one point have to part somehow. */
+  /** Returns a random unit vector, which separates two hubs that have the same position. */
   #anyDirection(): number[] {
     const drawn = Array.from({ length: COORDINATE_DIMENSIONS }, () => this.#random.float() - 0.5);
     const length = Math.hypot(...drawn);
@@ -117,7 +120,7 @@ function rawDistance(a: Coordinate, b: Coordinate): DurationMs {
   return Math.hypot(...difference(a.position, b.position)) + a.height + b.height;
 }
 
-/** From `a` to `b`. */
+/** Returns the vector from `a` to `b`. */
 function difference(a: readonly number[], b: readonly number[]): number[] {
   return b.map((x, i) => x - (a[i] ?? 0));
 }
