@@ -1,6 +1,7 @@
 /**
- * The guarantee behind the tree: two hubs compare a digest, then their version vectors, and send only the ranges that
- * differ (Demers 1987; van Renesse 2008, Scuttlebutt). Run when a link opens, and with one peer in every interval.
+ * Anti-entropy guarantees convergence when the broadcast tree loses rumors. Two hubs compare a digest, then their
+ * version vectors, and send only the missing ranges (Demers 1987; Scuttlebutt, van Renesse 2008). It runs when a link
+ * opens, and with one random peer per interval.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { HubId, Millis } from "../common/types.ts";
@@ -27,7 +28,7 @@ export class AntiEntropy {
     this.#plumtree = plumtree;
   }
 
-  /** When views were last compared with a peer's; null: never. */
+  /** Time of the last anti-entropy exchange with a peer, or null if there was none. */
   get lastAt(): Millis | null {
     return this.#lastAt;
   }
@@ -41,7 +42,7 @@ export class AntiEntropy {
       const { random, config, beat } = this.#state;
       this.#nextAt = beat.from(ctx.now + random.float() * config.antiEntropyIntervalMs);
     }
-    // One digest per link is enough: the exchange that follows goes both ways.
+    // Only the hub with the lower id starts, because the exchange repairs both sides.
     if (this.#state.self.hubId < peer.hubId) this.#begin(peer, ctx);
   }
 
@@ -56,7 +57,7 @@ export class AntiEntropy {
     this.compare(ctx);
   }
 
-  /** Views are compared with one peer now. */
+  /** Starts an exchange with a random peer. */
   compare(out: Outbox): void {
     const { random, peers } = this.#state;
     const peer = random.pick([...peers.values()]);

@@ -1,4 +1,4 @@
-/** What one group's gossip counts: kept as plain numbers for the API, and as labelled counters for Prometheus. */
+/** Gossip counters of one group, kept as plain numbers for the API and as labelled counters for Prometheus. */
 import type { Metrics } from "../common/metrics.ts";
 import type { GroupId, Millis } from "../common/types.ts";
 
@@ -56,7 +56,10 @@ export class GossipCounters {
     this.#listeningSince ??= now;
   }
 
-  /** By both ends' clocks. What was made before this hub was there to hear it did not travel for so long. */
+  /**
+   * Records a rumor's propagation latency, which includes clock skew. Rumors older than this hub's first link are
+   * skipped, because their age is not latency.
+   */
   arrived(madeAt: Millis, now: Millis): void {
     if (this.#listeningSince === null || madeAt < this.#listeningSince) return;
     this.#metrics.observe("gossip_message_latency_seconds", Math.max(0, now - madeAt) / 1_000, this.#labels);

@@ -1,6 +1,6 @@
 /**
- * Gossip of one group: a rumor is pushed the moment it exists, along its origin's spanning tree of the links; what that
- * misses is announced, repaired and, in the end, found by anti-entropy. Composes the parts; each is a file of its own.
+ * Gossip for one group. A new rumor is pushed immediately along its origin's spanning tree. Announcements, repair
+ * rounds and finally anti-entropy recover lost rumors. This class only connects those parts.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type Millis, unreachable } from "../common/types.ts";
@@ -29,7 +29,7 @@ export class Gossip {
     this.#antiEntropy = new AntiEntropy(this.#state, this.#transmitter, this.#plumtree);
   }
 
-  /** A link to a member of the group is open, or was replaced by a new one: views are compared at once. */
+  /** Called when a link to a member opens or is replaced. Anti-entropy starts immediately. */
   peerUp(peer: GossipPeer, ctx: Context): void {
     const { peers, queueLimit, config, counters } = this.#state;
     counters.listening(ctx.now);
@@ -55,8 +55,8 @@ export class Gossip {
   }
 
   /**
-   * Spreads a rumor that the store holds: this hub's own (`hops` 0), or one relayed from its other group after `hops`
-   * links. To be called for every one, in the order in which the store took them: claims of completeness rest on it.
+   * Broadcasts a stored rumor: our own (`hops` is 0), or one relayed from this hub's other group. Call it for every
+   * rumor in the order of storing, because `LogOrder` depends on that.
    */
   publish(rumor: Rumor, hops: number, except: HubId | null, ctx: Context): void {
     this.#plumtree.publish(rumor, hops, except, ctx);
@@ -65,7 +65,7 @@ export class Gossip {
 
   receive(from: HubId, message: GossipMessage, ctx: Context): void {
     const peer = this.#state.peers.get(from);
-    // What arrives before its link is announced, or after it went, is repaired like any loss.
+    // Drop messages that arrive before `peerUp` or after `peerDown`. They are repaired like any other loss.
     if (!peer) return this.#state.counters.add("unlinked");
     this.#state.counters.add("messages_received");
     if ("ack" in message) this.#transmitter.confirmed(peer, message.ack, ctx);
@@ -116,7 +116,7 @@ export class Gossip {
     this.#repair.arm(ctx.now);
   }
 
-  /** Compares views with one peer before that is due: a hub that has just started cannot wait. */
+  /** Runs anti-entropy with one peer ahead of schedule, so that a hub syncs quickly after it starts. */
   compare(out: Outbox): void {
     this.#antiEntropy.compare(out);
   }
@@ -130,14 +130,14 @@ export class Gossip {
     );
   }
 
-  /** Bytes of this group's frames as they went over the links; `uncompressed` is what the sent ones were before. */
+  /** Counts this group's bytes on the wire. `uncompressed` is the size of the sent frames before compression. */
   countBytes(sent: number, received: number, uncompressed = sent): void {
     this.#state.counters.add("bytes_sent", sent);
     this.#state.counters.add("bytes_received", received);
     this.#state.counters.add("bytes_uncompressed", uncompressed);
   }
 
-  /** Rumors waiting for one peer, at most `queueLimit`. */
+  /** Length of the longest per-peer send queue. */
   get longestQueue(): number {
     let longest = 0;
     for (const { queue } of this.#state.peers.values()) longest = Math.max(longest, queue.size);
@@ -148,7 +148,7 @@ export class Gossip {
     return this.#state.queueLimit;
   }
 
-  /** When views were last compared with a peer's; null: never. */
+  /** Time of the last anti-entropy exchange with a peer, or null if there was none. */
   get comparedAt(): Millis | null {
     return this.#antiEntropy.lastAt;
   }

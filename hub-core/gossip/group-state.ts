@@ -1,4 +1,4 @@
-/** What the parts of one group's gossip share. */
+/** State shared by the parts of one group's gossip. */
 import type { Beat } from "../common/beat.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
@@ -17,9 +17,9 @@ export interface GossipOptions {
   readonly self: HubIdentity;
   readonly config: GossipConfig;
   readonly beat: Beat;
-  /** Rumors queued or remembered for repair, all peers together. */
+  /** Total budget of rumors that are queued or remembered for repair, across all peers. */
   readonly maxQueued: number;
-  /** As this group sees it. */
+  /** This group's view of the hub's records. */
   readonly store: RumorStore;
   readonly random: Random;
   readonly metrics: Metrics;
@@ -32,11 +32,11 @@ export interface GroupState extends GossipOptions {
   readonly missing: MissingRumors;
   readonly order: LogOrder;
   readonly counters: GossipCounters;
-  /** Rumors waiting for one peer. */
+  /** Maximum number of rumors in one peer's send queue. */
   readonly queueLimit: number;
 }
 
-/** How the budget of `maxQueued` is shared; queues are per peer, and a hub has about this many. */
+/** Assumed number of peers, used to divide `maxQueued` among the send queues. */
 const TYPICAL_PEERS = 10;
 
 export function createGroupState(options: GossipOptions): GroupState {

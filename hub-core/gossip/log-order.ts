@@ -1,15 +1,18 @@
 /**
- * What may be claimed about the rumors before one that is pushed (as Raft's `prevLogIndex` does for entries): a receiver
- * that is complete up to `previous` is then complete up to the rumor itself, although sequence numbers have holes where
- * updates were superseded, kept from this group, or skipped by a restart.
+ * Computes the predecessor (`previous`) of a pushed rumor, like Raft's `prevLogIndex`. A receiver that has everything
+ * up to `previous` can advance its version vector to the rumor. This is needed because superseded updates, filtered
+ * records and restarts leave gaps in the sequence numbers.
  */
 import type { HubId } from "../common/types.ts";
 
-/** Origins remembered; for one forgotten nothing is claimed once, and anti-entropy closes the hole. */
+/**
+ * Maximum number of tracked origins. The next rumor of an evicted origin has no predecessor, and anti-entropy closes
+ * the gap.
+ */
 const MAX_ORIGINS = 1_024;
 
 export class LogOrder {
-  /** Highest seq of each origin that passed through this group, pushed or received. */
+  /** For each origin, the highest sequence number published or received in this group. */
   readonly #highest = new Map<HubId, number>();
 
   passed(origin: HubId, seq: number): void {
@@ -24,8 +27,8 @@ export class LogOrder {
   }
 
   /**
-   * To be asked before `passed`. `completeTo`: what our own store is complete to. A claim needs every update below `seq` to
-   * have been here, hence to have passed; out of order, nothing is claimed.
+   * Returns the predecessor of `seq`, or null if the rumor is out of order or our store lacks earlier updates.
+   * `completeTo` is our version vector entry for the origin. Call this before `passed`.
    */
   previousOf(origin: HubId, seq: number, completeTo: number): number | null {
     const highest = this.#highest.get(origin);

@@ -1,7 +1,7 @@
 import type { gossipMessages, receiptMessages } from "../wire/gossip-messages.ts";
 import type { Message } from "../wire/messages.ts";
 
-/** Between two members of a group. */
+/** A gossip message between two members of a group. */
 export type GossipMessage = Extract<Message, { readonly kind: keyof typeof gossipMessages }>;
 export type GossipMessageOf<K extends GossipMessage["kind"]> = Extract<GossipMessage, { readonly kind: K }>;
 

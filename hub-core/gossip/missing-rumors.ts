@@ -1,4 +1,7 @@
-/** Rumors that were announced and have not come: each is asked for, from one announcer after another, a bounded number of times. */
+/**
+ * Tracks rumors that were announced but have not arrived. Each is requested from its announcers in turn, up to
+ * `MAX_GRAFTS` times.
+ */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 
@@ -13,7 +16,7 @@ export interface DueGraft extends RumorId {
 }
 
 const MAX_ANNOUNCERS = 8;
-/** After this many the rumor is left to anti-entropy. */
+/** Maximum number of requests for one missing rumor. After that, anti-entropy has to deliver it. */
 export const MAX_GRAFTS = 8;
 
 export class MissingRumors {
@@ -33,7 +36,7 @@ export class MissingRumors {
     return this.#nextDue;
   }
 
-  /** Returns false when there is no room: anti-entropy will bring it. */
+  /** Records an announcement. Returns false if the table is full, which leaves the rumor to anti-entropy. */
   announced(id: RumorId, by: HubId, dueAt: Millis): boolean {
     const key = keyOf(id);
     const known = this.#byKey.get(key);
@@ -47,7 +50,7 @@ export class MissingRumors {
     return true;
   }
 
-  /** It came; those who announced it hold it too. */
+  /** Removes a rumor that has arrived. Returns its announcers, which are known to have it. */
   arrived(id: RumorId): readonly HubId[] {
     const key = keyOf(id);
     const entry = this.#byKey.get(key);
@@ -64,7 +67,10 @@ export class MissingRumors {
     }
   }
 
-  /** `arrivedOtherwise` drops what has come or was superseded meanwhile; `patience` is how long the announcer gets to answer. */
+  /**
+   * Returns the grafts to send now. `arrivedOtherwise` filters out rumors that are no longer needed, and `patience`
+   * gives an announcer's response timeout.
+   */
   due(now: Millis, arrivedOtherwise: (id: RumorId) => boolean, patience: (announcer: HubId) => DurationMs): DueGraft[] {
     if (now < this.#nextDue) return [];
     const grafts: DueGraft[] = [];

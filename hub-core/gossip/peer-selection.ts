@@ -1,4 +1,7 @@
-/** Which peers a repair round speaks to. Every strategy keeps some chance for every peer, so none can partition the group. */
+/**
+ * Selects the peers for a repair round. Every strategy gives each peer some chance, so that no strategy can partition
+ * the group.
+ */
 import type { Random } from "../common/random.ts";
 import { type HubId, type RegionId, unreachable } from "../common/types.ts";
 import type { GossipStrategy } from "../config/hub-config.ts";
@@ -9,10 +12,10 @@ export interface Candidate {
   readonly rttMs: number | null;
 }
 
-/** Share of the picks that `proximity` leaves to chance. */
+/** Fraction of picks that the `proximity` strategy makes at random. */
 const RANDOM_FLOOR = 0.25;
 
-/** Up to `fanout` distinct candidates. */
+/** Returns up to `fanout` distinct candidates. */
 export function selectPeers<T extends Candidate>(
   strategy: GossipStrategy,
   candidates: readonly T[],
@@ -35,7 +38,7 @@ export function selectPeers<T extends Candidate>(
   }
 }
 
-/** Lowest round trip first, each pick with a chance of being any other. */
+/** Picks the lowest round-trip times, except that each pick is random with probability `RANDOM_FLOOR`. */
 function nearest<T extends Candidate>(candidates: readonly T[], fanout: number, random: Random): T[] {
   const ordered = candidates.toSorted((a, b) => roundTrip(a) - roundTrip(b) || (a.hubId < b.hubId ? -1 : 1));
   const picked: T[] = [];
@@ -46,7 +49,7 @@ function nearest<T extends Candidate>(candidates: readonly T[], fanout: number, 
   return picked;
 }
 
-/** One of each region, then the rest, in the order given. */
+/** Picks one candidate per region first, and then the others in the given order. */
 function regionsFirst<T extends Candidate>(ordered: readonly T[], fanout: number): T[] {
   const seen = new Set<RegionId>();
   const firsts: T[] = [];
@@ -59,7 +62,7 @@ function regionsFirst<T extends Candidate>(ordered: readonly T[], fanout: number
   return [...firsts, ...others].slice(0, fanout);
 }
 
-/** A third by region, a third by proximity, the rest by chance. */
+/** Picks a third of the peers from other regions, a third by proximity and the rest at random. */
 function hybrid<T extends Candidate>(candidates: readonly T[], fanout: number, own: RegionId, random: Random): T[] {
   const foreign = candidates.filter(({ region }) => region !== own);
   const picked = regionsFirst(random.shuffle([...foreign]), Math.ceil(fanout / 3));

@@ -1,4 +1,4 @@
-/** All that is kept of one linked member of the group. */
+/** Gossip state for one linked member of the group. */
 import type { HubId, Millis, RegionId } from "../common/types.ts";
 import { RangeRequests } from "./range-requests.ts";
 import { ReceiveWindow } from "./receive-window.ts";
@@ -9,13 +9,15 @@ import { SendWindow } from "./send-window.ts";
 export interface GossipPeer {
   readonly hubId: HubId;
   readonly region: RegionId;
-  /** Null until measured. */
+  /** Round-trip time, or null until it has been measured. */
   readonly rttMs: number | null;
 }
 
-/** Taken for a round trip that has not been measured: across an ocean. */
+/** Assumed round-trip time before the first measurement, typical of an intercontinental link. */
 const UNMEASURED_RTT_MS = 100;
-/** RumorIds waiting for one peer; past it the oldest is dropped and left to anti-entropy. */
+/**
+ * Maximum number of announcements queued for one peer. At the limit, the oldest is dropped and left to anti-entropy.
+ */
 const MAX_ANNOUNCEMENTS = 2_048;
 
 export class Peer implements GossipPeer {
@@ -27,11 +29,11 @@ export class Peer implements GossipPeer {
   readonly receiving = new ReceiveWindow();
   readonly ranges = new RangeRequests();
   readonly #announcements = new Map<RumorKey, RumorId>();
-  /** When what arrived is acknowledged, at the latest. */
+  /** Deadline for sending a delayed acknowledgement. */
   ackAt: Millis = Number.POSITIVE_INFINITY;
-  /** Arrived since the last acknowledgement. */
+  /** Numbers of messages and rumors received since our last acknowledgement. */
   unacknowledged = { messages: 0, rumors: 0 };
-  /** Last time the peer was asked what arrived. */
+  /** When we last asked the peer for an acknowledgement. */
   askedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(peer: GossipPeer, queueLimit: number, maxInFlightBytes: number) {

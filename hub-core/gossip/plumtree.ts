@@ -1,5 +1,6 @@
 /**
- * Rumors pushed along the tree, announced beside it, and grafted when they do not come: Plumtree (Leitão 2007, §3).
+ * Plumtree (Leitão 2007, §3): pushes rumors to eager peers, announces their ids to lazy peers, and grafts a link when
+ * an announced rumor does not arrive.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
@@ -11,15 +12,21 @@ import type { Peer } from "./peer.ts";
 import { encodedBytes, expired, keyOf, type RumorId } from "./rumor-id.ts";
 import type { Transmitter } from "./transmitter.ts";
 
-/** `duplicate`: this very update was here. `stale`: a newer one of its key was. `rejected`: not applied, so not seen. */
+/**
+ * `duplicate`: we already had this update. `stale`: we have a newer one for its key. `rejected`: the store refused it,
+ * so it does not count as seen.
+ */
 export type Acceptance = "applied" | "duplicate" | "stale" | "rejected";
 
-/** Announcements wait this many coalescing times: most rumors have come along the tree by then, and need none. */
+/**
+ * Announcements are delayed by this multiple of `coalesceMs`. By then the tree has delivered most rumors, so fewer are
+ * needed.
+ */
 const ANNOUNCE_DELAY_FACTOR = 8;
 const MIN_ANNOUNCE_DELAY_MS: DurationMs = 10;
 const MIN_GRAFT_WAIT_MS: DurationMs = 20;
 const MAX_GRAFT_WAIT_MS: DurationMs = 2_000;
-/** Sequence numbers start at one: a graft of this asks for what is still to come. */
+/** Sequence numbers start at 1, so a graft for 0 makes the link eager without requesting a rumor. */
 const NOTHING_YET = 0;
 export class Plumtree {
   readonly #state: GroupState;
@@ -35,7 +42,7 @@ export class Plumtree {
 
   // ── Spreading ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** A rumor that is in the store already: our own, or relayed from the hub's other group after `hops` links. */
+  /** Broadcasts a rumor that is already stored: our own, or one relayed from this hub's other group. */
   publish(rumor: Rumor, hops: number, except: HubId | null, ctx: Context): void {
     const { recent, missing, order, trees } = this.#state;
     if (recent.get(rumor)) return;
@@ -48,7 +55,7 @@ export class Plumtree {
     this.#forward(rumor, hops, previous, ctx);
   }
 
-  /** Applies one rumor from a peer and, when it is news, passes it on. */
+  /** Applies a rumor from a peer and forwards it if it is new. */
   accept(peer: Peer, rumor: Rumor, hops: number, previous: number | null, ctx: Context): Acceptance {
     const { now } = ctx;
     const { store, recent, missing, order, counters } = this.#state;
@@ -61,7 +68,7 @@ export class Plumtree {
     }
     const held = store.get(rumor.origin, rumor.seq) !== undefined;
     const outcome = store.apply(rumor, peer.hubId, now);
-    // A store that will not have it from this peer calls it stale without covering it.
+    // The store also returns "stale" for a rumor that it does not accept from this peer. Treat that as a rejection.
     if (outcome === "rejected" || (outcome === "stale" && !store.covers(rumor.origin, rumor.seq, rumor.key))) {
       counters.add("rejected");
       return "rejected";
@@ -106,12 +113,15 @@ export class Plumtree {
   #announceLater(peer: Peer, { origin, seq }: RumorId, now: Millis): void {
     peer.announceLater(keyOf({ origin, seq }), { origin, seq });
     const delay = Math.max(MIN_ANNOUNCE_DELAY_MS, ANNOUNCE_DELAY_FACTOR * this.#state.config.coalesceMs);
-    // Of two hubs about to announce to each other, the later one then knows better.
+    // Jitter the delay. If two hubs are about to announce a rumor to each other, the later one can then skip it.
     if (this.#announceAt === Number.POSITIVE_INFINITY)
       this.#announceAt = now + delay * (1 + this.#state.random.float());
   }
 
-  /** The store may have taken several rumors of a batch, urgent ones first: nothing is claimed past one still to be published. */
+  /**
+   * Returns the predecessor to send with a rumor, or null if an earlier stored rumor is still unpublished. That happens
+   * when a batch is reordered by priority.
+   */
   #claimFor({ origin, seq }: RumorId): number | null {
     const { order, store } = this.#state;
     const previous = order.previousOf(origin, seq, store.completeTo(origin));
@@ -120,7 +130,7 @@ export class Plumtree {
     return next === undefined || next.seq >= seq ? previous : null;
   }
 
-  /** See `LogOrder`: a sound claim closes the hole before the rumor. */
+  /** Advances the version vector to this rumor if we have everything up to its predecessor. See `LogOrder`. */
   #complete({ origin, seq }: RumorId, previous: number | null): void {
     if (previous === null) return;
     const completeTo = this.#state.store.completeTo(origin);
@@ -130,7 +140,7 @@ export class Plumtree {
   #observe({ body }: Rumor, now: Millis): void {
     const { counters } = this.#state;
     if (body.kind === "test") counters.arrived(body.startedAt, now);
-    // Who adopts a cluster passes on when its last owner saw it.
+    // Skip unverified adopted clusters, whose `updatedAt` comes from the previous owner and would inflate the latency.
     else if ("updatedAt" in body && !(body.kind === "cluster" && !body.verified)) counters.arrived(body.updatedAt, now);
   }
 
@@ -177,7 +187,10 @@ export class Plumtree {
 
   // ── The trees ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** What a lost peer brought would come late, by announcements, once: all who could take its place are asked to push. */
+  /**
+   * Grafts all lazy links of the trees in which the lost peer was our parent. Otherwise the next rumor would wait for
+   * an announcement.
+   */
   peerLeft(hubId: HubId, out: Outbox): void {
     const orphaned = [...this.#state.trees.leave(hubId)].flatMap(([origin, lazy]) =>
       lazy.map((substitute) => ({ origin, seq: NOTHING_YET, substitute })),
@@ -209,7 +222,10 @@ export class Plumtree {
     return store.completeTo(origin) >= seq || store.get(origin, seq) !== undefined;
   }
 
-  /** A rumor may still come along its tree: give it two round trips of the slowest eager link. */
+  /**
+   * Delay before a graft. The rumor may still arrive along its tree, so allow two round trips of the slowest eager
+   * link.
+   */
   #graftWait(origin: HubId): DurationMs {
     let slowest = 0;
     for (const peer of this.#state.peers.values()) {

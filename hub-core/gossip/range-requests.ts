@@ -1,9 +1,12 @@
-/** What a peer is to be sent of each origin's log. The rumors themselves stay in the store until there is credit for them. */
+/**
+ * The ranges of origin logs that anti-entropy still has to send to one peer. The rumors stay in the store until flow
+ * control lets them be sent.
+ */
 import type { HubId } from "../common/types.ts";
 
 interface Progress {
   after: number;
-  /** The message that completed it; null while there is more. */
+  /** Number of the message that carried the end of the range, or null while more remains. */
   completedBy: number | null;
 }
 
@@ -12,7 +15,7 @@ export interface RangeRequest {
   readonly after: number;
 }
 
-/** Origins at once; the exchange that finds more is repeated by the next one. */
+/** Maximum number of origins with a pending range. The next anti-entropy round picks up the rest. */
 export const MAX_RANGES = 1_024;
 
 export class RangeRequests {
@@ -22,7 +25,7 @@ export class RangeRequests {
     return this.#byOrigin.size;
   }
 
-  /** A range that is on its way is not sent again. False when there is no room. */
+  /** Queues a range unless one is already pending for this origin. Returns false if the table is full. */
   add(origin: HubId, after: number): boolean {
     if (this.#byOrigin.has(origin)) return true;
     if (this.#byOrigin.size >= MAX_RANGES) return false;
@@ -35,7 +38,7 @@ export class RangeRequests {
     return undefined;
   }
 
-  /** `message` carried everything up to `upTo`. */
+  /** Records that message number `message` carried the range up to `upTo`. */
   sent(origin: HubId, upTo: number, more: boolean, message: number): void {
     const progress = this.#byOrigin.get(origin);
     if (!progress) return;

@@ -1,6 +1,6 @@
 /**
- * Hands receipts from hub to hub until they are home. Whoever acknowledges a receipt has taken it over; whoever has it
- * keeps offering it, to the neighbour that brought the message or, when that one is gone, to another.
+ * Relays the receipts of test messages hop by hop to their origin. A hub resends a receipt until the next hop
+ * acknowledges it. The next hop is the neighbour that delivered the test message, or another one if that link is gone.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
@@ -11,13 +11,13 @@ import { pages, RECEIPTS_PER_MESSAGE } from "./pages.ts";
 export interface ReceiptRelayOptions {
   readonly random: Random;
   readonly resendMs: DurationMs;
-  /** The neighbour that brought this message here. */
+  /** Returns the neighbour from which this hub received the test message. */
   readonly wayHome: (messageId: string) => HubId | undefined;
 }
 
 interface Held {
   readonly receipt: Receipt;
-  /** Who handed it over: the last one to give it back to. */
+  /** The previous hop, to which the receipt is not sent back. Null for this hub's own receipt. */
   readonly from: HubId | null;
   readonly giveUpAt: Millis;
 }
@@ -29,13 +29,13 @@ interface HandOver {
 }
 
 const COALESCE_MS: DurationMs = 3;
-/** As long as the message lives that it answers. */
+/** How long a receipt is retried. It equals the lifetime of a test message. */
 const HOLD_MS: DurationMs = 60_000;
-/** Receipts held at once, waiting or offered; past it the oldest that waits is dropped. */
+/** Maximum number of queued or unacknowledged receipts. At the limit, the oldest queued one is dropped. */
 export const MAX_HELD = 4_096;
-/** Longer than any way home; ends those that go in circles. */
+/** Hop limit for receipts. It exceeds any real path and ends routing loops. */
 export const MAX_HAND_OVERS = 32;
-/** Remembered hand-overs of each neighbour, to know a repeated one. */
+/** Batch numbers remembered per neighbour to detect retransmissions. */
 const MAX_NUMBERS = 256;
 
 export class ReceiptRelay {
@@ -49,7 +49,7 @@ export class ReceiptRelay {
 
   constructor(options: ReceiptRelayOptions) {
     this.#options = options;
-    // A restart must not repeat the numbers of the run before it.
+    // Start at a random number, so that batches after a restart are not mistaken for retransmissions.
     this.#number = options.random.uint32();
   }
 
@@ -57,14 +57,14 @@ export class ReceiptRelay {
     this.#neighbours.add(hubId);
   }
 
-  /** What was offered to it goes another way. */
+  /** Requeues the receipts that the lost peer had not acknowledged. */
   peerDown(hubId: HubId, now: Millis): void {
     this.#neighbours.delete(hubId);
     this.#numbersOf.delete(hubId);
     for (const [number, handOver] of this.#offered) if (handOver.to === hubId) this.#takeBack(number, handOver, now);
   }
 
-  /** `from`: the neighbour that hands it over; null for this hub's own. */
+  /** Queues a receipt for relaying. `from` is the previous hop, or null for this hub's own receipt. */
   take(receipt: Receipt, from: HubId | null, ctx: Context): void {
     if (receipt.handOvers >= MAX_HAND_OVERS)
       return ctx.log("warn", "gossip_receipt_lost", { message_id: receipt.messageId });
@@ -72,7 +72,7 @@ export class ReceiptRelay {
     this.#offerAt = Math.min(this.#offerAt, ctx.now + COALESCE_MS);
   }
 
-  /** False for a hand-over that was taken already, and is repeated because the acknowledgement was lost. */
+  /** Returns false for a batch that was already received and is resent because our acknowledgement was lost. */
   isNew(from: HubId, number: number): boolean {
     const numbers = this.#numbersOf.get(from) ?? new Set<number>();
     this.#numbersOf.set(from, numbers);
@@ -146,7 +146,10 @@ export class ReceiptRelay {
     if (this.#waiting.length + offered > MAX_HELD) this.#waiting.shift();
   }
 
-  /** The origin when it is linked, then the way the message came, then any other; null: wait for a link. */
+  /**
+   * Prefers the origin itself, then the reverse path of the test message, then a random neighbour. Returns null if none
+   * is linked.
+   */
   #nextHop({ receipt, from }: Held, out: Outbox): HubId | null {
     if (out.connected(receipt.origin)) return receipt.origin;
     const back = this.#options.wayHome(receipt.messageId);

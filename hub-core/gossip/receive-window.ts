@@ -1,4 +1,4 @@
-/** Which of a peer's numbered messages arrived: the newest number and the 31 before it, as its acknowledgement says. */
+/** Selective acknowledgement state for one peer: the highest message number, and a bit mask of the last 32 messages. */
 
 export interface Ack {
   readonly upTo: number;
@@ -21,7 +21,7 @@ export class ReceiveWindow {
     if (behind < ACK_SPAN) this.#mask = (this.#mask | (1 << behind)) >>> 0;
   }
 
-  /** The peer says that it has sent everything up to `number`. */
+  /** Handles the peer's report that it has sent all messages up to `number`. */
   sent(number: number): void {
     this.#advance(number);
   }

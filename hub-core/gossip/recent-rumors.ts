@@ -1,6 +1,6 @@
 /**
- * Rumors of the last minute or so: where each came from, how far it had travelled, and which peers are known to hold it.
- * Bounded; at the limit the oldest is forgotten, and anti-entropy is what repairs it.
+ * A bounded cache of recent rumors, with each one's sender, hop count and known holders. At the limit the oldest is
+ * evicted, and only anti-entropy can repair its loss.
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
@@ -8,16 +8,16 @@ import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 export interface RecentRumor extends RumorId {
   readonly key: RumorKey;
   readonly hops: number;
-  /** Null: our own, or relayed from the hub's other group. */
+  /** The sender, or null if the rumor is our own or was relayed from this hub's other group. */
   readonly from: HubId | null;
   readonly at: Millis;
-  /** Peers that sent it, announced it or acknowledged it. */
+  /** Peers known to have the rumor, because they sent, announced or acknowledged it. */
   holders: readonly HubId[];
   /** Repair announcements made so far. */
   repairs: number;
 }
 
-/** Long enough that a test message, which lives a minute, keeps its hop count to the end. */
+/** Retention time. It exceeds the one-minute lifetime of a test message, so that its hop count stays available. */
 const REMEMBER_MS: DurationMs = 75_000;
 
 export class RecentRumors {
@@ -37,7 +37,7 @@ export class RecentRumors {
     return this.#byKey.get(keyOf(id));
   }
 
-  /** `spreading`: to be confirmed by every peer; otherwise only remembered. */
+  /** Remembers a rumor. If `spreading` is true, repair rounds track it until every peer has confirmed it. */
   add(id: RumorId, hops: number, from: HubId | null, holders: Iterable<HubId>, now: Millis, spreading: boolean): void {
     this.#expire(now);
     const key = keyOf(id);
@@ -58,7 +58,7 @@ export class RecentRumors {
 
   heldBy(key: RumorKey, peer: HubId): void {
     const known = this.#byKey.get(key);
-    // `concat` and `slice` make arrays without spare room, unlike `push` and a spread: there are thousands.
+    // Unlike `push` and spread, `concat` allocates no spare capacity. That matters with thousands of these arrays.
     if (known && !known.holders.includes(peer)) known.holders = known.holders.concat(peer);
   }
 

@@ -1,6 +1,6 @@
 /**
- * The repair tick: what a peer has not confirmed is announced to it again (push), or the peer is told how far this hub is
- * and asks for what it lacks (pull). Silent when everything recent is confirmed.
+ * Periodic repair of rumors that a peer has not confirmed. Push mode announces them again. Pull mode sends our version
+ * vector entries, so that the peer can request what it lacks. Nothing is sent while all recent rumors are confirmed.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
@@ -11,7 +11,7 @@ import { selectPeers } from "./peer-selection.ts";
 import type { RecentRumor } from "./recent-rumors.ts";
 import { ACK_DELAY_MS, type Transmitter } from "./transmitter.ts";
 
-/** Announcements of one rumor, per peer on average; after them anti-entropy is left. */
+/** Maximum repair attempts for one rumor, averaged per peer. After that, anti-entropy has to deliver it. */
 export const MAX_REPAIRS = 8;
 const JITTER = 0.1;
 
@@ -25,7 +25,7 @@ export class Repair {
     this.#transmitter = transmitter;
   }
 
-  /** To be called after every event: arms the tick while something is unconfirmed. */
+  /** Arms the repair timer while any rumor is unconfirmed. Call it after every event. */
   arm(now: Millis): void {
     const { recent, random, config, beat } = this.#state;
     if (!recent.hasUnsettled) this.#nextAt = null;
@@ -51,7 +51,7 @@ export class Repair {
     }
   }
 
-  /** What each peer has had the time to confirm and did not. */
+  /** Returns, for each peer, the rumors whose confirmation is overdue. */
   #unconfirmed(now: Millis): Map<Peer, RecentRumor[]> {
     const lacking = new Map<Peer, RecentRumor[]>();
     for (const rumor of this.#state.recent.unsettled()) {
@@ -81,7 +81,7 @@ export class Repair {
   }
 }
 
-/** Push, announcement and acknowledgement need this long in the ordinary case. */
+/** Time within which a peer normally confirms a rumor. */
 function settlingTime(peer: Peer): DurationMs {
   return 2 * ACK_DELAY_MS + 2 * peer.roundTripMs;
 }

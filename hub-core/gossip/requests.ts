@@ -1,8 +1,8 @@
 import type { Json } from "../common/types.ts";
 
-/** What an edge may ask about gossip; the hub answers from `Gossip.stats` and `TestMessages`. */
+/** Gossip requests from an edge. The hub answers them from `Gossip.stats` and `TestMessages`. */
 export type GossipRequest =
   | { readonly kind: "gossip-stats" }
-  /** The same key again: the first message is told of again, and none is sent. */
+  /** Starts a test message. Repeating an idempotency key returns the first message and sends no new one. */
   | { readonly kind: "test-message-start"; readonly payload: Json; readonly idempotencyKey?: string }
   | { readonly kind: "test-message-report"; readonly messageId: string };

@@ -1,4 +1,4 @@
-/** A sequence number is used once in the log of its origin, so (origin, seq) names an update. */
+/** A rumor is identified by (origin, seq), because an origin never reuses a sequence number. */
 import type { HubId, Millis } from "../common/types.ts";
 import { type Rumor, rumor as rumorCodec } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";

@@ -1,12 +1,15 @@
-/** Rumors waiting for one peer: urgent before normal before bulk, the newest of a key only, never more than the limit. */
+/**
+ * The bounded send queue of one peer. Rumors leave by priority (urgent, normal, bulk), and only the newest rumor for
+ * each key is kept.
+ */
 import type { HubId } from "../common/types.ts";
 import { PRIORITIES, type Priority, type Rumor } from "../wire/catalog.ts";
 
 export interface Queued {
   readonly rumor: Rumor;
-  /** Links travelled when it arrives at the peer. */
+  /** The hop count that the rumor will have when it reaches the peer. */
   readonly hops: number;
-  /** Nothing of the origin between this and the rumor matters any more; null claims nothing. */
+  /** Sequence number of the origin's preceding relevant rumor, or null if unknown. See `LogOrder`. */
   readonly previous: number | null;
   readonly bytes: number;
 }
@@ -18,9 +21,9 @@ export class SendQueue {
     normal: new Map(),
     bulk: new Map(),
   };
-  /** Where a rumor stands, by what it replaces. */
+  /** The priority lane of each queued rumor, by origin and record key. */
   readonly #laneOf = new Map<string, Priority>();
-  /** The queued rumor that claims to follow a given one. */
+  /** Maps a rumor id to the slot of the queued rumor that names it as `previous`. */
   readonly #successors = new Map<string, string>();
 
   constructor(limit: number) {
@@ -31,7 +34,7 @@ export class SendQueue {
     return this.#laneOf.size;
   }
 
-  /** Returns what had to be dropped to stay within the limit: the oldest bulk, else normal, else urgent one. */
+  /** Queues a rumor. If the queue overflows, drops and returns the oldest rumor of the lowest priority. */
   push(queued: Queued): Queued | null {
     const slot = slotOf(queued.rumor);
     const lane = this.#laneOf.get(slot);
@@ -56,7 +59,7 @@ export class SendQueue {
     return queued;
   }
 
-  /** The newer value goes in the older one's place, in the more urgent lane of the two. */
+  /** Replaces a queued rumor with a newer one for the same key, keeping the higher of the two priorities. */
   #replace(slot: string, lane: Priority, older: Queued, newer: Queued): void {
     this.#remove(slot, lane, older);
     const chained = older.rumor.seq === newer.previous ? { ...newer, previous: older.previous } : newer;
@@ -65,7 +68,7 @@ export class SendQueue {
     this.#put(slot, urgent, chained);
   }
 
-  /** What followed the superseded rumor follows its predecessor now. */
+  /** Repairs the `previous` chain: the successor of a superseded rumor now points to that rumor's predecessor. */
   #adopt(gone: Queued): void {
     const slot = this.#successors.get(linkOf(gone.rumor.origin, gone.rumor.seq));
     const lane = slot === undefined ? undefined : this.#laneOf.get(slot);

@@ -1,6 +1,6 @@
 /**
- * Credit towards one peer: what was sent and not yet acknowledged, in bytes. Each class of traffic stops at its own share
- * of the limit, so that the more urgent always finds room: the total never passes the limit by more than one message.
+ * Flow control for one peer, based on unacknowledged bytes. Each traffic class may fill only its share of the window,
+ * which leaves room for more urgent traffic. The total exceeds the limit by at most one message.
  */
 import type { Millis } from "../common/types.ts";
 import type { Priority } from "../wire/catalog.ts";
@@ -11,7 +11,7 @@ export type TrafficClass = Priority | "range";
 
 const SHARE: Readonly<Record<TrafficClass, number>> = { urgent: 1, normal: 7 / 8, bulk: 3 / 4, range: 1 / 2 };
 
-/** Messages remembered while unacknowledged; past it the oldest are taken for settled, unconfirmed. */
+/** Maximum number of tracked unacknowledged messages. At the limit, the oldest is treated as lost. */
 const MAX_OUTSTANDING = 512;
 
 interface Outstanding {
@@ -43,7 +43,7 @@ export class SendWindow {
     return this.#outstanding[0]?.sentAt ?? Number.POSITIVE_INFINITY;
   }
 
-  /** `planned` bytes are about to be sent before this. */
+  /** True if this traffic class may send more, counting `planned` bytes that are already in the current batch. */
   admits(traffic: TrafficClass, planned = 0): boolean {
     return this.#inFlight + planned < this.#maxBytes * SHARE[traffic];
   }
@@ -59,7 +59,9 @@ export class SendWindow {
     if (this.#outstanding.length > MAX_OUTSTANDING) this.#inFlight -= this.#outstanding.shift()?.bytes ?? 0;
   }
 
-  /** The rumors that this acknowledgement confirms. Unconfirmed ones in older messages are left to repair. */
+  /**
+   * Frees window space and returns the rumors that the acknowledgement confirms. Repair rounds handle the lost ones.
+   */
   acknowledged(ack: Ack): RumorKey[] {
     const confirmed: RumorKey[] = [];
     if (ack.upTo > this.#sent) return confirmed;

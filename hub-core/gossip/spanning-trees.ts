@@ -1,18 +1,17 @@
 /**
- * The eager links of Plumtree (Leitão 2007, §3), one tree for each origin: the links on which its rumors came first. A tree
- * shared by all origins sends the rumors of most of them round long ways; these are the shortest there are, and cost each
- * origin one flood of the group's few links per hub.
+ * Plumtree's eager links (Leitão 2007, §3), with one tree per origin. A tree consists of the links that delivered the
+ * origin's rumors first. A single shared tree would give most origins long paths. Building a tree costs one flood.
  */
 import type { HubId } from "../common/types.ts";
 
 interface Tree {
-  /** The peer that brings this origin's rumors; this hub itself where they start in the group. */
+  /** The peer that delivers this origin's rumors, or this hub if the rumors enter the group here. */
   parent: HubId | null;
-  /** Links that only announce, at both ends. All others are eager. */
+  /** Peers that exchange only announcements for this origin. All other peers are eager. */
   readonly lazy: Set<HubId>;
 }
 
-/** Trees kept; the one unused for longest is forgotten, and its next rumor floods again. */
+/** Maximum number of trees. The least recently used tree is evicted, and its origin's next rumor is flooded again. */
 export const MAX_TREES = 1_024;
 
 export class SpanningTrees {
@@ -27,12 +26,17 @@ export class SpanningTrees {
     return !this.#byOrigin.get(origin)?.lazy.has(peer);
   }
 
-  /** This origin's rumors enter the group here: its own, or relayed from another group. */
+  /**
+   * Makes this hub the root of the origin's tree, because the rumors are its own or are relayed from its other group.
+   */
   root(origin: HubId): void {
     this.#tree(origin).parent = this.#self;
   }
 
-  /** `peer` pushed a rumor of `origin` that was news. What a lazy link still carries says nothing while there is a parent. */
+  /**
+   * Makes `peer` the parent after it pushed a new rumor. A late push on a pruned link does not replace an existing
+   * parent.
+   */
   delivered(origin: HubId, peer: HubId): void {
     const tree = this.#tree(origin);
     if (tree.parent !== null && tree.lazy.has(peer)) return;
@@ -40,10 +44,10 @@ export class SpanningTrees {
     tree.parent = peer;
   }
 
-  /** `peer` pushed a rumor of `origin` that was here. True when it is to be told to stop. */
+  /** Records that `peer` pushed a duplicate. Returns true if it should be sent a prune. */
   redundant(origin: HubId, peer: HubId): boolean {
     const tree = this.#tree(origin);
-    // It came otherwise, by a range or a graft, before a parent was known.
+    // The first copy came by anti-entropy or a graft, so the tree may have no parent yet.
     tree.parent ??= peer;
     if (tree.parent === peer) return false;
     tree.lazy.add(peer);
@@ -60,7 +64,10 @@ export class SpanningTrees {
     if (tree.parent === peer) tree.parent = null;
   }
 
-  /** The origins that `peer` was the parent for, with the links that could take its place: eager again, to be told so. */
+  /**
+   * Removes a peer. Returns the origins for which it was the parent, each with the lazy peers that the caller must now
+   * graft.
+   */
   leave(peer: HubId): Map<HubId, HubId[]> {
     const orphaned = new Map<HubId, HubId[]>();
     for (const [origin, tree] of this.#byOrigin) {

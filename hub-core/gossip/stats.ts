@@ -9,7 +9,7 @@ export interface GossipStats {
   readonly mode: GossipMode;
   readonly fanout: number;
   readonly interval_ms: number;
-  /** Repair rounds; an idle group makes none. */
+  /** Number of repair rounds. An idle group runs none. */
   readonly rounds: number;
   readonly messages_sent: number;
   readonly messages_received: number;
@@ -21,20 +21,20 @@ export interface GossipStats {
   readonly prunes: number;
   /** Rumors announced again by repair rounds. */
   readonly repairs: number;
-  /** Rumors that came in ranges. */
+  /** Rumors received through anti-entropy. */
   readonly anti_entropy_rumors: number;
   readonly hop_limited: number;
   readonly dropped: number;
   readonly oversized: number;
   readonly bytes_sent: number;
   readonly bytes_received: number;
-  /** Sent bytes over what they were uncompressed; 1 when nothing was compressed. */
+  /** Sent bytes divided by their uncompressed size, or 1 if nothing was compressed. */
   readonly compressed_ratio: number;
   readonly queue_depth: number;
   readonly queue_limit: number;
   readonly recent_rumors: number;
   readonly missing_rumors: number;
-  /** Rumors that peers have not confirmed though they were announced again and again. */
+  /** Rumors that are still unconfirmed after repeated repair attempts. */
   readonly overdue: number;
   readonly last_anti_entropy_at: string | null;
   readonly peers: readonly GossipPeerStats[];
@@ -44,13 +44,13 @@ export interface GossipPeerStats {
   readonly hub_id: HubId;
   readonly region: RegionId;
   readonly rtt_ms: number | null;
-  /** In the tree of this hub's own rumors. */
+  /** The link's role in the broadcast tree for this hub's own rumors. */
   readonly link: "eager" | "lazy";
   readonly queued: number;
   readonly in_flight_bytes: number;
 }
 
-/** Per peer on average: half of those that a rumor gets. */
+/** A rumor counts as overdue once it has used half of its repair attempts. */
 const OVERDUE_REPAIRS = MAX_REPAIRS / 2;
 
 export function statsOf(state: GroupState, lastAntiEntropyAt: Millis | null): GossipStats {
@@ -96,7 +96,7 @@ export function statsOf(state: GroupState, lastAntiEntropyAt: Millis | null): Go
   };
 }
 
-/** Where nobody else is, nobody could confirm. */
+/** Counts the overdue rumors. Without peers there are none, because no confirmation is expected. */
 function overdue({ recent, peers }: GroupState): number {
   if (peers.size === 0) return 0;
   return recent.unsettled().filter(({ repairs }) => repairs >= OVERDUE_REPAIRS * peers.size).length;

@@ -1,6 +1,6 @@
 /**
- * Proof of propagation: a test message is a rumor like any other, and every hub that applies it sends a receipt back.
- * One per hub, across both of its groups: receipts come home from all over the federation.
+ * Test messages measure propagation. Each is an ordinary rumor, and every hub that applies it returns a receipt. A hub
+ * has one instance for both of its groups, because receipts cross the whole federation.
  */
 import type { Context } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
@@ -9,15 +9,15 @@ import type { Rumor, TestRecord } from "../wire/catalog.ts";
 import type { Receipt, ReceiptMessage } from "./messages.ts";
 import { ReceiptRelay } from "./receipt-relay.ts";
 
-/** How long a test message lives in the log of its origin: `expiresAt` is this after its start. */
+/** Lifetime of a test message in its origin's log. */
 export const TEST_MESSAGE_TTL_MS: DurationMs = 60_000;
 
 export interface TestMessagesOptions {
   readonly self: HubIdentity;
   readonly random: Random;
-  /** Tests remembered, own and foreign each; past it the oldest is forgotten. */
+  /** Maximum number of remembered tests, applied separately to started and received ones. The oldest is evicted. */
   readonly limit: number;
-  /** Until a receipt that was not acknowledged is handed over again: the repair tick. */
+  /** Delay before an unacknowledged receipt is resent, normally the repair interval. */
   readonly resendMs?: DurationMs;
 }
 
@@ -40,7 +40,7 @@ export interface TestStarted {
 interface StartedTest {
   /** `Idempotency-Key` of the request, when it had one. */
   readonly key: string | undefined;
-  /** JSON text. */
+  /** The payload, encoded as JSON. */
   readonly payload: string;
   readonly startedAt: Millis;
   readonly expected: readonly HubId[];
@@ -48,7 +48,7 @@ interface StartedTest {
 }
 
 const RESEND_MS: DurationMs = 1_000;
-/** Receipts kept for one test: more hubs than a federation may have. */
+/** Maximum number of receipts per test, well above the number of hubs in a federation. */
 const MAX_DELIVERED = 4_096;
 
 export class TestMessages {
@@ -56,7 +56,7 @@ export class TestMessages {
   readonly #random: Random;
   readonly #limit: number;
   readonly #started = new Map<string, StartedTest>();
-  /** Foreign tests that arrived here, with the neighbour that brought each. */
+  /** For each test received from another hub, the neighbour that delivered it. */
   readonly #broughtBy = new Map<string, HubId>();
   readonly #relay: ReceiptRelay;
 
@@ -67,7 +67,10 @@ export class TestMessages {
     this.#relay = new ReceiptRelay({ random, resendMs, wayHome: (messageId) => this.#broughtBy.get(messageId) });
   }
 
-  /** The record is for the hub to publish in its log, under `recordKeys.test(messageId)`, for `TEST_MESSAGE_TTL_MS`. */
+  /**
+   * Starts a test. The caller must publish the record under `recordKeys.test(messageId)`, expiring after
+   * `TEST_MESSAGE_TTL_MS`.
+   */
   start(
     payload: Json,
     expected: readonly HubId[],
@@ -90,7 +93,7 @@ export class TestMessages {
     return { messageId, record: { kind: "test", messageId, payload, startedAt: now } };
   }
 
-  /** The test that a request with this key started, while it is remembered, and its payload as JSON text. */
+  /** Finds the test that was started with this idempotency key, and its payload as JSON. */
   startedWith(key: string): { readonly started: TestStarted; readonly payload: string } | undefined {
     for (const [message_id, test] of this.#started) {
       if (test.key === key) return { started: { message_id, expected: test.expected }, payload: test.payload };
@@ -98,7 +101,7 @@ export class TestMessages {
     return undefined;
   }
 
-  /** A test message reached this hub: its receipt goes back to the neighbour that brought it. */
+  /** Sends a receipt towards the origin when a test message from another hub is applied. */
   applied(rumor: Rumor, from: HubId | null, hops: number, ctx: Context): void {
     if (rumor.body.kind !== "test" || from === null || rumor.origin === this.#self) return;
     const { messageId, startedAt } = rumor.body;
@@ -127,7 +130,7 @@ export class TestMessages {
     }
   }
 
-  /** Linked hubs are the ways that receipts can take when the one that brought the message is gone. */
+  /** Registers a linked hub as a fallback next hop for receipts. */
   peerUp(hubId: HubId): void {
     this.#relay.peerUp(hubId);
   }
@@ -165,7 +168,7 @@ export class TestMessages {
   #arrived({ messageId, hubId, afterMs, hops }: Receipt, now: Millis): void {
     const test = this.#started.get(messageId);
     if (!test || test.delivered.has(hubId) || test.delivered.size >= MAX_DELIVERED) return;
-    // The receiver's clock may be off; it cannot have had the message later than its receipt is here.
+    // The receiver's clock may be skewed, so cap the delay at the time that the receipt took to arrive.
     test.delivered.set(hubId, { afterMs: Math.min(afterMs, Math.max(0, now - test.startedAt)), hops });
   }
 }

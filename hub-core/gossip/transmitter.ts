@@ -1,6 +1,6 @@
 /**
- * Sends what waits for a peer as far as its credit allows, and keeps the acknowledgements of both directions.
- * Rumors go before ranges; of rumors, urgent before normal before bulk.
+ * Sends queued data to peers within their flow-control windows, and handles acknowledgements in both directions. Rumors
+ * are sent by priority, followed by anti-entropy ranges.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
@@ -14,14 +14,14 @@ import type { Ack } from "./receive-window.ts";
 import { encodedBytes, expired, keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 import type { Queued } from "./send-queue.ts";
 
-/** What a message takes beside its rumors, at most: an id of 128 bytes and a few numbers. */
+/** Upper bound on a message's size without its rumors: a 128-byte id and a few numbers. */
 const MESSAGE_OVERHEAD = 256;
-/** Charged to the credit for a message, and for an announced id. */
+/** Estimated sizes of a message header and an announced id, for flow control. */
 const HEADER_BYTES = 32;
 const ID_BYTES = 12;
-/** An acknowledgement waits this long for a message that can carry it. */
+/** How long an acknowledgement waits to be piggybacked on another message. */
 export const ACK_DELAY_MS: DurationMs = 100;
-/** Unacknowledged messages after which it does not wait. */
+/** An acknowledgement is sent immediately once this many messages are unacknowledged. */
 const ACK_MESSAGES = 16;
 
 export class Transmitter {
@@ -33,7 +33,7 @@ export class Transmitter {
     this.#state = state;
   }
 
-  /** The largest rumor that fits a message. */
+  /** Size of the largest rumor that fits into one message. */
   get maxRumorBytes(): number {
     return this.#state.config.maxMessageBytes - MESSAGE_OVERHEAD;
   }
@@ -54,7 +54,7 @@ export class Transmitter {
     while (peer.sending.admits("range") && this.#rangeNext(peer, ctx)) {}
   }
 
-  /** A peer without credit is not told: what it does not confirm is announced again, or found by anti-entropy. */
+  /** Announces rumor ids until the peer's window is full. Repair rounds or anti-entropy cover the rest. */
   announce(peer: Peer, announcements: readonly RumorId[], ctx: Context): void {
     for (const page of pages(announcements)) {
       if (!peer.sending.admits("urgent")) return;
@@ -75,7 +75,8 @@ export class Transmitter {
     peer.unacknowledged.messages += 1;
     peer.unacknowledged.rumors += rumors;
     const isMuch = peer.unacknowledged.messages >= ACK_MESSAGES || peer.unacknowledged.rumors >= this.batchSize;
-    // Where hubs rest, links have no socket: what is said at once goes back with the response, and later is a request.
+    // Hibernating hubs use HTTP requests as links. An immediate ack travels in the response, but a delayed one costs
+    // another request.
     if (isMuch || this.#state.beat.rests) this.acknowledge(peer, ctx);
     else peer.ackAt = Math.min(peer.ackAt, ctx.now + ACK_DELAY_MS);
   }
@@ -91,7 +92,7 @@ export class Transmitter {
     this.pump(peer, ctx);
   }
 
-  /** Acknowledges what waited long enough, and asks for acknowledgements that did not come. */
+  /** Sends delayed acknowledgements that are due, and asks peers for overdue ones. */
   tick(ctx: Context): void {
     const { now } = ctx;
     if (this.nextDeadline() > now) return;
@@ -112,7 +113,7 @@ export class Transmitter {
     return next;
   }
 
-  /** A peer came, went, or is measured to be another distance off. */
+  /** Invalidates the cached deadline after a peer was added or removed, or its round-trip time changed. */
   peersChanged(): void {
     this.#wakeAt = null;
   }
@@ -129,7 +130,7 @@ export class Transmitter {
     return peer.receiving.ack;
   }
 
-  /** Every numbered message carries the newest acknowledgement of the other direction. */
+  /** Assigns the next message number and piggybacks our latest acknowledgement. */
   #number(peer: Peer, bytes: number, rumors: readonly RumorKey[], now: Millis): { number: number; ack: Ack } {
     const number = peer.sending.nextNumber();
     peer.sending.sending(number, bytes + HEADER_BYTES, rumors, now);
@@ -201,14 +202,17 @@ export class Transmitter {
 
 interface Cut {
   readonly rumors: readonly Rumor[];
-  /** What they complete: never past what the store itself is complete to. */
+  /** The receiver may advance its version vector to this number. It never exceeds our own entry. */
   readonly upTo: number;
-  /** Where the next message goes on. */
+  /** The sequence number after which the next message continues. */
   readonly next: number;
   readonly more: boolean;
 }
 
-/** At most `count` rumors; the one that fits no message ends the range before it, so that it is never taken for delivered. */
+/**
+ * Takes at most `count` rumors. The range stops before an oversized rumor, so that the receiver never counts that rumor
+ * as delivered.
+ */
 function cut(changes: ReturnType<RumorStore["changesSince"]>, after: number, count: number, maxBytes: number): Cut {
   const oversized = changes.rumors.findIndex((rumor) => encodedBytes(rumor) > maxBytes);
   const fitting = oversized < 0 ? changes.rumors : changes.rumors.slice(0, oversized);

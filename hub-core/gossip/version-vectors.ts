@@ -1,4 +1,7 @@
-/** Version vectors as two hubs compare them: page by page, in the order of origin ids, so that absence has a meaning. */
+/**
+ * Compares version vectors in pages. Pages are sorted by origin id, so an origin that is missing from a page is unknown
+ * to the sender.
+ */
 import type { HubId } from "../common/types.ts";
 import type { VersionVector } from "../wire/catalog.ts";
 
@@ -8,16 +11,16 @@ export interface VectorEntry {
 }
 
 export interface VectorPage {
-  /** The page speaks for every origin in (after, through]; null: no bound. */
+  /** The page covers the origins in (after, through]. Null means unbounded. */
   readonly after: HubId | null;
   readonly through: HubId | null;
   readonly entries: readonly VectorEntry[];
 }
 
 export interface Difference {
-  /** What the other lacks, with what it is complete to. */
+  /** Origins for which the peer is behind, with the peer's position. */
   readonly theyLack: readonly VectorEntry[];
-  /** What is lacked here, with what this hub is complete to. */
+  /** Origins for which this hub is behind, with this hub's position. */
   readonly weLack: readonly VectorEntry[];
 }
 
@@ -27,7 +30,7 @@ export function pageOf(vector: VersionVector, after: HubId | null, maxEntries: n
   return { after, through: origins.length > maxEntries ? (entries.at(-1)?.origin ?? null) : null, entries };
 }
 
-/** Against a page: origins within its bounds that it does not name are unknown to the other. */
+/** Compares our vector with a peer's page. An origin in the page's range that is not listed counts as 0. */
 export function compareToPage(ours: VersionVector, page: VectorPage): Difference {
   const named = new Set(page.entries.map(({ origin }) => origin));
   const unnamed = [...ours.keys()]
@@ -37,7 +40,7 @@ export function compareToPage(ours: VersionVector, page: VectorPage): Difference
   return compare(ours, [...page.entries, ...unnamed]);
 }
 
-/** Against these entries alone. */
+/** Compares our vector with the given entries only. */
 export function compare(ours: VersionVector, theirs: readonly VectorEntry[]): Difference {
   const theyLack: VectorEntry[] = [];
   const weLack: VectorEntry[] = [];

@@ -1,4 +1,4 @@
-/** What a test asks of a virtual group. */
+/** Queries and traffic counters for tests of a `VirtualGroup`. */
 import type { Rumor } from "../../wire/catalog.ts";
 import type { Traffic, VirtualGroup, VirtualHub } from "./virtual-group.ts";
 
@@ -24,7 +24,7 @@ export function appliedTwice(group: VirtualGroup): string[] {
   });
 }
 
-/** Counts what passes; `reset` starts a new measurement. */
+/** Counts the traffic of a group. `reset` starts a new measurement. */
 export class Meter {
   readonly #counts = new Map<string, number>();
   rumors = 0;

@@ -1,4 +1,4 @@
-/** A `RumorStore` in a few maps, with the semantics that `wire/catalog.ts` states. For tests. */
+/** An in-memory `RumorStore` for tests, with the semantics documented in `wire/catalog.ts`. */
 import { hash32 } from "../../common/random.ts";
 import type { HubId } from "../../common/types.ts";
 import type { Rumor, RumorStore, VersionVector } from "../../wire/catalog.ts";
@@ -7,19 +7,19 @@ import { encodedBytes } from "../rumor-id.ts";
 interface Log {
   readonly byKey: Map<string, Rumor>;
   readonly bySeq: Map<number, Rumor>;
-  /** Seqs that arrived before what is between them and completeness. */
+  /** Sequence numbers received out of order, beyond the version vector entry. */
   readonly ahead: Set<number>;
 }
 
 export class MemoryStore implements RumorStore {
   readonly #logs = new Map<HubId, Log>();
   readonly #vector = new Map<HubId, number>();
-  /** Every rumor applied, in order: what tests look at. */
+  /** All applied rumors in order, for assertions. */
   readonly applied: Rumor[] = [];
-  /** Rumors that cannot be applied. */
+  /** Return true to make the store reject a rumor. */
   refuses: (rumor: Rumor) => boolean = () => false;
 
-  /** A change of the owner of this store: it is complete by definition. */
+  /** Stores a local write and advances the version vector, because a hub has all of its own updates. */
   write(rumor: Rumor): void {
     this.#insert(rumor);
     this.completeUpTo(rumor.origin, rumor.seq);

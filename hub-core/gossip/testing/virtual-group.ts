@@ -35,7 +35,7 @@ export const testConfig: GossipConfig = {
 };
 
 export interface Weather {
-  /** One way, in milliseconds. */
+  /** One-way delay in milliseconds. */
   delay(from: HubId, to: HubId): number;
   lost(from: HubId, to: HubId): boolean;
   duplicated(from: HubId, to: HubId): boolean;
@@ -60,7 +60,7 @@ export interface GroupOptions {
   readonly seed?: number;
   readonly config?: Partial<GossipConfig>;
   readonly maxQueued?: number;
-  /** Hubs rest, for so long. */
+  /** Interval to which hubs align their periodic timers (see `Beat`). 0 disables the alignment. */
   readonly restMs?: DurationMs;
   readonly weather?: Partial<Weather>;
   readonly onTraffic?: (traffic: Traffic) => void;
@@ -113,7 +113,7 @@ export class VirtualHub implements Outbox {
     return this.self.hubId;
   }
 
-  /** A change of this hub, by default a small bulk record whose size is `padding` plus a few dozen bytes. */
+  /** Publishes a test record of `padding` bytes plus a few dozen bytes of overhead. */
   publish(
     key: string,
     options: { priority?: Rumor["priority"]; padding?: number; expiresAt?: Millis; skip?: number } = {},
@@ -248,7 +248,7 @@ export class VirtualGroup {
     return this.hubs.flatMap(({ id }, other) => (this.linked(this.hub(index).id, id) ? [other] : []));
   }
 
-  /** A ring with chords: connected, and of small bounded degree, as membership weaves it. */
+  /** Links the members as a ring with random chords. Like the real overlay, it is connected and has a small degree. */
   weave(members: readonly number[], degree: number, random: Random): void {
     members.forEach((member, at) => {
       const next = members[(at + 1) % members.length];
@@ -283,7 +283,7 @@ export class VirtualGroup {
     this.settle(hub);
   }
 
-  /** What is due at once is done in the same step; for the rest a timer is armed. */
+  /** Runs the hub's due timers immediately, and schedules the next one. */
   settle(hub: VirtualHub): void {
     for (const machine of [hub.gossip, hub.tests])
       if (machine.nextDeadline() <= this.now) machine.tick(contextAt(this.now, hub));
