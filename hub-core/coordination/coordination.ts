@@ -1,6 +1,6 @@
 /**
- * Who coordinates each of this hub's groups, as the group's election says. The configured parent, or a child in its place:
- * the one with the highest term. Facts may come late, twice or out of order; an older term changes nothing.
+ * Tracks the coordinator of each of this hub's groups, which is the Raft leader with the highest term. Election results
+ * may arrive late, twice or out of order, so older terms are ignored.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import {
@@ -19,19 +19,19 @@ export interface Led {
   readonly term: number;
 }
 
-/** What is known of a group's coordination. */
+/** The last known coordinator of a group. */
 export interface Standing extends Led {
   readonly group: GroupId;
-  /** Whom the configuration names. */
+  /** The group's configured coordinator. */
   readonly parent: HubId;
   readonly since: Millis;
-  /** Since when nobody is known to lead; null while somebody is. */
+  /** When the group lost its leader, or null while it has one. */
   readonly leaderlessSince: Millis | null;
 }
 
 /**
- * Without a leader the last one keeps its duties this long: elections come and go faster, and a second one does no harm,
- * because its term is higher.
+ * How long the last coordinator keeps its role while the group has no leader. Elections are normally faster. An overlap
+ * with the successor is harmless, because the higher term wins.
  */
 export const LAPSE_MS: DurationMs = 10_000;
 
@@ -48,7 +48,9 @@ export class Coordination {
     if (down !== null) this.#parents.set(down, self.hubId);
   }
 
-  /** What the group's election has come to; null: no leader is known now. Facts of other groups are none of this hub's business. */
+  /**
+   * Records a group's current leader, or null if none is known. Groups that this hub is not configured for are ignored.
+   */
   led(group: GroupId, fact: Led | null, ctx: Context): void {
     const { now } = ctx;
     const parent = this.#parents.get(group);
@@ -74,19 +76,22 @@ export class Coordination {
     });
   }
 
-  /** Undefined until the group's first election is known of. */
+  /** Returns the group's coordinator, or undefined before the first election result. */
   standing(group: GroupId): Standing | undefined {
     return this.#standings.get(group);
   }
 
-  /** The groups that this hub coordinates, the leaderless that it led last included, until that has lapsed. */
+  /**
+   * Returns the groups that this hub coordinates, including those that it led last and that have been leaderless for
+   * less than `LAPSE_MS`.
+   */
   held(now: Millis): Standing[] {
     return [...this.#standings.values()].filter(
       (standing) => standing.leader === this.#self && !hasLapsed(standing, now),
     );
   }
 
-  /** When a role of this hub lapses next. */
+  /** Returns when the next of this hub's coordinator roles expires. */
   lapsesAt(now: Millis): Millis {
     let next = Number.POSITIVE_INFINITY;
     for (const { leaderlessSince } of this.held(now)) {
