@@ -1,4 +1,4 @@
-/** What an edge asks of a hub, and does with the answers, to have its catalog: first a whole, part by part, then what has changed. */
+/** Keeps an edge's mirror in sync with a hub. It fetches a snapshot in parts, then incremental changes. */
 import type { HubId } from "../common/types.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import { Mirror } from "./mirror.ts";
@@ -9,15 +9,17 @@ const FIRST: WholePart = { version: 0, number: 0 };
 
 export class Follower {
   #mirror: Mirror | null = null;
-  /** Not whole yet, and the part that it lacks; without one, what has changed since the first. */
+  /**
+   * The mirror being loaded and the next snapshot part it needs. `lacks` is null when only recent changes are missing.
+   */
   #coming: { readonly mirror: Mirror; readonly lacks: WholePart | null } | null = null;
 
-  /** As the hub had it when it was last asked; null: nothing is known. */
+  /** The catalog as of the last completed sync, or null before the first one. */
   get mirror(): Mirror | null {
     return this.#mirror;
   }
 
-  /** Whom `request` is for: any other hub would begin anew. */
+  /** The hub to which `request` should be sent. Any other hub would answer with a new snapshot. */
   get hubId(): HubId | null {
     return (this.#coming?.mirror ?? this.#mirror)?.hubId ?? null;
   }
@@ -28,7 +30,10 @@ export class Follower {
     return { standing, protocolVersion: NEWEST_VERSION, part: lacks ?? FIRST };
   }
 
-  /** An answer to `request`. False: there is more to ask. Throws `DecodeError` at what is none, and begins anew. */
+  /**
+   * Applies the answer to `request`. Returns false if another request is needed. On malformed data, throws
+   * `DecodeError` and discards a partly loaded snapshot.
+   */
   hear(answer: MirrorAnswer): boolean {
     const coming = this.#coming;
     this.#coming = null;
@@ -39,7 +44,7 @@ export class Follower {
       this.#mirror = mirror;
       return true;
     }
-    // Of a build that tells it at once.
+    // Older builds send the snapshot in one piece.
     if (!part) {
       this.#mirror = new Mirror(answer, new PackedClusters());
       return true;
@@ -48,7 +53,7 @@ export class Follower {
       coming?.mirror.hubId === answer.hub_id &&
       coming.lacks?.version === part.version &&
       coming.lacks.number === part.number;
-    // Another hub's, whose beginning is not here.
+    // This part belongs to a different snapshot, whose first part we do not have.
     if (!isNext && part.number > 0) return false;
     const mirror = isNext ? coming.mirror : new Mirror(answer, new PackedClusters());
     if (isNext) mirror.add(answer);

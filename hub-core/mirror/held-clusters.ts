@@ -1,4 +1,4 @@
-/** The clusters that a mirror holds, as they are. */
+/** Stores a mirror's clusters as plain objects. `PackedClusters` is the compact alternative. */
 import { type Check, type ClusterView, checksOf } from "../common/catalog-view.ts";
 import { ServiceIndex } from "../common/service-index.ts";
 import type { ClusterId } from "../common/types.ts";

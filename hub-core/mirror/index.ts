@@ -1,4 +1,4 @@
-/** The public face of the mirror. Others import only this. */
+/** Public API of the mirror. Other modules import only this file. */
 
 export { Follower } from "./follower.ts";
 export { decodeItems, type Item } from "./items.ts";

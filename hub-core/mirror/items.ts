@@ -1,4 +1,4 @@
-/** What an edge is told of a catalog, one thing at a time. What no decision reads stays at home. */
+/** Wire format of the catalog items that a hub sends to an edge. Fields that routing does not use are cleared. */
 import type { ClusterView, HubView } from "../common/catalog-view.ts";
 import { rankingMetadata } from "../common/ranking-metadata.ts";
 import { type HubId, TIERS } from "../common/types.ts";
@@ -29,7 +29,7 @@ import {
   Writer,
 } from "../wire/codec.ts";
 
-/** Of the record kinds one. */
+/** Returns a codec that accepts only records of the given kind. */
 function record<K extends RecordBody["kind"]>(kind: K): Codec<Extract<RecordBody, { kind: K }>> {
   return {
     write: recordBody.write,
@@ -55,14 +55,14 @@ const item = union({
     address: text(URL_BYTES),
     state: memberState,
     incarnation: uint,
-    /** Since when it is in its state. */
+    /** Time at which the hub entered its current state. */
     since: uint,
     record: nullable(record("hub")),
   }),
   cluster: variant(2, { owner: id, vouched: bool, record: clusterBody }),
   links: variant(3, { origin: id, record: record("links") }),
   latency: variant(4, { origin: id, record: record("latency") }),
-  /** Who acts for the children of `parent`; null: nobody. */
+  /** The coordinator of the group under `parent`; `hubId` is null if there is none. */
   coordinator: variant(5, { parent: id, hubId: nullable(id) }),
   gone: variant(6, { what: oneOf(KINDS), name: text(512) }),
 });
@@ -78,7 +78,7 @@ export function encodeItems(items: Iterable<Item>, protocolVersion: number): Uin
   return bytes;
 }
 
-/** Throws `DecodeError` at what is none. */
+/** Throws `DecodeError` on malformed input. */
 export function* decodeItems(bytes: Uint8Array, protocolVersion: number): Generator<Item> {
   const reader = new Reader(bytes, protocolVersion);
   while (reader.remaining > 0) yield item.read(reader);
@@ -101,7 +101,7 @@ export function hubItem(hub: HubView, since: number): Item {
   };
 }
 
-/** What changes all the time, and counts for no route. */
+/** Clears the fields that change often and do not affect routing. */
 function calm(record: HubRecord): HubRecord {
   return { ...record, clusters: 0, load: 0, logs: [], leads: [] };
 }
@@ -112,7 +112,7 @@ export function clusterItem({ owner, vouched, record }: ClusterView): Item {
     ...record,
     healthCheck: healthCheck && { ...healthCheck, url: "" },
     metadata: rankingMetadata(metadata),
-    // Whoever watches wants to know why; of most clusters there is nothing to say.
+    // Watchers need the reason only for clusters that are not passing.
     reason: record.state === "passing" ? "" : record.reason,
     inFlight: 0,
     directedAt: 0,

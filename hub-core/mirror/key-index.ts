@@ -1,4 +1,7 @@
-/** From a key to its row, by open addressing (Knuth, The Art of Computer Programming 3, §6.4): some five bytes for each. */
+/**
+ * Hash index from key to row number, with open addressing (Knuth, The Art of Computer Programming 3, §6.4). It needs
+ * about five bytes per key.
+ */
 
 const EMPTY = 0;
 const GONE = 0xffff_ffff;
@@ -9,7 +12,7 @@ export interface Key {
   readonly hash: number;
 }
 
-/** As the rows have them. */
+/** Gives the index access to the keys, which are stored in the rows. */
 export interface Keys {
   hashOf(row: number): number;
   isAt(row: number, key: Uint8Array): boolean;
@@ -17,22 +20,22 @@ export interface Keys {
 
 export class KeyIndex {
   readonly #keys: Keys;
-  /** One more than the row. */
+  /** Each slot holds the row number plus one, so that 0 can mean empty. */
   #slots = new Uint32Array(16);
-  /** Slots that are not empty. */
+  /** Number of occupied slots, including tombstones. */
   #used = 0;
 
   constructor(keys: Keys) {
     this.#keys = keys;
   }
 
-  /** -1: none. */
+  /** Returns the key's row, or -1 if it is absent. */
   find(key: Key): number {
     const slot = this.#slotOf(key);
     return slot < 0 ? -1 : (this.#slots[slot] as number) - 1;
   }
 
-  /** Of a key that is not here. */
+  /** The row's key must not be in the index yet. */
   add(row: number): void {
     if (this.#used + 1 > this.#slots.length * MAX_USED) this.#rehash();
     this.#place(row);
@@ -60,7 +63,7 @@ export class KeyIndex {
     this.#used += 1;
   }
 
-  /** Into twice the room, unless most of it was of keys that are gone. */
+  /** Drops tombstones, and doubles the table unless they made up most of it. */
   #rehash(): void {
     const held = this.#slots.filter((slot) => slot !== EMPTY && slot !== GONE);
     const isFull = held.length > (this.#slots.length * MAX_USED) / 2;

@@ -1,4 +1,4 @@
-/** The hub's side: what of its catalog has changed since an edge last asked. Costs what changed, and nothing while nobody asks. */
+/** The hub's side of mirroring. It computes catalog changes on demand, so it costs nothing while no edge polls. */
 import type { CatalogView, HubView } from "../common/catalog-view.ts";
 import { ChangeJournal } from "../common/change-journal.ts";
 import type { ClusterId, HubId, Millis } from "../common/types.ts";
@@ -15,22 +15,22 @@ import {
 } from "./items.ts";
 
 export interface MirrorRequest {
-  /** Null: it knows nothing yet. */
+  /** The edge's current catalog version, or null if it has no catalog yet. */
   readonly standing: MirrorStanding | null;
-  /** The newest that the edge can read: after a deployment edges and hubs are of two builds for a while. */
+  /** Highest protocol version that the edge can read. Edges and hubs run different builds during a deployment. */
   readonly protocolVersion: number;
-  /** The part of a whole that is wanted; absent: all of it at once. */
+  /** The snapshot part to send. If absent, the snapshot is sent in one piece. */
   readonly part?: WholePart;
 }
 
-/** A whole is told in parts, so that neither side is busy with it for long. */
+/** Identifies one part of a snapshot. Snapshots are split so that neither side blocks for long. */
 export interface WholePart {
-  /** Of the whole that the parts before were of; 0: none were. */
+  /** Catalog version of the snapshot; 0 when requesting the first part. */
   readonly version: number;
   readonly number: number;
 }
 
-/** Where an edge stands: of which hub's catalog it knows which version. */
+/** Identifies the catalog that an edge holds, by hub and version. */
 export interface MirrorStanding {
   readonly hubId: HubId;
   readonly version: number;
@@ -42,38 +42,41 @@ export interface MirrorAnswer {
   readonly version: number;
   readonly network_version: number;
   readonly changed_at: Millis;
-  /** All there was a moment ago, when the edge cannot be told what changed; else null. `changes` come after it. */
+  /** A snapshot of the catalog, or null if `changes` suffices. `changes` is applied after the snapshot. */
   readonly whole: Uint8Array<ArrayBuffer> | null;
   readonly changes: Uint8Array<ArrayBuffer>;
-  /** `whole` is but this part of it: the next is to be asked for, and after the last what has changed since the first. */
+  /**
+   * Set if `whole` is only one part of the snapshot. The edge requests the remaining parts, then the changes since the
+   * first.
+   */
   readonly part?: WholePart & { readonly isLast: boolean };
 }
 
 const JOURNAL_ENTRIES = 4_096;
-/** A whole is made once and told again, with what has changed since behind it, until that is this part of it. */
+/** A cached snapshot is reused until the changes since then exceed this fraction of its size. */
 const STALE_PART = 1 / 8;
-/** The same, of a whole that is told in parts, whose length nobody knows before its end. */
+/** A snapshot in parts has no known size, so it is reused until the changes exceed this many bytes per cluster. */
 const STALE_BYTES_EACH = 20;
 
-/** Of a part: some 200 kB. */
+/** Clusters per snapshot part, which is about 200 kB. */
 export const PART_CLUSTERS = 1_024;
 
 interface Parts {
   readonly version: number;
   readonly spoken: number;
   readonly clusters: readonly ClusterId[];
-  /** As they were asked for first. */
+  /** The encoded parts, each cached on its first request. */
   readonly told: Uint8Array<ArrayBuffer>[];
 }
 
-/** All but clusters, which the catalog itself tells changes of. */
+/** A catalog item tracked for changes. Clusters are not tracked here, because the catalog journals them itself. */
 interface Held {
   readonly kind: ItemKind;
   readonly name: string;
   readonly item: Item;
-  /** Equal while nothing of it changed that a decision reads. */
+  /** Fingerprint of the fields that routing reads. */
   readonly mark: string | object;
-  /** Of a hub: the view that it was made from, which is another when anything has changed. */
+  /** For hubs only: the source view, whose object identity changes with every update. */
   readonly view?: HubView;
   readonly since?: Millis;
 }
@@ -112,7 +115,10 @@ export class MirrorSource {
     return { ...answer, whole: this.#whole.bytes, changes: new Uint8Array() };
   }
 
-  /** Each as of when it was first asked for: at that version of the whole or later, so what has changed since then sets all right. */
+  /**
+   * Encodes parts lazily. A part can be newer than the snapshot's version, but applying the changes since that version
+   * makes the mirror consistent.
+   */
   #part(wanted: WholePart, spoken: number): Pick<MirrorAnswer, "version" | "whole" | "changes" | "part"> {
     const number = wanted.version === this.#parts?.version ? wanted.number : 0;
     const parts = number > 0 && this.#parts?.spoken === spoken ? this.#parts : this.#firstOfParts(spoken);
@@ -122,7 +128,7 @@ export class MirrorSource {
     return { version, whole: told[number], changes: new Uint8Array(), part: { version, number, isLast } };
   }
 
-  /** The same for edges that start together. */
+  /** Starts a snapshot, or reuses a recent one so that edges that start together share the work. */
   #firstOfParts(spoken: number): Parts {
     const held = this.#parts?.spoken === spoken ? this.#parts : null;
     const later = held && this.#changes(held.version, spoken);
@@ -141,7 +147,7 @@ export class MirrorSource {
     }
   }
 
-  /** Null when that is too long ago to tell. */
+  /** Returns the changes since `version`, or null if the journal does not reach back that far. */
   #changes(version: number, spoken: number): Uint8Array<ArrayBuffer> | null {
     const clusters = this.#catalog.changedSince(version);
     const others = this.#journal.since(version);

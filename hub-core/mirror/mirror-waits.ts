@@ -1,4 +1,4 @@
-/** Edges that somebody watches through: each is told when there is news, or that there was none for as long as it waits. */
+/** Long polls from edges that serve watchers. Each poll is answered when the catalog changes or its wait expires. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { MirrorAnswer, MirrorRequest, MirrorSource } from "./mirror-source.ts";
@@ -7,14 +7,14 @@ interface Waiting<Context> {
   readonly request: MirrorRequest;
   readonly until: Millis;
   readonly finish: (answer: MirrorAnswer, ctx: Context) => void;
-  /** When it may be told, and up to which version there was nothing to tell. */
+  /** Earliest time at which a change may be sent. */
   due: Millis;
   looked: number;
 }
 
-/** What changes together is told together. */
+/** Changes within this interval are batched into one answer. */
 export const GATHER_MS: DurationMs = 50;
-/** An isolate asks once for all who watch through it; beyond this it is answered at once, and asks again. */
+/** Maximum concurrent long polls, of which each edge isolate needs one. Further polls are answered immediately. */
 export const MAX_WAITING = 1_024;
 
 export class MirrorWaits<Context extends { readonly now: Millis }> {
@@ -57,7 +57,7 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
     });
   }
 
-  /** Of a hub that leaves: they may go on waiting at another. */
+  /** Answers all polls when the hub leaves, so that the edges can poll another hub. */
   dismiss(ctx: Context): void {
     const dismissed = this.#waiting;
     this.#waiting = [];

@@ -1,4 +1,4 @@
-/** The edge's side: one hub's catalog as a router reads it. */
+/** The edge's copy of one hub's catalog, from which the router reads. */
 import type { CatalogView, Check, ClusterView, Coordinator, HubView } from "../common/catalog-view.ts";
 import { ChangeJournal } from "../common/change-journal.ts";
 import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } from "../common/types.ts";
@@ -25,7 +25,7 @@ export class Mirror implements CatalogView {
   readonly #links = new Map<HubId, { readonly origin: HubId; readonly record: LinksRecord }>();
   readonly #latencies = new Map<string, { readonly origin: HubId; readonly record: LatencyRecord }>();
 
-  /** From an answer that has the whole, or the first part of one. Throws `DecodeError` when it is not what a hub says. */
+  /** Creates a mirror from a snapshot or its first part. Throws `DecodeError` on malformed input. */
   constructor(answer: MirrorAnswer, clusters: ClusterStore = new HeldClusters()) {
     this.#clusters = clusters;
     this.hubId = answer.hub_id;
@@ -37,7 +37,7 @@ export class Mirror implements CatalogView {
     this.#journal = new ChangeJournal(JOURNAL_ENTRIES, answer.version);
   }
 
-  /** Another part of the whole: until the last is here, and what has changed meanwhile, this is no catalog that ever was. */
+  /** Adds a snapshot part. The mirror is inconsistent until all parts and the subsequent changes are applied. */
   add({ protocol_version, whole }: MirrorAnswer): void {
     for (const item of decodeItems(whole ?? NOTHING, protocol_version)) this.#take(item);
   }
@@ -46,7 +46,7 @@ export class Mirror implements CatalogView {
     return { hubId: this.hubId, version: this.#version };
   }
 
-  /** An answer to `standing`, without a whole. Throws `DecodeError` before anything is changed. */
+  /** Applies incremental changes. On malformed input, throws `DecodeError` without modifying the mirror. */
   follow({ protocol_version, version, network_version, changed_at, changes }: MirrorAnswer): void {
     const items = [...decodeItems(changes, protocol_version)];
     this.#version = version;
@@ -58,7 +58,7 @@ export class Mirror implements CatalogView {
     }
   }
 
-  /** For who asks what would be if: this copy is nobody else's. */
+  /** For what-if simulation only. Never call it on a shared mirror. */
   supposeCluster(view: ClusterView): void {
     this.#clusters.put(view);
     this.#version += 1;
@@ -140,7 +140,7 @@ export class Mirror implements CatalogView {
     return new Set([...this.#hubs.values()].map(({ view }) => view.region));
   }
 
-  /** @returns the cluster that changed, if it was one. */
+  /** Applies an item. Returns the cluster's id if the item concerns a cluster. */
   #take(item: Item): ClusterId | null {
     switch (item.kind) {
       case "cluster": {

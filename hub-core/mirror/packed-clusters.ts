@@ -1,6 +1,6 @@
 /**
- * The clusters that an edge mirrors, as bytes: as objects they take fourteen times as much, and an isolate has 128 MB for everything. A record
- * is read when somebody asks for it; a decision reads the router's own tables.
+ * Stores an edge's clusters as packed bytes. Objects would need 14 times as much memory, and an isolate has only 128
+ * MB. Records are decoded on demand. Routing decisions read the router's own tables instead.
  */
 import type { Check, ClusterView } from "../common/catalog-view.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId } from "../common/types.ts";
@@ -15,9 +15,9 @@ import { RowList } from "./row-list.ts";
 import { SharedParts } from "./shared-parts.ts";
 import { SELF, SharedTexts, SharingReader, SharingWriter } from "./shared-texts.ts";
 
-/** Behind the cluster's id, which is the key: first what is read of all of them, whenever the network changes. */
+/** These fields directly follow the cluster id, because every network change reads them from all records. */
 const check = struct({ owner: id, coordinates, checkRttMs: nullable(rtt) });
-/** Then what differs between clusters that are alike in all the rest, which is written once for all of them. */
+/** Fields that differ between otherwise identical clusters. The remaining fields are deduplicated. */
 const own = struct({ vouched: bool, incarnation: uint, stateSince: uint, updatedAt: uint, load });
 const ownOfService = struct({ load, demand: load });
 
@@ -33,7 +33,7 @@ const NOTHING_OWN = {
 const LEAST_BYTES = 4_096;
 const GROWTH = 1.05;
 
-/** Few who go through all of them want to know a name. */
+/** Decodes the cluster id lazily, because most scans do not need it. */
 class PackedCheck implements Check {
   readonly owner: HubId;
   readonly coordinates: Coordinates;
@@ -56,7 +56,7 @@ export class PackedClusters implements ClusterStore {
   readonly #texts = new SharedTexts();
   readonly #alike = new SharedParts();
   readonly #writer = new SharingWriter(this.#texts, NEWEST_VERSION);
-  /** Where the key of each row begins; its record follows. */
+  /** Byte offset of each row, which consists of a key followed by a record. */
   readonly #starts = new RowList();
   readonly #lengths = new RowList();
   readonly #vacant: number[] = [];
@@ -67,7 +67,7 @@ export class PackedClusters implements ClusterStore {
   });
   #bytes = new Uint8Array(LEAST_BYTES);
   #end = 0;
-  /** Of them, those of records that were replaced. */
+  /** Bytes occupied by replaced or deleted records. */
   #dead = 0;
 
   get(clusterId: ClusterId): ClusterView | undefined {
@@ -151,7 +151,7 @@ export class PackedClusters implements ClusterStore {
     this.#bytes.set(bytes, this.#starts.at(row));
   }
 
-  /** Behind all others. */
+  /** Allocates space for the row at the end of the buffer. */
   #place(row: number, length: number): void {
     this.#dead += this.#lengths.at(row);
     this.#lengths.set(row, 0);
@@ -161,7 +161,7 @@ export class PackedClusters implements ClusterStore {
     this.#end += length;
   }
 
-  /** To where there is room for so much more, and leaves behind what was replaced. */
+  /** Copies the live records into a new buffer with room for `more` bytes. */
   #move(more: number): void {
     const moved = new Uint8Array(Math.ceil((this.#end - this.#dead + more) * GROWTH) + LEAST_BYTES);
     if (this.#dead === 0) {
@@ -204,7 +204,7 @@ export class PackedClusters implements ClusterStore {
     }
   }
 
-  /** Of the id with its length in front of it, which takes a second byte for the longest only. */
+  /** Size of the id including its length prefix, which takes two bytes only for ids of maximum length. */
   #keyBytes(row: number): number {
     const length = this.#bytes[this.#starts.at(row)] as number;
     return length < ID_BYTES ? 1 + length : 2 + ID_BYTES;

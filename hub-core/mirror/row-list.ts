@@ -1,4 +1,4 @@
-/** Whole numbers below 2³², four bytes each. */
+/** A growable list of unsigned 32-bit integers. */
 const GROWTH = 1.1;
 
 export class RowList {
@@ -26,7 +26,7 @@ export class RowList {
     this.#rows[this.#size++] = row;
   }
 
-  /** The last one takes its place. */
+  /** Removes `row` by moving the last element into its place. */
   remove(row: number): void {
     const index = this.#rows.subarray(0, this.#size).indexOf(row);
     if (index >= 0) this.#rows[index] = this.#rows[--this.#size] as number;

@@ -1,14 +1,14 @@
-/** Parts of records that many of them have alike, to the byte, and that are written once. */
+/** Deduplicates byte-identical parts of records. */
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import { SharedTexts, SharingReader, type SharingWriter } from "./shared-texts.ts";
 
-/** In the place of a part's number: it follows itself. */
+/** Index 0 means "not shared": the value follows inline. */
 const WRITTEN_OUT = 0;
-/** Those that are longer are hardly ever alike. */
+/** Longer parts are rarely identical, so they are not shared. */
 const LONGEST_SHARED_BYTES = 256;
 
 export class SharedParts {
-  /** A byte in each character. */
+  /** Parts are interned as strings with one character per byte. */
   readonly #parts = new SharedTexts();
 
   write(writer: SharingWriter, writePart: (writer: SharingWriter) => void): void {
@@ -22,7 +22,7 @@ export class SharedParts {
     if (number === undefined) writer.raw(bytes);
   }
 
-  /** @returns from where the part is to be read. */
+  /** Returns a reader positioned at the part's bytes. */
   read(reader: SharingReader, texts: SharedTexts): SharingReader {
     const number = reader.varint();
     if (number === WRITTEN_OUT) return reader;

@@ -1,20 +1,22 @@
-/** Records in which texts that many of them have are written once: a region or a version takes two bytes of each. */
+/** String interning for packed records. A repeated string, such as a region or version, takes two bytes per record. */
 import { Reader, Writer } from "../wire/codec.ts";
 
-/** In the place of a text's length: a number of the list follows. Texts of one character are always in the list. */
+/**
+ * A length of 1 means that an index into the string table follows. One-character strings are therefore always interned.
+ */
 const SHARED = 1;
-/** Past that, a text is written out. */
+/** Size of the string table. Once it is full, new strings are written inline. */
 const MAX_SHARED = 16_384;
-/** Longer ones are hardly ever alike, but for those that hold `SELF`. */
+/** Longer fields rarely repeat, so they are interned only if they contain `SELF`. */
 const LONGEST_SHARED_BYTES = 256;
-/** Stands for the name of the record itself, which most of its addresses hold. No address holds this character. */
+/** Placeholder for the cluster's own id, which most of its URLs contain. NUL cannot occur in a URL. */
 export const SELF = "\0";
 
 export class SharedTexts {
   readonly #texts: string[] = [];
   readonly #numberOf = new Map<string, number>();
 
-  /** Undefined: there is no room for another. */
+  /** Interns `text` and returns its index, or undefined if the table is full. */
   numberOf(text: string): number | undefined {
     const known = this.#numberOf.get(text);
     if (known !== undefined) return known;
@@ -53,12 +55,12 @@ export class SharingReader extends Reader {
     this.#shared = shared;
   }
 
-  /** A text that was not written by a `SharingWriter`. */
+  /** Reads a string that was written without interning. */
   writtenOut(): string {
     return super.text(this.varint());
   }
 
-  /** The same, unread. */
+  /** Skips a string that was written without interning. */
   passOver(): void {
     for (let left = this.varint(); left > 0; left--) this.u8();
   }

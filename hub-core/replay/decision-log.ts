@@ -1,4 +1,4 @@
-/** The newest decisions, with what they were made from. */
+/** Keeps recent routing decisions and their inputs, so that they can be replayed. */
 import { Metrics } from "../common/metrics.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import { Random } from "../common/random.ts";
@@ -10,13 +10,13 @@ import { History } from "./history.ts";
 export interface MadeDecision {
   readonly question: RouteQuestion & { readonly decisionId: string };
   readonly at: Millis;
-  /** Until when the view was sure to be what the hub had. */
+  /** Last time at which the catalog copy was known to match the hub's. */
   readonly heardAt: Millis;
   readonly version: number;
   readonly synced: boolean;
 }
 
-/** Each is some hundred bytes. */
+/** Each decision takes a few hundred bytes. */
 const MAX_DECISIONS = 4_096;
 const MAX_GRAPH_CACHE = 100;
 
@@ -32,7 +32,7 @@ export class DecisionLog {
     return this.#made.size;
   }
 
-  /** Of the present version of the catalog decisions are made: they can be made again. */
+  /** Retains the current catalog version, so that decisions based on it can be replayed. */
   mark(): void {
     this.#history.mark();
   }
@@ -44,7 +44,7 @@ export class DecisionLog {
     }
   }
 
-  /** 404 `decision_unknown`. */
+  /** Returns a decision's inputs, or 404 `decision_unknown`. */
   get(id: string): Reply {
     const made = this.#made.get(id);
     if (!made) return unknown(id);
@@ -59,7 +59,7 @@ export class DecisionLog {
     });
   }
 
-  /** The answer that it gave, as it gave it; 410 `compacted` when its catalog is too long ago. */
+  /** Recomputes a decision's original answer. Returns 410 `compacted` if its catalog version is no longer retained. */
   replay(id: string): Reply {
     const made = this.#made.get(id);
     if (!made) return unknown(id);

@@ -1,8 +1,8 @@
-/** A catalog as it was at the versions that were marked, newest last: a whole, and what changed from mark to mark. */
+/** Retains past catalog versions as one snapshot plus the changes between marked versions. */
 import { Mirror, type MirrorAnswer, MirrorSource } from "../mirror/index.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 
-/** Of changes that are kept; then the older half goes. */
+/** Maximum size of the retained changes. When it is exceeded, the older half is dropped. */
 const MAX_BYTES = 2 * 1_024 * 1_024;
 const MAX_MARKS = 4_096;
 
@@ -16,7 +16,7 @@ export class History {
     this.#source = source;
   }
 
-  /** The present version can be gone back to. */
+  /** Retains the current catalog version. */
   mark(): void {
     const newest = this.#steps.at(-1) ?? this.#whole;
     const standing = newest && { hubId: newest.hub_id, version: newest.version };
@@ -35,7 +35,7 @@ export class History {
     return this.#whole?.version === version || this.#steps.some((step) => step.version === version);
   }
 
-  /** Null: it was never marked, or is too long ago. */
+  /** Rebuilds the catalog at `version`. Returns null if that version was never marked or has been dropped. */
   at(version: number): Mirror | null {
     if (!this.#whole || version < this.#whole.version) return null;
     const mirror = new Mirror(this.#whole);

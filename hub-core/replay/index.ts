@@ -1,2 +1,2 @@
-/** The public face of replay. Others import only this. */
+/** Public API of decision replay. Other modules import only this file. */
 export { DecisionLog, type MadeDecision } from "./decision-log.ts";

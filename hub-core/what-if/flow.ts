@@ -1,6 +1,6 @@
 /**
- * Where traffic goes. All of a crowd are sent by the same figures, as edges do that know nothing of each other's clients; what clusters
- * then carry is what hubs tell of next. Some rounds of that, and clusters are as full as they would be.
+ * Simulates the distribution of traffic. Each round routes all client groups with the same load figures, as independent
+ * edges would, and then updates the loads. The loads converge after a few rounds.
  */
 import { LEAST_DEMAND, partKept } from "../common/fullness.ts";
 import { Metrics } from "../common/metrics.ts";
@@ -13,20 +13,23 @@ import type { Crowd } from "./traffic.ts";
 
 export interface Course {
   readonly shares: readonly Share[];
-  /** Requests in flight for which no cluster was left, or none with room. */
+  /** Concurrent requests that found no eligible cluster with free capacity. */
   readonly unserved: number;
 }
 
-/** At most: fewer when what is told of clusters has settled. */
+/** Maximum number of rounds. The simulation stops earlier if the loads converge. */
 const ROUNDS = 4;
-/** Of a cluster's capacity: less is no news. */
+/** The loads have converged when all change by less than this fraction of capacity. */
 const SETTLED = 0.005;
-/** Of a crowd, kept from round to round: what its latencies are made from, they themselves, and a ranking. */
+/** Router cache entries per client group: its position, its latencies and its ranking. */
 const CACHED_EACH = 3;
-/** A load of 1 would stop all who come. */
+/** Loads are capped below 1, because a full cluster would get no traffic in the next round. */
 const NEARLY_FULL = 0.99;
 
-/** The loads of `view` are those of the traffic afterwards. `known`: what is told of its clusters at first; null: nothing. */
+/**
+ * Routes the traffic and writes the resulting loads into `view`. `known` provides the initial loads; null starts from
+ * zero.
+ */
 export function* flow(
   view: Mirror,
   crowds: readonly Crowd[],
@@ -60,12 +63,12 @@ export function* flow(
   }
 }
 
-/** `changed`: since its clusters were told of. */
+/** `changed` is true when simulating the state after the hypothetical change. */
 function nextDemand(load: number, demand: number, changed: boolean): number {
-  // Once something changed, more than before are strangers.
+  // After the change, additional load is overflow from other clusters and does not count as demand.
   if (changed && load <= 1) return Math.max(demand, LEAST_DEMAND);
   const asked = load / partKept(demand);
-  // Half way, as hubs do: near-ties are spread by it, and would swing.
+  // Move halfway, as hubs do. Near-ties are spread by demand, so a full step would oscillate.
   return demand === 0 ? asked : (demand + asked) / 2;
 }
 
@@ -120,8 +123,8 @@ type ClusterRecord = NonNullable<ReturnType<Mirror["cluster"]>>["record"];
 type Service = ClusterRecord["services"][number];
 
 /**
- * What is told of the clusters' services; of the clusters themselves nothing, as it is in them.
- * @returns by how much the load or the demand of one has changed at most.
+ * Updates the load and demand of every service, and zeroes the cluster-level load that they already include. Returns
+ * the largest change.
  */
 function* tellAll(
   view: Mirror,

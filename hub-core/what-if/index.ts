@@ -1,3 +1,3 @@
-/** The public face of what-if. Others import only this. */
+/** Public API of what-if simulation. Other modules import only this file. */
 export { streamsOf } from "./traffic.ts";
 export { whatIf } from "./what-if.ts";

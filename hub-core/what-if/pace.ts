@@ -1,9 +1,12 @@
-/** Whoever works this out has others to answer: it pauses each time that so much is done. Effort is counted in clusters looked at. */
+/**
+ * Makes the simulation yield regularly, so that the edge can serve other requests. One unit of effort is one cluster
+ * examined.
+ */
 import type { Crowd } from "./traffic.ts";
 
-/** Some milliseconds. */
+/** Effort between two yields, which takes a few milliseconds. */
 const SLICE = 20_000;
-/** To send a crowd on its way takes this much, and what its clusters take. */
+/** Fixed cost per client group, added to one unit per candidate cluster. */
 const EACH = 300;
 
 export function effortOf({ clusters }: Crowd): number {

@@ -1,4 +1,4 @@
-/** What is to be supposed of hubs, clusters and regions: done to a copy, by their ids. */
+/** Applies hypothetical failures, drains and additions to a copy of the catalog. */
 import type { ClusterView } from "../common/catalog-view.ts";
 import type { Coordinates, Json } from "../common/types.ts";
 import { DEFAULT_NAMESPACE } from "../common/types.ts";
@@ -10,7 +10,7 @@ export interface AddedCluster {
   readonly region: string;
   readonly coordinates: Coordinates;
   readonly namespace: string | null;
-  /** Says how it ranks, as that of any cluster may. */
+  /** May contain `routing` preferences, like the metadata of a real cluster. */
   readonly metadata?: Json;
   readonly services: readonly {
     readonly name: string;
@@ -27,13 +27,13 @@ export interface Supposition {
   readonly add: readonly AddedCluster[];
 }
 
-/** @returns ids that name nothing. */
+/** Returns the ids that match no hub, cluster or region. */
 export function suppose(view: Mirror, { fail, drain, add }: Supposition): string[] {
   const unknown = [
     ...drain.filter((id) => !take(view, id, "draining")),
     ...fail.filter((id) => !take(view, id, "critical")),
   ];
-  // One that is named twice offers both.
+  // Entries with the same cluster id are merged into one cluster that offers all their services.
   for (const [cluster, ...again] of Map.groupBy(add, ({ clusterId }) => clusterId).values()) {
     if (!cluster) continue;
     const services = [cluster, ...again].flatMap((one) => one.services);
@@ -42,7 +42,10 @@ export function suppose(view: Mirror, { fail, drain, add }: Supposition): string
   return unknown;
 }
 
-/** A hub that goes takes no cluster with it: others adopt them. A region takes all. */
+/**
+ * Fails or drains a hub, cluster or region. A region includes its clusters. A hub does not, because other hubs adopt
+ * them.
+ */
 function take(view: Mirror, id: string, state: ClusterState): boolean {
   const hubs = [...view.hubs()].filter(({ hubId, region }) => hubId === id || region === id);
   const clusters = [...view.clusters()].filter(({ record }) => record.clusterId === id || record.region === id);

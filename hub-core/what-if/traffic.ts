@@ -1,14 +1,14 @@
-/** Who asks for what, in requests in flight: capacities are counted in them. */
+/** Client traffic for the simulation, measured in concurrent requests like cluster capacities. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { DurationMs } from "../common/types.ts";
 import { type Position, vantageKey } from "../routing/index.ts";
 
 export interface Stream {
-  /** As it was told, or the cluster whose clients they are now. */
+  /** The location named in the request, or the id of the cluster that currently serves these clients. */
   readonly from: string;
   readonly position: Position;
   readonly service: string;
-  /** Null: any. */
+  /** Null means the default namespace. */
   readonly namespace: string | null;
   readonly inFlight: number;
 }
@@ -21,14 +21,14 @@ export interface Demand {
   readonly rps: number;
 }
 
-/** Little's law: what arrives in the time that one takes is in flight. */
+/** Converts request rates to concurrent requests with Little's law. */
 export function streamsOf(demands: readonly Demand[], requestMs: DurationMs): Stream[] {
   return demands.map(({ rps, ...stream }) => ({ ...stream, inFlight: (rps * requestMs) / 1_000 }));
 }
 
 /**
- * As the clusters' own loads tell it: their clients are taken to be near them, and each has at least one, so that an idle federation
- * has an answer, too.
+ * Estimates the current traffic from the clusters' loads, assuming that clients are near their cluster. Each service
+ * gets at least one request, so that an idle federation also yields a result.
  */
 export function presentTraffic(view: CatalogView): Stream[] {
   const streams: Stream[] = [];
@@ -44,10 +44,10 @@ export function presentTraffic(view: CatalogView): Stream[] {
   return streams;
 }
 
-/** Streams that are routed alike: of one place, for one service. */
+/** Streams with the same location, service and namespace, which are routed identically. */
 export interface Crowd extends Pick<Stream, "position" | "service" | "namespace" | "inFlight"> {
   readonly streams: readonly Stream[];
-  /** That offer the service: to look at each is what it takes to send the crowd on its way. */
+  /** Number of clusters that offer the service. It determines the cost of routing this group. */
   readonly clusters: number;
 }
 

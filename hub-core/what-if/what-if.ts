@@ -1,4 +1,4 @@
-/** What would follow if this failed, that drained, and another were there: who moves, who fills up, how far clients would have to go. */
+/** Simulates failures, drains and additions, and reports how traffic, loads and latencies would change. */
 import { OWN_UP_TO } from "../common/fullness.ts";
 import { answered, type Refusal, type Reply, refused } from "../common/problem.ts";
 import type { ClusterId, Coordinates, DurationMs, Millis } from "../common/types.ts";
@@ -21,10 +21,12 @@ export interface Consequences {
     readonly position: Coordinates;
     readonly service: string;
     readonly in_flight: number;
-    /** Cluster → its part of the stream, 0…1. Of many clusters the largest parts: what they leave of 1 goes to others. */
+    /**
+     * Each cluster's share of the stream, from 0 to 1. Only the largest shares are listed, so the sum can be below 1.
+     */
     readonly before: Readonly<Record<ClusterId, number>>;
     readonly after: Readonly<Record<ClusterId, number>>;
-    /** The rule that divides the stream among them; null when it goes nowhere. */
+    /** How the stream is divided among the clusters; null if no cluster serves it. */
     readonly by: { readonly before: Share["by"] | null; readonly after: Share["by"] | null };
   }[];
   /** Clusters that are fuller than before, the fullest first. `load`: 0…1 of capacity. */
@@ -40,26 +42,28 @@ export interface Consequences {
   readonly latency_ms: { readonly before: Latency; readonly after: Latency };
 }
 
-/** From here on a cluster passes clients on: see `fullness.ts`. */
+/** Above this load a cluster spills clients to others. See `fullness.ts`. */
 const OVERLOADED = OWN_UP_TO;
-/** Of a stream: when less goes elsewhere it is not worth telling. */
+/** A stream is reported only if more than this fraction of it moves. */
 const MOVED = 0.05;
-/** For each stream, before and after: a thousand streams to a thousand clusters each would be an answer of tens of MB. */
+/**
+ * Maximum clusters listed per stream, before and after. Without a limit, the response could reach tens of megabytes.
+ */
 const MOST_NAMED = 10;
-/** Some hundred bytes each. */
+/** Each move adds a few hundred bytes to the response. */
 const MOST_MOVES = 20_000;
-/** Of the largest part. */
+/** Shares below 0.1 % of the largest share are omitted from the report. */
 const NEGLIGIBLE = 0.001;
-/** To a millisecond: round trips nearer to each other are counted together. */
+/** Latency histogram buckets per millisecond. */
 const LATENCY_STEPS = 10;
-/** In each round, in clusters looked at: all rounds together take some seconds at most, and nearly always less than one. */
+/** Maximum clusters examined per round. It limits a simulation to a few seconds. */
 const MOST_EFFORT = 2_500_000;
-/** Two copies of some ten thousand clusters, each ten times as large once it is read: an isolate has 128 MB. */
+/** About 10,000 clusters. The simulation decodes two copies, each ten times this size, and an isolate has 128 MB. */
 const MOST_CATALOG_BYTES = 2_000_000;
 
 /**
- * Worked out on copies of `catalog`, a whole one, with a pause after each few milliseconds, for others to be answered. `streams`: null for
- * the traffic of the moment. 422 `id_unknown` and `question_too_large`.
+ * Runs the simulation on copies of the snapshot `catalog` and yields every few milliseconds. Uses the current traffic
+ * if `streams` is null. Fails with 422 `id_unknown` or `question_too_large`.
  */
 export function* whatIf(
   catalog: MirrorAnswer,
@@ -109,7 +113,7 @@ function movesOf(
 ): Consequences["moves"] {
   const [was, will] = [partsOf(past), partsOf(future)];
   if (partMoved(was, will) <= MOVED) return [];
-  // The same clusters in both, or one that is told of once would seem to be new.
+  // List the same clusters before and after. Otherwise a cluster omitted from one list would appear to be new.
   const named = new Set([...largest(was), ...largest(will)]);
   const [before, after] = [was, will].map((parts) => told(parts, named)) as [Parts, Parts];
   const by = { before: past?.shares[0]?.by ?? null, after: future?.shares[0]?.by ?? null };
@@ -124,7 +128,7 @@ function partsOf(course: Course | undefined): ReadonlyMap<ClusterId, number> {
   return new Map(course?.shares.map(({ to, part }) => [to, part]));
 }
 
-/** What one cluster loses another gains: half of all differences. */
+/** Fraction of the traffic that moves. The sum of differences counts each move twice, as a loss and as a gain. */
 function partMoved(was: ReadonlyMap<ClusterId, number>, will: ReadonlyMap<ClusterId, number>): number {
   let differences = 0;
   for (const id of new Set([...was.keys(), ...will.keys()]))
