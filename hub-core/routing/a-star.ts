@@ -1,15 +1,16 @@
 /**
- * A* (Hart, Nilsson, Raphael 1968) with the great circle as its bound. The bound per km is the smallest that any edge of
- * this graph shows, never more than light in fibre needs: so it is consistent even where a measurement or a position is off.
+ * A* search (Hart, Nilsson, Raphael 1968) with a great-circle heuristic. The heuristic uses the lowest latency per km
+ * of any edge, or that of light in fibre if lower. It therefore stays consistent even if a measurement or position is
+ * wrong.
  */
 import { type Heuristic, pathTo, shortestPathTree, type Without } from "./dijkstra.ts";
 import type { Graph, NodePath } from "./graph.ts";
 import { arcKm, fibreMs, type UnitVector } from "./great-circle.ts";
 
-/** Below 1 by more than rounding errors, so that equal stays admissible. */
+/** Keeps the heuristic admissible despite rounding errors. */
 const MARGIN = 1 - 1e-9;
 
-/** ms per km that no edge beats. */
+/** Returns a lower bound on the milliseconds per km of every edge. */
 export function boundPerKm(graph: Graph): number {
   let least = fibreMs(1);
   for (const { a, b, ms } of graph.edges) {

@@ -1,13 +1,13 @@
 /**
- * Where the world's traffic runs: cities where cables land or networks meet, and the corridors between them that carry transit. From
- * common knowledge of submarine cable maps and terrestrial backbones; a corridor that exists but carries little is left out. A rough map:
- * it need only know that there is no cable from Brazil to India, and that Europe reaches Asia by Suez.
+ * A rough map of the Internet's backbone: cable landing points, exchange cities and the main transit corridors between
+ * them, from general knowledge of submarine and terrestrial cables. It only needs to capture large detours. For
+ * example, no cable links Brazil to India, and Europe reaches Asia through Suez.
  */
 export interface Waypoint {
   readonly name: string;
   readonly latitude: number;
   readonly longitude: number;
-  /** Corridors, each told once. */
+  /** Directly connected waypoints. Each corridor is listed at only one of its ends. */
   readonly onwards: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** A cache bounded by entries and by weight: the entry longest unused goes first. What a key stands for never changes. */
+/** An LRU cache, bounded by number of entries and by total weight. */
 export class BoundedCache<V> {
   readonly #entries = new Map<string, { readonly value: V; readonly weight: number }>();
   readonly #maxEntries: number;
@@ -7,7 +7,7 @@ export class BoundedCache<V> {
   hits = 0;
   misses = 0;
 
-  /** `maxWeight` in whatever unit `set` is told. */
+  /** `maxWeight` has the same unit as the weights passed to `set`. */
   constructor(maxEntries: number, maxWeight = Infinity) {
     this.#maxEntries = Math.max(1, maxEntries);
     this.#maxWeight = maxWeight;

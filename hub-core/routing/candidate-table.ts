@@ -1,6 +1,6 @@
 /**
- * Every cluster that offers one service, as parallel typed arrays in the order of their ids. What a heartbeat can change
- * (load, state, ramp, weight) is written in place, row by row; what shapes the arrays (who is in, where, under which traits) is not.
+ * All clusters that offer one service, as parallel typed arrays sorted by cluster id. Load, state, ramp-up and weight
+ * are updated in place. A change of the set of clusters, their locations or their traits requires a rebuild.
  */
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import { OVERFLOW_UP_TO, partKept } from "../common/fullness.ts";
@@ -17,7 +17,7 @@ export interface Candidate {
   readonly offered: OfferedService;
 }
 
-/** What questions ask for by name. Clusters of one release share them. */
+/** Attributes on which a route request can filter. Clusters that run the same release usually share them. */
 export interface Traits {
   readonly version: string | null;
   readonly tags: readonly string[];
@@ -31,46 +31,52 @@ export interface CandidateTable {
   readonly candidates: Candidate[];
   readonly rowOf: ReadonlyMap<ClusterId, number>;
   readonly idHash: Uint32Array;
-  /** Distinct places; clusters of one city share one. */
+  /** Distinct locations. Clusters in the same grid cell share one entry. */
   readonly sites: readonly Coordinates[];
   readonly siteOf: Int32Array;
   readonly traits: readonly Traits[];
   readonly traitsOf: Int32Array;
-  /** 0, or 1 + the index of the rule that removes the candidate whatever is asked; maintenance windows aside. */
+  /**
+   * Per row: 0 if the cluster's state is usable, otherwise 1 + the index of the rule that removes it. Ignores
+   * maintenance windows.
+   */
   readonly stateRule: Uint8Array;
   /** Rows with a maintenance window. */
   readonly windowed: readonly number[];
-  /** When windows open and close, ascending: verdicts hold between two of them. */
+  /** Sorted start and end times of all maintenance windows. Rule results stay valid between two of these times. */
   readonly boundaries: readonly Millis[];
-  /** The sum of the terms that do not depend on the client, as each strategy counts them. */
+  /** Per strategy and row: the sum of the score terms that do not depend on the client. */
   readonly fixed: Readonly<Record<Strategy, Float32Array>>;
-  /** What spreading goes by: weight × capacity, and the part of it that is free. */
+  /** Weights for spreading traffic. `share` is weight × capacity, and `freeShare` is its unused part. */
   readonly share: Float64Array;
   readonly freeShare: Float64Array;
-  /** What of `fixed` its owner says of it, whatever befalls it. */
+  /** The configured score terms (cost, policy and tier), which do not depend on health or load. */
   readonly standing: Float32Array;
-  /** Requests in flight that clients ask of it, and for which it has room beside its own. */
+  /** In concurrent requests: the cluster's own demand (`asked`) and its spare capacity for spilled traffic (`room`). */
   readonly asked: Float64Array;
   readonly room: Float64Array;
-  /** Of its own clients, the part that stays. */
+  /** Fraction of its own clients that the cluster keeps. */
   readonly keeps: Float64Array;
-  /** Rows that pass clients on: nearly full, just back, or lost. */
+  /** Rows of clusters that spill clients because they are nearly full, ramping up or unavailable. */
   readonly strained: Set<number>;
-  /** 0 when not ramping. */
+  /** Start and end of the cluster's ramp-up; 0 if there is none. */
   readonly rampFrom: Float64Array;
   readonly rampUntil: Float64Array;
 }
 
-/** Parts of a request in flight that add up exactly, in any order: a cluster may have room for one at a time. */
+/**
+ * Rounds a number of concurrent requests to a multiple of 1/64, so that sums are exact in any order. Whole numbers
+ * would be too coarse for a capacity of 1.
+ */
 export function inFlight(requests: number): number {
   return Math.round(Math.min(UNLIMITED, requests) * STEPS_PER_REQUEST) / STEPS_PER_REQUEST;
 }
 
 const STEPS_PER_REQUEST = 64;
-/** Stands in for a cluster that names no capacity. */
+/** Capacity assumed for a cluster that declares none. */
 const UNSTATED_CAPACITY = 100;
 const UNLIMITED = 2 ** 30;
-/** Less is not told apart: clusters that are nearly full would take turns at being avoided. */
+/** Floor for the free fraction. Without it, traffic would oscillate between nearly full clusters. */
 const LEAST_FREE = 0.25;
 
 /** Null when no cluster offers the service. */
@@ -112,13 +118,16 @@ export function buildCandidateTable(view: CatalogView, service: string): Candida
   return table;
 }
 
-/** What it offers under that name; names are unique within a cluster, as heartbeats address services by name. */
+/**
+ * Returns the cluster as a candidate for `service`, or null if it does not offer it. Service names are unique within a
+ * cluster.
+ */
 export function candidateOf(cluster: ClusterView, service: string): Candidate | null {
   const offered = cluster.record.services.find(({ name }) => name === service);
   return offered ? { cluster, offered } : null;
 }
 
-/** Whether the one may be written over the other in place. */
+/** True if `b` can overwrite the row of `a` without rebuilding the table. */
 export function sameShape(a: Candidate, b: Candidate): boolean {
   const { record: one } = a.cluster;
   const { record: other } = b.cluster;
@@ -131,14 +140,14 @@ export function sameShape(a: Candidate, b: Candidate): boolean {
   );
 }
 
-/** Everything of a row that does not shape the table. */
+/** Writes the columns of a row that can be updated in place. */
 export function writeRow(table: CandidateTable, row: number, candidate: Candidate): void {
   const { cluster, offered } = candidate;
   const { record } = cluster;
   const terms = fixedTerms(cluster, offered);
   const capacity = offered.capacity ?? UNSTATED_CAPACITY;
   const share = offered.weight * capacity;
-  // Who tells no demand is taken to carry what is asked of it.
+  // If no demand was published, assume that it equals the load.
   const demand = offered.demand || effectiveLoad(cluster, offered);
   table.candidates[row] = candidate;
   table.stateRule[row] = stateRule(candidate);
@@ -164,7 +173,7 @@ export function termsAt(table: CandidateTable, row: number, strategy: Strategy):
   return weigh(fixedTerms(cluster, offered), STRATEGY_WEIGHTS[strategy]);
 }
 
-/** With rows of its own: for when somebody still reads the old ones. */
+/** Copies the mutable columns, so that readers of the old table are not affected by updates. */
 export function copyTable(table: CandidateTable): CandidateTable {
   return {
     ...table,
@@ -191,7 +200,7 @@ function fixedColumns(size: number): Readonly<Record<Strategy, Float32Array>> {
   return mapColumns(() => new Float32Array(size));
 }
 
-/** Strategies that weigh alike share a column. */
+/** Strategies with identical weights share a column. */
 function mapColumns(column: (strategy: Strategy) => Float32Array): Readonly<Record<Strategy, Float32Array>> {
   const best = column("best");
   return { best, weighted: best, nearest: column("nearest"), least_loaded: column("least_loaded") };

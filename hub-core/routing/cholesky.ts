@@ -1,6 +1,6 @@
-/** Cholesky factor of a small symmetric positive definite matrix, and the solution with it. Row-major, in place. */
+/** Cholesky decomposition and solver for small symmetric positive definite matrices in row-major order. */
 
-/** `matrix` (n × n) becomes its lower factor. False when it is not positive definite. */
+/** Replaces `matrix` (n × n) with its lower factor. Returns false if it is not positive definite. */
 export function factor(matrix: Float64Array, n: number): boolean {
   for (let i = 0; i < n; i++) {
     for (let j = 0; j <= i; j++) {
@@ -14,7 +14,7 @@ export function factor(matrix: Float64Array, n: number): boolean {
   return true;
 }
 
-/** Solves L·x = b: with the variance's right-hand side this is all that is needed. */
+/** Solves L·x = b by forward substitution. */
 export function forward(lower: Float64Array, n: number, b: Float64Array): Float64Array {
   const x = b.slice();
   for (let i = 0; i < n; i++) {

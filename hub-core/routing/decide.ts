@@ -1,6 +1,6 @@
 /**
- * The decision, from arrays alone: rules have removed, scores rank, near-ties are spread. No catalog is read here, so the
- * same code decides at a hub and at an edge that holds only the tables.
+ * Chooses a cluster: ranks the eligible candidates by score and spreads traffic over near-ties. It reads only the
+ * routing tables, so hubs and edges run the same code.
  */
 import { hash32 } from "../common/random.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
@@ -21,38 +21,41 @@ export interface Decision {
   /** Rows of the table: the chosen one first, then the next best by score, `limit` in all. */
   readonly ranked: readonly number[];
   readonly by: SelectedBy;
-  /** Those with scores within the margin of the best, over which clients are spread; none where room decided. */
+  /**
+   * Rows whose scores are within the margin of the best, over which clients are spread. Empty if the client was
+   * spilled.
+   */
   readonly equal: readonly number[];
   readonly marginMs: DurationMs;
-  /** The chosen one is not the client's own, and why. */
+  /** The cluster from which the client was spilled and the reason, or null. */
   readonly spilled: Settled["spilled"];
 }
 
-/** What one client sees under one set of constraints: the same for every decision until a row changes. */
+/** The candidates ranked for one client position and set of constraints. Reusable until a row changes. */
 export interface Ranking {
-  /** The best, ascending, equal ones by id: as many as `breadthOf` says, or all. */
+  /** The best rows, at most `breadthOf(limit)`, sorted by score and then by id. */
   readonly best: readonly number[];
-  /** Those alike enough to be spread over, without and with a sticky key. */
+  /** Rows that count as tied with the best, for requests without and with a sticky key. */
   readonly tied: readonly number[];
   readonly stickyTied: readonly number[];
-  /** How far from the best score they may be. */
+  /** Maximum difference from the best score that still counts as a tie. */
   readonly marginMs: DurationMs;
   readonly stickyMarginMs: DurationMs;
-  /** Null while the nearest take whoever comes. */
+  /** Null if the nearest clusters can accept all their clients. */
   readonly spill: Spill | null;
 }
 
-/** Most questions want a few clusters; finding many costs more, so the two kinds are ranked apart. */
+/** Most requests ask for few clusters. They get a shorter ranking, which is cheaper to compute. */
 const FEW = 8;
-/** The others say by themselves what load is to them. */
+/** Strategies that spill traffic. `nearest` ignores load, and `least_loaded` already ranks by it. */
 const SPILLING: ReadonlySet<Strategy> = new Set(["best", "weighted"]);
 
-/** How many a ranking names, so that `limit` of them can be. */
+/** Returns the size of the ranking needed to answer with `limit` clusters. */
 export function breadthOf(limit: number): number {
   return limit <= FEW ? FEW : MAX_LIMIT;
 }
 
-/** Of a candidate that no rule removed. Exact: see score.ts. */
+/** Returns the score of an eligible candidate. The sum has no rounding error (see score.ts). */
 export function scoreAt(table: CandidateTable, latency: LatencyColumn, strategy: Strategy, row: number): number {
   return (latency.terms[slotAt(table, latency, row)] as number) + (table.fixed[strategy][row] as number);
 }
@@ -104,10 +107,13 @@ interface Scan extends Pick<Verdicts, "byTraits" | "byState">, Pick<LatencyColum
   readonly slotOf: Int32Array;
 }
 
-/** The first row from `from` on that no rule removed and that scores no more than `threshold`; as many as there are if none. */
+/**
+ * Returns the first eligible row at or after `from` with a score of at most `threshold`, or the row count if there is
+ * none.
+ */
 function nextWithin(scan: Scan, fixed: Float32Array, from: number, threshold: number): number {
   const { byTraits, byState, traitsOf, slotOf, terms } = scan;
-  // `scoreAt` and `removedBy`, spelled out and with no call between: this line is all that nearly every candidate costs.
+  // This is the hot loop, so `scoreAt` and `removedBy` are inlined.
   for (let row = from; row < fixed.length; row++) {
     const score = (terms[slotOf[row] as number] as number) + (fixed[row] as number);
     if (score <= threshold && byState[row] === 0 && byTraits[traitsOf[row] as number] === 0) return row;
@@ -139,7 +145,7 @@ export function decide(table: CandidateTable, ranking: Ranking, choice: Choice, 
   };
 }
 
-/** Where some clusters pass clients on, those that are lost were counted among the near ones, and cannot be chosen. */
+/** Returns the tied rows, without the unavailable clusters that a spill counts among the nearest. */
 function equalOf({ tied, stickyTied, spill }: Ranking, sticky: boolean): readonly number[] {
   if (!spill) return sticky ? stickyTied : tied;
   return (sticky ? spill.stickyHomes : spill.homes).filter((row) => !spill.lost.has(row));

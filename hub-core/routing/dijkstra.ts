@@ -1,13 +1,13 @@
-/** Shortest paths from one node (Dijkstra 1959) on a binary heap, with nodes and edges left out on demand. */
+/** Single-source shortest paths (Dijkstra 1959) with a binary heap. Nodes and edges can be excluded. */
 import FlatQueue from "flatqueue";
 import type { Graph, NodePath } from "./graph.ts";
 import { pathMs } from "./graph.ts";
 
 export interface PathTree {
   readonly source: number;
-  /** Infinity where no path leads. */
+  /** Distance from the source; Infinity for unreachable nodes. */
   readonly distance: Float64Array;
-  /** The half-edge over which the node was reached; -1 at the source and where no path leads. */
+  /** The half-edge over which each node was reached; -1 for the source and for unreachable nodes. */
   readonly via: Int32Array;
   readonly previous: Int32Array;
 }
@@ -18,7 +18,7 @@ export interface Without {
   readonly edges?: Uint8Array;
 }
 
-/** Lower bounds of what is left to the goal, in ms; must be consistent. */
+/** A lower bound on the remaining distance to the goal, in ms. It must be consistent. */
 export type Heuristic = (node: number) => number;
 
 export interface Search {

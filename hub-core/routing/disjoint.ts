@@ -1,6 +1,6 @@
 /**
- * Two edge-disjoint paths with the least total (Suurballe 1974, in Bhandari's form): find the shortest path, let its edges
- * be walked backwards for their negative length only, find the shortest path again, and cancel what both walked.
+ * Finds the two edge-disjoint paths with the lowest total length (Suurballe 1974, Bhandari's variant). It finds the
+ * shortest path, reverses and negates its edges, searches again, and cancels the edges that both paths use.
  */
 import { pathTo, shortestPathTree } from "./dijkstra.ts";
 import { type Graph, type GraphEdge, type NodePath, pathMs } from "./graph.ts";
@@ -10,7 +10,10 @@ export interface DisjointPair {
   readonly backup: NodePath;
 }
 
-/** The path with the shortest that shares no edge with it; null when there is none, though another pair may exist. */
+/**
+ * Pairs `primary` with the shortest path that shares no edge with it. Returns null if there is none, although a
+ * different pair may exist.
+ */
 export function backedUp(graph: Graph, primary: NodePath): DisjointPair | null {
   const [from] = primary.nodes;
   const to = primary.nodes.at(-1);
@@ -21,7 +24,7 @@ export function backedUp(graph: Graph, primary: NodePath): DisjointPair | null {
   return backup && { primary, backup };
 }
 
-/** Null when one cut edge can part the two. */
+/** Returns null if removing a single edge can disconnect the two nodes. */
 export function disjointPair(graph: Graph, from: number, to: number): DisjointPair | null {
   if (from === to) return null;
   const flow = new Int8Array(graph.edges.length);
@@ -33,7 +36,10 @@ export function disjointPair(graph: Graph, from: number, to: number): DisjointPa
   return one.ms <= other.ms ? { primary: one, backup: other } : { primary: other, backup: one };
 }
 
-/** Sends one unit along the shortest way through what is left (Bellman–Ford: lengths may be negative, cycles are not). */
+/**
+ * Sends one unit of flow along the shortest path of the residual graph. Uses Bellman–Ford because lengths can be
+ * negative.
+ */
 function augment(graph: Graph, flow: Int8Array, from: number, to: number): boolean {
   const distance = new Float64Array(graph.nodes).fill(Infinity);
   const viaEdge = new Int32Array(graph.nodes).fill(-1);
@@ -73,7 +79,7 @@ function residual(edge: GraphEdge, flow: number, direction: 1 | -1): number {
   return flow === direction ? Infinity : -edge.ms;
 }
 
-/** Walks the flow once, and removes it. Positive lengths leave no cycle in a cheapest flow. */
+/** Extracts one path from the flow. A minimum-cost flow with positive lengths has no cycles. */
 function takePath(graph: Graph, flow: Int8Array, from: number, to: number): NodePath {
   const nodes = [from];
   const edges: number[] = [];

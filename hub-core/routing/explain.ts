@@ -1,4 +1,7 @@
-/** The reason: every cluster that offers the service, once, with the rule that removed it or its terms. Reads what `decide` read. */
+/**
+ * Explains a decision by listing each candidate with its score terms or the rule that removed it. Uses the same inputs
+ * as `decide`.
+ */
 import { type CandidateTable, termsAt } from "./candidate-table.ts";
 import { scoreAt } from "./decide.ts";
 import { type LatencyColumn, slotAt } from "./latency-column.ts";
@@ -11,7 +14,7 @@ export interface ExplainedCandidate {
   readonly eligible: boolean;
   readonly filtered_by?: RuleName;
   readonly score?: number;
-  /** Add up to the score exactly, in any order. */
+  /** The terms add up to the score exactly, in any order. */
   readonly terms?: {
     readonly latency: number;
     readonly load: number;
@@ -20,11 +23,11 @@ export interface ExplainedCandidate {
     readonly policy: number;
     readonly tier: number;
   };
-  /** Its score was near enough to the best to be chosen: see `Selection`. */
+  /** Set if the candidate counted as tied with the best. See `Selection`. */
   readonly equal?: true;
-  /** 0…1 of its capacity. */
+  /** Fraction of the cluster's capacity that is in use. */
   readonly load?: number;
-  /** What clients ask of it, in parts of its capacity. */
+  /** Client demand as a multiple of the cluster's capacity. */
   readonly demand?: number;
 }
 
@@ -33,7 +36,7 @@ export interface Explanation {
   readonly rules: readonly RuleName[];
 }
 
-/** What a decision was made from; no row of it may change while an explanation may be read. */
+/** The inputs of a decision. They must not change while an explanation refers to them. */
 export interface Grounds {
   readonly table: CandidateTable;
   readonly verdicts: Verdicts;
@@ -41,7 +44,7 @@ export interface Grounds {
   readonly strategy: Strategy;
 }
 
-/** Its rows are made when they are first read: whoever decides does not wait for whoever explains. */
+/** Builds the candidate list lazily, so that explaining does not slow down the decision. */
 export function explain(grounds: Grounds, equal: readonly number[]): Explanation {
   let rows: readonly ExplainedCandidate[] | null = null;
   return {

@@ -1,10 +1,10 @@
-/** A weighted undirected graph over typed arrays (compressed rows): what the path algorithms run on. */
+/** A weighted undirected graph in compressed sparse row form, used by the path algorithms. */
 import type { UnitVector } from "./great-circle.ts";
 
 export interface GraphEdge {
   readonly a: number;
   readonly b: number;
-  /** Round trip, > 0. */
+  /** Round-trip time, which must be positive. */
   readonly ms: number;
 }
 
@@ -20,10 +20,10 @@ export interface Graph {
   readonly positions: readonly UnitVector[];
 }
 
-/** Shorter round trips than this between two hubs are below what is measured. */
+/** Minimum edge weight. Shorter round trips are below the measurement resolution. */
 const LEAST_EDGE_MS = 0.05;
 
-/** Self-loops are left out; of parallel edges the caller keeps which it wants. */
+/** Drops self-loops but keeps parallel edges. */
 export function buildGraph(positions: readonly UnitVector[], input: readonly GraphEdge[]): Graph {
   const edges = input.filter(({ a, b }) => a !== b).map(({ a, b, ms }) => ({ a, b, ms: Math.max(LEAST_EDGE_MS, ms) }));
   const nodes = positions.length;
@@ -57,7 +57,7 @@ export interface NodePath {
   readonly ms: number;
 }
 
-/** Hops of each of the k shortest paths at most, as each costs a search: more than a three-tier federation needs. */
+/** Hop limit for the k shortest paths, because each hop costs one search. A three-tier federation needs far fewer. */
 export const MAX_HOPS = 32;
 
 export function pathMs(graph: Graph, edges: readonly number[]): number {

@@ -1,4 +1,4 @@
-/** Great circles without trigonometry in the loop: positions as unit vectors, distances from the chord between them. */
+/** Fast great-circle distances, computed from the chord between precomputed unit vectors. */
 import { EARTH_RADIUS_KM, FIBRE_KM_PER_MS } from "../common/great-circle.ts";
 import type { Coordinates } from "../common/types.ts";
 
@@ -18,7 +18,7 @@ export function arcKm(a: UnitVector, b: UnitVector): number {
   return 2 * EARTH_RADIUS_KM * Math.asin(Math.min(1, Math.sqrt(x * x + y * y + z * z) / 2));
 }
 
-/** No round trip over fibre along the surface is faster than this, in ms. */
+/** Returns the physical minimum round-trip time over `km` of fibre, in ms. */
 export function fibreMs(km: number): number {
   return (2 * km) / FIBRE_KM_PER_MS;
 }

@@ -1,6 +1,6 @@
 /**
- * The hubs as a graph. Edges are measured links, and, where nothing is measured, parent to child and sibling to sibling,
- * with the round trip that the latency model expects. Hubs that failed or left are not in it.
+ * Builds the graph of live hubs. Its edges are the measured links, plus parent–child and sibling links with estimated
+ * round-trip times where there is no measurement.
  */
 import type { CatalogView, HubView } from "../common/catalog-view.ts";
 import type { HubId } from "../common/types.ts";
@@ -17,14 +17,14 @@ export interface HubEdge {
   readonly kind: EdgeKind;
   readonly measured: boolean;
   readonly rttMs: number;
-  /** 0…1; 0 when not measured. */
+  /** Loss rate from 0 to 1; 0 if not measured. */
   readonly loss: number;
   readonly utilisation: number;
   readonly cost: number;
 }
 
 export interface HubGraph {
-  /** In the order of their ids. */
+  /** Sorted by hub id. */
   readonly hubs: readonly HubView[];
   readonly indexOf: ReadonlyMap<HubId, number>;
   readonly edges: readonly HubEdge[];
@@ -64,7 +64,10 @@ function pairKey(a: number, b: number): number {
   return Math.min(a, b) * 0x10_0000 + Math.max(a, b);
 }
 
-/** Both ends may have measured an edge: round trips and utilisation are averaged, of the losses the worse one counts. */
+/**
+ * Combines the measurements of a link's two ends. Round-trip time and utilisation are averaged, and the higher loss
+ * rate is used.
+ */
 function measuredEdges(view: CatalogView, indexOf: ReadonlyMap<HubId, number>): Map<number, Measured> {
   const found = new Map<number, Measured>();
   for (const { origin, record } of view.links()) {
@@ -83,7 +86,7 @@ function measuredEdges(view: CatalogView, indexOf: ReadonlyMap<HubId, number>): 
   return found;
 }
 
-/** The links that the tiers imply: a group is a parent and its children, bounded by the configured limits. */
+/** Returns the parent–child and sibling links implied by the hierarchy. The limits on group size bound their number. */
 function related(hubs: readonly HubView[], indexOf: ReadonlyMap<HubId, number>): Map<number, EdgeKind> {
   const children = new Map<HubId, number[]>();
   const relations = new Map<number, EdgeKind>();
@@ -127,7 +130,10 @@ function edgeOf(
   };
 }
 
-/** A lost packet is sent again after about two round trips; a full link makes every other packet wait one. */
+/**
+ * A lost packet is retransmitted after about two round trips, and a saturated link adds about one round trip of
+ * queueing.
+ */
 function costMs(rttMs: number, loss: number, utilisation: number): number {
   return rttMs * (1 + 2 * loss + utilisation);
 }

@@ -1,4 +1,4 @@
-/** The public face of routing. Others import only this. */
+/** Public API of routing. Other modules import only this file. */
 export { vantageKey } from "./latency-column.ts";
 export { REPORT_FRESH_MS } from "./latency-model.ts";
 export { latencyRecords } from "./latency-report.ts";

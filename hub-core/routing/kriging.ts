@@ -1,17 +1,16 @@
 /**
- * Round trips between any two places from a few measured ones: Gaussian-process regression (kriging) of how much slower than
- * geography says the network is, over pairs of places (Rasmussen & Williams 2006, ch. 2; the kernel over pairs is the
- * symmetrised product of Ben-Hur & Noble 2005).
+ * Estimates the round-trip time between any two places from a few measurements. It uses Gaussian-process regression
+ * (kriging; Rasmussen & Williams 2006, ch. 2) on the ratio of measured to geographic latency. The kernel over pairs of
+ * places is the symmetrised product of Ben-Hur & Noble 2005.
  *
- *   ln(rtt(a,b) / prior(a,b)) ~ GP,   prior(a,b): what geography expects
+ *   ln(rtt(a,b) / prior(a,b)) ~ GP, where prior(a,b) is the geographic estimate
  *   k((a,b),(c,d)) = OVERALL² + place(a,c) + place(a,d) + place(b,c) + place(b,d)
- *                  + PAIR² × [near(a,c)·near(b,d) + near(a,d)·near(b,c)]
+ *                    + PAIR² × [near(a,c)·near(b,d) + near(a,d)·near(b,c)]
  *
- * `place` says: the access of a place, and of places around it, is slow to everywhere. `near`: routes between the same two
- * neighbourhoods take the same cables. Both fall off exponentially with the distance.
- *
- * The kernel is bilinear in the two ends, so a client's answers need one pass over the observations, then S operations for each
- * place of a cluster (S = measured places). Constants are fixed: they describe wide-area networks, not one federation.
+ * `place` models an area whose network access is slow to all destinations. `near` models routes between the same two
+ * areas, which share cables. Both decay exponentially with distance. The kernel is bilinear in the two ends, so a
+ * client needs one pass over the observations, and then one operation per measured place for each cluster location. The
+ * constants are not fitted, because they describe wide-area networks in general.
  */
 import { factor, forward, solve } from "./cholesky.ts";
 import { arcKm, type UnitVector } from "./great-circle.ts";
@@ -19,19 +18,19 @@ import { arcKm, type UnitVector } from "./great-circle.ts";
 const OVERALL = 0.3;
 const PLACE = 0.15;
 const PLACE_KM = 1_500;
-/** What is particular to one place, shared with no neighbour. */
+/** Standard deviation of the effect that is specific to one place and not shared with its neighbours. */
 const OWN = 0.1;
-/** Places nearer than this are one. */
+/** Places closer than this count as the same place. */
 const SAME_KM = 1;
 const PAIR = 0.4;
 const PAIR_KM = 3_000;
-/** Of one measurement: relative, and absolute in ms (records carry tenths; medians wander by about this). */
+/** Measurement noise, relative and in ms. The absolute part is the typical drift of a median round-trip time. */
 const NOISE = 0.03;
 const NOISE_MS = 0.7;
-/** Round trips below this are not told apart. */
+/** Shorter round-trip times are rounded up to this value. */
 const LEAST_MS = 0.3;
 
-/** Measured pairs that the model takes; the work to build it grows with their cube. */
+/** Maximum measured pairs in the model, because fitting takes cubic time. */
 export const MAX_OBSERVATIONS = 384;
 
 export interface PairObservation {
@@ -39,23 +38,23 @@ export interface PairObservation {
   readonly a: number;
   readonly b: number;
   readonly rttMs: number;
-  /** What geography expects of it. */
+  /** The geographic estimate for this pair. */
   readonly priorMs: number;
 }
 
-/** A place as the model sees it: how near it is to each measured place. */
+/** Kernel values between one location and each measured place. */
 export interface Affinity {
   readonly at: UnitVector;
   /** Per measured place: PLACE²·exp(−d/PLACE_KM) + OWN² when it is the same place. */
   readonly place: Float64Array;
-  /** What the place itself adds to every prediction from or to it. */
+  /** This location's contribution to the logarithm of every prediction from or to it. */
   readonly bias: number;
   /** Per measured place: PAIR·exp(−d/PAIR_KM). */
   readonly near: Float64Array;
   readonly nearestKm: number;
 }
 
-/** One client's half of the product. */
+/** The precomputed part of a prediction that depends only on the client's location. */
 export interface Vantage {
   readonly from: Affinity;
   readonly offset: number;
@@ -69,11 +68,11 @@ export class Kriging {
   readonly #lower: Float64Array;
   /** Per place: the sum of the coefficients of its observations. */
   readonly #incident: Float64Array;
-  /** By observation. */
+  /** Regression coefficients, one per observation. */
   readonly #coefficients: Float64Array;
   readonly #total: number;
 
-  /** Null when there is nothing to learn from. Takes the first MAX_OBSERVATIONS. */
+  /** Fits the model to the first MAX_OBSERVATIONS observations. Returns null if none is usable. */
   static fit(places: readonly UnitVector[], observations: readonly PairObservation[]): Kriging | null {
     const used = observations.slice(0, MAX_OBSERVATIONS).filter(({ a, b }) => a !== b);
     return used.length === 0 ? null : new Kriging(places, used);
@@ -119,7 +118,7 @@ export class Kriging {
     return { at, place, bias, near, nearestKm };
   }
 
-  /** The part of `slowdown` that only the client decides: work in proportion to what was measured. */
+  /** Precomputes the client's part of `slowdown`, in time linear in the number of observations. */
   vantage(from: Affinity): Vantage {
     const weights = new Float64Array(this.places.length);
     const { near } = from;
@@ -131,7 +130,7 @@ export class Kriging {
     return { from, offset: OVERALL ** 2 * this.#total + from.bias, weights };
   }
 
-  /** The expected round trip, as a multiple of what geography expects. */
+  /** Returns the predicted round-trip time as a multiple of the geographic estimate. */
   slowdown({ weights, offset }: Vantage, to: Affinity): number {
     const { near } = to;
     let exponent = offset + to.bias;
@@ -139,7 +138,7 @@ export class Kriging {
     return Math.exp(exponent);
   }
 
-  /** Standard deviation of ln(rtt): what a measurement of this pair could still teach. */
+  /** Returns the posterior standard deviation of ln(rtt) for this pair. */
   deviation(from: Affinity, to: Affinity): number {
     const n = this.#observations.length;
     const k = new Float64Array(n);
@@ -177,7 +176,7 @@ export class Kriging {
   }
 }
 
-/** Of ln(rtt), when nothing was measured. */
+/** Returns the standard deviation of ln(rtt) in the absence of measurements. */
 export function priorDeviation(km: number): number {
   return Math.sqrt(priorVariance(km));
 }

@@ -1,6 +1,6 @@
 /**
- * What one client may expect of every candidate of a table: one prediction per place, and one per cluster that somebody measured
- * from where the client is. Loads do not touch it.
+ * Expected latencies from one client to all candidates of a table. There is one slot per location, and one per cluster
+ * that was measured directly from the client's place. Load changes do not invalidate it.
  */
 import type { CandidateTable } from "./candidate-table.ts";
 import { cellKey, cellOf } from "./great-circle.ts";
@@ -15,11 +15,11 @@ import type { Position, Strategy } from "./question.ts";
 import { STRATEGY_WEIGHTS, term } from "./score.ts";
 
 export interface LatencyColumn {
-  /** Where in the other arrays a candidate's latency stands; null: where its place does in the table. */
+  /** Maps each row to its slot in the other arrays. If null, the table's `siteOf` applies. */
   readonly slotOf: Int32Array | null;
   /** Expected round trip, ms. */
   readonly expected: Float32Array;
-  /** As the strategy counts it. */
+  /** Expected latency multiplied by the strategy's latency weight. */
   readonly terms: Float32Array;
   /** Index into LATENCY_SOURCES. */
   readonly source: Uint8Array;
@@ -27,17 +27,17 @@ export interface LatencyColumn {
 
 const MEASURED = LATENCY_SOURCES.indexOf("measured");
 
-/** Clients of equal keys are as far from everywhere. */
+/** Cache key for a client position. Clients with the same key get the same latency predictions. */
 export function vantageKey(position: Position): string {
   return `${cellKey(cellOf(position))}/${position.place ?? ""}`;
 }
 
-/** Columns are the same for equal keys, as long as the table's shape and the model are. */
+/** Cache key for a column, valid while the table's shape and the latency model are unchanged. */
 export function columnKey(position: Position, strategy: Strategy): string {
   return `${STRATEGY_WEIGHTS[strategy].latency}/${vantageKey(position)}`;
 }
 
-/** `sites`: those of the table, as the model sees them. */
+/** `sites` are the table's locations, prepared with `model.site`. */
 export function buildLatencyColumn(
   table: CandidateTable,
   sites: readonly Site[],

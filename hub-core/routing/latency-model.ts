@@ -1,7 +1,8 @@
 /**
- * How long a round trip from a client to a cluster takes, from the best source there is:
- * `measured` (a fresh report of this very pair, or of the two places), `estimated` (kriging over what hubs and clients measured, where something
- * was measured near both ends), `geographic` (fibre along the ways that traffic takes, plus a base).
+ * Predicts the round-trip time from a client to a cluster, from the best available source:
+ * - `measured`: a recent measurement of this pair or of the two locations.
+ * - `estimated`: kriging, if there are measurements near both ends.
+ * - `geographic`: the fibre distance along known cable routes, plus a constant.
  */
 import type { CatalogView } from "../common/catalog-view.ts";
 import { fibreRttMs } from "../common/great-circle.ts";
@@ -25,11 +26,11 @@ import { type Ground, geographicMs, groundOf, type Outlook, outlookOf } from "./
 export const LATENCY_SOURCES = ["measured", "estimated", "geographic"] as const;
 export type LatencySource = (typeof LATENCY_SOURCES)[number];
 
-/** Reports older than this, counted from the newest change of the catalog, no longer count. */
+/** Latency reports expire at this age, measured against the time of the catalog's latest change. */
 export const REPORT_FRESH_MS = 24 * 3_600_000;
-/** Farther from every measured place than this, the model knows no more than geography. */
+/** Locations farther than this from every measured place use the geographic estimate. */
 const SUPPORT_KM = 1_500;
-/** Measurements move the model in steps of 1/64 octave (1 %): jitter does not refit it. */
+/** Measurements are quantized to 1/64 octave (1 %), so that jitter does not trigger a refit. */
 const STEPS_PER_OCTAVE = 64;
 
 export interface Prediction {
@@ -37,45 +38,45 @@ export interface Prediction {
   readonly source: LatencySource;
 }
 
-/** Where a cluster or hub stands, as the model sees it. */
+/** The location of a cluster or hub, prepared for predictions. */
 export interface Site {
   readonly cell: string;
   readonly ground: Ground;
   readonly affinity: Affinity | null;
 }
 
-/** Where a client stands. */
+/** The location of a client, prepared for predictions. */
 export interface ClientVantage {
   readonly cell: string;
   readonly outlook: Outlook;
   readonly vantage: Vantage | null;
-  /** Measured from this very cell, by cell. */
+  /** Round-trip times measured from the client's grid cell, by destination cell. */
   readonly measured: ReadonlyMap<string, DurationMs> | null;
-  /** Told of this very client, by hub or cluster. */
+  /** Round-trip times reported from the client's named place, by hub or cluster id. */
   readonly reports: ReadonlyMap<string, DurationMs> | null;
 }
 
 interface Evidence {
   readonly places: readonly UnitVector[];
   readonly pairs: readonly PairObservation[];
-  /** Mean round trip by cell and cell, both ways, also of pairs that the model has no room for. */
+  /** Mean round-trip time between grid cells, in both directions. Includes the pairs beyond MAX_OBSERVATIONS. */
   readonly measured: ReadonlyMap<string, ReadonlyMap<string, DurationMs>>;
-  /** Equal exactly when the fitted model is. */
+  /** Equal fingerprints yield the same fitted model. */
   readonly fingerprint: string;
 }
 
 type Reports = ReadonlyMap<string, ReadonlyMap<string, DurationMs>>;
 
 export class LatencyModel {
-  /** Of the catalog's newest change: past it a report is too old, and the model to be made again. */
+  /** Expiry of the oldest report. The model must be rebuilt when the catalog's `changedAt` passes it. */
   readonly validUntil: Millis;
   readonly #view: CatalogView;
   readonly #evidence: Evidence;
   readonly #kriging: Kriging | null;
-  /** from → to → ms. */
+  /** Reported round-trip times, by source and then by destination. */
   readonly #reports: Reports;
 
-  /** Refits only when the evidence moved; `previous` may be of any earlier view. */
+  /** Builds the model for `view`. Reuses the fit of `previous` if the measurements are unchanged. */
   static of(view: CatalogView, previous: LatencyModel | null = null): LatencyModel {
     const evidence = gather(view);
     const kept = previous !== null && previous.fingerprint === evidence.fingerprint;
@@ -91,12 +92,12 @@ export class LatencyModel {
     this.validUntil = freshUntil(view);
   }
 
-  /** Equal for models that estimate alike; reports of single pairs are not part of it. */
+  /** Identifies the fitted model. It does not cover direct reports for single pairs. */
   get fingerprint(): string {
     return this.#evidence.fingerprint;
   }
 
-  /** Measured places: what an estimate costs. */
+  /** Number of measured places, which determines the cost of an estimate. */
   get places(): number {
     return this.#evidence.places.length;
   }
@@ -108,7 +109,7 @@ export class LatencyModel {
     return { cell: cellKey(cell), ground, affinity: affinity && isSupported(affinity) ? affinity : null };
   }
 
-  /** All clients of one cell share a vantage. */
+  /** Prepares predictions for a client, whose position is rounded to its grid cell. */
   client(position: Position): ClientVantage {
     const { cell, ground, affinity } = this.site(position);
     const vantage = this.#kriging && affinity ? this.#kriging.vantage(affinity) : null;
@@ -121,7 +122,10 @@ export class LatencyModel {
     };
   }
 
-  /** Of a hub, what its own checks say goes before all. They are looked up for the few hubs that somebody asks from. */
+  /**
+   * Returns the round-trip times reported from `place`. For a hub, its health check timings take precedence. They are
+   * collected on demand, because few requests name a hub as their origin.
+   */
   #toldFrom(place: string): ReadonlyMap<string, DurationMs> | null {
     const reports = this.#reports.get(place);
     const hub = this.#view.hub(place);
@@ -135,12 +139,12 @@ export class LatencyModel {
     return told;
   }
 
-  /** What was told of this very pair, or null. */
+  /** Returns the round-trip time reported for exactly this pair, or null. */
   measured(client: ClientVantage, to: string): DurationMs | null {
     return client.reports?.get(to) ?? null;
   }
 
-  /** Without reports: by position alone. */
+  /** Predicts from the two locations alone, ignoring reports for individual clusters. */
   predict(client: ClientVantage, site: Site): Prediction {
     const told = client.measured?.get(site.cell);
     if (told !== undefined) return { ms: told, source: "measured" };
@@ -150,7 +154,7 @@ export class LatencyModel {
     return { ms: Math.max(least, ms * this.#kriging.slowdown(client.vantage, site.affinity)), source: "estimated" };
   }
 
-  /** What is known of a prediction, and how surely. */
+  /** Returns a prediction with its standard deviation. */
   belief(client: ClientVantage, site: Site): Belief {
     const { ms, source } = this.predict(client, site);
     if (source === "measured") return { mean: ms, deviation: 0 };
@@ -161,7 +165,7 @@ export class LatencyModel {
     return { mean: ms, deviation: ms * deviation };
   }
 
-  /** Between two places: what an unmeasured edge of the graph is taken for. */
+  /** Predicts the round-trip time between two locations. Used for unmeasured edges of the hub graph. */
   between(a: Coordinates, b: Coordinates): Prediction {
     return this.predict(this.client({ ...a, source: "request" }), this.site(b));
   }
@@ -171,7 +175,7 @@ function isSupported(affinity: Affinity): boolean {
   return affinity.near.length > 0 && affinity.nearestKm <= SUPPORT_KM;
 }
 
-/** Of the round trips between two places. */
+/** Sum of the round-trip times measured between two locations, in microseconds. */
 interface Sum {
   readonly a: Coordinates;
   readonly b: Coordinates;
@@ -184,7 +188,7 @@ function gather(view: CatalogView): Evidence {
   const sums = new Map<string, Sum>();
   const add = (one: Coordinates, other: Coordinates, ms: number): void => {
     if (isImpossible(one, other, ms)) return;
-    // The same sum whatever comes first: whole numbers, and the ends in their own order.
+    // Sort the two ends and add integers, so that the result does not depend on the input order.
     const [a, b] = [cellOf(one), cellOf(other)].sort((x, y) => (cellKey(x) < cellKey(y) ? -1 : 1)) as [
       Coordinates,
       Coordinates,
@@ -214,7 +218,7 @@ function gather(view: CatalogView): Evidence {
   return evidenceOf(sums);
 }
 
-/** Past MAX_OBSERVATIONS pairs, those with the lowest hash stay: the same ones at every hub. */
+/** Keeps the MAX_OBSERVATIONS pairs with the lowest hashes, so that all hubs select the same pairs. */
 function evidenceOf(sums: ReadonlyMap<string, Readonly<Sum>>): Evidence {
   const kept = [...sums]
     .map(([key, sum]) => ({ key, hash: hash32(key), ...sum }))
@@ -251,7 +255,7 @@ function pairKey(one: string, other: string): string {
   return one < other ? `${one}>${other}` : `${other}>${one}`;
 }
 
-/** Of several reports of one pair the newest counts, of equally new ones the lowest. */
+/** Selects the newest report for each pair. Ties go to the lowest round-trip time. */
 function freshReports(view: CatalogView): Reports {
   const newest = new Map<string, Map<string, LatencyRecord>>();
   for (const { record } of view.latencies()) {
@@ -277,8 +281,8 @@ function put<V>(rows: Map<string, Map<string, V>>, from: string, to: string, val
 }
 
 /**
- * Faster than light in fibre between where the two say they stand: one of them is elsewhere (a region that runs in one room,
- * a cluster behind an anycast address), so it says nothing of the way between those places.
+ * True if the round trip is faster than light in fibre allows. One of the stated locations must then be wrong (for
+ * example, an anycast address or a test setup), so the measurement is ignored.
  */
 function isImpossible(one: Coordinates, other: Coordinates, ms: DurationMs): boolean {
   return ms < fibreRttMs(one, other);

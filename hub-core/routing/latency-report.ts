@@ -1,4 +1,4 @@
-/** Round trips told from outside become records: checked against the catalog here, published by whoever owns a log. */
+/** Validates externally reported round-trip times and converts them to records, which the caller publishes. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import { fibreRttMs } from "../common/great-circle.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
@@ -7,13 +7,13 @@ import { ID_BYTES, type LatencyRecord, recordKeys } from "../wire/catalog.ts";
 import { positionOf } from "./position-of.ts";
 import type { LatencyObservation } from "./question.ts";
 
-/** Observations of one report. */
+/** Maximum observations per report. */
 export const MAX_OBSERVED = 1_000;
 export const MAX_RTT_MS = 60_000;
 
 export interface LatencyReport {
   readonly publications: readonly LatencyPublication[];
-  /** Well said, but faster than light: they measure no way between the stated places. */
+  /** Well-formed observations that were ignored because they are faster than light in fibre. */
   readonly ignored: readonly { readonly path: string; readonly message: string }[];
 }
 
@@ -22,7 +22,9 @@ export interface LatencyPublication {
   readonly record: LatencyRecord;
 }
 
-/** 400 `invalid_observation` names every observation that makes no sense, by index, and then nothing is taken. */
+/**
+ * If any observation is invalid, rejects the whole report with 400 `invalid_observation` and lists the errors by index.
+ */
 export function latencyRecords(
   observations: readonly LatencyObservation[],
   view: CatalogView,
@@ -74,7 +76,7 @@ function faults(one: LatencyObservation, view: CatalogView): { field: string; me
   return found;
 }
 
-/** By physics; zero when one of the two has no position. */
+/** Returns the physical minimum round-trip time, or 0 if either position is unknown. */
 function leastMs({ coordinates, to }: LatencyRecord, view: CatalogView): DurationMs {
   const target = positionOf(to, view);
   return coordinates && target ? fibreRttMs(coordinates, target) : 0;

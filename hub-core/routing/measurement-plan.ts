@@ -1,23 +1,22 @@
 /**
- * Which round trip to measure next: the one whose measurement is expected to save most. Seen from one place, two candidates may be
- * ranked wrongly as far as the model is unsure of them; that costs their expected difference when it happens (the loss
- * function of Bayesian decision; expected improvement of Jones et al. 1998), and matters as often as those two are the best
- * two of what is offered. Each of the two takes the part of the blame that its variance has.
+ * Chooses the latency measurement that is expected to improve routing most. Uncertain predictions can rank two
+ * candidates in the wrong order. The expected cost of that (expected improvement, Jones et al. 1998) is weighted by the
+ * probability that they are the best two candidates, and is attributed to each in proportion to its variance.
  */
 
-/** Candidates that a question typically chooses from. */
+/** Typical number of candidates per route request. */
 const OFFERED = 5;
-/** A wrong choice counts by itself as well, in ms, once it costs as much. */
+/** A wrong choice that costs at least 1 ms adds a fixed penalty of 1 ms on top of its expected loss. */
 const NOTICED_MS = 1;
 
 export interface Belief {
-  /** ms. */
+  /** Expected round-trip time in ms. */
   readonly mean: number;
-  /** Standard deviation, ms; 0 of what was measured. */
+  /** Standard deviation in ms; 0 for a measured value. */
   readonly deviation: number;
 }
 
-/** Index of the place most worth measuring from here; never a measured one. Null when nothing could change a choice. */
+/** Returns the index of the unmeasured place most worth measuring, or null if no measurement could change a choice. */
 export function worthMeasuring(beliefs: readonly Belief[]): number | null {
   let most = 0;
   let worth: number | null = null;
@@ -29,7 +28,7 @@ export function worthMeasuring(beliefs: readonly Belief[]): number | null {
   return worth;
 }
 
-/** The expected loss of wrong choices, by the place whose uncertainty causes it. Work grows with the square of the places. */
+/** Attributes the expected loss from wrong choices to the places whose uncertainty causes it. Takes quadratic time. */
 function blame(beliefs: readonly Belief[]): Float64Array {
   const caused = new Float64Array(beliefs.length);
   const order = beliefs.map(({ mean, deviation }, place) => ({ place, mean, variance: deviation ** 2 }));
@@ -49,7 +48,10 @@ function blame(beliefs: readonly Belief[]): Float64Array {
   return caused;
 }
 
-/** That the one of this rank and one given nearer one are the best two of `OFFERED` drawn from `total`. */
+/**
+ * Probability that the place at `rank` and a given nearer place are the best two of `OFFERED` places drawn from
+ * `total`.
+ */
 function oddsOfSecond(rank: number, total: number): number {
   if (total < OFFERED) return 1;
   let odds = 1;
@@ -57,7 +59,7 @@ function oddsOfSecond(rank: number, total: number): number {
   return odds;
 }
 
-/** Of choosing the one that seems nearer by `gap`, when the difference is normal around it. */
+/** Expected loss from choosing the place that seems nearer by `gap`, if the true difference is normally distributed. */
 function expectedLoss(gap: number, spread: number): number {
   const z = gap / spread;
   return spread * (Math.exp((-z * z) / 2) / Math.sqrt(2 * Math.PI)) - gap * tail(z);

@@ -1,4 +1,4 @@
-/** `GET /api/paths` and `GET /api/topology`, as they are answered. */
+/** Builds the responses of `GET /api/paths` and `GET /api/topology`. */
 import type { CatalogView, ClusterView, HubView } from "../common/catalog-view.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { HubId } from "../common/types.ts";
@@ -16,13 +16,13 @@ export interface PathAnswer {
 export interface PathsAnswer {
   readonly paths: readonly PathAnswer[];
   /**
-   * Shares no edge with `primary`, so one cut leaves a way. `primary` is the first of `paths` where that has such a backup, else
-   * the first of the cheapest pair that has. Absent when one cut can part the two.
+   * A path that shares no link with `primary`. `primary` is the shortest path if that has such a backup, otherwise the
+   * shorter path of the best disjoint pair. Absent if a single link failure can disconnect the two hubs.
    */
   readonly disjoint_backup?: PathAnswer & { readonly primary: PathAnswer };
 }
 
-/** 404 `hub_unknown`; 400 `k_out_of_range`; 503 `no_path` when one of the hubs is down or cut off. */
+/** Fails with 404 `hub_unknown`, 400 `k_out_of_range`, or 503 `no_path` if one of the hubs is down or cut off. */
 export function answerPaths(view: CatalogView, graph: HubGraph, from: HubId, to: HubId, k: number): Reply<PathsAnswer> {
   for (const hub of [from, to]) {
     if (!view.hub(hub)) return refused(404, "hub_unknown", `no hub is named ${hub}`, { hub_id: hub });
@@ -50,7 +50,7 @@ function describe(graph: HubGraph, path: NodePath): PathAnswer {
   return { hubs: hubIdsOf(graph, path), latency_ms: path.ms, cost: costOf(graph, path) };
 }
 
-/** Hubs, the clusters that they own, and what is known of the ways between them. */
+/** Returns all hubs and clusters as nodes, and the links between them as edges. */
 export function answerTopology(view: CatalogView, graph: HubGraph): Reply<{ nodes: unknown[]; edges: unknown[] }> {
   const hubs = [...view.hubs()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   const clusters = [...view.clusters()].sort((a, b) => (a.record.clusterId < b.record.clusterId ? -1 : 1));
@@ -92,7 +92,7 @@ function hubEdge({ hubs }: HubGraph, { a, b, kind, measured, rttMs, loss, utilis
   };
 }
 
-/** As the owner's health checks measure it; the load is the cluster's, not the way's. */
+/** The edge from a cluster to its owner. Health checks measure its round-trip time, but not loss or utilisation. */
 function clusterEdge({ owner, record: { clusterId, checkRttMs } }: ClusterView) {
   const measured = checkRttMs !== null;
   return { from: owner, to: clusterId, kind: "cluster", measured, rtt_ms: checkRttMs, loss: null, utilisation: null };

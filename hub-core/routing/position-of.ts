@@ -1,4 +1,4 @@
-/** Where the hub or cluster of that name stands. */
+/** Returns the coordinates of the hub or cluster with this id. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Coordinates } from "../common/types.ts";
 

@@ -1,4 +1,4 @@
-/** What may be asked of the router. Everything that decides is in the question: same question, same view, same answer. */
+/** Request types of the router. Routing is deterministic: the same request and catalog give the same answer. */
 import type { ClusterId, Coordinates, DurationMs, HubId } from "../common/types.ts";
 import type { Side } from "./splits.ts";
 
@@ -8,13 +8,15 @@ export type PositionSource = (typeof POSITION_SOURCES)[number];
 
 export interface Position extends Coordinates {
   readonly source: PositionSource;
-  /** What the client or the edge named: an IATA code, a city, a region or a hub id. Round trips reported from it count. */
+  /** An IATA code, city, region or hub id. Round-trip times reported from this place are used for the client. */
   readonly place?: string;
 }
 
 /**
- * `best`: all terms. `nearest`: latency and health. `least_loaded`: load first, latency counts a tenth.
- * `weighted`: as best, but ties reach further, so that weights and free capacity decide.
+ * - `best` uses all score terms.
+ * - `nearest` ignores load, cost and policy.
+ * - `least_loaded` ranks mainly by load and counts a tenth of the latency.
+ * - `weighted` is like `best` with a wider tie margin, so that weights and free capacity decide.
  */
 export const STRATEGIES = ["best", "nearest", "least_loaded", "weighted"] as const;
 export type Strategy = (typeof STRATEGIES)[number];
@@ -25,35 +27,35 @@ export const MAX_EXCLUDED = 100;
 export interface RouteQuestion {
   readonly service: string;
   readonly position: Position;
-  /** Every one must be carried by the service. */
+  /** The service must have all of these tags. */
   readonly tags: readonly string[];
-  /** As `versionRange` reads it. Null: any, also none. */
+  /** A semver range. Null accepts any service, including one without a version. */
   readonly version: string | null;
-  /** Null: `DEFAULT_NAMESPACE`. */
+  /** Null means `DEFAULT_NAMESPACE`. */
   readonly namespace: string | null;
-  /** Only clusters that declare this very jurisdiction; one that declares none is out. */
+  /** Accept only clusters that declare exactly this jurisdiction. */
   readonly jurisdiction: string | null;
   readonly exclude: readonly ClusterId[];
-  /** Questions with the same key stay on one cluster while it is among the best. */
+  /** Requests with the same key go to the same cluster while it remains among the best. */
   readonly sticky: string | null;
-  /** Of the clients of this service: on which side of a split it is. An edge of an older build does not say. */
+  /** The client's hash bucket, which selects its arm of a traffic split. Edges of older builds omit it. */
   readonly part?: number | null;
-  /** Of the split that is in force; whoever answers finds it. */
+  /** The client's arm of the active traffic split. The answering hub or edge fills it in. */
   readonly side?: Side | null;
-  /** Clusters named in the answer, the chosen one included: 1 to `MAX_LIMIT`. */
+  /** Number of clusters to return, including the chosen one. From 1 to `MAX_LIMIT`. */
   readonly limit: number;
   readonly maxAgeMs: DurationMs | null;
   readonly explain: boolean;
   readonly strategy: Strategy;
-  /** Unique: names the decision, and spreads those without a sticky key. Null: the router draws one. */
+  /** Unique id of the decision, and the hash key for spreading when there is no sticky key. Generated if null. */
   readonly decisionId: string | null;
 }
 
-/** One round trip told from outside. */
+/** One externally reported round-trip time. */
 export interface LatencyObservation {
   /** Position key, IATA code, region, hub or cluster. */
   readonly from: string;
-  /** Where `from` is; null when nobody knows. */
+  /** Location of `from`, or null if unknown. */
   readonly coordinates: Coordinates | null;
   /** A hub or a cluster. */
   readonly to: string;
@@ -69,5 +71,5 @@ export type RoutingRequest =
       readonly observations: readonly LatencyObservation[];
       readonly idempotencyKey?: string | undefined;
     }
-  /** By an edge, of the least that answers took: no way is longer than that. */
+  /** The fastest response times that an edge has seen. They are upper bounds on the round-trip time. */
   | { readonly kind: "latency-bounds"; readonly observations: readonly LatencyObservation[] };

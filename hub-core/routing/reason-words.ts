@@ -1,8 +1,8 @@
-/** Why a cluster gets no clients, or not all of its own, in words that complete a sentence about it. */
+/** Phrases that explain why a cluster gets no clients or fewer clients. Each completes a sentence about the cluster. */
 import type { RuleName } from "./rules.ts";
 import type { SpillReason } from "./spill.ts";
 
-/** By the rule that removes it. */
+/** Phrases for ineligible clusters, by rule. */
 const REMOVED: Readonly<Record<RuleName, string>> = {
   service: "no longer offers the service",
   version: "has another version",
@@ -17,7 +17,7 @@ const REMOVED: Readonly<Record<RuleName, string>> = {
   excluded: "is excluded by the question",
 };
 
-/** While it may be used. */
+/** Phrases for eligible clusters that spill clients. */
 const STRAINED: Readonly<Record<Exclude<SpillReason, RuleName>, string>> = {
   nearly_full: "is nearly full, and passes some of its clients on",
   returning: "has just come back, and gets its clients back little by little",
@@ -26,7 +26,7 @@ const STRAINED: Readonly<Record<Exclude<SpillReason, RuleName>, string>> = {
 
 const WORDS: Readonly<Record<string, string>> = { ...REMOVED, ...STRAINED };
 
-/** `reason`: of `filtered_by` or `because`; an unknown one, from a newer edge, is shown unchanged. */
+/** `reason` is a `filtered_by` or `because` value. An unknown value from a newer edge is returned unchanged. */
 export function reasonWords(reason: string): string {
   return WORDS[reason] ?? reason;
 }

@@ -1,4 +1,4 @@
-/** Answers routing questions from the catalog as it stands: where a client should go, over which hubs, and why. */
+/** Answers routing requests from the current catalog with a cluster, a path through the hubs and the reason. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
@@ -29,7 +29,7 @@ import { sharesOf } from "./shares.ts";
 import type { SpillReason } from "./spill.ts";
 import { splitOf, type ToldSplit } from "./splits.ts";
 
-/** As of the checks of a cluster (REG-48): a fifth, and 2 ms. */
+/** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
 const SHORTER_PART = 0.8;
 const SHORTER_MS = 2;
 
@@ -49,27 +49,27 @@ export interface RouteAnswer {
   readonly service: string;
   readonly chosen: RouteTarget;
   readonly alternatives: readonly RouteTarget[];
-  /** From the hub nearest to the client to the cluster's own hub, or the nearest to it; empty when that cannot be reached. */
+  /** Hubs from the one nearest to the client to the cluster's hub. Empty if there is no path. */
   readonly path: readonly HubId[];
-  /** Null with an empty path. */
+  /** Null if `path` is empty. */
   readonly path_latency_ms: number | null;
   readonly catalog_version: number;
   readonly data_age_ms: number;
   readonly position: { readonly latitude: number; readonly longitude: number; readonly source: PositionSource };
   readonly selection: Selection;
-  /** The client's own cluster, when another had to take it. */
+  /** Set if the client's preferred cluster could not take it. */
   readonly spilled?: { readonly from: string; readonly because: SpillReason };
-  /** Where there is one: which clients this one belongs to. */
+  /** The client's arm, if the service has a traffic split. */
   readonly split?: ToldSplit;
   readonly explain?: Explanation;
 }
 
-/** A cluster, the part of the clients that it gets, and the round trip that they may expect. */
+/** A cluster's share of the clients, and their expected round-trip time. */
 export interface Share {
   readonly to: ClusterId;
   readonly part: number;
   readonly ms: DurationMs;
-  /** As in `Selection`. The same for all shares of one answer. */
+  /** The selection method (see `Selection`), which is the same for all shares of one answer. */
   readonly by: "score" | "spread" | "room";
 }
 
@@ -81,7 +81,7 @@ export interface RouterOptions {
   readonly random: Random;
 }
 
-/** Reports are not answered here: `latencyRecords` makes records of them, and who owns a log publishes those. */
+/** Excludes latency reports, which the hub converts with `latencyRecords` and publishes. */
 export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" | "latency-bounds" }>;
 
 export class Router {
@@ -93,7 +93,7 @@ export class Router {
     this.#tables = new RoutingTables(options.catalog, options.config.maxGraphCacheSize, options.metrics);
   }
 
-  /** Entries cached, of at most `maxGraphCacheSize`. */
+  /** Cache statistics. The cache holds at most `maxGraphCacheSize` entries. */
   get cached(): { readonly entries: number; readonly hits: number; readonly misses: number } {
     return { entries: this.#tables.size, hits: this.#tables.hits, misses: this.#tables.misses };
   }
@@ -117,13 +117,14 @@ export class Router {
   }
 
   /**
-   * 404 `service_unknown`; 503 `stale`; 503 `no_eligible_cluster`, which always explains. `heardAt`: until when the view is sure to be
-   * what the hub has, which decides about the age of what it says and about nothing else.
+   * Chooses a cluster. Fails with 404 `service_unknown`, 503 `stale` or 503 `no_eligible_cluster` (always with an
+   * explanation). `heardAt` is the last time at which the catalog was known to be current, and affects only the data
+   * age.
    */
   route(question: RouteQuestion, now: Millis, heardAt: Millis = now): Reply<RouteAnswer> {
     const { catalog } = this.#options;
     const asked = this.#tables.basis(question, now);
-    // A side without a cluster that may be used is no reason to turn its clients away.
+    // If the client's arm of the split has no eligible cluster, ignore the split instead of failing.
     const isAlone = question.side && asked?.ranking.best.length === 0;
     const basis = isAlone ? this.#tables.basis({ ...question, side: null }, now) : asked;
     if (!basis) {
@@ -170,7 +171,10 @@ export class Router {
     });
   }
 
-  /** Where all go who ask this without a key of their own: what `route` answers to very many of them. Empty: nobody may be chosen. */
+  /**
+   * Returns the distribution of `route`'s choices over many clients without sticky keys. Empty if no cluster is
+   * eligible.
+   */
   shares(question: RouteQuestion, now: Millis): Share[] {
     const basis = this.#tables.basis(question, now);
     if (!basis) return [];
@@ -182,7 +186,7 @@ export class Router {
     });
   }
 
-  /** Those that are clearly shorter than what is expected. */
+  /** Returns the observations that are clearly below the predicted round-trip time. */
   shorter(bounds: readonly LatencyObservation[]): LatencyObservation[] {
     const model = this.#tables.model();
     return bounds.filter(({ from, coordinates, to, rttMs }) => {
@@ -194,14 +198,20 @@ export class Router {
     });
   }
 
-  /** Of what is said of the one chosen; without any, of the oldest that kept one from being it. */
+  /**
+   * Returns when the chosen cluster's record was last known to be current. Without a choice, uses the stalest
+   * candidate.
+   */
   #asOf({ table }: Basis, chosen: number | null, heardAt: Millis): Millis {
     const { catalog, self } = this.#options;
     const rests = chosen === null ? table.candidates : table.candidates.slice(chosen, chosen + 1);
     return rests.reduce((at, { cluster }) => Math.min(at, asOf(catalog, self, cluster, heardAt)), heardAt);
   }
 
-  /** The owner; while another hub stands in for it, however far, the hub that the cluster is nearest to. */
+  /**
+   * The path ends at the cluster's owner. For an adopted cluster it ends at the nearest hub, because the adopter may be
+   * far away.
+   */
   #lastHub({ table }: Basis, row: number): HubId {
     const { owner, record } = (table.candidates[row] as CandidateTable["candidates"][number]).cluster;
     if (owner === record.homeHub) return owner;
@@ -216,7 +226,7 @@ export class Router {
     return path ? { path: hubIdsOf(graph, path), path_latency_ms: path.ms } : { path: [], path_latency_ms: null };
   }
 
-  /** Read when somebody asks for its rows, so they must stay as they are. */
+  /** The explanation reads the table lazily, so the table must be copied before its next update. */
   #explain(basis: Basis, equal: readonly number[] = []): Explanation {
     this.#tables.table(basis.table.service).lend();
     return explain(basis, equal);
@@ -254,7 +264,7 @@ function target({ table, latency, strategy }: Basis, key: string, row: number): 
   };
 }
 
-/** By weight, and the same for the same key; endpoints of weight 0 are used when there is no other. */
+/** Picks an endpoint by weighted rendezvous hashing of `key`. Endpoints with weight 0 are a last resort. */
 function endpointUrl(
   endpoints: readonly { readonly url: string; readonly weight: number }[],
   key: string,

@@ -1,7 +1,7 @@
 /**
- * Everything that is computed from a view, kept as long as it may be asked again. Each value remembers what it was made from, and
- * is made anew when that is no longer what there is: rows when their cluster changes, rankings when a row does, latencies and
- * graph when the network does. So nothing is stale, and a heartbeat costs one row. Bounded by `max_graph_cache_size` and by cells.
+ * Caches everything that routing derives from the catalog. Each value records its inputs and is recomputed when they
+ * change: a row when its cluster changes, a ranking when a row changes, and latencies and the graph when the network
+ * changes. A heartbeat therefore updates only one row. The cache is bounded by `max_graph_cache_size` and MAX_CELLS.
  */
 import type { CatalogView, HubView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
@@ -19,13 +19,13 @@ import type { Position, RouteQuestion, Strategy } from "./question.ts";
 import { constraintsKey, judge } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
 
-/** Cells of all cached tables, columns and rankings together; about 10 bytes each. */
+/** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
 const MAX_CELLS = 4_000_000;
 const CELLS_PER_ROW = 10;
-/** Places whose nearness to the measured ones is kept from version to version; more are computed each time. */
+/** Maximum locations whose kernel values are cached. Further ones are recomputed on each use. */
 const MAX_SITES = 4_096;
 
-/** What a decision is made from. */
+/** The inputs of a decision, with the ranking derived from them. */
 export interface Basis extends Grounds {
   readonly ranking: Ranking;
 }
@@ -67,7 +67,7 @@ export class RoutingTables {
     return this.#cache.misses;
   }
 
-  /** The same object until the network changes, or a report gets too old. */
+  /** Returns the same model object until the network changes or a report expires. */
   model(): LatencyModel {
     const { networkVersion, changedAt } = this.#view;
     if (this.#model && this.#modelVersion === networkVersion && changedAt <= this.#model.validUntil) return this.#model;
@@ -88,7 +88,7 @@ export class RoutingTables {
     return this.#graph;
   }
 
-  /** Rows may be written over when the catalog changes, unless they are lent. */
+  /** The table's rows are updated in place when the catalog changes, unless `lend` was called. */
   table(service: string): ServiceTable {
     const key = `table/${service}`;
     const cached = this.#cache.get(key);
@@ -120,7 +120,7 @@ export class RoutingTables {
     return { table, ...basis };
   }
 
-  /** The living hub that the client reaches soonest; null when none is known. */
+  /** Returns the live hub with the lowest latency from the client, or null if there is none. */
   entryHub(position: Position): HubId | null {
     const graph = this.graph();
     const key = `entry/${cellKey(cellOf(position))}`;
@@ -164,7 +164,7 @@ export class RoutingTables {
     return client;
   }
 
-  /** -1 when there are no hubs. */
+  /** Returns the index of the nearest hub, or -1 if there are no hubs. */
   #nearest(hubs: readonly HubView[], position: Position): number {
     const model = this.model();
     const client = this.#client(model, position);

@@ -1,7 +1,7 @@
 /**
- * Rules remove, they never score. Each has a name; the first in this order that removes a candidate is the reason given.
- * Those that ask for traits are judged once per distinct traits, those of a candidate's own state when its row is written, so that
- * a decision reads two bytes per candidate.
+ * Rules remove candidates and never affect scores. The first rule that removes a candidate is reported as the reason.
+ * Rules on traits are evaluated once per distinct set of traits, and rules on a cluster's state when its row is
+ * written. A decision therefore reads only two bytes per candidate.
  */
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../common/types.ts";
 import { versionRange } from "../common/version-range.ts";
@@ -12,7 +12,7 @@ import { isOn } from "./splits.ts";
 
 export type Constraints = Pick<RouteQuestion, "version" | "tags" | "namespace" | "jurisdiction" | "exclude" | "side">;
 
-/** `service` is applied by the index: a table holds only those that offer it. */
+/** The `service` rule is implicit, because a table contains only clusters that offer the service. */
 export const RULES = [
   "service",
   "version",
@@ -28,23 +28,23 @@ export const RULES = [
 ] as const;
 export type RuleName = (typeof RULES)[number];
 
-/** 0: eligible; else 1 + the index of the rule that removed it. */
+/** 0 if the candidate is eligible, otherwise 1 + the index of the rule that removed it. */
 type Verdict = number;
 const ELIGIBLE: Verdict = 0;
 const MAINTENANCE = verdict("maintenance");
 const EXCLUDED = verdict("excluded");
 
-/** For one question, what removes a candidate, and until when that holds. */
+/** The rule results for one set of constraints, and the period in which they are valid. */
 export interface Verdicts {
-  /** By traits. These rules come first. */
+  /** Indexed by set of traits. These results take precedence over `byState`. */
   readonly byTraits: Uint8Array;
-  /** By candidate. */
+  /** Indexed by row. */
   readonly byState: Uint8Array;
   readonly validFrom: Millis;
   readonly validUntil: Millis;
 }
 
-/** Costs no more than there are traits, windows and excluded ids, and a copy of the states when there is one of the latter two. */
+/** Evaluates the rules. The state column is copied only if there are maintenance windows or excluded ids. */
 export function judge(table: CandidateTable, constraints: Constraints, now: Millis): Verdicts {
   const { traits, windowed, boundaries } = table;
   const next = boundaries.findIndex((at) => at > now);
@@ -63,12 +63,12 @@ export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts
   return rule === ELIGIBLE ? null : (RULES[rule - 1] as RuleName);
 }
 
-/** Verdicts are the same for equal keys. */
+/** Cache key for the rule results. */
 export function constraintsKey({ version, tags, namespace, jurisdiction, exclude, side }: Constraints): string {
   return JSON.stringify([version, [...tags].sort(), namespace, jurisdiction, [...exclude].sort(), side ?? null]);
 }
 
-/** What its own state says of a candidate, whatever is asked. */
+/** Evaluates the rules that depend only on the candidate's state and not on the request. */
 export function stateRule({ cluster, offered }: Candidate): Verdict {
   const { state } = cluster.record;
   if (state === "critical" || !offered.healthy) return verdict("health");
@@ -77,7 +77,7 @@ export function stateRule({ cluster, offered }: Candidate): Verdict {
   return isFull(cluster, offered) ? verdict("capacity") : ELIGIBLE;
 }
 
-/** Only a stated capacity can be used up. */
+/** A service without a declared capacity is never full. */
 function isFull(cluster: Candidate["cluster"], offered: Candidate["offered"]): boolean {
   if (offered.capacity === null) return false;
   return offered.capacity === 0 || effectiveLoad(cluster, offered) >= 1;
@@ -91,7 +91,7 @@ function traitsJudge(constraints: Constraints): (traits: Traits) => Verdict {
     if (!matches(traits.version)) return verdict("version");
     if (constraints.tags.some((tag) => !traits.tags.includes(tag))) return verdict("tags");
     if (traits.namespace !== namespace) return verdict("namespace");
-    // Fails closed: a cluster that declares no jurisdiction is in none.
+    // Fail closed: a cluster that declares no jurisdiction matches none.
     const elsewhere = constraints.jurisdiction !== null && traits.jurisdiction !== constraints.jurisdiction;
     if (elsewhere) return verdict("jurisdiction");
     return constraints.side && !isOn(constraints.side, traits) ? verdict("split") : ELIGIBLE;

@@ -23,12 +23,15 @@ export function term(ms: number): number {
   return Math.round(Math.min(MAX_TERM_MS, Math.max(-MAX_TERM_MS, ms)) * STEPS_PER_MS) / STEPS_PER_MS;
 }
 
-/** How much each strategy lets a term count. */
+/** The factor that a strategy applies to each score term. */
 export interface Weights extends FixedTerms {
   readonly latency: number;
 }
 
-/** A cluster that has room answers as fast as an idle one, and one that has none passes clients on (`spill.ts`): so load hardly ranks. */
+/**
+ * Load has little weight, because a cluster with spare capacity is as fast as an idle one, and a full one spills
+ * clients (`spill.ts`).
+ */
 const EVEN: Weights = { latency: 1, load: 1 / 256, health: 1, cost: 1, policy: 1, tier: 1 };
 
 export const STRATEGY_WEIGHTS = {
@@ -38,7 +41,7 @@ export const STRATEGY_WEIGHTS = {
   weighted: EVEN,
 } as const satisfies Readonly<Record<Strategy, Weights>>;
 
-/** As a strategy counts them. */
+/** Applies a strategy's weights to the terms. */
 export function weigh(terms: FixedTerms, weights: Weights): FixedTerms {
   return {
     load: term(terms.load * weights.load),
@@ -54,17 +57,17 @@ export function sum({ load, health, cost, policy, tier }: FixedTerms): number {
 }
 
 const LOAD_MS = 10;
-/** Past this the queue is as long as it is counted. */
+/** The load is capped here, because the queueing formula diverges at 1. */
 const SATURATED = 0.98;
 const WARNING_MS = 50;
-/** No latency, load and warning together cost as much: what is a rank higher goes after all others. */
+/** Penalty per priority tier. It exceeds latency, load and warning penalties combined, so tiers never overlap. */
 const RANK_MS = 6_000;
-/** Backups of backups of backups. */
+/** Highest `priority` value, which allows three levels of backup clusters. */
 const LAST_TIER = 3;
-/** The owner is away and nobody else checks the cluster: any other goes first, backups as well. */
+/** Penalty for a cluster that no live hub checks. It ranks after all others, including backups. */
 const UNVOUCHED_MS = (LAST_TIER + 1) * RANK_MS;
 
-/** A score without its rank: what it is in milliseconds. */
+/** Returns the score without its tier penalties, in milliseconds. */
 export function withinRank(score: number): number {
   return Math.max(0, score) % RANK_MS;
 }
@@ -79,17 +82,17 @@ function healthMs({ record, vouched }: ClusterView): number {
   return (record.state === "warning" ? WARNING_MS : 0) + (vouched ? 0 : UNVOUCHED_MS);
 }
 
-/** The busier of the service and its cluster: they share machines. */
+/** Returns the higher of the service's and the cluster's load, because they share machines. */
 export function effectiveLoad(cluster: ClusterView, offered: OfferedService): number {
   return Math.max(cluster.record.load, offered.load);
 }
 
-/** 0: gets clients first; a higher one only those for whom no lower one has room. */
+/** Tier 0 gets clients first. A higher tier gets only the clients for which the lower tiers have no capacity. */
 export function tierOf(cluster: ClusterView): number {
   return Math.min(LAST_TIER, Math.max(0, Math.trunc(declared(cluster, "priority"))));
 }
 
-/** `cost`, `policy` and `tier` are what the cluster's owner says in its metadata: `routing: {cost_ms?, policy_ms?, priority?}`. */
+/** `cost`, `policy` and `tier` come from the cluster's metadata: `routing: {cost_ms?, policy_ms?, priority?}`. */
 export function fixedTerms(cluster: ClusterView, offered: OfferedService): FixedTerms {
   return {
     load: loadMs(effectiveLoad(cluster, offered)),

@@ -1,12 +1,15 @@
-/** By what the chosen cluster was selected among the usable ones: in fields for programs, and in a sentence for people. */
+/** Describes how the chosen cluster was selected among the eligible ones, as fields and as a sentence. */
 import type { ClusterId, DurationMs } from "../common/types.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import type { Decision } from "./decide.ts";
 import { reasonWords } from "./reason-words.ts";
 
 /**
- * `score`: no other was as good. `spread`: several were, and the id of the decision picked one. `sticky`: the client's key picked it.
- * `room`: the client's own cluster could not take it, and this one has room. `overflow`: no other has room.
+ * - `score`: the cluster had the best score.
+ * - `spread`: several clusters tied, and the decision id picked one.
+ * - `sticky`: several clusters tied, and the client's sticky key picked one.
+ * - `room`: the preferred cluster could not take the client, and this one had spare capacity.
+ * - `overflow`: no cluster had spare capacity.
  */
 export const SELECTED_BY = ["score", "spread", "sticky", "room", "overflow"] as const;
 export type SelectedBy = (typeof SELECTED_BY)[number];
@@ -14,17 +17,17 @@ export type SelectedBy = (typeof SELECTED_BY)[number];
 export interface Selection {
   readonly by: SelectedBy;
   readonly reason: string;
-  /** The clusters that counted as equal, the chosen one included. Not given where room decided. */
+  /** The tied clusters, including the chosen one. Absent for `room` and `overflow`. */
   readonly equals?: {
     readonly count: number;
-    /** The first ten. */
+    /** Ids of the first ten tied clusters. */
     readonly clusters: readonly ClusterId[];
-    /** Scores that exceed the best by no more count as equal. */
+    /** Scores within this margin of the best count as tied. */
     readonly margin_ms: DurationMs;
   };
 }
 
-/** Thousands may be equal. */
+/** The list is truncated, because thousands of clusters can tie. */
 const MOST_NAMED = 10;
 
 export function selectionOf(table: CandidateTable, decision: Decision): Selection {

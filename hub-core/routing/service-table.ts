@@ -1,4 +1,4 @@
-/** The table of one service, kept in step with the catalog: rows that changed are written, the rest is left alone. */
+/** Keeps one service's candidate table in sync with the catalog by rewriting only the changed rows. */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
 import {
@@ -31,7 +31,7 @@ export class ServiceTable {
     this.#metrics = metrics;
   }
 
-  /** Null when no cluster offers the service. The same rows until `revision` goes up. */
+  /** Returns the up-to-date table, or null if no cluster offers the service. */
   current(): CandidateTable | null {
     const { version } = this.#view;
     if (version === this.#version) return this.#table;
@@ -42,22 +42,22 @@ export class ServiceTable {
     return this.#table;
   }
 
-  /** Another after every change to a row; no two tables of a run have the same. */
+  /** Changes whenever a row changes. Unique across all tables of a router. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Another when rows came, went or moved. */
+  /** Changes whenever the table is rebuilt. */
   get shape(): number {
     return this.#shape;
   }
 
-  /** Somebody may still read the rows: the next change is written to a copy. */
+  /** Marks the table as shared with a reader, so that the next update goes to a copy. */
   lend(): void {
     this.#lent = true;
   }
 
-  /** The table's places as the model sees them. */
+  /** Returns the table's locations, prepared for `model`. */
   sites(model: LatencyModel, siteAt: (cell: CandidateTable["sites"][number]) => Site): readonly Site[] {
     if (this.#sites?.fingerprint !== model.fingerprint) {
       this.#sites = { fingerprint: model.fingerprint, sites: this.#table?.sites.map(siteAt) ?? [] };
@@ -65,7 +65,7 @@ export class ServiceTable {
     return this.#sites.sites;
   }
 
-  /** Null when the changes cannot be told, or not be written in place. */
+  /** Returns null if a rebuild is needed, because the journal is too short or a change cannot be applied in place. */
   #changedRows(): ReadonlyMap<number, Candidate> | null {
     const table = this.#table;
     const ids = table && this.#view.changedSince(this.#version);

@@ -1,14 +1,11 @@
-/**
- * Where very many clients go who ask alike: what `spread` and `settle` come to, by the odds of their draws instead of one client after
- * the other.
- */
+/** Computes analytically how `spread` and `settle` distribute many identical requests over the clusters. */
 import type { Millis } from "../common/types.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import type { Ranking } from "./decide.ts";
 import { isVouched, type Spill } from "./spill.ts";
 import { LEAST_SHARE, rampShare } from "./spread.ts";
 
-/** Rows, and the part of the clients that each gets: of those without a sticky key. Empty when nobody may be chosen. */
+/** Each row's share of the clients without a sticky key. Empty if no cluster is eligible. */
 export type Shares = ReadonlyMap<number, number>;
 
 export function sharesOf(table: CandidateTable, { best, tied, spill }: Ranking, now: Millis): Shares {
@@ -17,7 +14,7 @@ export function sharesOf(table: CandidateTable, { best, tied, spill }: Ranking, 
   const back = (row: number) => rampShare(table.rampFrom[row] as number, table.rampUntil[row] as number, now);
   if (!spill) return shares.divide(1, tied, (row) => (table.freeShare[row] as number) * back(row));
   const homes = new Shared().divide(1, spill.homes, (row) => table.freeShare[row] as number);
-  // Those of clusters that take no stranger go the same ways: nearly all, so that few homes are gone through one by one.
+  // Traffic from clusters without spare capacity all spills to the same targets, so it is distributed in one pass.
   let alike = 0;
   for (const [home, part] of homes) {
     const stay = spill.lost.has(home) ? 0 : part * (table.keeps[home] as number) * back(home);
@@ -59,7 +56,7 @@ class Shared extends Map<number, number> {
     this.set(row, (this.get(row) ?? 0) + part);
   }
 
-  /** Weighted rendezvous hashing gives each its part of all weights. */
+  /** Divides `part` in proportion to the weights, as weighted rendezvous hashing does. */
   divide(part: number, rows: readonly number[], weightOf: (row: number) => number): this {
     const weights = rows.map((row) => Math.max(weightOf(row), LEAST_SHARE));
     const all = weights.reduce((sum, weight) => sum + weight, 0);

@@ -1,6 +1,6 @@
 /**
- * The best few of a stream of scores and all that come near the best, in one pass: a score above `threshold` can be
- * neither, so that nearly every candidate costs one comparison. The threshold only falls.
+ * Collects the best few scores and all near-ties of the best in one pass. Scores above the threshold are skipped, so
+ * most candidates cost one comparison. The threshold never rises.
  */
 import type { Strategy } from "./question.ts";
 import { stickyCutoff, tieCutoff } from "./spread.ts";
@@ -8,13 +8,13 @@ import { stickyCutoff, tieCutoff } from "./spread.ts";
 export class Shortlist {
   readonly strategy: Strategy;
   readonly #size: number;
-  /** The best so far, ascending; of equal ones the earlier first. */
+  /** The best rows so far, sorted by score. Equal scores keep their input order. */
   readonly #rows: number[] = [];
   readonly #scores: number[] = [];
-  /** All that were within the threshold of their time. */
+  /** All rows that were within the threshold when they were offered. */
   readonly #near: number[] = [];
   readonly #nearScores: number[] = [];
-  /** Up to here scores are near-ties of the best so far. */
+  /** Highest score that counts as tied with the best so far. */
   #nearness = -Infinity;
 
   constructor(strategy: Strategy, size: number) {
@@ -22,7 +22,7 @@ export class Shortlist {
     this.#size = size;
   }
 
-  /** A candidate within the threshold. @returns the threshold from here on. */
+  /** Adds a candidate whose score is within the threshold. Returns the new threshold. */
   offer(row: number, score: number): number {
     this.#near.push(row);
     this.#nearScores.push(score);
@@ -42,7 +42,7 @@ export class Shortlist {
     return this.#scores[0] ?? Infinity;
   }
 
-  /** In the order of the rows. */
+  /** Returns the rows with a score of at most `cutoff`, in row order. */
   within(cutoff: number): number[] {
     return this.#near.filter((_, i) => (this.#nearScores[i] as number) <= cutoff);
   }

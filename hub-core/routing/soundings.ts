@@ -1,6 +1,6 @@
 /**
- * A few round trips that nobody measures by the way: now and then a hub checks a cluster of another owner, the one whose
- * distance its own clients would gain most from knowing, and tells what it found as a report from itself.
+ * Background latency probes. A hub occasionally measures the cluster of another hub whose distance would improve its
+ * routing most, and publishes the result as a latency report.
  */
 import type { Beat } from "../common/beat.ts";
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
@@ -14,14 +14,14 @@ import type { LatencyPublication } from "./latency-report.ts";
 import { worthMeasuring } from "./measurement-plan.ts";
 
 export const SOUNDING_EVERY_MS: DurationMs = 600_000;
-/** Each pair has two ends: a twentieth of the places from each makes a tenth of the pairs. */
+/** Each hub probes 5 % of the locations. Every pair has two ends, so about 10 % of the pairs get measured. */
 const SHARE_OF_PLACES = 0.05;
-/** Places that are weighed against each other; the work grows with their square. */
+/** Maximum locations considered, because choosing among them takes quadratic time. */
 const MAX_PLACES = 128;
-/** Checks of one sounding. The first may pay for a connection, and queues only ever add: the least counts. */
+/** Requests per probe. The minimum is used, because connection setup and queueing only add delay. */
 const SAMPLES = 3;
 const GRACE_MS: DurationMs = 1_000;
-/** Checks by the owner of a cluster count from zero: the two never meet. */
+/** Avoids collisions with the tokens of health checks, which count up from zero. */
 const FIRST_TOKEN = 2 ** 40;
 
 interface Sounding {
@@ -57,7 +57,7 @@ export class Soundings {
     return this.#underWay?.giveUpAt ?? this.#nextAt ?? 0;
   }
 
-  /** Hubs take their turns spread over the interval. */
+  /** Starts a probe when one is due. A hash of the hub id staggers the hubs over the interval. */
   tick(ctx: Context): void {
     const { now } = ctx;
     this.#nextAt ??= this.#beat.from(now + (hash32(this.#self.hubId) / 0x1_0000_0000) * SOUNDING_EVERY_MS);
@@ -72,7 +72,7 @@ export class Soundings {
     return this.#underWay?.check.token === token;
   }
 
-  /** @returns what to tell, once the last check has answered. A cluster that does not answer tells nothing. */
+  /** Returns the record to publish after the last sample. A failed sample ends the probe without a result. */
   checked(token: number, outcome: CheckOutcome, ctx: Context): LatencyPublication | null {
     const held = this.#underWay;
     if (held?.check.token !== token) return null;
@@ -105,7 +105,7 @@ export class Soundings {
     ctx.check(check);
   }
 
-  /** Null when nothing is worth it, or the budget is used up. */
+  /** Returns the location to probe next, or null if none is useful or the probe budget is spent. */
   #choose(): Place | null {
     const told = this.#told();
     const places = this.#places();
@@ -114,14 +114,14 @@ export class Soundings {
     const client = model.client({ ...this.#self.coordinates, source: "region" });
     const beliefs = places.map(({ key, at }) => {
       const belief = model.belief(client, model.site(at));
-      // What was told and not believed would be told again and again.
+      // Treat probed locations as known. Otherwise a result that the model ignores would be probed forever.
       return told.has(key) ? { ...belief, deviation: 0 } : belief;
     });
     const worth = worthMeasuring(beliefs);
     return worth === null ? null : (places[worth] as Place);
   }
 
-  /** Where this hub has told a round trip to, by cell. */
+  /** Returns the grid cells to which this hub has already published a round-trip time. */
   #told(): ReadonlySet<string> {
     const told = new Set<string>();
     for (const { record } of this.#view.latencies()) {
@@ -131,7 +131,10 @@ export class Soundings {
     return told;
   }
 
-  /** One cluster of each, the lowest id that others check; past the limit, the same places at every hub. */
+  /**
+   * Returns one passing cluster of another hub per location. Truncates by hash, so that all hubs keep the same
+   * locations.
+   */
   #places(): (Place & { readonly at: ClusterView["record"]["coordinates"] })[] {
     const places = new Map<string, Place & { readonly at: ClusterView["record"]["coordinates"] }>();
     for (const { owner, record } of this.#view.clusters()) {

@@ -1,8 +1,8 @@
 /**
- * Clients whose own cluster cannot take them: it is nearly full, or back since a moment, or lost. They become strangers, and go to the nearest
- * that have room for strangers: each takes the part of all that look for room that it has room for, so that those who decide apart,
- * by the same figures, fill it and no more. The figures are what clients ask for (`demand`), which hardly moves when strangers come:
- * loads would send everybody away at once and back again (Mitzenmacher 2000, on old information).
+ * Spills clients whose preferred cluster is nearly full, ramping up or unavailable to the nearest clusters with spare
+ * capacity. Each of those takes the fraction of all displaced traffic that fits, so independent edges fill it without
+ * overloading it. The calculation uses demand, which spilled traffic hardly changes. Using load would make the traffic
+ * oscillate (Mitzenmacher 2000, on stale load information).
  */
 import type { Millis } from "../common/types.ts";
 import { type Candidate, type CandidateTable, inFlight } from "./candidate-table.ts";
@@ -14,32 +14,38 @@ import { drawOf, rampShare, type SpreadKey, spread, stickyCutoff, tieCutoff } fr
 export type SpillReason = "nearly_full" | "returning" | "owner_away" | RuleName;
 
 export interface Spill {
-  /** The nearest, alike in score, lost ones among them: one of these is a client's own. Without and with a sticky key. */
+  /**
+   * The tied nearest rows, including unavailable ones, without and with a sticky key. A client's preferred cluster is
+   * one of them.
+   */
   readonly homes: readonly number[];
   readonly stickyHomes: readonly number[];
-  /** Up to which score they are alike. */
+  /** Highest score that counts as tied. */
   readonly cutoff: number;
   readonly stickyCutoff: number;
   readonly lost: ReadonlyMap<number, SpillReason>;
-  /** For strangers, the best first. */
+  /** Rows that may receive spilled clients, best first. */
   readonly others: readonly number[];
-  /** Requests in flight that look for room, but for those of `returning`. */
+  /** Concurrent requests that need another cluster, excluding those of the `returning` rows. */
   readonly displaced: number;
   readonly returning: readonly number[];
 }
 
 export interface Settled {
   readonly row: number;
-  /** `home`: its own cluster keeps the client. */
+  /** `home` means that the client stays with its preferred cluster. */
   readonly by: "home" | "room" | "overflow";
   readonly spilled: { readonly from: number; readonly because: SpillReason } | null;
 }
 
-/** Of one purpose each, so that who stays says nothing of who is taken. */
+/** Hash salts that make the draws for staying and for being accepted elsewhere independent. */
 const STAYS = 0x5bd1e995;
 const TAKES = 0x1b873593;
 
-/** Null when all near ones take whoever comes. `widely`: more of the best than one answer names. */
+/**
+ * Returns null if the nearest clusters can accept all their clients. `widely` returns a longer ranking of spill
+ * targets.
+ */
 export function spillOf(
   table: CandidateTable,
   verdicts: Verdicts,
@@ -76,7 +82,7 @@ export function spillOf(
   return { homes, stickyHomes, ...cutoffs, lost, others: widely(), displaced, returning };
 }
 
-/** Where the key falls to. */
+/** Chooses the cluster for `key`, which is either its preferred cluster or a spill target. */
 export function settle(table: CandidateTable, spill: Spill, key: SpreadKey, now: Millis): Settled {
   const { lost, others, returning } = spill;
   const home = spread(table, key.sticky ? spill.stickyHomes : spill.homes, key, Infinity);
@@ -89,7 +95,7 @@ export function settle(table: CandidateTable, spill: Spill, key: SpreadKey, now:
     inFlight((table.asked[row] as number) * (1 - (table.keeps[row] as number) * share(row)));
   let looking = returning.reduce((sum, row) => sum + away(row), spill.displaced);
   for (const row of others) {
-    // All that follow are of owners that are away as well.
+    // The owners of all remaining rows are down too, so moving the client would not help.
     if (row === home && because === "owner_away") return { row, by: "overflow", spilled: null };
     const room = row === home || !isVouched(table, row) ? 0 : (table.room[row] as number) * share(row);
     if (room <= 0) continue;
@@ -98,7 +104,7 @@ export function settle(table: CandidateTable, spill: Spill, key: SpreadKey, now:
     }
     looking -= room;
   }
-  // Nobody has: all are filled alike.
+  // No cluster has spare capacity, so spread the excess in proportion to capacity.
   const vouched = others.filter((row) => isVouched(table, row));
   const row = spread(table, vouched.length > 0 ? vouched : others, { hash: key.hash, sticky: true }, now);
   return { row, by: "overflow", spilled: row === home ? null : { from: home, because } };

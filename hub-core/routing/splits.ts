@@ -1,6 +1,6 @@
 /**
- * A service in which some clients are sent to one version of it and the others to the rest. On which side a client is follows from who it
- * is, so it stays there, and goes on staying when the part grows.
+ * Traffic splits, which send a share of a service's clients to one version or tag. A hash of the client selects its
+ * arm, so the client stays there, even when the arm's share grows.
  */
 import { hash32 } from "../common/random.ts";
 import { versionRange } from "../common/version-range.ts";
@@ -8,7 +8,7 @@ import type { Arm, Splits } from "../config/hub-config.ts";
 import type { Traits } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
 
-/** The arm that a client belongs to; null: to none of them, and so to the clusters that match none. */
+/** A client's arm of a split. If `arm` is null, the client goes to the clusters that match no arm. */
 export interface Side {
   readonly arms: readonly Arm[];
   readonly arm: number | null;
@@ -16,12 +16,15 @@ export interface Side {
 
 const PARTS = 10_000;
 
-/** 0 to 9999: enough to divide by, and too little to tell who it was. Null: nobody in particular. */
+/**
+ * Hashes a client into a bucket from 0 to 9999, which is too coarse to identify it. Returns null for an anonymous
+ * client.
+ */
 export function partOf(service: string, client: string | null): number | null {
   return client === null ? null : hash32(`${service}/${client}`) % PARTS;
 }
 
-/** With the side that the client is on, unless it says itself which version or tags it wants. */
+/** Adds the client's arm of the split to the request, unless the request specifies a version or tags. */
 export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestion {
   const { service, version, tags, decisionId } = question;
   if (version !== null || tags.length > 0 || !Object.hasOwn(splits, service)) return question;
@@ -36,7 +39,7 @@ export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestio
   return { ...question, side: { arms, arm: arm < 0 ? null : arm } };
 }
 
-/** Of the clusters that a client is sent to. */
+/** True if a cluster with these traits belongs to the client's arm. */
 export function isOn({ arms, arm }: Side, traits: Traits): boolean {
   const found = arms.findIndex(({ version, tags }) => {
     if (version !== null && !versionRange(version)?.(traits.version)) return false;
@@ -45,13 +48,13 @@ export function isOn({ arms, arm }: Side, traits: Traits): boolean {
   return found === (arm ?? -1);
 }
 
-/** In the words of the configuration. */
+/** The client's arm as it appears in a route response, with the field names of the configuration. */
 export interface ToldSplit {
   readonly version?: string;
   readonly tags?: readonly string[];
-  /** Of the clients. */
+  /** Fraction of the clients that this arm gets. */
   readonly share: number;
-  /** False: none of its clusters may be used now, so this client goes to the others. */
+  /** False if the arm has no eligible cluster, so that the split was ignored for this client. */
   readonly kept: boolean;
 }
 

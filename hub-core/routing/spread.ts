@@ -1,19 +1,20 @@
 /**
- * Near-ties are spread, by weighted rendezvous hashing (Thaler & Ravishankar 1998; weights after Schindelhauer & Schomaker
- * 2005): each candidate draws −ln(u)/share from the key and its id, and the lowest wins. A candidate that leaves takes only its own keys.
+ * Spreads traffic over near-ties with weighted rendezvous hashing (Thaler & Ravishankar 1998; weights after
+ * Schindelhauer & Schomaker 2005). Each candidate draws −ln(u)/share from the key and its id, and the lowest draw wins.
+ * Removing a candidate moves only its own keys.
  */
 import type { Millis } from "../common/types.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import type { Strategy } from "./question.ts";
 import { withinRank } from "./score.ts";
 
-/** Scores this close, or within this part of the best, are alike: predictions are no better than that. */
+/** Scores within 2 ms or 5 % of the best count as tied, because predictions are no more accurate than that. */
 const TIE_MS = 2;
 const TIE_FRACTION = 0.05;
 const WEIGHTED_TIE_MS = 50;
-/** Share of a cluster that just returned; it grows to 1 in a straight line. */
+/** Initial traffic share of a recovered cluster. It grows linearly to 1. */
 const LEAST_RAMP = 0.05;
-/** Who has no share is drawn last, yet in an order of its own when nobody has one. */
+/** Replaces a share of zero, so that such candidates rank last but are still spread if all shares are zero. */
 export const LEAST_SHARE = 1e-12;
 
 export function tieCutoff(best: number, strategy: Strategy): number {
@@ -21,13 +22,13 @@ export function tieCutoff(best: number, strategy: Strategy): number {
   return best + (strategy === "weighted" ? Math.max(WEIGHTED_TIE_MS, margin) : margin);
 }
 
-/** Bands of a fixed grid, about 20 % wide, least 4 ms. */
+/** Sticky keys use fixed score bands, each about 20 % and at least 4 ms wide. */
 const BAND_FLOOR_MS = 20;
 const BANDS_PER_OCTAVE = 4;
 
 /**
- * With a sticky key the ties are those in the best one's band of a fixed grid: losing one of them changes nothing for the
- * others, which a margin from the best would not promise.
+ * With a sticky key, the ties are the scores in the same fixed band as the best. Unlike a margin around the best score,
+ * the band does not shift when one of its clusters is lost.
  */
 export function stickyCutoff(best: number): number {
   const ms = withinRank(best);
@@ -42,11 +43,11 @@ export function rampShare(from: Millis, until: Millis, now: Millis): number {
 
 export interface SpreadKey {
   readonly hash: number;
-  /** Shares then leave the load of the moment out, so that it moves no key. */
+  /** Sticky keys ignore the current load, so that load changes do not move them. */
   readonly sticky: boolean;
 }
 
-/** The one of `tied` (indices into the table, not empty) that the key falls to. */
+/** Picks the row of `tied` for this key. `tied` must not be empty. */
 export function spread(table: CandidateTable, tied: readonly number[], key: SpreadKey, now: Millis): number {
   const shares = key.sticky ? table.share : table.freeShare;
   let winner = tied[0] as number;
@@ -64,19 +65,19 @@ export function spread(table: CandidateTable, tied: readonly number[], key: Spre
   return winner;
 }
 
-/** Within (0, 1): the same for the same candidate and key. */
+/** Hashes a candidate and a key to a number in (0, 1). */
 export function drawOf(table: CandidateTable, row: number, hash: number): number {
   return unit(mix((table.idHash[row] as number) ^ hash));
 }
 
-/** Murmur3's finish: one bit of difference reaches all. */
+/** The MurmurHash3 finalizer, in which each input bit affects all output bits. */
 function mix(value: number): number {
   let h = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);
   return (h ^ (h >>> 16)) >>> 0;
 }
 
-/** Within (0, 1). */
+/** Maps 32 bits to the open interval (0, 1). */
 function unit(bits: number): number {
   return (bits + 0.5) / 0x1_0000_0000;
 }

@@ -1,19 +1,20 @@
 /**
- * How far one place is from another by the ways that traffic takes: to a waypoint nearby, along corridors, and on from a
- * waypoint near the other end; between near places as the land lies. Great circles alone lead over oceans without a cable.
+ * Estimates the cable distance between two places: overland to a nearby waypoint, along backbone corridors, and
+ * overland to the destination. Nearby places are connected directly. A plain great circle would cross oceans that have
+ * no cable.
  */
 import { WAYPOINTS } from "./cable-map.ts";
 import { arcKm, fibreMs, type UnitVector, unitVector } from "./great-circle.ts";
 
-/** A cable is about this much longer than the great circle between its ends, a way over land by this. */
+/** Ratio of actual length to great-circle distance, for backbone cables and for overland routes. */
 const CABLE_DETOUR = 1.3;
 const LAND_DETOUR = 1.5;
-/** Farther than this nothing is known to lead straight on, and a way that no corridor shortens is taken for long. */
+/** Beyond NEAR_KM a direct overland route is unlikely, so it is penalized with FAR_DETOUR. */
 const NEAR_KM = 1_500;
 const FAR_DETOUR = 3;
-/** ms of a round trip that go to access and switching. */
+/** Fixed part of a round trip, for the access network and switching. */
 const BASE_MS = 3;
-/** Waypoints that a place may begin its way at. */
+/** Number of nearby waypoints through which a place can enter the backbone. */
 const GATES = 3;
 
 const POSITIONS = WAYPOINTS.map(unitVector);
@@ -24,20 +25,20 @@ interface Gate {
   readonly km: number;
 }
 
-/** One end of a way. */
+/** One end of a path, with its nearest waypoints. */
 export interface Ground {
   readonly at: UnitVector;
   readonly gates: readonly Gate[];
 }
 
-/** The other: what it is to each waypoint, in km. */
+/** Source end of a path, with its precomputed distance to every waypoint (km). */
 export interface Outlook {
   readonly at: UnitVector;
   readonly toWaypoint: Float64Array;
 }
 
 export function groundOf(at: UnitVector): Ground {
-  // The greater the product of two unit vectors, the nearer they are; a sort of all waypoints would cost more than the rest.
+  // A larger dot product means a nearer waypoint. Keep only the best few, because sorting all would dominate the cost.
   const nearest: { waypoint: number; cosine: number }[] = [];
   POSITIONS.forEach(([x, y, z], waypoint) => {
     const cosine = x * at[0] + y * at[1] + z * at[2];
@@ -63,7 +64,7 @@ export function outlookOf({ at, gates }: Ground): Outlook {
   return { at, toWaypoint };
 }
 
-/** Never shorter than the great circle. */
+/** Returns the estimated cable distance, which is never shorter than the great circle. */
 export function wayKm(from: Outlook, to: Ground): number {
   const straight = arcKm(from.at, to.at);
   let km = straight * (straight <= NEAR_KM ? LAND_DETOUR : FAR_DETOUR);
@@ -71,12 +72,12 @@ export function wayKm(from: Outlook, to: Ground): number {
   return Math.max(straight, km);
 }
 
-/** Expected round trip, ms, when nothing was measured. */
+/** Estimates the round-trip time in ms from the cable distance alone. */
 export function geographicMs(from: Outlook, to: Ground): number {
   return fibreMs(wayKm(from, to)) + BASE_MS;
 }
 
-/** Shortest ways between all waypoints, km (Floyd 1962). */
+/** Shortest distances between all waypoints in km (Floyd 1962). */
 function allPairs(): readonly Float64Array[] {
   const count = WAYPOINTS.length;
   const numbers = new Map(WAYPOINTS.map(({ name }, i) => [name, i]));

@@ -2,10 +2,10 @@
 import { boundPerKm, shortestPath } from "./a-star.ts";
 import { type Graph, MAX_HOPS, type NodePath, pathMs } from "./graph.ts";
 
-/** Paths asked for at once. */
+/** Maximum paths per request. */
 export const MAX_PATHS = 16;
 
-/** At most min(k, MAX_PATHS) paths of at most MAX_HOPS hops, shortest first; equal ones in the order of their nodes. */
+/** Returns up to min(k, MAX_PATHS) paths of at most MAX_HOPS hops, sorted by length and then by nodes. */
 export function kShortestPaths(graph: Graph, from: number, to: number, k: number): NodePath[] {
   if (from === to) return k < 1 ? [] : [{ nodes: [from], edges: [], ms: 0 }];
   const perKm = boundPerKm(graph);
@@ -30,7 +30,7 @@ export function kShortestPaths(graph: Graph, from: number, to: number, k: number
   return found.filter((path) => path.edges.length <= MAX_HOPS);
 }
 
-/** The shortest way that leaves `last` at its hop number `spur` and is not on the list yet. */
+/** Returns the shortest path that deviates from `last` at hop `spur` and has not been found yet. */
 function spurPath(
   graph: Graph,
   found: readonly NodePath[],

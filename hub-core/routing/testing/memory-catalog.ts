@@ -1,4 +1,4 @@
-/** A catalog for tests: records in memory, a version that goes up with every change. */
+/** An in-memory catalog for tests. */
 
 import {
   type CatalogView,
@@ -20,16 +20,16 @@ import {
   type SummaryRecord,
 } from "../../wire/catalog.ts";
 
-/** Small, so that tests also see what is too long ago to be told. */
+/** Kept small, so that tests also cover journal overflow. */
 const JOURNAL_ENTRIES = 64;
 
 export class MemoryCatalog implements CatalogView {
   version = 1;
   networkVersion = 1;
   changedAt: Millis = 0;
-  /** Since when hubs are in their state. */
+  /** Time at which each hub entered its current state. */
   readonly since = new Map<HubId, Millis>();
-  /** Who was elected, by the parent in whose place. */
+  /** Elected coordinators, by the id of the group's parent. */
   readonly coordinators = new Map<HubId, Coordinator>();
   readonly #journal = new ChangeJournal<ClusterId>(JOURNAL_ENTRIES, 0);
   readonly #hubs = new Map<HubId, HubView>();

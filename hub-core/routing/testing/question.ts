@@ -1,7 +1,7 @@
 import type { Coordinates } from "../../common/types.ts";
 import type { RouteQuestion } from "../question.ts";
 
-/** What a client asks that names a service and nothing else. For tests and benchmarks. */
+/** A route request with default options, for tests and benchmarks. */
 export function plainQuestion(service: string, { latitude, longitude }: Coordinates): RouteQuestion {
   return {
     service,

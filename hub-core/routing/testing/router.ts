@@ -7,7 +7,7 @@ import { hubView } from "./memory-catalog.ts";
 
 const SELF = hubView({ hubId: "self", at: { latitude: 0, longitude: 0 } });
 
-/** As a hub has it that nobody has configured. */
+/** Creates a router with a small cache and a fixed random seed. */
 export function routerOver(catalog: CatalogView, self: HubIdentity = SELF): Router {
   return new Router({
     self,
