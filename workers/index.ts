@@ -1,4 +1,4 @@
-/** A region's deployment: the edge, and the hubs behind it. */
+/** Entry point of a region's Worker. It exports the edge and the hubs' Durable Object class. */
 import type { Env } from "../durable-objects/deployment/index.ts";
 import { handle } from "./edge.ts";
 import { openRequests } from "./open-requests.ts";

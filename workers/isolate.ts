@@ -1,4 +1,4 @@
-/** What an isolate keeps from one request to the next: made once, and the same for all of them. */
+/** State that an isolate creates once and shares between all requests. */
 import { type Deployment, type Env, peerKeysOf, readDeployment } from "../durable-objects/deployment/index.ts";
 import type { HubId } from "../hub-core/common/types.ts";
 import type { FederationHub } from "../hub-core/config/index.ts";
@@ -12,7 +12,7 @@ import { CatalogFeeds } from "./watch/catalog/feeds.ts";
 
 export interface Isolate {
   readonly deployment: Deployment;
-  /** The hubs that live here. */
+  /** The hubs that this edge hosts. */
   readonly here: readonly FederationHub[];
   readonly widest: readonly HubId[];
   readonly findPlace: PlaceFinder;
@@ -28,10 +28,10 @@ export interface Isolate {
   readonly queries: PlainQueries;
 }
 
-/** By its bindings, which stay the same as long as it lives. */
+/** Keyed by `env`, which is the same object for the lifetime of an isolate. */
 const isolates = new WeakMap<Env, Isolate>();
 
-/** Throws `DeploymentError`. */
+/** Throws `DeploymentError` if the configuration is invalid. */
 export function isolateOf(env: Env): Isolate {
   const known = isolates.get(env);
   if (known) return known;

@@ -1,10 +1,10 @@
 /**
- * Requests whose answer has not begun: whoever ends this process waits for them. Streams and sockets begin at once, so those that
- * nobody ends hold nobody up.
+ * Tracks requests that have no response headers yet, so that a graceful shutdown can wait for them. Open streams and
+ * WebSockets do not count and cannot delay the shutdown.
  */
 import type { DurationMs, Millis } from "../hub-core/common/types.ts";
 
-/** The platform drops what a client no longer waits for, and tells nobody: past this it counts as dropped. */
+/** Entries expire, because the platform may silently cancel a request after its client disconnects. */
 const DROPPED_AFTER_MS: DurationMs = 120_000;
 
 interface OpenRequest {
@@ -15,7 +15,7 @@ export class OpenRequests {
   /** Oldest first. */
   readonly #open = new Set<OpenRequest>();
 
-  /** `left` fires when the client has gone, and then nobody waits for this answer. The rest of the work may never be carried out. */
+  /** Tracks a request while `answering` runs. `left` signals a client disconnect, after which it may never finish. */
   async during<T>(answering: () => Promise<T>, left?: AbortSignal): Promise<T> {
     const request = { since: Date.now() };
     this.#forget(request.since);
@@ -45,5 +45,5 @@ export class OpenRequests {
   }
 }
 
-/** Of this isolate. */
+/** Shared by all requests of this isolate. */
 export const openRequests = new OpenRequests();

@@ -1,11 +1,11 @@
-/** Hubs run only once somebody has called them: after a deploy, or when a machine was restarted, that is the edge's duty. */
+/** Wakes this region's hubs after a deployment or restart. A Durable Object runs only once it has been called. */
 import { type Env, readDeployment } from "../durable-objects/deployment/index.ts";
 import { Hubs, namespaceStubs } from "./hubs/index.ts";
 import { telemetryOf } from "./telemetry/index.ts";
 
 let woken = false;
 
-/** Calls every hub of this region, once in the life of an isolate; null: that has been done. */
+/** Wakes the hubs on an isolate's first request. Returns null on later calls. */
 export function wakeOnce(env: Env): Promise<void> | null {
   if (woken) return null;
   woken = true;

@@ -27,7 +27,7 @@ interface HubObjectStub extends Omit<HubStub, "ask" | "askAll"> {
 export type StubOf = (hub: HubId) => HubStub;
 
 export function namespaceStubs(namespace: Env["HUB"], region: Deployment["region"]): StubOf {
-  // The platform's types cannot carry a reply whose value is known only to the machine that gave it.
+  // The cast is needed because the platform's RPC types cannot express our reply types.
   return (hub) => {
     const object = hubObject(namespace, region, hub) as unknown as HubObjectStub;
     return {

@@ -1,4 +1,4 @@
-/** The hubs of this region, asked in order until one answers. */
+/** Sends requests to this region's hubs, failing over in order. */
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/common/types.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
@@ -11,11 +11,11 @@ export interface Asked {
   readonly reply: Reply;
 }
 
-/** A hub that takes longer is passed over for the next: a wake from eviction takes tens of milliseconds. */
+/** Timeout before failing over to the next hub. Waking an evicted hub takes only tens of milliseconds. */
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
 export interface HubsOptions {
-  /** Whom to ask, in this order; one, when the path named it. */
+  /** Hubs to try, in order. Contains one hub if the path addresses it. */
   readonly candidates: readonly HubId[];
   readonly stubOf: StubOf;
   readonly telemetry: Telemetry;
@@ -33,7 +33,7 @@ export class Hubs {
     return this.#o.candidates;
   }
 
-  /** Others are asked, or these in another order. */
+  /** Returns a copy with different candidates. */
   among(candidates: readonly HubId[]): Hubs {
     return new Hubs({ ...this.#o, candidates });
   }
@@ -43,8 +43,8 @@ export class Hubs {
   }
 
   /**
-   * The first hub that answers, has not left or is draining, and has caught up with the others since its start, whatever it answers; else the
-   * first that has not left, else the first that answers at all; 503 `hub_unreachable` when none does.
+   * Returns the reply of the first hub that is synced and has neither left nor started draining. Falls back to an
+   * unsynced hub, then to any hub that replied, and finally to 503 `hub_unreachable`.
    */
   async ask(request: HubRequest, withinMs?: DurationMs): Promise<Asked> {
     const { candidates } = this.#o;
@@ -62,7 +62,7 @@ export class Hubs {
     return { hubId, reply: reply ?? unreachable([hubId]) };
   }
 
-  /** Every candidate, at once; those that do not answer are absent. */
+  /** Asks all candidates in parallel and omits those that do not reply. */
   async askEach(request: HubRequest): Promise<Asked[]> {
     const asked = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
@@ -73,7 +73,7 @@ export class Hubs {
     return asked.flatMap(({ hubId, reply }) => (reply ? [{ hubId, reply }] : []));
   }
 
-  /** Told to every candidate: each keeps what concerns it. */
+  /** Sends the hub addresses to every candidate. Each keeps those that are relevant to it. */
   async introduce(hubs: readonly HubIdentity[]): Promise<Asked[]> {
     const told = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
@@ -84,7 +84,7 @@ export class Hubs {
     return told.map(({ hubId, reply }) => ({ hubId, reply: reply ?? unreachable([hubId]) }));
   }
 
-  /** Null when the hub did not answer: it broke, is moving, or is too slow. */
+  /** Returns null if the RPC fails or times out. */
   async #attempt(
     hubId: HubId,
     call: (stub: HubStub) => Promise<Reply>,
@@ -103,7 +103,7 @@ export class Hubs {
     const again = async (error: unknown): Promise<Reply> => {
       if (!isRepeatable || !wasRestarted(error)) throw error;
       await new Promise((resolve) => setTimeout(resolve, AGAIN_AFTER_MS));
-      // A new stub, as the old one is of the object that was.
+      // `ask` creates a new stub, because a stub stays broken after its object restarts.
       return ask();
     };
     const answer = ask()
@@ -121,13 +121,13 @@ export class Hubs {
   }
 }
 
-/** A hub that left on purpose, or drains, says so when it is asked how it is: another one of the region can answer instead. */
+/** Whether the reply shows that the hub has left or is draining, so that another hub should be tried. */
 function hasLeft(reply: Reply): boolean {
   if (!reply.ok) return reply.problem.code === "hub_left";
   return (reply.value as { draining?: unknown } | null)?.draining === true;
 }
 
-/** A hub that has just started says so where another one may know more. */
+/** Whether the reply comes from a hub that has not yet synced since it started. */
 export function isIncomplete(reply: Reply): boolean {
   if (!reply.ok) return reply.problem.extra?.synced === false;
   return reply.synced === false || (reply.value as { synced?: unknown } | null)?.synced === false;

@@ -1,4 +1,4 @@
-/** Which hubs are a group's, as far as an edge can tell, and in which order it asks them. */
+/** Determines a group's member hubs and the order in which an edge tries them. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
@@ -23,20 +23,20 @@ interface KnownHub extends Placed {
   readonly state: string;
 }
 
-/** `failure`: why nobody here could say. */
+/** The hubs in this region's catalog. `failure` is the error if the catalog could not be read. */
 interface Heard {
   readonly known: readonly KnownHub[];
   readonly failure: Reply | null;
-  /** False: the hubs here have just started, and there may be more. */
+  /** False if this region's hubs have not synced yet, so the list may be incomplete. */
   readonly isComplete: boolean;
 }
 
-/** Regional hubs are in two groups, and know most. */
+/** Regional hubs come first, because they belong to two groups. */
 const RANK: Readonly<Record<Tier, number>> = { regional: 0, global: 1, local: 2 };
 
 /**
- * Those that live here, then the others that the federation names, the nearest first, then those that the hubs here have heard of
- * and that are not known to be gone: hubs join later, and a hub that runs alone is named by nobody.
+ * Yields the members hosted here, then the other configured members by distance, then live members from the catalog.
+ * The catalog adds hubs that joined later or run as standalone nodes.
  */
 export async function* membersOf(group: GroupId, deployment: Deployment, hubs: Hubs): AsyncGenerator<HubId> {
   const named = namedMembers(group, deployment);
@@ -47,17 +47,17 @@ export async function* membersOf(group: GroupId, deployment: Deployment, hubs: H
   }
 }
 
-/** Hubs of other regions that know the whole federation, the nearest first. */
+/** Members of the global group that other edges host, nearest first. */
 export async function* membersElsewhere(deployment: Deployment, hubs: Hubs): AsyncGenerator<HubId> {
   for await (const hub of membersOf(GLOBAL_GROUP, deployment, hubs)) if (!deployment.hosted.includes(hub)) yield hub;
 }
 
-/** Those of them that live here. */
+/** Members of `group` that this edge hosts. */
 export function hostedMembers(group: GroupId, deployment: Deployment): HubId[] {
   return namedMembers(group, deployment).filter((hub) => deployment.hosted.includes(hub));
 }
 
-/** The hubs that live here, those of two groups first. */
+/** The hubs that this edge hosts, with those that belong to two groups first. */
 export function broadestFirst({ federation, hosted }: Deployment): HubId[] {
   return federation.hubs
     .filter(({ id }) => hosted.includes(id))
@@ -65,7 +65,7 @@ export function broadestFirst({ federation, hosted }: Deployment): HubId[] {
     .map(({ id }) => id);
 }
 
-/** Living hubs elsewhere that between them know what every group agrees on. */
+/** Live regional and global hubs behind other edges. Together they cover all other groups. */
 export async function spokesmenElsewhere({ federation, hosted }: Deployment, hubs: Hubs): Promise<HubId[]> {
   const { known, isComplete } = await knownHubs(hubs);
   const heardOf = new Set(known.map(({ hub_id }) => hub_id));
@@ -76,14 +76,14 @@ export async function spokesmenElsewhere({ federation, hosted }: Deployment, hub
     .map(({ hub_id }) => hub_id);
 }
 
-/** Of the hubs that the federation names, and of those that joined later and are not gone. */
+/** The groups of all configured hubs and of live hubs that joined later. */
 export async function allGroups({ federation }: Deployment, hubs: Hubs): Promise<GroupId[]> {
   const { known } = await knownHubs(hubs);
   const joined = known.filter((hub) => !isGone(hub));
   return groupsOf([...federation.hubs, ...joined]);
 }
 
-/** For a group that nobody is known to be a member of. */
+/** The error for a group without known members: 404, or 503 while this region's hubs are starting. */
 export async function groupUnknown(group: GroupId, { federation }: Deployment, hubs: Hubs): Promise<Reply> {
   const { known, failure, isComplete } = await knownHubs(hubs);
   if (failure) return failure;
@@ -109,7 +109,7 @@ function namedMembers(group: GroupId, { federation, hosted, region }: Deployment
     .map(({ id }) => id);
 }
 
-/** A region in which there is a global hub and no other has no group of its own. */
+/** A region that contains only the global hub has no group of its own. */
 function groupsOf(hubs: readonly Placed[]): GroupId[] {
   const all = new Set(hubs.flatMap((hub) => [downGroupOf(hub), upGroupOf(hub)]).filter((group) => group !== null));
   all.delete(GLOBAL_GROUP);

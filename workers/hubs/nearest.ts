@@ -1,4 +1,4 @@
-/** In which order the hubs of a region are asked, when the client names none. */
+/** The order in which a region's hubs are tried when the client addresses none. */
 import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
 import type { Coordinates, HubId, Tier } from "../../hub-core/common/types.ts";
 
@@ -10,7 +10,7 @@ export interface Placed {
 
 const RANK: Readonly<Record<Tier, number>> = { local: 0, regional: 1, global: 2 };
 
-/** Local hubs first, the nearest of a tier first, equal distances by id. */
+/** Sorts by tier (local first), then by distance to the client, then by id. */
 export function nearestFirst(hubs: readonly Placed[], client: Coordinates): HubId[] {
   return hubs
     .map((hub) => ({ hub, km: greatCircleKm(hub.coordinates, client) }))
@@ -18,7 +18,7 @@ export function nearestFirst(hubs: readonly Placed[], client: Coordinates): HubI
     .map(({ hub }) => hub.id);
 }
 
-/** Those that see most of the federation first: for questions about hubs that live elsewhere. */
+/** Sorts the highest tier first, because those hubs know the most about other regions. */
 export function widestFirst(hubs: readonly Placed[]): HubId[] {
   return [...hubs].sort((a, b) => RANK[b.tier] - RANK[a.tier] || (a.id < b.id ? -1 : 1)).map(({ id }) => id);
 }

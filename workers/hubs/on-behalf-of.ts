@@ -1,8 +1,8 @@
-/** Questions that tell the hub who asks them. */
+/** Attaches the caller's identity to every hub request. */
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
 import type { StubOf } from "./hub-stub.ts";
 
-/** `caller`: as known by the time of each question, for the first may come before the token was looked at. */
+/** `caller` is a function, because the stub may be created before the token is verified. */
 export function onBehalfOf(stubOf: StubOf, caller: () => Caller): StubOf {
   return (hub) => {
     const stub = stubOf(hub);

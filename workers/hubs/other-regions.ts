@@ -13,12 +13,12 @@ import { membersElsewhere } from "./members.ts";
 
 const MAX_ASKED = 3;
 const WITHIN_MS: DurationMs = 3_000;
-/** When a whole federation starts, all edges ask each other: more would only delay the hubs. */
+/** Limits concurrent fallbacks. When a whole federation starts, more would only slow the hubs down. */
 const MAX_AT_ONCE = 64;
 const AGAIN_AFTER_MS: Readonly<Record<Failure, DurationMs>> = { starting: 250, silent: 5_000 };
 const MAX_REMEMBERED = 512;
 
-/** Codes by which a hub or an edge says that another hub is to be asked. */
+/** Error codes after which the next hub is tried. */
 const NO_ANSWER: ReadonlySet<string> = new Set([
   "hub_left",
   "hub_outdated",
@@ -26,27 +26,27 @@ const NO_ANSWER: ReadonlySet<string> = new Set([
   "owner_unsettled",
   "region_unreachable",
 ]);
-/** Those of them after which the hub may have acted all the same. */
+/** Error codes after which the hub may still have applied the request. */
 const UNCERTAIN: ReadonlySet<string> = new Set(["hub_unreachable", "region_unreachable"]);
 
-/** `starting`: it is there, and will know more in a moment. */
+/** `starting`: the hub replied but is not synced yet. `silent`: it was unavailable. */
 type Failure = "starting" | "silent";
 
 export interface Elsewhere {
-  /** The answer of the first hub that has one. Null: none has, and nothing was changed. */
+  /** The first usable reply. Null means that there was none and nothing was changed. */
   readonly answer: Asked | null;
-  /** A hub there will know more in a moment. */
+  /** True if a remote hub is still starting, so a retry may succeed. */
   readonly isStarting: boolean;
 }
 
 export interface ElsewhereOptions extends AskOptions {
-  /** Another hub may be asked when one that heard the question has not answered. */
+  /** Whether to try another hub after one may have received the request without replying. */
   readonly mayRepeat: boolean;
 }
 
 /** One instance per isolate. */
 export class OtherRegions {
-  /** Hubs that could not answer a moment ago. */
+  /** Hubs that failed recently, with the end of their back-off. */
   readonly #resting = new Map<HubId, { readonly until: Millis; readonly failure: Failure }>();
   #underWay = 0;
 
@@ -80,7 +80,7 @@ export class OtherRegions {
     return { answer: null, isStarting: isStarting || this.#isAnyStarting() };
   }
 
-  /** Those that were silent a moment ago come last. Those that had just started then are left out. */
+  /** Orders the remote hubs. Recently unavailable ones come last, and those still starting are skipped. */
   async *#order({ env: { deployment, hubs } }: Context<EdgeEnv>): AsyncGenerator<HubId> {
     const silent: HubId[] = [];
     for await (const hub of membersElsewhere(deployment, hubs)) {

@@ -1,4 +1,4 @@
-/** Behind which edge a hub lives that does not live here. */
+/** Finds the edge that hosts a remote hub. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { edgeUrl } from "../../durable-objects/links/index.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
@@ -7,9 +7,8 @@ import type { Destination } from "./forward.ts";
 import type { Hubs } from "./hubs.ts";
 
 /**
- * The federation's word first: it names the edges of its regions. A hub that joined later, or that is another deployment's, is
- * where the hubs here have heard that it is: they believe only peers that have proved to be of the federation, and operators.
- * Null when nobody knows it, or what is said is no address that a request may go to.
+ * Checks the configuration first, then asks this region's hubs, which learn addresses only from authenticated peers and
+ * operators. Returns null if the hub is unknown or its address is not a valid edge URL.
  */
 export async function whereabouts(
   hub: HubId,

@@ -1,4 +1,4 @@
-/** Tells the hubs here where other hubs are: how nodes that were started one by one find each other. */
+/** Gives this edge's hubs the addresses of other hubs, so that separately started nodes can find each other. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { TIERS } from "../../hub-core/common/types.ts";
 import { noted } from "../audit/index.ts";

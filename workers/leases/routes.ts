@@ -1,4 +1,4 @@
-/** Leases: keys that go when whoever holds them is heard of no more. */
+/** Routes for leases. A lease's keys are deleted when its holder stops renewing it. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { requires } from "../auth/index.ts";
@@ -90,7 +90,7 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const lease = c.req.valid("param").id;
     const outside = await leaseOutside(c, group, lease);
     if (outside) return sendProblem(c, outside);
-    // Renewed twice is as good as once, and holders renew all the time: without a key of the client's own none is remembered.
+    // Renewals are idempotent and frequent, so do not generate an idempotency key that the group must store.
     const idempotencyKey = c.req.header("idempotency-key");
     const once = idempotencyKey === undefined ? {} : { idempotencyKey };
     const reply = await askGroup(

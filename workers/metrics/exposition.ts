@@ -7,7 +7,7 @@ export const EXPOSITION_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 type Family = { readonly type: "counter" | "gauge" | "histogram"; readonly lines: string[] };
 
-/** One family per name with all its series together, as the format demands; every series carries `shared`. */
+/** Groups all series of a metric together, as the format requires, and adds the `shared` labels to each. */
 export function exposition(
   snapshots: readonly { readonly shared: Labels; readonly metrics: MetricsSnapshot }[],
 ): string {
@@ -31,7 +31,7 @@ export function exposition(
   return text;
 }
 
-/** Known to operators by their plain names; the unit belongs in the name all the same, so they appear under both. */
+/** These histograms are exported twice: with the conventional unit suffix, and under an alias without it. */
 const PLAIN_NAMES: ReadonlyMap<string, MetricName> = new Map([
   ["gossip_message_latency", "gossip_message_latency_seconds"],
   ["consensus_proposal_time", "consensus_proposal_time_seconds"],
@@ -47,7 +47,7 @@ function helpOf(name: string): string {
   return definitionOf(name)?.help ?? "Of a hub of another version";
 }
 
-/** By the convention only counters end in `_total`, and checkers insist; a gauge that is known by such a name goes without its type. */
+/** promtool allows the `_total` suffix only on counters, so a gauge with that suffix is exported as untyped. */
 function typeOf(name: string, type: Family["type"]): Family["type"] | "untyped" {
   return type === "gauge" && name.endsWith("_total") ? "untyped" : type;
 }

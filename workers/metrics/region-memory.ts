@@ -1,19 +1,19 @@
-/** The estimated memory of all hubs of a region: the platform may run them in one isolate, which has 128 MiB for them together. */
+/** Estimates the total memory of a region's hubs, because the platform may run them all in one 128 MiB isolate. */
 import type { MetricsSnapshot } from "../../hub-core/hub/index.ts";
 import type { Hubs } from "../hubs/index.ts";
 
 export interface RegionMemory {
   readonly used: number;
   readonly max: number;
-  /** Those that answered. */
+  /** Number of hubs that reported their memory. */
   readonly hubs: number;
 }
 
-/** The software itself, and the edge beside the hubs: the heap of a region whose hubs know of nothing, after a collection. */
+/** Baseline heap of the code and the edge, measured after garbage collection in a region with empty hubs. */
 export const ISOLATE_BYTES = 20_000_000;
 const MAX_BYTES = 128 * 1_048_576;
 
-/** What the hubs share counts once: as much as the fullest of them has of it. */
+/** Memory that hubs share is counted once, at the largest reported size. */
 export function regionMemory(hubs: readonly MetricsSnapshot[]): RegionMemory {
   const parts = (which: string): number[] =>
     hubs.flatMap(({ gauges }) =>

@@ -1,4 +1,4 @@
-/** Prometheus metrics: of every hub of this region, or of the one that the path names. */
+/** Serves Prometheus metrics for all hubs of this region, or for the addressed hub. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { MetricsSnapshot } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";

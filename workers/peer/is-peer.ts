@@ -7,7 +7,7 @@ export interface PeerGate {
   readonly keys: readonly string[];
 }
 
-/** Whether a peer's token is good for the hub `self`; a hub that lives here checks for itself whether it was used before. */
+/** Whether `token` is a valid peer token for the hub `self`. Only the hub itself detects replayed tokens. */
 export async function isPeer(token: string, self: HubId, { federation, region, keys }: PeerGate): Promise<boolean> {
   const tokens = new PeerTokens({ federation, keys, self, region, tier: "local" });
   return (await tokens.verify(token, Date.now())).ok;

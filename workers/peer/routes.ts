@@ -1,4 +1,4 @@
-/** Where hubs meet: what comes goes to the hub itself, which checks who is calling. */
+/** Routes for links between hubs. Requests go to the target hub, which authenticates the peer. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { bearerToken } from "../../durable-objects/links/index.ts";
@@ -7,7 +7,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { isPeer } from "./is-peer.ts";
 
-/** Any text: who is no peer is told so, and not what ids look like. */
+/** The id is not validated, so that unauthenticated callers get 401 instead of 400. */
 const params = z.object({ hub_id: z.string() });
 
 const getPeer = createRoute({
@@ -40,7 +40,7 @@ const postPeer = createRoute({
 
 type Refusal = readonly [code: string, detail: string, headers?: Record<string, string>];
 
-/** In a hub's place, whose answers to peers are bare. */
+/** Problem details by status. Hubs reject peers with only a status code. */
 const REFUSALS: Readonly<Record<number, Refusal>> = {
   400: ["invalid_frames", "the body is no batch of frames"],
   410: ["link_unknown", "the hub knows no such link any more: open another"],
@@ -53,7 +53,7 @@ export const peerRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid 
   .openapi(postPeer, (c) => meet(c, c.req.valid("param").hub_id));
 
 async function meet(c: Context<EdgeEnv>, hubId: string) {
-  // Before anything is said about which hubs there are: who is no peer learns nothing.
+  // Authenticate first, so that outsiders cannot discover which hubs exist.
   const token = bearerToken(c.req.header("authorization"));
   if (token === null) return unauthenticated(c);
   if (!c.env.deployment.hosted.includes(hubId)) {
@@ -64,7 +64,7 @@ async function meet(c: Context<EdgeEnv>, hubId: string) {
   }
   const answer = await c.env.hubs.stub(hubId).fetch(c.req.raw);
   if (answer.webSocket) return answer;
-  // A copy: what a hub answered has headers that the edge cannot add to.
+  // Copy the response, because the hub's headers are immutable and middleware adds to them.
   if (answer.ok) return new Response(answer.body, answer);
   await answer.body?.cancel();
   if (answer.status === 401) return unauthenticated(c);

@@ -1,4 +1,4 @@
-/** The position that a question is about: what the client says first, what the network says after that. */
+/** Determines the client's position from the query, falling back to IP geolocation. */
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { Position } from "../../hub-core/routing/index.ts";
 import type { PlaceFinder } from "./place.ts";
@@ -10,7 +10,7 @@ export interface PositionQuery {
   readonly from?: string | undefined;
 }
 
-/** Which place was taken for the name that the client gave. */
+/** The place that the client's `from` resolved to. */
 export interface PlaceTaken {
   readonly place: string;
   /** Other places of that name, which the client may have meant. */
@@ -21,7 +21,7 @@ export type PositionResult =
   | { readonly ok: true; readonly position: Position; readonly taken?: PlaceTaken }
   | { readonly ok: false; readonly problem: Problem };
 
-/** `network`: looked at only when the client says nothing. */
+/** `network` is called only if the query has no position. */
 export function clientPosition(query: PositionQuery, network: () => Position, findPlace: PlaceFinder): PositionResult {
   if (query.lat !== undefined && query.lon !== undefined) {
     return { ok: true, position: { latitude: query.lat, longitude: query.lon, source: "query" } };
@@ -35,14 +35,14 @@ export function clientPosition(query: PositionQuery, network: () => Position, fi
   return { ok: false, problem: unknownPlace(query.from, place.suggestions) };
 }
 
-/** Adds the place to the position in an answer: hubs and edges of earlier releases do not name it. */
+/** Adds the resolved place to a response's position. Hubs and edges of earlier releases omit it. */
 export function withPlaceTaken<T>(answer: T, taken: PlaceTaken | undefined): T {
   if (!taken) return answer;
   const { position } = answer as { readonly position?: object };
   return { ...answer, position: { ...position, ...taken } };
 }
 
-/** To be added to a message. */
+/** Formats suggestions as a suffix for an error message. */
 export function didYouMean(suggestions: readonly string[]): string {
   return suggestions.length > 0 ? `; did you mean ${suggestions.join(", ")}?` : "";
 }

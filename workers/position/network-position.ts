@@ -1,17 +1,17 @@
-/** Where the network says that a client is, when the client does not say so itself. */
+/** Geolocates a client that does not state its position. */
 import type { Coordinates } from "../../hub-core/common/types.ts";
 import type { Position } from "../../hub-core/routing/index.ts";
 import type { PlaceFinder } from "./place.ts";
 
 export interface NetworkHints {
-  /** `request.cf`, where there is one. */
+  /** `request.cf`, if present. */
   readonly cf: object | null;
-  /** As an edge that handed the request on saw it. */
+  /** The client's position according to the edge that forwarded the request. */
   readonly forwarded: Coordinates | null;
   readonly region: { readonly id: string; readonly coordinates: Coordinates };
 }
 
-/** The address's position, else its time zone's city, else the region that was reached. */
+/** Uses the IP address's coordinates, then the city of its time zone, and finally this edge's region. */
 export function networkPosition({ cf, forwarded, region }: NetworkHints, findPlace: PlaceFinder): Position {
   const passedOn = forwarded === null ? null : coordinatesOf(forwarded.latitude, forwarded.longitude);
   if (passedOn) return { ...passedOn, source: "request" };
@@ -24,7 +24,7 @@ export function networkPosition({ cf, forwarded, region }: NetworkHints, findPla
   return { ...region.coordinates, source: "region", place: region.id };
 }
 
-/** Null unless both are numbers, or texts of numbers, on the globe. */
+/** Parses numbers or numeric strings. Returns null unless both are in range. */
 export function coordinatesOf(latitude: unknown, longitude: unknown): Coordinates | null {
   const [lat, lon] = [numberOf(latitude), numberOf(longitude)];
   return Math.abs(lat) <= 90 && Math.abs(lon) <= 180 ? { latitude: lat, longitude: lon } : null;
@@ -35,7 +35,7 @@ function numberOf(value: unknown): number {
   return typeof value === "string" && value.trim() !== "" ? Number(value) : Number.NaN;
 }
 
-/** `America/Argentina/Buenos_Aires` → `Buenos Aires`; null for what names no city (`Etc/UTC`). */
+/** `America/Argentina/Buenos_Aires` → `Buenos Aires`. Null for zones without a city, such as `Etc/UTC`. */
 function cityOf(zone: string): string | null {
   const parts = zone.split("/");
   const city = parts.at(-1);

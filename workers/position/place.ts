@@ -1,4 +1,4 @@
-/** Turns what a client calls its place into coordinates. */
+/** Resolves place names to coordinates. */
 import type { Coordinates } from "../../hub-core/common/types.ts";
 import type { Federation } from "../../hub-core/config/index.ts";
 
@@ -7,7 +7,7 @@ export type FoundPlace =
       readonly ok: true;
       readonly name: string;
       readonly coordinates: Coordinates;
-      /** The place with its country, as an answer names it. */
+      /** Display name with the country, as shown in responses. */
       readonly label: string;
       /** Labels of other places that the query could mean. */
       readonly others: readonly string[];
@@ -16,7 +16,7 @@ export type FoundPlace =
 
 export type PlaceFinder = (query: string) => FoundPlace;
 
-/** Hubs and regions of the federation by their ids, before the table of the world. */
+/** Resolves the federation's hub and region ids first, and other names through `world`. */
 export function withFederation(federation: Pick<Federation, "hubs" | "regions">, world: PlaceFinder): PlaceFinder {
   return (query) => {
     const wanted = query.trim().toLowerCase();

@@ -2,7 +2,7 @@
 import { findPlace, suggestPlace } from "../../hub-core/config/index.ts";
 import type { FoundPlace } from "./place.ts";
 
-/** Most clients of an edge are in few places. What was found for them is kept, because looking it up takes longer than a decision. */
+/** Cache size. A lookup costs more than a routing decision, and most clients of an edge use few places. */
 const MOST_KEPT = 500;
 const LONGEST_KEPT = 128;
 const kept = new Map<string, FoundPlace>();
@@ -23,7 +23,7 @@ function lookUp(query: string): FoundPlace {
   if (place) return { ok: true, ...place };
   return {
     ok: false,
-    // Worked out for whoever reads it: it takes longer than all else.
+    // Computed lazily, because the fuzzy search is expensive.
     get suggestions() {
       const suggestion = suggestPlace(query);
       return suggestion === undefined ? [] : [suggestion];

@@ -1,27 +1,27 @@
-/** One cluster, asked once. */
+/** One attempt to send a proxied request to one cluster. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import { type Ending, endingOfError, endingOfStatus } from "./ending.ts";
 
 export interface Ended {
   readonly ending: Ending;
-  /** Its answer; or why there is none. */
+  /** The cluster's response, or whether the failure was a timeout. */
   readonly result: Response | { readonly timedOut: boolean };
 }
 
 type Send<T> = (target: T, signal: AbortSignal) => Promise<Response>;
 
-/** Why nobody needs the answer any more. */
+/** Reasons for cancelling an attempt. */
 type Cancelled = Extract<Ending, "timeout" | "late" | "abandoned">;
 
 export class Attempt<T> {
   readonly target: T;
   readonly askedAt: Millis = Date.now();
-  /** Once the answer begins; never rejects. */
+  /** Resolves when the response headers arrive or the attempt fails. Never rejects. */
   readonly ended: Promise<Ended>;
   readonly #given = new AbortController();
   #cancelled: Cancelled | null = null;
 
-  /** `leftMs`: how long the client still waits. It can grow while the client uploads, so it is read again when the time is over. */
+  /** `leftMs` returns the remaining time. It can grow during an upload, so it is read again when the timer fires. */
   constructor(target: T, leftMs: () => DurationMs, send: Send<T>) {
     this.target = target;
     this.ended = this.#run(leftMs, send);
@@ -57,6 +57,6 @@ export class Attempt<T> {
 }
 
 export async function discard({ result }: Ended): Promise<void> {
-  // One that was given up while it came is gone already.
+  // Cancelling rejects if the response was already aborted.
   if (result instanceof Response && !result.bodyUsed) await result.body?.cancel().catch(() => undefined);
 }

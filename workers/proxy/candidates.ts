@@ -1,6 +1,6 @@
 /**
- * Whom to ask, one after the other: those that the decision named and, when there are no more of them, those of another one without them.
- * So most decisions name few, and a region that dies with many clusters is got past all the same.
+ * The clusters to try, in order. When they run out, a new routing decision excludes them. This keeps the first decision
+ * cheap and still gets past a failed region with many clusters.
  */
 import type { ClusterId, Millis } from "../../hub-core/common/types.ts";
 import type { RouteTarget } from "../../hub-core/routing/index.ts";
@@ -12,17 +12,17 @@ export interface Target extends Pick<RouteTarget, "cluster_id" | "hub_id"> {
 
 export interface Choosing {
   readonly outliers: Outliers;
-  /** The best of all others; none when there are no others. */
+  /** Makes a new routing decision that excludes the given clusters. The result may be empty. */
   readonly others: (than: readonly ClusterId[]) => Promise<readonly Target[]>;
   readonly now: () => Millis;
 }
 
-/** Beside the first. */
+/** Maximum routing decisions per request, in addition to the first. */
 const MAX_DECISIONS = 4;
 
 export class Candidates {
   readonly #o: Choosing;
-  /** The request may be the one that tries an ejected cluster. */
+  /** Whether this request may serve as the trial of an ejected cluster. */
   readonly #mayTry: boolean;
   readonly #passed: ClusterId[] = [];
   #order: readonly Target[];
@@ -35,12 +35,12 @@ export class Candidates {
     this.#order = options.outliers.order(named, mayTry, options.now());
   }
 
-  /** Without another decision. */
+  /** Whether a candidate remains without a new routing decision. */
   get hasNext(): boolean {
     return this.#next < this.#order.length;
   }
 
-  /** Even the best is known to be down: then it is worth a decision to be spared the attempts. */
+  /** True if the first candidate is known to be down, so a new routing decision is cheaper than trying it. */
   get beginsDown(): boolean {
     const { outliers, now } = this.#o;
     const first = this.#order[0]?.cluster_id ?? "";
@@ -53,14 +53,14 @@ export class Candidates {
     return target;
   }
 
-  /** @returns whether there is a next one. */
+  /** Returns whether another candidate is available, making a new routing decision if necessary. */
   async more(): Promise<boolean> {
     if (this.hasNext) return true;
     this.#passed.push(...this.#order.map(({ cluster_id }) => cluster_id));
     return this.decideAgain();
   }
 
-  /** Those that are left stay when there are no others. */
+  /** Replaces the candidates with those of a new decision. Keeps them and returns false if it finds none. */
   async decideAgain(): Promise<boolean> {
     if (this.#decisions === 0) return false;
     const { outliers, others, now } = this.#o;

@@ -1,4 +1,4 @@
-/** What a client may say about the choice: as in `GET /api/route`, in headers. */
+/** Parses the proxy's `x-mpreg-*` routing headers, which mirror the parameters of `GET /api/route`. */
 import type { z } from "@hono/zod-openapi";
 import { routeQuerySchema } from "../routing/index.ts";
 
@@ -10,7 +10,7 @@ export const CONSTRAINT_HEADERS = Object.fromEntries(
 
 type Judged = z.ZodSafeParseResult<z.output<typeof routeQuerySchema>>;
 
-/** What most clients say: nothing. */
+/** Caches the result per service for the common case of no routing headers. */
 const unconstrained = new Map<string, Judged>();
 const MAX_UNCONSTRAINED = 1_024;
 
@@ -25,7 +25,7 @@ export function constraintsOf(service: string, headers: Headers): Judged {
   return judged;
 }
 
-/** In the words of the client, who wrote headers. */
+/** Reports validation errors under the header names that the client used. */
 export function faultsOf(issues: readonly z.core.$ZodIssue[]): { readonly path: string; readonly message: string }[] {
   return issues.map(({ path: [name], message }) => {
     const header = CONSTRAINT_HEADERS[name as keyof typeof CONSTRAINT_HEADERS] as string | undefined;

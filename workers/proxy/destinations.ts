@@ -1,4 +1,4 @@
-/** Where one request may go: as the router decides, and decides again without the clusters that could not be reached. */
+/** The routing decisions of one proxied request: the initial one, and later ones that exclude failed clusters. */
 import type { Context } from "hono";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import type { ClusterId } from "../../hub-core/common/types.ts";
@@ -9,15 +9,15 @@ import { decisionOf } from "../routing/index.ts";
 import type { Target } from "./candidates.ts";
 import { type Endpoint, endpointOf } from "./endpoint.ts";
 
-/** Naming fewer costs less, and one may fail. */
+/** Clusters in the first decision: few enough to be cheap, and enough for a failover. */
 export const CANDIDATES = 3;
-/** Once all of those have, others may have died with them. */
+/** Clusters in later decisions. There are more, because several failures suggest a wider outage. */
 const FURTHER_CANDIDATES = 8;
 
 export class Destinations {
   readonly #c: Context<EdgeEnv>;
   readonly #question: RouteQuestion;
-  /** The latest that named anybody who may be asked. */
+  /** The latest decision that contained a usable cluster. */
   #decision: RouteAnswer;
   #isLast: boolean;
 
@@ -43,7 +43,7 @@ export class Destinations {
       ...this.#question,
       exclude: [...exclude, ...than],
       limit: FURTHER_CANDIDATES,
-      // On the side of a split on which the first decision saw the client.
+      // Keep the client on the same side of a traffic split as in the first decision.
       part: part ?? partOf(service, decisionId),
       decisionId: crypto.randomUUID(),
     };
@@ -60,16 +60,16 @@ export class Destinations {
   }
 }
 
-/** Clients on one side of a split are told of its clusters alone, while there are any. */
+/** Whether the decision lists every eligible cluster. With a traffic split, it lists only one side's. */
 function namesAll({ alternatives, split }: RouteAnswer, { limit }: RouteQuestion): boolean {
   return split === undefined && 1 + alternatives.length < limit;
 }
 
-/** In their order, those that have an address which this edge may ask. */
+/** The decision's clusters whose address this edge is allowed to fetch, in order. */
 function reachable({ chosen, alternatives }: RouteAnswer, { deployment, clusters }: EdgeBindings): Target[] {
   const isLocal = isOnLoopback(deployment);
   const mayBePrivate = deployment.federation.settings.proxy.privateEndpoints ?? isLocal;
-  // The platform fetches no bare addresses, and answers in the cluster's place.
+  // Cloudflare does not fetch IP literals. It returns its own error page instead.
   const mayBeBare = isLocal || clusters !== null;
   const mayAsk = ({ isPublic, isBare }: Endpoint) => (isPublic || mayBePrivate) && (!isBare || mayBeBare);
   return [chosen, ...alternatives].flatMap(({ cluster_id, hub_id, url }) =>

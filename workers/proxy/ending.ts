@@ -1,18 +1,18 @@
-/** How an attempt ended, as far as another cluster is concerned. */
+/** Classifies the outcome of a proxy attempt, which determines whether it may fail over. */
 
 /**
- * - `answered`: the cluster answered, with whatever status.
- * - `erred`: it answered with a 5xx of its own, or with a status that HTTP does not have.
+ * - `answered`: the cluster responded with a status below 500.
+ * - `erred`: it responded with its own 5xx, or with an invalid status.
  * - `unsent`: the request never reached it.
- * - `broken`: the connection ended before an answer began. The cluster may have acted on the request.
- * - `failed`: its gateway says that it failed, or it hangs: it answers nobody, while other clusters answer. It may have acted.
- * - `timeout`: no answer began in time, and nothing shows that the cluster is at fault. A long poll without news ends like this.
- * - `late`: another cluster that was asked later answered earlier.
- * - `abandoned`: the client has gone. This says nothing about the cluster.
+ * - `broken`: the connection closed before a response. The cluster may have processed the request.
+ * - `failed`: a gateway error, or the cluster hangs while others respond. It may have processed the request.
+ * - `timeout`: no response in time, without evidence of a fault. An idle long poll ends like this.
+ * - `late`: a hedged request to another cluster responded first.
+ * - `abandoned`: the client disconnected.
  */
 export type Ending = "answered" | "erred" | "unsent" | "broken" | "failed" | "timeout" | "late" | "abandoned";
 
-/** Endings that the cluster caused, and not the request or its client. */
+/** Outcomes attributable to the cluster rather than to the request or the client. */
 export type Telling = Exclude<Ending, "timeout" | "abandoned">;
 
 export function isTelling(ending: Ending): ending is Telling {
@@ -22,15 +22,12 @@ export function isTelling(ending: Ending): ending is Telling {
 /** Safe methods (RFC 9110 §9.2.1): they change nothing, so a second cluster may carry them out as well. */
 const SAFE: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
 
-/**
- * The platform says so of an origin that refuses connections, to which no road leads, with which TLS comes to nothing, or whose name or
- * tunnel is gone.
- */
+/** Cloudflare's statuses for failures before the request is sent: connection, routing, TLS, DNS or tunnel. */
 const UNSENT: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
-/** Gateways' own words, and the platform's for an origin that broke off or was too slow. */
+/** Standard gateway errors, and Cloudflare's statuses for an origin that disconnected or timed out. */
 const FAILED: ReadonlySet<number> = new Set([502, 503, 504, 520, 522, 524]);
 
-/** HTTP has the statuses 100 to 599 (RFC 9110 §15), and 1xx ends no answer, except for a connection that changes its protocol. */
+/** Valid statuses are 100 to 599 (RFC 9110 §15), and 1xx responses are not final. */
 export function isFinalStatus(status: number): boolean {
   return status >= 200 && status <= 599;
 }
@@ -41,15 +38,14 @@ export function endingOfStatus(status: number): Ending {
   return FAILED.has(status) ? "failed" : "erred";
 }
 
-/** `fetch` itself failed; the platform's errors have little more than a message. */
+/** Classifies a `fetch` error by its message, because the runtime provides no error codes. */
 export function endingOfError(error: unknown): Ending {
   return /refused|ECONNREFUSED|resolve|ENOTFOUND|cannot connect/i.test(describe(error)) ? "unsent" : "broken";
 }
 
 /**
- * Whether another cluster may be asked. A write goes to a second cluster only when the first certainly did not get it, also where its
- * method is idempotent: RFC 9110 §9.2.2 allows to repeat a PUT, but the first cluster may still apply it, or have applied it before
- * somebody wrote newer data, which the second one would overwrite.
+ * Whether the request may fail over. Writes do so only if they never reached the first cluster, even with an idempotent
+ * method (RFC 9110 §9.2.2): a repeated PUT could overwrite newer data.
  */
 export function mayRepeat(method: string, ending: Ending): boolean {
   if (ending === "unsent") return true;

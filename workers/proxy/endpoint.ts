@@ -1,16 +1,16 @@
-/** The address that a cluster registered, taken apart once and not for every request. */
+/** Parses a cluster's endpoint URL and caches the result. */
 import { isAddress, isPublicHost } from "./public-host.ts";
 
 export interface Endpoint {
-  /** With its path, but for the slash at the end. */
+  /** Origin and path, without a trailing slash. */
   readonly base: string;
   readonly query: string;
   readonly host: string;
-  /** With its port. */
+  /** Host and port. */
   readonly authority: string;
-  /** An edge may ask there on behalf of whoever registered it. */
+  /** False for private and loopback hosts, which the proxy refuses by default. */
   readonly isPublic: boolean;
-  /** No name, but an IP address. */
+  /** True if the host is an IP literal. */
   readonly isBare: boolean;
 }
 

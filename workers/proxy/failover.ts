@@ -1,6 +1,6 @@
 /**
- * One cluster after another, until one answers. A read that waits for long is given to the next one as well, and the first answer counts.
- * All of this ends within one time limit, and at once when the client has gone.
+ * Tries clusters in order until one responds, and hedges slow reads. All attempts share one deadline and are cancelled
+ * when the client disconnects.
  */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { Attempt, discard, type Ended } from "./attempt.ts";
@@ -12,44 +12,44 @@ import type { RetryBudget } from "./retry-budget.ts";
 export interface Attempting extends Choosing {
   readonly method: string;
   readonly payload: Sendable;
-  /** To a WebSocket: that may fail over, but is not opened twice. */
+  /** True for a WebSocket upgrade, which may fail over but is never hedged. */
   readonly isUpgrade: boolean;
-  /** Aborts when the client has gone. */
+  /** Aborts when the client disconnects. */
   readonly gone: AbortSignal;
-  /** Clusters that the request may have reached; who could not be reached does not count. */
+  /** Maximum attempts. Those that never reached a cluster do not count. */
   readonly maxAttempts: number;
-  /** Until the answer begins, whoever gives it, beside what sending the request takes. */
+  /** Total timeout for response headers across all attempts, excluding upload time. */
   readonly timeoutMs: DurationMs;
-  /** After which a second cluster is asked to read as well; null: after half of the time. */
+  /** Delay before a read is hedged. Null means half of the remaining time. */
   readonly hedgeAfterMs: DurationMs | null;
   readonly budget: RetryBudget;
-  /** Called for each cluster that was asked, unless the client has gone meanwhile. */
+  /** Called after each attempt, unless the client has disconnected. */
   readonly ended: (target: Target, how: AttemptEnd) => void;
   readonly send: (target: Target, signal: AbortSignal) => Promise<Response>;
 }
 
 export interface AttemptEnd {
   readonly ending: Ending;
-  /** From the question to the beginning of the answer. */
+  /** Time from sending the request to receiving the response headers. */
   readonly tookMs: DurationMs;
-  /** A cache on the way answered in the cluster's place (RFC 9111 §5.1). */
+  /** True if an intermediate cache served the response (`Age` header, RFC 9111 §5.1). */
   readonly isCached: boolean;
-  /** For this, from now on. */
+  /** True if this attempt got the cluster ejected. */
   readonly isEjected: boolean;
-  /** Its hub had better look. */
+  /** True if the cluster's hub should run a health check now. */
   readonly isDoubtful: boolean;
 }
 
 export interface Outcome extends Ended {
-  /** Whose answer it is, or who was asked last. */
+  /** The cluster that responded, or else the last one tried. */
   readonly target: Target;
   readonly attempts: number;
 }
 
-/** Waits are halved until they are this short. */
+/** Lower bound of the default hedging delay. */
 const SHORTEST_PATIENCE_MS: DurationMs = 50;
 
-/** `named`: at least one, best first. */
+/** `named` lists the clusters of the routing decision, best first. */
 export async function firstAnswer(named: readonly [Target, ...Target[]], about: Attempting): Promise<Outcome> {
   const { method, payload, isUpgrade, gone, budget, outliers, maxAttempts, timeoutMs, now } = about;
   const startedAt = now();
@@ -92,7 +92,8 @@ export async function firstAnswer(named: readonly [Target, ...Target[]], about: 
       const { attempt, ended } = first;
       running = running.filter((other) => other !== attempt);
       if (ended.ending === "unsent") unsent += 1;
-      // A request to a dead cluster was no load, so the next attempt costs nothing from the budget. A cluster that answers 5xx is not dead.
+      // Failing over from a dead cluster adds no load, so it costs no retry budget. A cluster that returns 5xx is not
+      // dead.
       const isDead = ended.ending !== "failed" && outliers.isDown(attempt.target.cluster_id);
       const mayAsk = async () =>
         attempts - unsent < maxAttempts && leftMs() > 0 && (isDead || budget.spend()) && (await candidates.more());
@@ -118,7 +119,7 @@ function begin(target: Target, leftMs: () => DurationMs, about: Attempting): Att
     const isAnswer = result instanceof Response;
     if (!isAnswer && gone.aborted) return;
     const ending = judged(how, () => outliers.isSilent(cluster_id, attempt.askedAt));
-    // A body that streams breaks off with its client, too: that says nothing of the cluster.
+    // A streamed upload can also fail because of the client, so do not blame the cluster.
     const mayBeTheClient = payload.kind === "stream" && ending !== "unsent" && !isAnswer;
     const tookMs = now() - attempt.askedAt;
     const isEjected = !mayBeTheClient && isTelling(ending) && outliers.note(cluster_id, ending, now(), tookMs);
@@ -128,7 +129,9 @@ function begin(target: Target, leftMs: () => DurationMs, about: Attempting): Att
   return attempt;
 }
 
-/** A cluster that is silent to one request may have nothing to say. One that is silent to all, while others answer, hangs. */
+/**
+ * Blames a cluster for a timeout only if it answered no request while others did. One slow request may be a long poll.
+ */
 function judged(ending: Ending, isSilent: () => boolean): Ending {
   if (ending !== "timeout" && ending !== "late") return ending;
   if (!isSilent()) return "timeout";
@@ -140,7 +143,7 @@ interface First {
   readonly ended: Ended;
 }
 
-/** Null when none ended within `patienceMs`. */
+/** Returns the first attempt to finish, or null if none does within `patienceMs`. */
 async function firstEnded(running: readonly Attempt<Target>[], patienceMs: DurationMs | null): Promise<First | null> {
   const [only] = running;
   if (running.length === 1 && only && patienceMs === null) return { attempt: only, ended: await only.ended };

@@ -1,17 +1,17 @@
 /**
- * Header values with bytes that are no UTF-8 (RFC 9110 §5.5 allows them). The runtime passes a header on as it came, unless JavaScript
- * has written it: JavaScript reads U+FFFD for each such byte, and can only write UTF-8.
+ * Handles header values that are not valid UTF-8, which RFC 9110 §5.5 allows. The runtime preserves their bytes only if
+ * JavaScript does not rewrite the header, because JavaScript sees U+FFFD in their place.
  */
 import type { RedirectReader } from "./redirect-reader.ts";
 
 export const hasLostBytes = (value: string): boolean => value.includes("\uFFFD");
 
 interface WithReader {
-  /** This worker's own entrypoints; not there in tests without the runtime. */
+  /** This Worker's own entrypoints. Absent in tests that run outside workerd. */
   readonly exports?: { readonly RedirectReader?: Fetcher<RedirectReader> };
 }
 
-/** The `Location` of an answer: as it came, or as an address whose bytes are escaped. */
+/** Returns the `Location` header, with any non-UTF-8 bytes percent-encoded. */
 export async function locationOf({ headers, url }: Response, context: object): Promise<string | null> {
   const location = headers.get("location");
   const reader = (context as WithReader).exports?.RedirectReader;
@@ -21,10 +21,10 @@ export async function locationOf({ headers, url }: Response, context: object): P
   try {
     const escaped = (await reader.fetch(url, { method: "POST", headers: onlyLocation })).url;
     const [fragment = ""] = /#.*$/.exec(location) ?? [];
-    // `url` comes without it.
+    // `Response.url` omits the fragment, so add it back.
     return hasLostBytes(fragment) ? escaped : escaped + fragment;
   } catch {
-    // It is no address that anybody could follow.
+    // The value is not a valid URL, so leave it unchanged.
     return location;
   }
 }

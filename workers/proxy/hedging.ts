@@ -1,4 +1,4 @@
-/** How long a read waits before a second cluster is asked as well: so long as few of that service's answers take (Dean & Barroso 2013). */
+/** Estimates a service's p95 response time, for use as the hedging delay (Dean & Barroso 2013). */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 
 const SAMPLES = 128;
@@ -6,13 +6,13 @@ const LEAST_SAMPLES = 20;
 const RECKONED_EVERY = 16;
 const QUANTILE = 0.95;
 
-/** Of one service, as this isolate sees it. */
+/** Recent response times of one service, measured in this isolate. */
 export class AnswerTimes {
   readonly #took = new Float64Array(SAMPLES);
   #count = 0;
   #p95: DurationMs | null = null;
 
-  /** Null until there are enough to tell. */
+  /** Null until there are enough samples. */
   get p95(): DurationMs | null {
     return this.#p95;
   }

@@ -1,16 +1,16 @@
 /**
- * Whether anybody listens at a cluster's address. The open-source runtime says the same of a connection that was refused and of one that
- * broke with the request under way, and after the latter a write may not go to another cluster. The platform has a status for each.
+ * Tests whether a cluster accepts TCP connections. workerd reports a refused connection and a broken one with the same
+ * error, but a write may fail over only after the former. Cloudflare has distinct statuses for them.
  */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { endpointOf } from "./endpoint.ts";
 
 const PATIENCE_MS: DurationMs = 3_000;
 
-/** Throws when nobody does, or when `signal` aborts. */
+/** Throws if the connection fails or `signal` aborts. */
 export async function findListener(network: Fetcher, address: string, signal: AbortSignal): Promise<void> {
   const socket = network.connect(endpointOf(address).authority);
-  // It fails as `opened` does.
+  // `closed` rejects together with `opened`, which is awaited below.
   socket.closed.catch(() => undefined);
   let clock: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<never>((_, reject) => {

@@ -1,8 +1,9 @@
 /**
- * Clusters of one service that fail, as this isolate sees it: a circuit breaker for each, with the tests of Envoy's outlier
- * detection. Ejected is who refuses connections, who fails or errs several times in a row, and who does so clearly more often than the
- * others. An ejected cluster is asked last, for longer each time; then one request that may be repeated tries it, and how that ends
- * counts. At most half are ejected, so that trouble everywhere does not send all traffic to the few that nobody has tried.
+ * Outlier detection for the clusters of one service, modelled on Envoy's. A cluster is ejected after a refused
+ * connection, consecutive failures, or a failure rate clearly above the others'.
+ *
+ * An ejected cluster is tried last, for exponentially growing periods, until a trial request succeeds. At most half of
+ * the candidates are moved back, so that a general outage does not concentrate traffic on a few.
  */
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { Telling } from "./ending.ts";
@@ -10,7 +11,10 @@ import { Tally } from "./tally.ts";
 
 const FIRST_MS: DurationMs = 2_000;
 const LONGEST_MS: DurationMs = 60_000;
-/** A refused connection says all; an answer of 503 may be one busy moment, and one of 500 the client's doing. */
+/**
+ * Consecutive failures that eject a cluster. A refused connection is conclusive, whereas a 503 may be brief overload
+ * and a 500 may be caused by the client.
+ */
 const IN_A_ROW: Readonly<Record<Exclude<Telling, "answered">, number>> = {
   unsent: 1,
   broken: 3,
@@ -18,39 +22,39 @@ const IN_A_ROW: Readonly<Record<Exclude<Telling, "answered">, number>> = {
   erred: 5,
   late: 5,
 };
-/** A trial that has not ended by then is another request's to make. */
+/** If a trial request takes longer than this, another request may start a new trial. */
 const TRIAL_MS: DurationMs = 5_000;
-/** Nobody has to wait longer for it alone, unless its answers always took that long. */
+/** Hedging delay for a trial request, unless the cluster is normally slower than this. */
 const TRIAL_PATIENCE_MS: DurationMs = 250;
-/** Where for so long no request came that may be repeated, another tries it: some services get no others. */
+/** After this extra delay, a non-retryable request may run the trial, because some services receive no others. */
 const UNREPEATABLE_AFTER_MS: DurationMs = 10_000;
-/** For so long an answer says that the next request will be heard as well. */
+/** How long after a response a cluster is assumed to accept connections. */
 const SOUND_MS: DurationMs = 1_000;
-/** Of the latest answer. */
+/** Weight of the latest sample in the moving average of response times. */
 const TOOK_WEIGHT = 0.2;
 const MAX_CLUSTERS = 128;
 
 interface Seen {
   tally: Tally;
   inARow: number;
-  /** Its answers, of late. */
+  /** Moving average of the response time. */
   tookMs: DurationMs;
-  /** Its latest answer. */
+  /** Time of the latest response. */
   answeredAt: Millis;
-  /** When it was last heard of nobody listened there, or all connections broke. */
+  /** True if the cluster refused or repeatedly broke connections since its last successful response. */
   isDown: boolean;
   ejected: boolean;
   until: Millis;
-  /** Ejections of late: each lasts twice as long as the one before. */
+  /** Number of recent ejections. Each lasts twice as long as the previous one. */
   spells: number;
-  /** When it was last asked though it is ejected. */
+  /** Time of the latest trial request during the ejection. */
   triedAt: Millis | null;
 }
 
 export class Outliers {
   readonly #of = new Map<ClusterId, Seen>();
 
-  /** In their order, but for the ejected, which come last, the one that has been so longest first. */
+  /** Moves ejected clusters to the end, sorted by the end of their ejection. */
   order<T extends { readonly cluster_id: ClusterId }>(
     candidates: readonly T[],
     mayTry: boolean,
@@ -64,7 +68,9 @@ export class Outliers {
     return [...candidates.filter((one) => !last.includes(one)), ...last];
   }
 
-  /** @returns how long to wait for it alone when it is a trial; else null. */
+  /**
+   * Records that a request was sent. Returns its hedging delay if it is a trial of an ejected cluster, otherwise null.
+   */
   asked(cluster: ClusterId, now: Millis): DurationMs | null {
     const seen = this.#of.get(cluster);
     if (!seen?.ejected) return null;
@@ -76,24 +82,24 @@ export class Outliers {
     return this.#of.get(cluster)?.isDown === true;
   }
 
-  /** It has just answered, and nothing went wrong since. */
+  /** Whether the cluster responded very recently and has not failed since. */
   isSound(cluster: ClusterId, now: Millis): boolean {
     const seen = this.#of.get(cluster);
     return seen !== undefined && !seen.ejected && seen.inARow === 0 && now - seen.answeredAt < SOUND_MS;
   }
 
-  /** Where nobody listened, but for those that are to be tried again. */
+  /** Clusters that are down and not yet due for a trial. */
   down(mayTry: boolean, now: Millis): ClusterId[] {
     return [...this.#of].flatMap(([id, { isDown }]) => (isDown && this.#isOut(id, mayTry, now) ? [id] : []));
   }
 
-  /** It has answered nobody since then, while others have: it hangs, and is not just slow, as all may be. */
+  /** Whether the cluster hangs: it has not responded since `since`, although other clusters have. */
   isSilent(cluster: ClusterId, since: Millis): boolean {
     const heard = [...this.#of].filter(([, { answeredAt }]) => answeredAt >= since);
     return heard.length > 0 && heard.every(([id]) => id !== cluster);
   }
 
-  /** @returns whether it is ejected for this. */
+  /** Records an attempt's outcome and returns whether it ejects the cluster. */
   note(cluster: ClusterId, ending: Telling, now: Millis, tookMs: DurationMs = 0): boolean {
     const seen = this.#of.get(cluster) ?? this.#meet(cluster);
     seen.tally.add(ending !== "answered", now);
@@ -102,13 +108,13 @@ export class Outliers {
       seen.inARow = 0;
       seen.isDown = false;
       seen.tookMs += (tookMs - seen.tookMs) * TOOK_WEIGHT;
-      // Not by what was under way when it was ejected.
+      // Only a trial ends an ejection. A request that was already in flight does not.
       if (seen.triedAt !== null) Object.assign(seen, { ejected: false, triedAt: null, tally: new Tally() });
       return false;
     }
     seen.inARow += 1;
     if (ending === "unsent" || (ending === "broken" && seen.inARow >= IN_A_ROW.broken)) seen.isDown = true;
-    // Requests that were under way together fail together: that is one spell.
+    // Concurrent requests fail together, which must count as one ejection.
     if (seen.ejected && now < seen.until) return false;
     if (!seen.ejected && seen.inARow < IN_A_ROW[ending] && !this.#standsOut(seen, now)) return false;
     const spells = now - seen.until > LONGEST_MS ? 0 : seen.spells;

@@ -1,4 +1,4 @@
-/** What a request brings. A small body is kept, so that a second cluster can be given it; a large one streams through, once. */
+/** The body of a proxied request. A small body is buffered for failover. A large one is streamed and sent only once. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
 export type Payload =
@@ -6,9 +6,9 @@ export type Payload =
   | { readonly kind: "kept"; readonly bytes: ArrayBuffer }
   | Streamed
   | { readonly kind: "too-large" }
-  /** A read has a body. The platform sends none, and the clusters would seem to have failed. */
+  /** A GET or HEAD has a body. `fetch` would throw, and the clusters would be blamed. */
   | { readonly kind: "unexpected" }
-  /** The client has broken off. */
+  /** The client aborted the upload. */
   | { readonly kind: "incomplete" };
 
 /** A body that can be sent to a cluster. */
@@ -17,18 +17,18 @@ export type Sendable = Exclude<Payload, { kind: "too-large" | "unexpected" | "in
 interface Streamed {
   readonly kind: "stream";
   readonly stream: ReadableStream;
-  /** The client has broken off, or sends too much; null where the runtime sees to it. */
+  /** Aborts if the client disconnects or exceeds the limit. Null if the runtime enforces Content-Length. */
   readonly broken: AbortSignal | null;
-  /** As many as it says; null when it says nothing. */
+  /** Content-Length in bytes, or null if unknown. */
   readonly length: number | null;
-  /** When the last part of it came, as far as that is seen here. */
+  /** Arrival time of the latest chunk. Tracked only for bodies of unknown length. */
   readonly movedAt: () => Millis;
-  /** It said nothing of its length, and turned out to have more than it may. */
+  /** Whether a body of unknown length has exceeded the limit. */
   readonly isTooLarge: () => boolean;
 }
 
 const MOST_KEPT_BYTES = 64 * 1_024;
-/** A client that sends more slowly is cut off. */
+/** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
 export async function payloadOf(request: Request, maxBytes: number): Promise<Payload> {
@@ -45,12 +45,12 @@ export async function payloadOf(request: Request, maxBytes: number): Promise<Pay
     const bytes = await request.arrayBuffer();
     return bytes.byteLength === 0 ? { kind: "none" } : { kind: "kept", bytes };
   } catch {
-    // The runtime does not say why. There is nobody to tell, and no cluster has got anything.
+    // The client disconnected before anything was sent to a cluster.
     return { kind: "incomplete" };
   }
 }
 
-/** Gateways from HTTP/2 to HTTP/1.1 may send a read with a chunked body of no bytes, when they do not know yet that it has none. */
+/** Accepts an empty chunked body on a GET or HEAD, which HTTP/2 to HTTP/1.1 gateways may send. */
 async function emptiness(body: ReadableStream): Promise<Payload> {
   try {
     const { done } = await body.getReader().read();
@@ -71,19 +71,19 @@ export function bodyOf(payload: Sendable): ArrayBuffer | ReadableStream | null {
   }
 }
 
-/** Some of it may be gone, so nobody else can be given it. */
+/** Whether reading of the stream has begun, so it cannot be sent to another cluster. */
 export function isSpent(payload: Sendable): boolean {
   return payload.kind === "stream" && payload.stream.locked;
 }
 
-/** What sending it may add to the time until a cluster answers. One that says nothing of its length is watched as it comes. */
+/** Extra time allowed for the upload. A body of unknown length extends the deadline through `movedAt` instead. */
 export function uploadMs(payload: Sendable): DurationMs {
   return payload.kind === "stream" ? ((payload.length ?? 0) / LEAST_BYTES_PER_SECOND) * 1_000 : 0;
 }
 
 /**
- * The runtime ends a request properly when the stream that is its body fails, and a cluster would take a part for the whole. So the
- * stream stands still instead, and the request is given up.
+ * Streams a body and enforces its size limit. On failure it stalls the stream and aborts the request, because the
+ * runtime would end an errored stream cleanly and the cluster would accept a truncated body.
  */
 function counted(body: ReadableStream<Uint8Array>, maxBytes: number): Streamed {
   const reader = body.getReader();

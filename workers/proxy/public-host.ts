@@ -1,18 +1,18 @@
-/** Whoever may register a cluster must not be able to make the edge fetch what only the edge can reach. */
+/** Prevents SSRF: registering a cluster must not make the edge fetch private addresses. */
 import ipaddr from "ipaddr.js";
 
-/** RFC 6761, RFC 6762, and what ICANN keeps for private use. */
+/** Names reserved for private use by RFC 6761, RFC 6762 and ICANN. */
 const PRIVATE_NAMES = /(^|\.)(localhost|local|internal|home\.arpa)\.?$/i;
 
-/** By what the address itself says: the platform looks names up where no private network is in reach. */
+/** Checks the host without a DNS lookup. On Cloudflare, public names cannot lead into a private network. */
 export function isPublicHost(hostname: string): boolean {
   const host = unbracketed(hostname);
   if (!ipaddr.isValid(host)) return !PRIVATE_NAMES.test(host);
-  // An IPv4 address in the clothes of an IPv6 one is what it is.
+  // `process` unwraps IPv4-mapped IPv6 addresses.
   return ipaddr.process(host).range() === "unicast";
 }
 
-/** No name. */
+/** Whether the host is an IP literal. */
 export function isAddress(hostname: string): boolean {
   return ipaddr.isValid(unbracketed(hostname));
 }

@@ -1,7 +1,7 @@
 /**
- * Reads the bytes of a `Location`. JavaScript gets header values decoded as UTF-8, with U+FFFD for every byte that is none, and so a
- * path in Latin-1 is lost. The runtime itself has the bytes, and escapes them when it follows a redirect. So it is made to follow one
- * that leads back to this worker, and the escaped address is read from the answer.
+ * Recovers a `Location` that is not UTF-8, such as a Latin-1 path. JavaScript cannot see its bytes, but the runtime
+ * percent-encodes them when it follows a redirect. This entrypoint echoes the header in a redirect, so that the caller
+ * can read the encoded URL from `Response.url`.
  */
 import { WorkerEntrypoint } from "cloudflare:workers";
 

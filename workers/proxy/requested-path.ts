@@ -1,20 +1,20 @@
-/** Which path of which service a client asks for. */
+/** Splits a proxy URL into the service prefix and the upstream path. */
 
-/** `/proxy/{service}`, as the client spells it. */
+/** Matches the first two path segments, `/proxy/{service}`. */
 const PREFIX = /^\/([^/]+)\/([^/]+)(?=\/|$)/;
 
 export interface RequestedPath {
-  /** `/proxy/{service}`, as the client spells it: browsers compare the path of a cookie with that. */
+  /** `/proxy/{service}` with the client's percent-encoding, because browsers match cookie paths literally. */
   readonly prefix: string;
-  /** Behind the slash after the service. */
+  /** The path after `/proxy/{service}/`. */
   readonly rest: string;
-  /** With its question mark, which alone may mean something to a service; empty without one. */
+  /** The query including `?`, or empty. A lone `?` is kept, because a service may depend on it. */
   readonly search: string;
 }
 
 /**
- * `fetch` resolves `..`, also where it is spelled `%2e%2e` or stands between backslashes, and the router does not. So the path is
- * resolved first, and has to lead to the service that the router has read. Null: it leads elsewhere.
+ * Normalises the path and returns null if it escapes `service`. This is needed because `fetch` resolves `..` (also as
+ * `%2e%2e` or between backslashes) and Hono's router does not.
  */
 export function requestedPath(address: string, service: string): RequestedPath | null {
   const { href, pathname } = new URL(address);

@@ -1,11 +1,11 @@
 import type { Millis } from "../../hub-core/common/types.ts";
 
-/** A reserve that a burst of failures used up is there again after a minute, however few requests come. */
+/** The reserve also refills over time, so that it recovers on an edge with little traffic. */
 const REFILLED_AFTER_MS = 60_000;
 
 /**
- * Retries add at most a part to the load: each request earns that part of one, each retry spends a whole one. When everything fails
- * at once, clients hear of it instead of a planet that is asked three times over.
+ * Limits retries to a fraction of all requests, which prevents retry storms. Each request earns that fraction of a
+ * token, and each retry spends a whole token.
  */
 export class RetryBudget {
   readonly #part: number;
@@ -13,7 +13,7 @@ export class RetryBudget {
   #balance: number;
   #earnedAt: Millis = Number.POSITIVE_INFINITY;
 
-  /** `reserve`: what a quiet edge may spend at once, and the most that is ever saved. */
+  /** `part` is the fraction earned per request. `reserve` is the initial and maximum balance. */
   constructor(part: number, reserve: number) {
     this.#part = part;
     this.#reserve = reserve;
@@ -30,13 +30,13 @@ export class RetryBudget {
     return this.#spendDownTo(0);
   }
 
-  /** For retries that may be unnecessary, such as for a read that waits for long. Half of the reserve stays for requests that have failed. */
+  /** Spends a token on a speculative retry, such as a hedge. Half of the reserve is kept for real failures. */
   spendSpare(): boolean {
     return this.#spendDownTo(this.#reserve / 2);
   }
 
   #spendDownTo(least: number): boolean {
-    // Tenths do not add up to a whole in binary.
+    // The epsilon absorbs floating-point error: ten additions of 0.1 give less than 1.
     if (this.#balance - least < 1 - 1e-9) return false;
     this.#balance -= 1;
     return true;

@@ -1,4 +1,4 @@
-/** Traffic for a service, carried to the best healthy cluster, and to the next when that fails. */
+/** The `/proxy` routes. They forward a request to the best healthy cluster and fail over to the next. */
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { Problem } from "../../hub-core/common/problem.ts";
@@ -32,9 +32,9 @@ function budgetOf(part: number): RetryBudget {
   return budget.of;
 }
 
-/** Only logs and counters see it. It is the status that nginx logs for this. */
+/** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
 const CLIENT_GONE = 499;
-/** What a service answers one client is kept for no other, not even where its name looks like that of a file. */
+/** Disables Cloudflare's cache, which would otherwise share responses whose path looks like a static file. */
 const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
 
 const METHODS = ["get", "post", "put", "patch", "delete"] as const;
@@ -104,12 +104,12 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
     ended: (target, end) => {
       if (end.ending === "broken") hasBroken = true;
       if (end.ending === "answered") times.add(end.tookMs);
-      // What a body takes to be sent is no way, and the one to a cache is another.
+      // Uploads and cached responses do not reflect the latency to the cluster.
       if (end.ending === "answered" && payload.kind === "none" && !end.isCached) tellWays(c, target, end.tookMs);
       learn(c, target, end);
     },
     send: async ({ cluster_id, url: address }, given) => {
-      // Where many have died, those that never had the request are not to be taken for some that it broke.
+      // Test the connection first where a refusal must be distinguished from a broken connection (see listener.ts).
       const isDoubtful = hasBroken || (isSentOnce && !outliers.isSound(cluster_id, Date.now()));
       if (clusters && isDoubtful) await findListener(clusters, address, given);
       const signal = payload.kind === "stream" && payload.broken ? AbortSignal.any([given, payload.broken]) : given;
@@ -144,7 +144,7 @@ function learn(c: Context<EdgeEnv>, { cluster_id, hub_id }: Target, end: Attempt
 
 const ways = new Ways();
 
-/** From where this edge runs: the platform says it as an airport. */
+/** Reports latency bounds measured from this edge's location, which `cf.colo` gives as an airport code. */
 function tellWays({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs: DurationMs): void {
   const known = ways.answered(cluster_id, tookMs, Date.now());
   if (known.length === 0) return;

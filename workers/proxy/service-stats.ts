@@ -1,4 +1,4 @@
-/** What this isolate has seen of the services that it carries requests to. */
+/** Per-service proxy statistics of this isolate: outlier detection and response times. */
 import { AnswerTimes } from "./hedging.ts";
 import { Outliers } from "./outliers.ts";
 
@@ -10,7 +10,7 @@ export interface ServiceStats {
 const MAX_SERVICES = 256;
 const of = new Map<string, ServiceStats>();
 
-/** `service`: one that clusters offer, for clients may make names up. */
+/** Call only for services that exist, so that clients cannot evict entries with invented names. */
 export function statsOf(service: string): ServiceStats {
   const known = of.get(service);
   if (known) return known;

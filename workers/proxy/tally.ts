@@ -1,10 +1,10 @@
-/** How requests have ended of late: what is older counts half, then a quarter, and so on. */
+/** Request and failure counts with exponential decay. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
 const HALF_LIFE_MS: DurationMs = 10_000;
-/** Fewer say nothing. */
+/** Minimum sample size for comparing failure rates. */
 const LEAST_REQUESTS = 20;
-/** Standard errors between two shares that are no accident, and what they must differ by to matter. */
+/** Failure rates must differ by this many standard errors, and by at least `LEAST_DIFFERENCE`. */
 const CLEARLY = 3;
 const LEAST_DIFFERENCE = 0.1;
 
@@ -26,7 +26,7 @@ export class Tally {
     this.#bad += other.#bad;
   }
 
-  /** Whether more of these end badly, by the test of two proportions. */
+  /** Whether this failure rate is significantly higher than that of `others` (two-proportion z-test). */
   isWorseThan(others: Tally): boolean {
     const [here, there] = [this.#requests, others.#requests];
     if (here < LEAST_REQUESTS || there < LEAST_REQUESTS) return false;

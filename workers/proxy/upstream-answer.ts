@@ -1,8 +1,11 @@
-/** What the client gets: the cluster's answer as it is, with who gave it, and without what would touch other services of this edge. */
+/**
+ * Builds the client's response from the cluster's. It adds provenance headers and removes anything that could affect
+ * other services on the same origin.
+ */
 import { hasLostBytes } from "./header-bytes.ts";
 import { dropHopByHop } from "./upstream-request.ts";
 
-/** Browsers take them for the whole origin, which all services behind this edge share. */
+/** Browsers apply these headers to the whole origin, which all proxied services share. */
 const OF_THE_ORIGIN = [
   "alt-svc",
   "clear-site-data",
@@ -23,14 +26,14 @@ export function provenanceHeaders({ cluster, attempts, decision }: Provenance): 
 }
 
 export interface Mapping {
-  /** Where the cluster was asked, and under which path of this edge that is. */
+  /** The cluster's base URL. `under` is the path prefix that it has at this edge. */
   readonly endpoint: string;
   readonly under: string;
   /** The client asked for a path below `under/`. */
   readonly isBelow: boolean;
   /** The `Location` of the answer; null without one. */
   readonly location: string | null;
-  /** Its pages get an origin of their own: in this one they could read the console's token, and other services with their cookies. */
+  /** Gives pages an opaque origin, so that they cannot read the console's token or call other services with cookies. */
   readonly isSandboxed: boolean;
 }
 
@@ -57,8 +60,8 @@ type Place = Pick<Mapping, "endpoint" | "under">;
 const named = (name: string) => (attribute: string) => attribute.split("=", 1)[0]?.trim().toLowerCase() === name;
 
 /**
- * Null: the cookies stay as they came. That keeps bytes which would be lost in writing, and is safe where no cookie names a domain or a
- * path: then browsers take the directory of the address that they asked (RFC 6265 §5.1.4).
+ * Scopes cookies to the service's path. Returns null to leave non-UTF-8 cookies untouched, which is safe if none sets
+ * Domain or Path: browsers then default to the request's directory (RFC 6265 §5.1.4).
  */
 export function cookiesUnder(cookies: readonly string[], mapping: Place & Pick<Mapping, "isBelow">): string[] | null {
   const isFree = (cookie: string): boolean =>
@@ -67,18 +70,18 @@ export function cookiesUnder(cookies: readonly string[], mapping: Place & Pick<M
   return cookies.map((cookie) => cookieUnder(cookie, mapping));
 }
 
-/** A cookie comes back to the service that set it, and to no other behind this edge. */
+/** Rewrites Path and drops Domain, so that the cookie is sent only to the service that set it. */
 export function cookieUnder(cookie: string, { endpoint, under }: Place): string {
   const [pair, ...attributes] = cookie.split(";");
   const kept = attributes.filter((attribute) => !named("domain")(attribute) && !named("path")(attribute));
-  // The last one counts (RFC 6265 §5.3).
+  // The last Path attribute wins (RFC 6265 §5.3).
   const path = attributes.findLast(named("path"))?.split("=")[1]?.trim() ?? "";
   const base = new URL(endpoint).pathname.replace(/\/+$/, "");
   const within = `${path}/`.startsWith(`${base}/`) ? path.slice(base.length) : "";
   return [pair, ...kept, ` Path=${under}${within === "/" ? "" : within}`].join(";");
 }
 
-/** A redirect within the cluster stays behind the proxy; one to elsewhere is the client's to follow. */
+/** Rewrites a redirect within the cluster to its proxy path. Other redirects stay unchanged. */
 export function relocated(location: string, asked: string, { endpoint, under }: Place): string {
   if (!URL.canParse(location, asked || endpoint)) return location;
   const target = new URL(location, asked || endpoint);

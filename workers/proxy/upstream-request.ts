@@ -1,4 +1,4 @@
-/** What a cluster gets: the client's request under the cluster's address, with what is for this hop alone taken out. */
+/** Builds the URL and headers of the request that the proxy sends to a cluster. */
 import { decodeJwt } from "jose";
 import { bearerToken } from "../../durable-objects/links/index.ts";
 import type { Federation } from "../../hub-core/config/index.ts";
@@ -6,7 +6,7 @@ import { REQUEST_ID_HEADER } from "../http/index.ts";
 import { endpointOf } from "./endpoint.ts";
 import type { RequestedPath } from "./requested-path.ts";
 
-/** RFC 9110 §7.6.1, and the older names that are still sent. */
+/** Hop-by-hop headers (RFC 9110 §7.6.1), including legacy ones. */
 const HOP_BY_HOP = [
   "connection",
   "keep-alive",
@@ -18,15 +18,15 @@ const HOP_BY_HOP = [
   "transfer-encoding",
   "upgrade",
 ];
-/** By which a client could say where it called, besides those that are set here. */
+/** Other headers with which a client could spoof the original host or URL. */
 const OTHER_FORWARDED = /^(forwarded|x-forwarded-(?!(for|host|proto)$).*|x-original-(host|url)|x-rewrite-url|x-host)$/;
-/** Of this edge to itself and to other edges. */
+/** Internal headers of MPREG and Cloudflare, which clusters do not receive. */
 const OWN = /^(x-mpreg-|cf-)/;
 const PSEUDONYM = "1.1 mpreg";
-/** A cluster whose address is an edge would otherwise send a request round for ever. */
+/** Hop limit. It stops loops when a cluster's address points back at an edge. */
 export const MAX_PASSES = 3;
 
-/** `search`: with its question mark. */
+/** Merges the endpoint's query with the client's. `search` includes the leading `?`. */
 export function upstreamUrl(address: string, { rest, search }: Pick<RequestedPath, "rest" | "search">): string {
   const { base, query } = endpointOf(address);
   const asked = search.slice(1);
@@ -35,9 +35,9 @@ export function upstreamUrl(address: string, { rest, search }: Pick<RequestedPat
 }
 
 export interface Passing {
-  /** The client is told the same. */
+  /** The request id, which the client also receives. */
   readonly requestId: string;
-  /** Tokens for this federation are no business of a cluster's; where there is an audience, the issuer's others may well be. */
+  /** Identifies this federation's own tokens, which are stripped. Other tokens are passed to the cluster. */
   readonly tokens: Pick<Federation["settings"]["security"], "issuer" | "audience">;
 }
 
@@ -47,15 +47,15 @@ export function upstreamHeaders(request: Request, { host, protocol }: URL, { req
   for (const name of [...headers.keys()]) if (OWN.test(name)) headers.delete(name);
   if (isOurs(bearerToken(headers.get("authorization")), tokens)) headers.delete("authorization");
   const peer = peerOf(request);
-  // The platform lets no client set it; where it is not in front, anybody may.
+  // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
   const known = peer === null ? request.headers.get("cf-connecting-ip") : null;
   const client = known ?? peer;
   const passed = headers.get("x-forwarded-for");
-  // A client may say what it likes; the last address is the edge's word.
+  // Earlier entries are client-controlled. The last one is the address that the edge saw.
   if (client !== null && passed?.split(",").at(-1)?.trim() !== client) {
     headers.set("x-forwarded-for", passed === null ? client : `${passed}, ${client}`);
   }
-  // Clusters make links of these, which others may follow: where the platform is in front, nobody else may say them.
+  // Services build links from these headers. On Cloudflare no trusted proxy is in front, so drop the client's values.
   if (known !== null) for (const name of [...headers.keys()]) if (OTHER_FORWARDED.test(name)) headers.delete(name);
   const isSaid = (name: string): boolean => known === null && headers.has(name);
   headers.set(REQUEST_ID_HEADER, requestId);
@@ -75,28 +75,28 @@ export function passesOf(headers: Headers): number {
   return (headers.get("via") ?? "").split(",").filter((hop) => hop.trim() === PSEUDONYM).length;
 }
 
-/** Those that `Connection` names, too. */
+/** Removes the standard hop-by-hop headers and those listed in `Connection`. */
 export function dropHopByHop(headers: Headers): void {
   const named = headers.get("connection")?.split(",") ?? [];
   for (const name of HOP_BY_HOP) headers.delete(name);
-  // A name that is none would make `delete` throw.
+  // `delete` throws on an invalid header name.
   for (const name of named.map((each) => each.trim())) if (/^[\w!#$%&'*+.^`|~-]+$/.test(name)) headers.delete(name);
 }
 
-/** The open-source runtime says who connected to it, with the port. */
+/** The TCP peer's address, which self-hosted workerd provides in `cf.clientIp`. Null on Cloudflare. */
 function peerOf({ cf }: Request): string | null {
   const said = (cf as { readonly clientIp?: unknown } | undefined)?.clientIp;
   return typeof said === "string" ? said.replace(/:\d+$/, "").replace(/^\[|\]$/g, "") : null;
 }
 
-/** Only who made it, and for whom, is looked at: whether it is good matters to nobody here. */
+/** Compares only issuer and audience. Stripping a token does not require verifying it. */
 function isOurs(token: string | null, { issuer, audience }: Passing["tokens"]): boolean {
   if (token?.split(".").length !== 3) return false;
   try {
     const { iss, aud } = decodeJwt(token);
     return iss === issuer && (audience === null || [aud].flat().includes(audience));
   } catch {
-    // Three parts with dots between, and no JWT: somebody else's.
+    // Not a JWT, so the token must be meant for the service.
     return false;
   }
 }

@@ -1,11 +1,11 @@
 /**
- * The least that answers of each cluster took from here. An answer takes no less than its way, so where the hubs expect a longer one they
- * are wrong. Told every so often, while clients come.
+ * Tracks the fastest response time of each cluster and periodically reports it. It is an upper bound on the round-trip
+ * time, which corrects hubs whose estimate is higher.
  */
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
 
 const EVERY_MS: DurationMs = 60_000;
-/** The first may have paid for a connection. */
+/** Minimum number of samples, because the first ones may include connection setup. */
 const LEAST_ANSWERS = 8;
 const MAX_CLUSTERS = 64;
 
@@ -19,7 +19,7 @@ export class Ways {
   #of = new Map<ClusterId, { leastMs: DurationMs; answers: number }>();
   #toldAt: Millis | null = null;
 
-  /** @returns what there is to tell, when it is time. */
+  /** Records a response time. Returns the bounds to report once per interval, and an empty list otherwise. */
   answered(cluster: ClusterId, tookMs: DurationMs, now: Millis): readonly Way[] {
     this.#toldAt ??= now;
     const seen = this.#of.get(cluster);
@@ -31,7 +31,7 @@ export class Ways {
     const known = [...this.#of].filter(([, { answers }]) => answers >= LEAST_ANSWERS);
     this.#toldAt = now;
     this.#of = new Map();
-    // A clock that stands still within a request, or moves in whole milliseconds, measures no less than one.
+    // Report at least 1 ms, because the runtime's coarse clock can measure 0.
     return known.map(([to, { leastMs }]) => ({ to, rttMs: Math.max(1, leastMs) }));
   }
 }

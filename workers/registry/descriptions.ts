@@ -1,4 +1,4 @@
-/** The registry's operations as OpenAPI describes them. */
+/** OpenAPI route definitions for the registry. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { heartbeatSchema, registrationSchema } from "../../hub-core/registry/index.ts";
 import { requires } from "../auth/index.ts";

@@ -1,4 +1,4 @@
-/** Hubs and clusters: who is there, and what they may do. */
+/** Routes that register, list, drain and remove clusters. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Json } from "../../hub-core/common/types.ts";
 import { registrationOf, reportOf } from "../../hub-core/registry/index.ts";
@@ -35,7 +35,7 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
   })
   .openapi(postCluster, async (c) => {
     const { metadata } = exactBody(c) as { readonly metadata?: Json };
-    // Digits that the schema did not see may make it longer.
+    // Check the size again, because exact numbers may be longer than the rounded ones that the schema saw.
     const fault = metadata === undefined ? null : jsonFault(metadata, METADATA_BYTES);
     if (fault !== null) return sendProblem(c, invalid([{ path: "metadata", message: fault }]));
     const cluster = { ...registrationOf(c.req.valid("json")), metadata };

@@ -1,4 +1,4 @@
-/** Decisions that were made: what they were made from, and the same again. */
+/** Routes that look up and replay past routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
@@ -55,7 +55,7 @@ export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     return c.json(reply.value as z.output<typeof decisionSchema>, 200);
   });
 
-/** Where a token is needed to ask for a route, one that is limited to namespaces hears of no route in others. */
+/** Looks up a decision. If routing requires a token, the decision must be within the caller's namespaces. */
 async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Reply> {
   await c.env.tellDecisions();
   const made = await askWhoeverDecided(c, { kind: "decision-get", decisionId }, reading(c, pathOf(decisionId)));
@@ -67,7 +67,7 @@ async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Re
 
 const pathOf = (decisionId: string): string => `/api/decisions/${encodeURIComponent(decisionId)}`;
 
-/** While the hubs of this region had just started, another one decided for its clients. */
+/** Also tries other regions, which may have made the decision while this region's hubs were starting. */
 async function askWhoeverDecided(c: Context<EdgeEnv>, question: HubRequest, instead: Instead): Promise<Reply> {
   const here = await askAny(c, question);
   const isUnknown = !here.ok && (here.problem.status === 404 || here.problem.code === "hub_starting");

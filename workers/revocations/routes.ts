@@ -1,4 +1,4 @@
-/** Tokens that count no more, though they have not expired. */
+/** Routes that revoke tokens before they expire. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
@@ -103,7 +103,7 @@ function write(c: Context<EdgeEnv>, asked: Write): Promise<Reply> {
   return askGroup(c, GLOBAL_GROUP, question, { effect: "write", idempotencyKey });
 }
 
-/** No token holds for longer than `longestMs`. */
+/** `longestMs` is the maximum token lifetime, after which the revocation can expire. */
 function revocationOf(asked: z.output<typeof revokeSchema>, longestMs: number): Revocation {
   const now = Date.now();
   const iso = (time: string | number): string => new Date(time).toISOString();

@@ -1,12 +1,12 @@
 import { z } from "@hono/zod-openapi";
 import { cursorSchema, limitSchema } from "../http/index.ts";
 
-/** As tokens have them: any text that a key of the log can hold. */
+/** A token id or subject. It becomes part of a strong key, so it must be valid in one. */
 const name = z
   .string()
   .min(1)
   .max(256)
-  // The document would have a pattern with its flag in it.
+  // Use refine(), not regex(): the OpenAPI generator would emit the /u flag as part of the pattern.
   .refine((text) => !/\p{Cc}/u.test(text), "no control characters");
 const time = z.iso.datetime({ offset: true });
 

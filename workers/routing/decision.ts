@@ -1,4 +1,4 @@
-/** Where a client should go: from this isolate's memory when that is sure, else by the word of a hub. */
+/** Makes a routing decision from this isolate's mirror if that is reliable, and otherwise asks a hub. */
 import type { Context } from "hono";
 import { covers, type Namespaces } from "../../hub-core/common/namespaces.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
@@ -17,10 +17,10 @@ export async function decisionOf(c: Context<EdgeEnv>, question: RouteQuestion): 
   const outside = outsideNamespaces(question, caller.namespaces ?? null);
   if (outside) return outside;
   const own = decider && addressed === null ? await decider(question) : null;
-  // Only hubs know which tokens were revoked. Where the path is open nobody has looked at one.
+  // Authenticated requests go to a hub, because only hubs know which tokens are revoked.
   const mayBeRevoked = caller.subject !== "" || caller.tokenId !== null;
   if (own?.sure && !mayBeRevoked) return answeredBy(c, counted(c, own));
-  // What the proxy carries is no question about a route.
+  // For a proxied request, another region must receive a route query instead of the original request.
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
   const whenSilent = own === null;
   const theirs = await askSynced(c, { kind: "route", question }, { whenSilent, ...(instead && { instead }) });
@@ -28,7 +28,7 @@ export async function decisionOf(c: Context<EdgeEnv>, question: RouteQuestion): 
   return own && isAway ? answeredBy(c, counted(c, own)) : theirs;
 }
 
-/** `question` as a client asks it. */
+/** Encodes `question` as the query of `GET /api/route`. */
 export function queryOf(question: RouteQuestion): URLSearchParams {
   const { position, tags, exclude, maxAgeMs, explain, limit, ...rest } = question;
   const given = {
@@ -51,7 +51,7 @@ export function queryOf(question: RouteQuestion): URLSearchParams {
   );
 }
 
-/** Where the path is open nobody is limited. */
+/** Returns 403 if the route is outside the token's namespaces. Anonymous callers have no such limit. */
 export function outsideNamespaces({ namespace }: Pick<RouteQuestion, "namespace">, limit: Namespaces): Refusal | null {
   const asked = namespace ?? DEFAULT_NAMESPACE;
   if (covers(limit, asked)) return null;
@@ -64,7 +64,7 @@ function counted(c: Context<EdgeEnv>, own: Decided): Decided {
   return own;
 }
 
-/** As a hub counts its own. */
+/** Counts a decision made at the edge in the same metric that hubs use. */
 export function countDecision({ metrics }: Telemetry, reply: Reply): void {
   const [outcome, source] = reply.ok
     ? ["chosen", (reply.value as RouteAnswer).chosen.latency_source]

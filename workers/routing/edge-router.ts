@@ -1,7 +1,7 @@
 /**
- * Decides without a hub. An isolate mirrors the catalog of one hub of its region and asks what has changed while clients come: a
- * decision is a look into memory, at most a gossip interval behind. While the hubs are away it goes on with what it last heard, and
- * every answer tells how old that is.
+ * Makes routing decisions in memory, from a mirror of one hub's catalog. Client requests trigger refreshes, which keep
+ * the mirror within one gossip interval. If the hubs are unreachable, it keeps using the mirror and reports the data's
+ * age.
  */
 import { Metrics } from "../../hub-core/common/metrics.ts";
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
@@ -18,26 +18,26 @@ import { OwnWrites } from "./own-writes.ts";
 
 export interface Decided {
   readonly reply: Reply;
-  /** Of the hub whose catalog it was read from. */
+  /** The hub whose catalog the decision is based on. */
   readonly hubId: HubId;
-  /** False: a hub that can be reached may know better. */
+  /** False if a hub may have a better answer and should be asked. */
   readonly sure: boolean;
 }
 
 export interface HubClient {
-  /** The hub that is named, when it answers; else another of the region. */
+  /** Asks `first`, failing over to the region's other hubs. */
   ask(first: HubId | null, request: HubRequest): Promise<Reply>;
-  /** This hub and no other; if it does not hear it, nobody does. */
+  /** Sends to `hub` only, without failover. */
   tell(hub: HubId, request: HubRequest): Promise<unknown>;
-  /** Lets what was begun end after the client has been answered. */
+  /** Keeps work running after the response is sent (`waitUntil`). */
   keep(work: Promise<unknown>): void;
 }
 
 interface Held {
-  /** Of the follower's: another when all was told anew. */
+  /** The follower's mirror. A full resync replaces the object. */
   readonly mirror: Mirror;
   readonly router: Router;
-  /** When the hub was asked that last answered. */
+  /** Start time of the last successful refresh. */
   readonly heardAt: Millis;
   readonly synced: boolean;
   readonly splits: Splits;
@@ -48,11 +48,11 @@ interface Told extends MirrorAnswer {
   readonly splits?: Splits;
 }
 
-/** In a gossip interval, while clients come. */
+/** Mirror refreshes per gossip interval while there is traffic. */
 const REFRESHES = 4;
-/** A hub of the region answers in milliseconds; past this the mirror is as good as it gets. */
+/** How long a decision waits for a refresh before it uses the stale mirror. */
 const PATIENCE_MS: DurationMs = 1_000;
-/** The platform ends what outlives its request by 30 s, and tells nobody: then another one asks. */
+/** Start a new refresh after this long, because the platform may silently cancel background work. */
 const GIVE_UP_MS: DurationMs = 10_000;
 
 export class EdgeRouter {
@@ -68,7 +68,7 @@ export class EdgeRouter {
     this.#settings = settings;
   }
 
-  /** Null while nothing is mirrored. */
+  /** Returns null until the first mirror has loaded. */
   async decide(asked: RouteQuestion, hubs: HubClient): Promise<Decided | null> {
     const { intervalMs } = this.#settings.gossip;
     const now = Date.now();
@@ -101,20 +101,20 @@ export class EdgeRouter {
     hubs.keep(refreshing);
   }
 
-  /** A refusal leaves all as it is: the hubs are away, or of a build of before there were mirrors. */
+  /** Updates the mirror. It stays unchanged if the hubs are unreachable or too old to support mirrors. */
   async #follow(hubs: HubClient, begunAt: Millis): Promise<void> {
     for (let isCurrent = false; !isCurrent; ) {
       const askedAt = Date.now();
       const request = { kind: "mirror", ...this.#follower.request } as const;
       const reply = await hubs.ask(this.#follower.hubId, request);
-      // Another one has begun since.
+      // Stop on an error, or if a newer refresh has started.
       if (!reply.ok || this.#askedAt !== begunAt) return;
       isCurrent = this.#heard(reply.value as Told, askedAt);
     }
   }
 
   #heard(answer: Told, askedAt: Millis): boolean {
-    // A hub of an older build knows of no splits.
+    // Hubs of older builds do not send splits.
     const told = { heardAt: askedAt, synced: answer.synced, splits: answer.splits ?? {} };
     try {
       if (!this.#follower.hear(answer)) return false;
@@ -137,7 +137,7 @@ export class EdgeRouter {
     const self = catalog.hub(catalog.hubId);
     invariant(self !== undefined, "a hub is in its own catalog");
     const config = this.#settings.limits;
-    // Who uses a decision counts it: a hub may be asked in its stead.
+    // These metrics are discarded. The caller counts a decision only if it uses it.
     return new Router({ self, catalog, config, metrics: new Metrics(), random: new Random(0) });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What this isolate has decided and not told yet. The hub whose catalog it was decided from remembers it, so that it can be looked up and
- * made again. Of more than a hub is told at once the newest count.
+ * Buffers this isolate's routing decisions and sends them to the mirrored hub, which stores them for replay. If a batch
+ * overflows, the newest decisions are kept.
  */
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { MadeDecision } from "../../hub-core/replay/index.ts";

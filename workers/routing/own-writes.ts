@@ -1,21 +1,21 @@
 /**
- * What clients wrote by way of this isolate since the mirror was last brought up to date: whoever writes and then asks for a route
- * is answered by a hub, which knows.
+ * Provides read-your-writes for routing. It tracks writes through this isolate that the mirror may not contain yet, so
+ * that affected routes are decided by a hub.
  */
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
 import type { StubOf } from "../hubs/index.ts";
 
-/** From the hub that was written to, to the one that is mirrored. */
+/** Time allowed for a write to propagate to the mirrored hub. */
 const TRAVEL_MS: DurationMs = 100;
 const ANY = "*";
-/** More than that at once, and any cluster may be among them. */
+/** Beyond this many tracked clusters, all clusters are treated as changed. */
 const MAX_NAMED = 256;
 
 export class OwnWrites {
   readonly #at = new Map<ClusterId, Millis>();
 
-  /** Stubs by way of which nothing is written without being noted. */
+  /** Wraps stubs so that they record successful writes. */
   noted(stubOf: StubOf): StubOf {
     return (hub) => {
       const stub = stubOf(hub);
@@ -37,7 +37,7 @@ export class OwnWrites {
     for (const about of clustersOf(question)) this.#at.set(this.#at.size < MAX_NAMED ? about : ANY, now);
   }
 
-  /** What was written before has come with a mirror that was asked for at `askedAt`. */
+  /** Forgets the writes that a mirror refresh started at `askedAt` must contain. */
   settled(askedAt: Millis): void {
     for (const [cluster, at] of this.#at) if (at + TRAVEL_MS < askedAt) this.#at.delete(cluster);
   }
@@ -48,13 +48,13 @@ export class OwnWrites {
   }
 }
 
-/** None for what changes no route; `ANY` for a cluster that the mirror may not know. */
+/** The clusters whose routes a request affects. `ANY` stands for a cluster that the mirror may not know. */
 function clustersOf(question: HubRequest): readonly ClusterId[] {
   switch (question.kind) {
     case "cluster-register":
       return [ANY];
     case "latency-report":
-      // What it says of the way to a hub moves estimates a little: that may wait.
+      // Only cluster targets matter here. Latencies to hubs barely change routes and can wait for a refresh.
       return question.observations.map(({ to }) => to);
     case "cluster-heartbeat":
     case "cluster-remove":

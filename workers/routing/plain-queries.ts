@@ -1,13 +1,13 @@
 /**
- * What most clients ask, read at little cost. They differ in where they are and in their sticky key; the rest repeats, so the route's
- * schema judges it once. What is not so simple, or not valid, is left to the route itself, which says what is wrong.
+ * A fast parser for common route queries. Position and sticky key are parsed directly, and the rest is validated once
+ * and cached. Unusual or invalid queries fall back to the regular route.
  */
 import type { z } from "@hono/zod-openapi";
 import { routeQuerySchema } from "./schemas.ts";
 
 export type RouteQuery = z.output<typeof routeQuerySchema>;
 
-/** Nothing in it is escaped: it means what it says. */
+/** Matches queries that need no percent-decoding. */
 const PLAIN = /^\?[\w.:@,=&-]{1,1024}$/;
 const DEGREES = /^-?\d{1,3}(\.\d{1,15})?$/;
 const MAX_PARAMETERS = 32;
@@ -52,7 +52,7 @@ function degrees(text: string | undefined, most: number): number {
   return Math.abs(value) <= most ? value : Number.NaN;
 }
 
-/** Of all but what is the client's own. */
+/** Validates the cacheable part of a query, which excludes `lat`, `lon` and `sticky`. */
 function judge(text: string): RouteQuery | null {
   const parameters = [...new URLSearchParams(text)];
   const named = Object.fromEntries(parameters);

@@ -1,7 +1,6 @@
 /**
- * `GET /api/route` as most clients ask it, decided from memory: the answer that `routes.ts` gives, without the frameworks around that,
- * which cost many times what the decision does. A test compares the two. What is out of the ordinary is left to the route, and so is
- * every refusal.
+ * The fast path of `GET /api/route`. It bypasses Hono and zod, which cost far more than the decision. Unusual requests
+ * and all errors fall back to `routes.ts`, and a test checks that both give the same response.
  */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
@@ -31,7 +30,7 @@ export interface Surroundings {
   readonly behind: HubClient;
 }
 
-/** Null: ask the route. */
+/** Returns null if the regular route must handle the request. */
 export async function plainRoute(
   request: Request,
   { pathname, search }: Pick<URL, "pathname" | "search">,
@@ -63,7 +62,7 @@ export async function plainRoute(
   return new Response(JSON.stringify(withPlaceTaken(own.reply.value, found.taken)), { headers });
 }
 
-/** Neither a page of another origin, nor an upgrade, nor with a body, nor too heavy. */
+/** Whether the request has no Origin, no Upgrade, no body and no oversized headers. */
 function isPlain({ headers, body }: Request): boolean {
   if (body !== null || headers.has("origin") || headers.has("upgrade")) return false;
   let bytes = 0;

@@ -1,4 +1,4 @@
-/** Where to go, why, and over which hubs. */
+/** HTTP routes for routing decisions, paths, topology and latency reports. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import { opens, requires } from "../auth/index.ts";
@@ -108,7 +108,7 @@ export function questionOf(
   };
 }
 
-/** Where the round trip began, when that is a position or a place that the edge knows. */
+/** Converts a latency report, resolving its `from` to coordinates where possible. */
 function observationOf(told: z.output<typeof observationsSchema>[number], findPlace: PlaceFinder): LatencyObservation {
   const [latitude, longitude, ...rest] = told.from.split(",");
   const position = rest.length === 0 ? coordinatesOf(latitude, longitude) : null;

@@ -4,7 +4,7 @@ import { versionRange } from "../../hub-core/common/version-range.ts";
 import { MAX_EXCLUDED, MAX_LIMIT, POSITION_SOURCES, SELECTED_BY, STRATEGIES } from "../../hub-core/routing/index.ts";
 import { choice, coordinatesSchema, idSchema, tagSchema } from "../http/index.ts";
 
-/** A number in a query string, as programs write their own: `0.10000000000000001`, `1e-7`. An empty value is a mistake, not a zero. */
+/** A decimal number in a query, such as `0.10000000000000001` or `1e-7`. An empty value is an error, not zero. */
 const number = z
   .string()
   .regex(/^-?\d{1,15}(\.\d{1,30})?(e[+-]?\d{1,2})?$/i, "a decimal number")
@@ -15,7 +15,7 @@ const wholeNumber = z
   .regex(/^\d{1,12}$/, "a whole number")
   .transform(Number);
 
-/** `?tags=a,b` or `?tags=a&tags=b`. */
+/** A list parameter, given as `?tags=a,b` or `?tags=a&tags=b`. */
 function list(item: z.ZodString, max: number) {
   return z
     .union([z.string(), z.array(z.string())])
@@ -41,7 +41,7 @@ export const routeQuerySchema = z
     version: z
       .string()
       .max(128)
-      // As npm reads it; hubs of older versions know only the star.
+      // An empty range matches every version, as in npm. Older hubs understand only `*`.
       .overwrite((text) => (text.trim() === "" ? "*" : text))
       .refine(
         (text) => versionRange(text) !== null,

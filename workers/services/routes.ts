@@ -1,4 +1,4 @@
-/** What the clusters offer, by name. */
+/** Routes that list services and the clusters that offer them. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";

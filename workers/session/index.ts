@@ -1,4 +1,4 @@
-/** Who asks, as the edge sees them: for pages that show what their user may do. */
+/** Returns the caller's identity and role, so that the console can show the permitted actions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
 import { refusalOfRevoked, requires } from "../auth/index.ts";

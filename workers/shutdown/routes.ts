@@ -1,4 +1,4 @@
-/** A hub leaves the federation on purpose: the others see it `left`, and need not find out that it is gone. */
+/** Route for a hub's graceful shutdown. Other hubs mark it as `left` without waiting for failure detection. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -16,7 +16,7 @@ const shutdownSchema = z
   })
   .openapi("Shutdown");
 
-/** Not in the body, where older builds refuse unknown fields. They always keep a drain. */
+/** A query parameter, because older builds reject unknown body fields. Those builds always keep the drain. */
 const shutdownQuery = z.object({
   keep_drain: choice(["true", "false"]).optional().openapi({
     description: "true: a drained hub is still drained at its next start. By default it accepts work again",
@@ -56,7 +56,7 @@ export const shutdownRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
   postShutdown,
   async (c) => {
     const { hubs } = c.env;
-    // No body, no content type, nothing validated.
+    // The validated body is undefined if the request had none.
     const { timeout_ms: withinMs } = c.req.valid("json") ?? {};
     const { idempotencyKey } = writeOptions(c);
     const keepsDrain = c.req.valid("query").keep_drain === "true";
@@ -66,7 +66,7 @@ export const shutdownRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
       keepsDrain,
       idempotencyKey,
     } as const;
-    // The hub that is meant and no other: a second one would leave in place of one that is slow.
+    // Do not fail over: if the hub is slow, that would shut down a second hub.
     const { reply } = await hubs.askAt(hubs.candidates[0] ?? "", question);
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value as z.output<typeof departureSchema>, 202);

@@ -1,4 +1,4 @@
-/** The operations on keys as OpenAPI describes them. */
+/** OpenAPI route definitions for keys. */
 import { createRoute, z } from "@hono/zod-openapi";
 import { requires } from "../auth/index.ts";
 import { body, json, mustNotBeEmpty, problems } from "../http/index.ts";
@@ -18,7 +18,7 @@ import {
   putQuerySchema,
 } from "./schemas.ts";
 
-/** The rest of the path, slashes and all. */
+/** The key is the rest of the path, including slashes. */
 const KEY_PATH = "/api/state/:key{[^]+}";
 
 const params = z.object({ key: keySchema });

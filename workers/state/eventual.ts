@@ -1,4 +1,4 @@
-/** Eventual keys: asked of the nearest hub, which applies what it is told at once. */
+/** Reads and writes eventual keys at the nearest hub, which applies writes immediately. */
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
@@ -8,7 +8,7 @@ import { askInTurn, askSynced, membersElsewhere, writeKey } from "../hubs/index.
 
 const WITHIN_MS = 6_000;
 
-/** Each hub remembers the keys of its own writes only, so another one is asked only for what may be done twice. */
+/** Hubs do not share idempotency keys for eventual writes, so only idempotent operations fail over. */
 export function putEventual(c: Context<EdgeEnv>, key: string, op: EventualOp): Promise<Reply> {
   const idempotencyKey = writeKey(c);
   const effect = mayBeRepeated(op) ? "write" : "write-once";
@@ -22,7 +22,7 @@ export function deleteEventual(c: Context<EdgeEnv>, key: string): Promise<Reply>
   return askInTurn(c, withOthers(c), question, { withinMs: WITHIN_MS, effect: "write", idempotencyKey });
 }
 
-/** A hub that has just started may not know the key yet, so those of other regions follow. */
+/** Yields this region's hubs and then remote ones, because a starting hub may not know the key yet. */
 async function* withOthers({ env: { addressed, deployment, hubs } }: Context<EdgeEnv>): AsyncGenerator<HubId> {
   yield* hubs.candidates;
   if (addressed === null) yield* membersElsewhere(deployment, hubs);
@@ -32,7 +32,9 @@ export function getEventual(c: Context<EdgeEnv>, key: string): Promise<Reply> {
   return askSynced(c, { kind: "state-eventual-get", key });
 }
 
-/** Applied at two hubs, it says the same as applied at one: a count would not, and a second version would stand beside the first. */
+/**
+ * Whether applying `op` at two hubs is harmless. A counter would count twice, and an mv register would gain a sibling.
+ */
 function mayBeRepeated(op: EventualOp): boolean {
   const { type } = op.type === "map" && op.op === "update" ? op.update : op;
   return type === "lww" || type === "set" || type === "map";

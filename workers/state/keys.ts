@@ -1,4 +1,4 @@
-/** Keys as paths and bodies carry them, and the scopes that they live in. */
+/** Schemas for keys, prefixes and scopes. */
 import { z } from "@hono/zod-openapi";
 import type { MiddlewareHandler } from "hono";
 import type { GroupId } from "../../hub-core/common/types.ts";
@@ -6,7 +6,7 @@ import { GLOBAL_GROUP, KEY_BYTES } from "../../hub-core/wire/log.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { invalid, sendProblem } from "../http/index.ts";
 
-/** `GET /api/state/conflicts` is a report. */
+/** This key would collide with the route `GET /api/state/conflicts`. */
 const RESERVED = "conflicts";
 
 const bytesOf = (text: string): number => new TextEncoder().encode(text).length;
@@ -27,7 +27,7 @@ export const prefixSchema = wellFormed
   .default("")
   .openapi({ description: "Of the keys; all of them when it is empty" });
 
-/** As the group that holds the keys. */
+/** Parses a scope into the id of the group that stores its keys. */
 export const scopeSchema = z
   .string()
   .regex(/^(global|region:[A-Za-z0-9][A-Za-z0-9._:@-]{0,127})$/, "global, or region: and the id of a region")
@@ -36,7 +36,7 @@ export const scopeSchema = z
   .optional()
   .openapi({ type: "string", description: "global (the default), or region:{id}: which hubs agree on it" });
 
-/** Hono leaves a broken escape as it is, and then the key would be another one. */
+/** Rejects invalid percent-encoding. Hono would keep it verbatim and thus address a different key. */
 export const decodable: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   try {
     decodeURIComponent(new URL(c.req.url).pathname);

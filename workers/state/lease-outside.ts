@@ -1,4 +1,4 @@
-/** A lease ends with its keys, so whoever may not touch these has no say in it, and adds none of their own. */
+/** Namespace checks for leases. Ending a lease deletes its keys, so a caller needs access to all of them. */
 import type { Context } from "hono";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { GroupId } from "../../hub-core/common/types.ts";
@@ -7,7 +7,7 @@ import { keysOutside } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { askGroup, reading } from "../hubs/index.ts";
 
-/** Null: the caller may. */
+/** Returns null if the caller may use the lease. */
 export async function leaseOutside(c: Context<EdgeEnv>, group: GroupId, lease: string): Promise<Problem | null> {
   if (!c.env.caller.namespaces) return null;
   const scope = group === GLOBAL_GROUP ? group : `region:${group}`;
@@ -16,7 +16,7 @@ export async function leaseOutside(c: Context<EdgeEnv>, group: GroupId, lease: s
   return seen.ok ? leasedOutside(c, seen.value) : seen.problem;
 }
 
-/** `lease`: as a hub tells it. */
+/** The same check for a lease that has already been fetched. */
 export function leasedOutside(c: Context<EdgeEnv>, lease: unknown): Problem | null {
   return c.env.caller.namespaces ? keysOutside(c, ...(lease as { readonly keys: readonly string[] }).keys) : null;
 }

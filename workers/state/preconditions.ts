@@ -1,4 +1,4 @@
-/** What a write depends on: the headers of RFC 9110 §13, and a fencing token. */
+/** Write preconditions: conditional headers (RFC 9110 §13) and fencing tokens. */
 import { z } from "@hono/zod-openapi";
 import type { Expectation, Fence } from "../../hub-core/consensus/requests.ts";
 import { idempotencyHeader } from "../http/index.ts";
@@ -31,7 +31,7 @@ export const writeHeadersSchema = idempotencyHeader
     message: "and If-Match exclude each other: the key is absent, or has a version",
   });
 
-/** Undefined: whatever is there. */
+/** Returns undefined for an unconditional write. */
 export function expectationOf(headers: {
   readonly "if-match"?: string | undefined;
   readonly "if-none-match"?: string | undefined;
@@ -41,7 +41,7 @@ export function expectationOf(headers: {
   return headers["if-none-match"] === undefined ? undefined : { version: 0 };
 }
 
-/** `{key}@{token}`; the last @ counts, as keys may have some. */
+/** Parses `{key}@{token}`. It splits at the last @, because keys may contain one. */
 export const fenceSchema = z
   .string()
   .transform((text, context): Fence => {

@@ -1,4 +1,4 @@
-/** Keys that hubs agree on, and keys that they merge. */
+/** Routes for strong and eventual keys. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
@@ -40,7 +40,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value as z.output<typeof keyPageSchema>, 200);
   })
-  // Before the keys, or it would be one.
+  // Must precede the key route, which would also match this path.
   .openapi(listConflicts, async (c) => {
     const outside = prefixOutside(c, c.req.valid("query").prefix ?? "");
     if (outside) return sendProblem(c, outside);
@@ -105,13 +105,13 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     return c.json(reply.value as z.output<typeof deletedSchema>, 200);
   });
 
-/** From clients that have lost their key on the way: no route is for them, and yet the path is not unknown. */
+/** An empty key gets a helpful 400 instead of a 404. */
 stateRoutes.on(["GET", "PUT", "DELETE"], "/api/state/", requires("viewer"), (c) => {
   const message = "must not be empty: /api/state/{key}, or /api/state?prefix= for a list";
   return sendProblem(c, invalid([{ path: "param.key", message }]));
 });
 
-/** Nothing weaker than what was asked: only that there is no strong key leads to the eventual one, which is no staler than `stale`. */
+/** Reads a key. Falls back to the eventual key only if no strong key exists and `linearizable` was not requested. */
 async function found(
   c: Context<EdgeEnv>,
   key: string,
@@ -127,12 +127,12 @@ async function found(
   return eventual.ok || eventual.problem.code !== "key_unknown" ? eventual : strong;
 }
 
-/** Whether another key is held, and by which token, is told only to who may read it. */
+/** A fence reveals the state of its key, so the caller needs access to that key too. */
 function keysOf(fence: Fence | undefined): readonly string[] {
   return fence === undefined ? [] : [fence.key];
 }
 
-/** Refuses what an eventual key cannot have, rather than to ignore it. The global scope is all that there is of it. */
+/** Rejects options that apply only to strong keys. `scope=global` is allowed, because eventual keys are global. */
 function onlyStrong(given: Readonly<Record<string, unknown>>) {
   const misplaced = Object.entries(given).filter(([, value]) => value !== undefined && value !== GLOBAL_GROUP);
   if (misplaced.length === 0) return null;

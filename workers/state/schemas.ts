@@ -20,7 +20,7 @@ export const putQuerySchema = z.object({
 
 export const deleteQuerySchema = putQuerySchema.omit({ lease: true });
 
-/** Of a strong key, its value; of an eventual one, what to do with it. */
+/** The body is the value for a strong key, and an operation for an eventual key. */
 export const putBodySchema = anyJson.meta({
   description: `A strong key's value: any JSON, up to ${VALUE_BYTES} bytes. With consistency=eventual what to do: {type: lww, op: set, value}, {type: mv, op: set, value, context?}, {type: counter, op: increment|decrement, by?}, {type: set, op: add|remove, value|values}, {type: map, op: put|remove, field, value?} or {type: map, op: update, field, update: a counter or set operation}`,
 });

@@ -1,4 +1,4 @@
-/** Strong keys: asked of the group that agrees on them. */
+/** Reads and writes strong keys through their Raft group. */
 import type { Context } from "hono";
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { GroupId, Json } from "../../hub-core/common/types.ts";
@@ -15,7 +15,7 @@ export interface StrongWrite {
   readonly fence: Fence | undefined;
 }
 
-/** `value`: not nested too deep. */
+/** The caller must have checked the nesting depth of `value`. */
 export function putStrong(
   c: Context<EdgeEnv>,
   {
@@ -57,7 +57,7 @@ export function getStrong(
 
 type Given<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> };
 
-/** Without what is undefined: a request says nothing of it then. */
+/** Removes properties whose value is undefined. */
 function given<T extends object>(all: T): Given<T> {
   return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined)) as Given<T>;
 }

@@ -1,6 +1,6 @@
-/** What browsers are told about the console's files, on every platform the same. */
+/** Response headers for the console's files. */
 
-/** All that the page uses comes from here: no inline script or style, nothing of others. */
+/** The Content-Security-Policy allows only same-origin resources, and no inline scripts or styles. */
 const POLICY = [
   "default-src 'none'",
   "script-src 'self'",
@@ -21,14 +21,14 @@ const TYPES: Readonly<Record<string, string>> = {
   txt: "text/plain; charset=utf-8",
 };
 
-/** `name-1a2b3c4d.js`: another content has another name. */
+/** Matches file names with a content hash, such as `name-1a2b3c4d.js`, which can be cached forever. */
 const HASHED = /-[\w-]{8}\.\w+$/;
 
 export function headersOf(file: string): Record<string, string> {
   return {
     "content-type": TYPES[file.slice(file.lastIndexOf(".") + 1)] ?? "application/octet-stream",
     "content-security-policy": POLICY,
-    // A page that has opened this one has no hold on it.
+    // Denies an opening page access to the console's window.
     "cross-origin-opener-policy": "same-origin",
     "cache-control": HASHED.test(file) ? "public, max-age=31536000, immutable" : "no-cache",
   };

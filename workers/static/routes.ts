@@ -19,13 +19,13 @@ export const staticRoutes = new Hono<EdgeEnv>()
     return send(c, file);
   });
 
-/** Nothing is at `/`, but who opens it in a browser wants to see something. */
+/** Redirects browsers from `/` to the console. */
 export function consoleInstead(c: Context): Response | null {
   const isBrowser = c.req.header("accept")?.includes("text/html") ?? false;
   return c.req.path === "/" && c.req.method === "GET" && isBrowser ? c.redirect(`.${CONSOLE}`) : null;
 }
 
-/** Views are paths without a file of their own: the page finds its view by itself. */
+/** Paths without a file extension are client-side views and get index.html. */
 export function fileAt(path: string): string {
   return /\.\w+$/.test(path) ? path : PAGE;
 }

@@ -1,7 +1,6 @@
 /**
- * Isolates of the edge are many and short-lived, so they keep no counters for anyone to ask: each hands what it has counted to a
- * hub of its region, a moment after there is something, and before it answers `/metrics`. What an isolate has not handed in when
- * the platform ends it is lost: the requests of `GATHER_MS` at most.
+ * Edge isolates are numerous and short-lived, so they cannot be scraped. Each flushes its metrics to a hub shortly
+ * after a request and before it serves `/metrics`. A terminated isolate loses only its unflushed counts.
  */
 import type { Metrics } from "../../hub-core/common/metrics.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
@@ -18,12 +17,12 @@ export class CounterFlush {
     this.#metrics = metrics;
   }
 
-  /** For `waitUntil`: those who count meanwhile are part of it. */
+  /** Schedules a flush and returns its promise for `waitUntil`. Null if one is already scheduled. */
   soon(now: Millis, handIn: () => Promise<void>): Promise<void> | null {
     return this.#coalescer.begin(now, handIn);
   }
 
-  /** To the first that takes them; if none does they stay for the next time. */
+  /** Sends the counts to the first hub that accepts them, or keeps them for the next flush. */
   async now(hubs: readonly HubId[], stubOf: StubOf): Promise<void> {
     const counts = this.#metrics.take();
     if (counts.counters.length + counts.histograms.length === 0) return;
@@ -31,7 +30,7 @@ export class CounterFlush {
       try {
         return await stubOf(hub).gather(counts);
       } catch {
-        // It is away, or runs a build that cannot take them: so the next is asked.
+        // The hub is unreachable or too old to accept counts, so try the next one.
       }
     }
     this.#metrics.absorb(counts);

@@ -1,4 +1,4 @@
-/** Counts every request by its route, tells the client its trace, and writes a line of those that are traced. */
+/** Middleware that records request metrics, returns `traceparent` and logs sampled requests. */
 import type { Context, MiddlewareHandler } from "hono";
 import { routePath } from "hono/route";
 import type { LabelsOf } from "../../hub-core/common/metric-catalog/index.ts";
@@ -24,7 +24,7 @@ export const observed: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   if (!c.res.webSocket && caller.trace) c.res.headers.set(TRACEPARENT, caller.trace);
 };
 
-/** Who answered, or who would have if nothing before it had refused: what all routes share comes before most, and after some. */
+/** The route pattern for the metric label. If middleware rejected the request, it is the last matching route. */
 function routeOf(c: Context): string {
   return [routePath(c), routePath(c, -1)].find((path) => path !== "/*") ?? "none";
 }

@@ -1,4 +1,4 @@
-/** What the edge says of its own work: lines of the log with the request that they belong to, and counts. */
+/** The edge's per-request logger and its metrics. */
 import type { Env } from "../../durable-objects/deployment/index.ts";
 import { consoleLog, type Log, logLevelOf } from "../../durable-objects/logs/index.ts";
 import type { LogLevel } from "../../hub-core/common/log-events.ts";
@@ -16,14 +16,14 @@ export const isolateMetrics = new Metrics();
 
 let newestLog: Log = () => undefined;
 
-/** For what all requests share. It names the latest, which at least met it. */
+/** A logger for code that requests share. Its lines carry the id of the latest request. */
 export function isolateLog(): Log {
   return newestLog;
 }
 
 export function telemetryOf(env: Env, caller: Caller | null, configured?: LogLevel): Telemetry {
   let log: Log | null = null;
-  // Most requests have nothing to say.
+  // Create the logger lazily, because most requests log nothing.
   newestLog = (...said) => {
     log ??= logOf(env, caller, configured);
     log(...said);

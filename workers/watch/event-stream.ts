@@ -1,16 +1,16 @@
-/** Server-Sent Events (HTML standard §9.2), as a client may take them up again after the last that it saw. */
+/** Formats resumable Server-Sent Events (HTML standard §9.2). */
 import type { ProblemBody } from "../http/index.ts";
 import type { News } from "./source.ts";
 
 export const EVENT_STREAM_TYPE = "text/event-stream";
 const RETRY_MS = 1_000;
 
-/** Says at once from where to take it up again, as there may be nothing to tell for long. */
+/** Sends an event id immediately, so that a client can resume even before the first event. */
 export function opening(position: string): string {
   return `retry: ${RETRY_MS}\n: from ${position}\nid: ${position}\n\n`;
 }
 
-/** `idAt`: the id of the stream, given how far its source has told. */
+/** Formats a batch, or a keep-alive if it is empty. `idAt` maps the source's position to the stream's event id. */
 export function written({ told, position }: News, idAt: (position: string) => string): string {
   const events = told.map((one) => {
     const id = one.position === null ? "" : `id: ${idAt(one.position)}\n`;

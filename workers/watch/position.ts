@@ -1,6 +1,6 @@
 /**
- * Where a client stands: the id of an event. Of strong keys it is the group's revision. Of hubs and clusters it is the version of a
- * catalog and whose: every hub counts the versions of its own. Of both it is both, with a comma between.
+ * A watch position, which is also the SSE event id. For strong keys it is the group's revision. For hubs and clusters
+ * it is `version@hub`, because each hub numbers its own catalog. A combined watch joins both with a comma.
  */
 import type { HubId } from "../../hub-core/common/types.ts";
 import { idSchema } from "../http/index.ts";
@@ -8,13 +8,13 @@ import { idSchema } from "../http/index.ts";
 export const KINDS = ["hubs", "clusters", "state"] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** `hubId` null: of the hub that answers for the client. */
+/** A null `hubId` means the hub that normally serves the client. */
 export interface CatalogPosition {
   readonly hubId: HubId | null;
   readonly version: number;
 }
 
-/** Null: from now on. */
+/** A null part starts at the present. */
 export interface Position {
   readonly state: number | null;
   readonly catalog: CatalogPosition | null;
@@ -25,12 +25,12 @@ export const FROM_NOW: Position = { state: null, catalog: null };
 const REVISION = /^\d{0,15}$/;
 const VERSION = /^(\d{1,15})(?:@(.+))?$/;
 
-/** Null: it is none for these kinds. An empty part is from now on. */
+/** Returns null if `text` is not a valid position for `kinds`. An empty part starts at the present. */
 export function parsePosition(text: string, kinds: readonly Kind[]): Position | null {
   const withState = kinds.includes("state");
   const withCatalog = kinds.some((kind) => kind !== "state");
   const parts = text.split(",");
-  // A version alone is the catalog's, and state is told from now on; before 0 there was neither.
+  // A single number is the catalog version, and keys start at the present. "0" starts both from the beginning.
   if (withState && withCatalog && /^\d+$/.test(text)) parts.unshift(text === "0" ? text : "");
   if (parts.length !== Number(withState) + Number(withCatalog)) return null;
   const revision = withState ? (parts[0] as string) : "";

@@ -1,4 +1,4 @@
-/** What changes, as it changes. */
+/** The route that streams changes as Server-Sent Events. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { prefixOutside, requires } from "../auth/index.ts";
@@ -40,7 +40,7 @@ export const watchRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const outside = prefixOutside(c, prefix);
     if (outside) return sendProblem(c, outside);
     const state = await watchState(c, { group, prefix, since: position.state });
-    // Another edge's, of all that was asked for.
+    // The whole watch was forwarded to another edge, so relay its stream.
     if (state instanceof Response) return new Response(state.body, state);
     if (!state.ok) return sendProblem(c, state.problem);
     sources.push(state.value);

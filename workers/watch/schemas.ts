@@ -39,7 +39,7 @@ export const watchHeadersSchema = z.object({
   }),
 });
 
-/** What `parsePosition` takes. */
+/** Describes the format that `parsePosition` accepts, for error messages. */
 export function expectedPosition(kinds: readonly Kind[]): string {
   const parts = [
     ...(kinds.includes("state") ? ["a revision"] : []),
@@ -48,17 +48,17 @@ export function expectedPosition(kinds: readonly Kind[]): string {
   return `${parts.join(", a comma and ")}, as the id of an event of ${kinds.join(",")} says it`;
 }
 
-/** What hubs answer to `state-watch`. */
+/** A hub's reply to `state-watch`. */
 export interface Changes {
   /** In the order of their revisions. */
   readonly changes: readonly {
     readonly type: "put" | "delete";
     readonly key: string;
     readonly revision: number;
-    /** Of a put, as is the value. */
+    /** `version` and `value` are present only for a put. */
     readonly version?: number;
     readonly value?: unknown;
   }[];
-  /** All that changed up to it has been told now, or before. */
+  /** The revision up to which all changes have been delivered. */
   readonly revision: number;
 }

@@ -1,32 +1,32 @@
-/** What a stream is made of: strong keys are one source, hubs and clusters another. */
+/** The interface of a watch's event sources. Strong keys are one source, and the catalog is another. */
 import type { Reply } from "../../hub-core/common/problem.ts";
 
 /**
- * News ends after the event that passes this. A client that reads slowly, or not at all, keeps this much of the edge's memory: the next
- * news is made when it has taken the last. If the history has moved on by then, its stream ends with 410 `compacted`.
+ * A batch ends with the event that exceeds this size. The next batch is built only after the client has read the
+ * previous one, which bounds the memory per slow client. A client that falls behind the history gets 410 `compacted`.
  */
 export const MAX_NEWS_BYTES = 32_768;
 
 export interface Told {
   readonly event: string;
-  /** JSON. */
+  /** The payload as JSON text. */
   readonly data: string;
-  /** Where a client stands once it has heard it; null where a part of what happened at once is still to come. */
+  /** The resume position after this event. Null if more events of the same version follow. */
   readonly position: string | null;
 }
 
 export interface News {
-  /** In the order in which it happened. */
+  /** The events, oldest first. */
   readonly told: readonly Told[];
-  /** All that happened up to it has been told now, or before. */
+  /** The position up to which all events have been delivered. */
   readonly position: string;
 }
 
 export interface Source {
-  /** Where the client stands before the first news. */
+  /** The client's position before the first batch. */
   readonly from: string;
-  /** What there was to tell at once. */
+  /** The events that were available when the watch started. */
   readonly first: News;
-  /** Waits for news, and in the end says that there were none. Null: the client should come back. */
+  /** Waits for the next batch, which is empty after a timeout. Null ends the stream, and the client reconnects. */
   next(): Promise<Reply<News> | null>;
 }

@@ -1,4 +1,4 @@
-/** One stream of what several sources tell, each as soon as it does. */
+/** Merges several event sources into one SSE response. */
 import type { Context } from "hono";
 import { refusalFor } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -30,14 +30,14 @@ export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Respo
         );
     const { of, news } = await Promise.race(waiting.values());
     waiting.delete(of);
-    // A token may have expired meanwhile.
+    // Check the token again, because it may have expired during the stream.
     const refusal = await refusalFor(c, "viewer");
     const problem = refusal
       ? ((await refusal.json()) as ProblemBody)
       : news && !news.ok
         ? problemBody(news.problem)
         : null;
-    // The hubs here are going, or the platform has had enough of this request: the client takes it up again.
+    // Close without an error if the hub left or the subrequest limit is near, so that the client resumes.
     if (!refusal && (news === null || problem?.code === "hub_left")) return controller.close();
     if (problem) {
       controller.enqueue(text.encode(parting(problem)));
@@ -50,7 +50,7 @@ export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Respo
     const first = sources.map((source, of) => (source.first.told.length > 0 ? tell(of, source.first) : ""));
     controller.enqueue(text.encode(begun + first.join("")));
   };
-  // Nobody is asked before the client reads.
+  // A high-water mark of 0 polls the sources only when the client reads.
   const stream = new ReadableStream<Uint8Array>({ start, pull }, { highWaterMark: 0 });
   return new Response(stream, { headers: { "content-type": EVENT_STREAM_TYPE, "cache-control": "no-store" } });
 }

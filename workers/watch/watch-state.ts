@@ -1,4 +1,4 @@
-/** Changes of strong keys: one question that waits after the other, to a hub that lives here. */
+/** Watches strong keys by long-polling a hub in this region. */
 import type { Context } from "hono";
 import { answered, type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import { type DurationMs, type GroupId, type HubId, invariant } from "../../hub-core/common/types.ts";
@@ -8,10 +8,10 @@ import { groupUnknown, handOn, hostedMembers, membersOf, redirectOf } from "../h
 import type { Changes } from "./schemas.ts";
 import { MAX_NEWS_BYTES, type News, type Source } from "./source.ts";
 
-/** Also how often a client hears that it is still connected. */
+/** Duration of a long poll, and thus the interval between keep-alives. */
 export const WAIT_MS: DurationMs = 15_000;
 const MARGIN_MS: DurationMs = 2_000;
-/** The platform lets one request ask a thousand times: the client comes back. */
+/** End the stream before the platform's limit of 1,000 subrequests. The client reconnects. */
 export const MAX_POLLS = 500;
 const CHANGES_AT_ONCE = 100;
 const MAX_EDGES = 2;
@@ -19,11 +19,14 @@ const MAX_EDGES = 2;
 interface Watched {
   readonly group: GroupId;
   readonly prefix: string;
-  /** Null: from now on. */
+  /** The revision to resume after. Null starts at the present. */
   readonly since: number | null;
 }
 
-/** Or the whole stream of another edge; or why there is none: 410 `compacted` when the changes since are no longer known. */
+/**
+ * Returns an event source, or another edge's response if no member of the group is hosted here. Fails with 410
+ * `compacted` if the history is gone.
+ */
 export async function watchState(c: Context<EdgeEnv>, watched: Watched): Promise<Reply<Source> | Response> {
   const { addressed, deployment, handover } = c.env;
   const here = addressed === null ? hostedMembers(watched.group, deployment) : [addressed];
@@ -35,7 +38,7 @@ export async function watchState(c: Context<EdgeEnv>, watched: Watched): Promise
   return streamOrRefusal(await handOn(c, target, handover.redirects + 1));
 }
 
-/** The whole stream comes from another edge, the first that has one. */
+/** Forwards the whole watch to the first reachable edge that hosts a member of the group. */
 async function elsewhere(c: Context<EdgeEnv>, group: GroupId): Promise<Response | Refusal> {
   const { deployment, hubs, handover } = c.env;
   let refusal: Refusal | null = null;
@@ -73,7 +76,7 @@ async function begin(polls: Polls): Promise<Reply<Source>> {
   });
 }
 
-/** Where several changes have one revision, a client stands there only after the last of them. */
+/** Only the last change of a revision gets a position, so that a resuming client cannot skip the others. */
 function newsOf({ changes, revision }: Changes): News {
   const told = changes.map((change, i) => ({
     event: "state",
@@ -86,7 +89,7 @@ function newsOf({ changes, revision }: Changes): News {
 class Polls {
   readonly #c: Context<EdgeEnv>;
   readonly #watched: Watched;
-  /** The one that answered last is asked first. */
+  /** Hubs to poll, starting with the one that replied last. */
   #order: readonly HubId[];
   asked = 0;
 
@@ -96,7 +99,7 @@ class Polls {
     this.#watched = watched;
   }
 
-  /** By default the revision that the group is at, as far as a hub has heard: what comes after has not been answered for yet. */
+  /** The starting revision: `since`, or else the latest revision that the hub has applied. */
   async from(): Promise<number | Refusal> {
     const { group, prefix, since } = this.#watched;
     if (since !== null) return since;
@@ -112,7 +115,7 @@ class Polls {
     return reply as Reply<Changes>;
   }
 
-  /** The first that answers, and has not left. */
+  /** Returns the reply of the first hub that is reachable and has not left. */
   async #ask(question: HubRequest, waitMs: DurationMs): Promise<Reply> {
     let refusal: Reply | null = null;
     for (const hub of this.#order) {

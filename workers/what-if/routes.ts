@@ -1,4 +1,4 @@
-/** What would follow, worked out at the edge on a copy of the catalog: no hub is kept from its work. */
+/** The what-if simulation route. It runs at the edge on a copy of the catalog, so that it does not block a hub. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Json } from "../../hub-core/common/types.ts";
 import type { MirrorAnswer } from "../../hub-core/mirror/index.ts";
@@ -23,7 +23,7 @@ const postSimulate = createRoute({
   responses: { 200: json(consequencesSchema, "Before and after"), ...problems },
 });
 
-/** One takes milliseconds, and a request can name a thousand places. */
+/** Limits spelling suggestions, because each takes milliseconds and a request can name 1,000 places. */
 const MOST_SUGGESTIONS = 5;
 
 type Supposed = z.output<typeof suppositionSchema>;
@@ -55,7 +55,7 @@ export const whatIfRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
   },
 );
 
-/** Null when nobody says where it is. */
+/** Coordinates of an added cluster, or null if its region is not a known place. */
 function placeOf({ coordinates, region }: Supposed["add"][number], { deployment, findPlace }: EdgeEnv["Bindings"]) {
   if (coordinates) return coordinates;
   const found = region === undefined ? null : findPlace(region);

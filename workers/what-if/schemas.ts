@@ -5,7 +5,7 @@ import { coordinatesSchema, idSchema } from "../http/index.ts";
 const MAX_IDS = 1_000;
 const ids = z.array(idSchema).max(MAX_IDS).default([]);
 
-/** As it would be registered. */
+/** An added cluster has the format of a registration, with optional endpoints. */
 const added = registrationSchema.partial({ endpoints: true });
 
 const demand = z.strictObject({

@@ -1,8 +1,8 @@
-/** Long work in an isolate that has others to answer: one after the other, and each in steps with pauses between. */
+/** Runs long computations one at a time and in slices, so that the isolate keeps serving other requests. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
 const LOOK_EVERY_MS: DurationMs = 20;
-/** The platform may end a request at any pause, and its timers with it: a turn that is not renewed for so long is over. */
+/** The lock expires unless it is renewed, because the platform may cancel the request that holds it. */
 const FORGOTTEN_MS: DurationMs = 2_000;
 const RENEW_EVERY_MS: DurationMs = 200;
 
@@ -12,7 +12,7 @@ interface Turn {
 
 let taken: Turn | null = null;
 
-/** Until it is this one's turn nothing is held for it. */
+/** Runs `work` under an isolate-wide lock, so that only one computation holds memory at a time. */
 export async function inTurn<T>(work: () => Promise<T>): Promise<T> {
   while (taken && Date.now() < taken.until) await pause(LOOK_EVERY_MS);
   const turn: Turn = { until: Date.now() + FORGOTTEN_MS };
@@ -24,12 +24,12 @@ export async function inTurn<T>(work: () => Promise<T>): Promise<T> {
     return await work();
   } finally {
     clearInterval(renewal);
-    // Another may have been given it meanwhile.
+    // The lock may have expired and passed to another request.
     if (taken === turn) taken = null;
   }
 }
 
-/** Others are answered whenever `steps` pauses. */
+/** Runs the generator to completion, yielding to the event loop after each step. */
 export async function unhurried<T>(steps: Generator<void, T>): Promise<T> {
   for (;;) {
     const step = steps.next();

@@ -1,8 +1,8 @@
-/** The newest changes of a catalog, in order, as one isolate has seen them: from hub to hub, when one of them fails. */
+/** A bounded history of catalog changes in one isolate, which continues across failovers between hubs. */
 import type { HubId } from "../../../hub-core/common/types.ts";
 import type { Thing } from "./shown.ts";
 
-/** Of one hub's catalog. */
+/** A position in one hub's catalog. */
 export interface Standing {
   readonly hubId: HubId;
   readonly version: number;
@@ -16,10 +16,10 @@ export interface Change {
   readonly standing: Standing;
 }
 
-/** While the catalog of one hub was followed. */
+/** A section of the history during which one hub was followed. */
 interface Stretch {
   readonly from: Standing;
-  /** Of its first change. */
+  /** Index of the section's first change. */
   readonly begins: number;
 }
 
@@ -28,10 +28,10 @@ const MAX_STRETCHES = 16;
 
 export class Changes {
   #kept: Change[] = [];
-  /** How many are no longer kept. */
+  /** Number of changes dropped from the start of the history. */
   #forgotten = 0;
   #stretches: Stretch[];
-  /** Up to where all is told. */
+  /** The catalog position after the latest change. */
   standing: Standing;
 
   constructor(from: Standing) {
@@ -41,7 +41,7 @@ export class Changes {
 
   add(changes: readonly Omit<Change, "standing">[], standing: Standing): void {
     if (standing.hubId !== this.standing.hubId) {
-      // The changes are how the two catalogs differ: news to whoever stands at the old one.
+      // After a failover, `changes` is the difference between the old and the new hub's catalog.
       this.#stretches.push({ from: standing, begins: this.#end });
       if (this.#stretches.length > MAX_STRETCHES) this.#stretches.shift();
     }
@@ -53,7 +53,7 @@ export class Changes {
     this.#forgotten += tooMany;
   }
 
-  /** What a client has not heard that stands there; null when that cannot be told. */
+  /** The changes after the given position, or null if the history does not cover it. */
   since({ hubId, version }: Standing): readonly Change[] | null {
     const at = this.#stretches.findLastIndex(({ from }) => from.hubId === hubId && from.version <= version);
     const stretch = this.#stretches[at];
@@ -62,7 +62,7 @@ export class Changes {
     if (ends < this.#forgotten) return null;
     let heard = ends;
     while (heard > Math.max(stretch.begins, this.#forgotten) && this.#versionAt(heard - 1) > version) heard -= 1;
-    // What went before the oldest that is kept may be news to it as well.
+    // The client may also have missed changes that were already dropped.
     if (heard === this.#forgotten && heard > stretch.begins) return null;
     return this.#kept.slice(heard - this.#forgotten);
   }

@@ -1,7 +1,6 @@
 /**
- * One catalog, followed for all who watch through this isolate: a hub has one question waiting for each isolate, however many clients
- * there are. When the hub fails, its nearest neighbour is followed in its stead, and what differs between the two catalogs is told as
- * changes, so nothing is lost and a client need not know.
+ * Follows one catalog for all watchers in this isolate, with a single long poll. If the hub fails, the feed switches to
+ * another hub and emits the difference between the catalogs, so clients miss nothing.
  */
 import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
@@ -13,31 +12,31 @@ import { isolateLog } from "../../telemetry/index.ts";
 import { type Change, Changes, type Standing } from "./changes.ts";
 import { put, type Thing } from "./shown.ts";
 
-/** As a request has them at hand: the platform lets nobody use another's. */
+/** Hub access of the current request. Workers cannot share stubs between requests. */
 export interface Hubs {
-  /** The hub that is named, when it answers; else another of the region. */
+  /** Asks `first`, failing over to the region's other hubs. */
   ask(first: HubId, request: HubRequest, withinMs: DurationMs): Promise<Reply>;
-  /** Lets what was begun end although the client has gone. */
+  /** Keeps work running after the client disconnects (`waitUntil`). */
   keep(work: Promise<unknown>): void;
 }
 
-/** How long a hub may have no news. One that is frozen is noticed a little later. */
+/** Duration of a long poll. It also bounds the time to detect a frozen hub. */
 export const WAIT_MS: DurationMs = 5_000;
 const MARGIN_MS: DurationMs = 1_000;
-/** Between two questions: also what a hub of an older build takes, which does not wait. */
+/** Minimum time between polls. It prevents a busy loop with older hubs, which reply immediately. */
 const PAUSE_MS: DurationMs = 100;
 const BEHIND_PAUSE_MS: DurationMs = 1_000;
 
 type Differences = Omit<Change, "standing">[];
 
 export class CatalogFeed {
-  /** Whom it followed first. */
+  /** The hub that the feed followed initially. */
   readonly home: HubId;
-  /** Whom it is asked of first. */
+  /** The hub that the feed currently follows. */
   #hubId: HubId;
   #mirror: Mirror | null = null;
   #changes: Changes | null = null;
-  /** As they were told last: views are never changed, only replaced. */
+  /** The last emitted state, for diffing. Views are immutable, so they need no copying. */
   readonly #hubs = new Map<HubId, Thing>();
   readonly #clusters = new Map<ClusterId, Thing>();
   #asking: Promise<Reply<null>> | null = null;
@@ -54,27 +53,27 @@ export class CatalogFeed {
     return this.#hubId;
   }
 
-  /** Null before a hub has answered. */
+  /** The current catalog position, or null before the first reply. */
   get standing(): Standing | null {
     return this.#changes?.standing ?? null;
   }
 
-  /** All there is. */
+  /** A snapshot of all hubs and clusters. */
   things(): readonly Thing[] {
     return [...this.#hubs.values(), ...this.#clusters.values()];
   }
 
-  /** Null: a client that stands there cannot be told from here. */
+  /** The changes after the given position, or null if this feed does not cover it. */
   since(standing: Standing): readonly Change[] | null {
     return this.#changes?.since(standing) ?? null;
   }
 
-  /** What the hub has told is at most a moment old. */
+  /** Brings the feed up to date, unless a running long poll already keeps it current. */
   async current(hubs: Hubs): Promise<Reply<null>> {
     return this.#asking && this.#changes ? answered(null) : this.hear(hubs, 0);
   }
 
-  /** The hub has been asked, and has answered: when there was news, or after `waitMs` without. */
+  /** Starts or joins a long poll, which ends on a change or after `waitMs`. */
   async hear(hubs: Hubs, waitMs: DurationMs): Promise<Reply<null>> {
     const now = Date.now();
     this.usedAt = now;
@@ -87,7 +86,7 @@ export class CatalogFeed {
       this.#asking = asking;
       hubs.keep(asking);
     }
-    // Whoever asks may end with its own client, and tells nobody: then another one does.
+    // Use a timeout, because the request that owns the poll may be cancelled silently.
     const heard = await inTime(this.#asking as Promise<Reply<null>>);
     const isOfAsker = !heard.ok && heard.problem.code === "token_revoked";
     return isOfAsker && !isOwn ? this.hear(hubs, waitMs) : heard;
@@ -107,7 +106,7 @@ export class CatalogFeed {
     const reply = await hubs.ask(this.#hubId, question as HubRequest, waitMs + MARGIN_MS);
     if (!reply.ok) return reply;
     const answer = reply.value as MirrorAnswer & { readonly synced: boolean };
-    // What a hub does not know that has just started is not gone.
+    // Ignore an unsynced hub, whose missing entries would look like deletions.
     this.#isBehind = this.#mirror !== null && !answer.synced;
     if (this.#askedAt === askedAt && !this.#isBehind) this.#take(answer);
     return answered(null);
@@ -133,7 +132,7 @@ export class CatalogFeed {
     else this.#changes = new Changes(mirror.standing);
   }
 
-  /** `changed`: clusters, as the hub told them: in the order of their changes. Null: any may have. */
+  /** `changed` lists the changed cluster ids in order. If it is null, all clusters are compared. */
   #differences(mirror: Mirror, changed: readonly string[] | null): Differences {
     const hubs = new Set([...this.#hubs.keys(), ...[...mirror.hubs()].map(({ hubId }) => hubId)]);
     const all = () =>
@@ -155,7 +154,7 @@ function clusterIn(mirror: Mirror, id: ClusterId): Thing | null {
   return view ? { kind: "clusters", view } : null;
 }
 
-/** Brings `known` up to date. */
+/** Returns the entries that differ from `known`, and updates `known`. */
 function differencesOf(
   kind: Thing["kind"],
   names: Iterable<string>,

@@ -1,20 +1,20 @@
-/** The catalogs that this isolate follows: one as a rule, and one for each hub that a client speaks of. */
+/** This isolate's catalog feeds: usually one, plus one for each hub that a client addresses or resumes from. */
 import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
 import type { Standing } from "./changes.ts";
 import { CatalogFeed } from "./feed.ts";
 
-/** A client that comes back within it is told from memory. */
+/** How long an unused feed is kept, so that a reconnecting client can resume from memory. */
 const IDLE_MS: DurationMs = 60_000;
 
 export class CatalogFeeds {
   #feeds: CatalogFeed[] = [];
 
-  /** That can tell what has happened since. */
+  /** Finds a feed whose history covers the position. */
   knowing(standing: Standing): CatalogFeed | undefined {
     return this.#feeds.find((feed) => feed.since(standing) !== null);
   }
 
-  /** Of that hub, or of the one that is followed in its stead. */
+  /** The feed that started at `hubId`, even if it has since failed over. */
   around(hubId: HubId): CatalogFeed {
     return this.#find((feed) => feed.home === hubId) ?? this.of(hubId);
   }

@@ -1,4 +1,4 @@
-/** What a client has missed that this isolate has not seen either: its hub may still know. */
+/** Fetches changes from a hub when a client resumes from a position older than this isolate's history. */
 import type { Namespaces } from "../../../hub-core/common/namespaces.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
 import { decodeItems, type Item, type MirrorAnswer } from "../../../hub-core/mirror/index.ts";
@@ -14,7 +14,7 @@ export interface Missed {
 
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
-/** Null: it does not; or the client is limited to namespaces, and whether a change was in one of them cannot be told. */
+/** Returns null if the hub no longer has the changes, or if they cannot be safely filtered by `namespaces`. */
 export async function missedSince(since: Standing, hubs: Hubs, namespaces: Namespaces): Promise<Missed | null> {
   const question = { kind: "mirror", standing: since, protocolVersion: NEWEST_VERSION } as const;
   const reply = await hubs.ask(since.hubId, question, ANSWER_WITHIN_MS);
@@ -22,7 +22,7 @@ export async function missedSince(since: Standing, hubs: Hubs, namespaces: Names
   const { hub_id: hubId, version, whole, changes, protocol_version } = reply.value as MirrorAnswer;
   if (whole !== null || hubId !== since.hubId) return null;
   const standing = { hubId, version };
-  // The latest comes first.
+  // The hub sends the newest change first.
   const missed = [...decodeItems(changes, protocol_version)]
     .toReversed()
     .flatMap((item) => changeOf(item, standing) ?? []);

@@ -1,11 +1,11 @@
-/** What a change of a hub or a cluster tells of it. Loads change all the time and are asked for, not watched. */
+/** The payloads of hub and cluster watch events. Load is omitted, because it changes constantly. */
 import type { ClusterView, HubView } from "../../../hub-core/common/catalog-view.ts";
 import { isoTime } from "../../../hub-core/common/iso-time.ts";
 import { covers, type Namespaces } from "../../../hub-core/common/namespaces.ts";
 import type { Coordinates, Millis } from "../../../hub-core/common/types.ts";
 
 export type Thing =
-  /** `since`: when it came into its state. */
+  /** `since` is the time at which the hub entered its current state. */
   | { readonly kind: "hubs"; readonly view: HubView; readonly since: Millis }
   | { readonly kind: "clusters"; readonly view: ClusterView };
 

@@ -1,4 +1,4 @@
-/** What one client hears of hubs and clusters. */
+/** One client's watch on hubs and clusters. */
 import type { Context } from "hono";
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
@@ -11,16 +11,16 @@ import { type CatalogFeed, type Hubs, WAIT_MS } from "./feed.ts";
 import { missedSince } from "./missed.ts";
 import { deleted, isVisible, put, type Thing } from "./shown.ts";
 
-/** How often a client hears that it is still connected. */
+/** Interval between keep-alives. */
 const QUIET_MS: DurationMs = 15_000;
-/** The platform lets one request ask a thousand times: the client comes back. */
+/** End the stream before the platform's limit of 1,000 subrequests. The client reconnects. */
 const MAX_QUESTIONS = 500;
-/** Before there was anything. */
+/** The position that requests a full snapshot. */
 const BEGINNING = "0";
 
 const textOf = ({ hubId, version }: Standing): string => `${version}@${hubId}`;
 
-/** 410 `compacted` when nobody here can tell what has changed since. */
+/** Fails with 410 `compacted` if the changes after `since` are no longer available. */
 export async function watchCatalog(
   c: Context<EdgeEnv>,
   kinds: readonly Kind[],
@@ -32,7 +32,7 @@ export async function watchCatalog(
   if (revoked) return revoked;
   const isWhole = since?.hubId === null && since.version === 0;
   if (since === null || isWhole) {
-    // The last candidate sees most of the federation.
+    // The last candidate has the highest tier, and so the fullest catalog.
     const feed = catalogFeeds.around(addressed ?? (c.env.hubs.candidates.at(-1) as HubId));
     const heard = await feed.current(hubs);
     if (feed.standing === null) return heard.ok ? compacted("no catalog") : heard;
@@ -40,7 +40,7 @@ export async function watchCatalog(
     const whole = isWhole ? feed.things() : null;
     return answered(new CatalogWatch(c, kinds, { hubs, feed, from, standing: feed.standing, whole }));
   }
-  // A version without a name is of the hub that answers this client's other questions.
+  // A version without a hub id refers to the hub that serves this client's list requests.
   const hubId = since.hubId ?? (await c.env.hubs.ask({ kind: "cluster-list", limit: 1 })).hubId;
   const standing = { hubId, version: since.version };
   const from = textOf(standing);
@@ -65,7 +65,7 @@ interface Beginning {
   readonly feed: CatalogFeed;
   readonly from: string;
   readonly standing: Standing;
-  /** To be told before anything else. */
+  /** The initial snapshot, if the client requested one. */
   readonly whole: readonly Thing[] | null;
 }
 
@@ -74,16 +74,16 @@ class CatalogWatch implements Source {
   readonly #c: Context<EdgeEnv>;
   readonly #kinds: readonly Kind[];
   readonly #o: Beginning;
-  /** Where the client stands after `#changes`. */
+  /** The client's position once `#changes` has been sent. */
   #standing: Standing;
-  /** Found, and not sent yet. */
+  /** Changes waiting to be sent. */
   #changes: readonly Change[];
-  /** Everything up to here has been sent. */
+  /** The position up to which all events have been sent. */
   #position: string;
-  /** How much of the whole has been sent; null: all of it. */
+  /** Number of snapshot entries already processed. Null once the snapshot is complete. */
   #sentOfWhole: number | null;
 
-  /** `missed`: changes before the standing at which the watch begins. */
+  /** `missed` holds the changes between the client's position and the point at which the feed takes over. */
   constructor(c: Context<EdgeEnv>, kinds: readonly Kind[], beginning: Beginning, missed: readonly Change[] = []) {
     this.#c = c;
     this.#kinds = kinds;
@@ -120,7 +120,7 @@ class CatalogWatch implements Source {
     }
   }
 
-  /** In parts, because there may be a hundred thousand. A last event says that it was the last part. */
+  /** Returns the next chunk of the snapshot, which can have 100,000 entries. A `complete` event ends the last chunk. */
   #nextOfWhole(from: number): News {
     const { whole, standing } = this.#o;
     const things = whole ?? [];
@@ -146,7 +146,10 @@ class CatalogWatch implements Source {
     return { told: [...told, complete], position: this.#position };
   }
 
-  /** As many as fit. Of several changes with one standing only the last has a position, or a part could be missed. */
+  /**
+   * Returns the next batch of changes. Only the last change of a catalog version gets an event id, so that a resuming
+   * client cannot skip part of that version.
+   */
   #nextChanges(): News {
     const changes = this.#changes;
     const found: { readonly event: string; readonly data: string; readonly standing: Standing }[] = [];
@@ -171,7 +174,10 @@ class CatalogWatch implements Source {
     return { told, position: this.#position };
   }
 
-  /** Null for what does not concern the client, or what it may not see. What it may not see any more is deleted for it. */
+  /**
+   * The event data, or null if the client should not see the change. An entry that leaves its namespaces appears as
+   * deleted.
+   */
   #dataOf({ kind, name, before, after }: Change): string | null {
     if (!this.#kinds.includes(kind)) return null;
     const namespaces = this.#c.env.caller.namespaces ?? null;
@@ -181,7 +187,7 @@ class CatalogWatch implements Source {
   }
 }
 
-/** The hubs of the region by way of one client's request. */
+/** Hub access for one watch. It counts subrequests against the platform's limit. */
 class CountedHubs implements Hubs {
   readonly #c: Context<EdgeEnv>;
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -191,7 +197,7 @@ class CountedHubs implements Hubs {
     this.#c = c;
   }
 
-  /** Looked at now and then: what others have asked for is told to this client as well, and no hub knows of it. */
+  /** Checks periodically for revocation. The shared poll may use another client's token, so hubs never see this one. */
   async revocation(): Promise<Refusal | null> {
     const now = Date.now();
     if (now - this.#lookedAt < QUIET_MS) return null;
