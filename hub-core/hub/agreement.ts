@@ -27,7 +27,7 @@ import {
   type RosterMember,
 } from "../consensus/index.ts";
 import type { Coordination, Led } from "../coordination/index.ts";
-import { Relay } from "../links/relay.ts";
+import { Relay } from "../links/index.ts";
 import type { Registry } from "../registry/index.ts";
 import { StrongKeyValues } from "../state/strong/index.ts";
 import { isGone } from "../wire/catalog.ts";

@@ -21,20 +21,12 @@ import type {
   StoredWrite,
 } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
-import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis, RegionId, Tier } from "../common/types.ts";
+import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
+import type { LinkId, Opened, PeerProof } from "../links/index.ts";
 import type { Caller, Request } from "./requests/requests.ts";
 
-export type { CheckOutcome, DialFailure, StoredLog };
-
-/** The runner numbers links; a number is never used twice in one run. */
-export type LinkId = number;
-
-/** Where the peer has proven to be, and as what; its tier is null when it speaks of none. */
-export interface PeerProof {
-  readonly region: RegionId;
-  readonly tier: Tier | null;
-}
+export type { CheckOutcome, DialFailure, LinkId, PeerProof, StoredLog };
 
 export type TimerName = string;
 
@@ -42,14 +34,7 @@ export type HubEvent =
   /** `kept`: peers whose sockets outlived the hub's memory. Each is opened again right after this. */
   | { readonly kind: "start"; readonly kept?: readonly HubId[] }
   /** The runner has authenticated the peer: `peer` is who the signed token says. */
-  | {
-      readonly kind: "link-opened";
-      readonly link: LinkId;
-      readonly peer: HubId;
-      readonly direction: "out" | "in";
-      /** What else the token says. */
-      readonly proof?: PeerProof;
-    }
+  | ({ readonly kind: "link-opened" } & Opened)
   | { readonly kind: "link-closed"; readonly link: LinkId }
   | { readonly kind: "dial-failed"; readonly peer: HubId; readonly reason: DialFailure }
   | { readonly kind: "frame"; readonly link: LinkId; readonly bytes: Uint8Array }

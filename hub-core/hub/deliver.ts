@@ -1,47 +1,151 @@
-/** A message of a peer, to the machine that it is for. */
+/** Dispatches everything that arrives on a link to the state machines that it concerns. */
 import { type HubId, unreachable } from "../common/types.ts";
-import type { LinkEvent } from "../links/link-types.ts";
-import type { Message } from "../wire/messages.ts";
-import { addresseeOf } from "./addressee.ts";
+import type { ConsensusMessage } from "../consensus/index.ts";
+import type { LinkEvent } from "../links/index.ts";
+import type { gossipMessages, receiptMessages } from "../wire/gossip-messages.ts";
+import type { membershipMessages } from "../wire/membership-messages.ts";
+import type { Message, MessageOf } from "../wire/messages.ts";
+import type { registryMessages } from "../wire/registry-messages.ts";
+import { clearPeerRejection, notePeerRejection } from "./decisions/enforce.ts";
 import type { StepContext } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Hub } from "./hub.ts";
 
-export function deliver(
-  hub: Hub,
-  group: Group | undefined,
-  { from, message }: Extract<LinkEvent, { kind: "message" }>,
+interface Delivery {
+  readonly from: HubId;
+  /** The group that this hub shares with the sender. */
+  readonly group: Group;
+  readonly hub: Pick<Hub, "agreement" | "registry" | "tests">;
+}
+
+type Receiver<Kind extends Message["kind"]> = (message: MessageOf<Kind>, delivery: Delivery, ctx: StepContext) => void;
+
+const toMembership: Receiver<keyof typeof membershipMessages> = (message, { from, group }, ctx) =>
+  group.membership.receive(from, message, ctx);
+
+const toGossip: Receiver<keyof typeof gossipMessages> = (message, { from, group }, ctx) =>
+  group.gossip.receive(from, message, ctx);
+
+const toTestMessages: Receiver<keyof typeof receiptMessages> = (message, { from, hub }, ctx) =>
+  hub.tests.receive(from, message, ctx);
+
+const toRegistry: Receiver<keyof typeof registryMessages> = (message, { from, hub }, ctx) =>
+  hub.registry.receive(from, message, ctx);
+
+const toConsensus: Receiver<ConsensusMessage["kind"]> = (message, { from, hub }, ctx) => {
+  hub.agreement.relay.heard(from, ctx.now);
+  hub.agreement.receive(from, message, ctx);
+};
+
+const toRelay: Receiver<"group-relay"> = (message, { from, hub }, ctx) => {
+  const inner = hub.agreement.relay.receive(from, message, ctx);
+  if (inner) hub.agreement.receive(inner.from, inner.message, ctx);
+};
+
+/** `Links` consumes these messages before they get here. */
+const handledByLinks: Receiver<"hello" | "goodbye" | "stand-in" | "message-part"> = () => {};
+
+/** A message kind that is missing from this table, or that its receiver does not accept, is a compile error. */
+const RECEIVERS: { readonly [Kind in Message["kind"]]: Receiver<Kind> } = {
+  ping: toMembership,
+  ack: toMembership,
+  "ping-request": toMembership,
+  relayed: toMembership,
+  news: toMembership,
+  "view-digest": toMembership,
+  view: toMembership,
+  "join-refused": toMembership,
+  "gossip-push": toGossip,
+  "gossip-have": toGossip,
+  "gossip-graft": toGossip,
+  "gossip-prune": toGossip,
+  "gossip-ack": toGossip,
+  "gossip-sent": toGossip,
+  "gossip-digest": toGossip,
+  "gossip-vector": toGossip,
+  "gossip-vector-next": toGossip,
+  "gossip-advance": toGossip,
+  "gossip-want": toGossip,
+  "gossip-range": toGossip,
+  "test-receipts": toTestMessages,
+  "test-receipts-ack": toTestMessages,
+  assign: toRegistry,
+  assigned: toRegistry,
+  "raft-vote": toConsensus,
+  "raft-voted": toConsensus,
+  "raft-append": toConsensus,
+  "raft-appended": toConsensus,
+  "raft-append-refused": toConsensus,
+  "raft-snapshot": toConsensus,
+  "raft-snapshot-ack": toConsensus,
+  "raft-timeout-now": toConsensus,
+  "raft-read": toConsensus,
+  "raft-read-index": toConsensus,
+  "raft-forward": toConsensus,
+  "raft-forward-refused": toConsensus,
+  "raft-traced": toConsensus,
+  "group-relay": toRelay,
+  hello: handledByLinks,
+  goodbye: handledByLinks,
+  "stand-in": handledByLinks,
+  "message-part": handledByLinks,
+};
+
+function deliver(
+  hub: Delivery["hub"] & Pick<Hub, "groupLookup">,
+  from: HubId,
+  message: Message,
   ctx: StepContext,
 ): void {
+  const group = hub.groupLookup.groupOfPeer(from);
   if (!group) return;
-  const addressed = addresseeOf(message);
-  if (addressed.machine !== "membership") group.membership.heard(from, ctx);
-  switch (addressed.machine) {
-    case "membership":
-      return group.membership.receive(from, addressed.message, ctx);
-    case "gossip":
-      return group.gossip.receive(from, addressed.message, ctx);
-    case "tests":
-      return hub.tests.receive(from, addressed.message, ctx);
-    case "registry":
-      return hub.registry.receive(from, addressed.message, ctx);
-    case "consensus":
-      hub.agreement.relay.heard(from, ctx.now);
-      return hub.agreement.receive(from, addressed.message, ctx);
-    case "relay": {
-      const inner = hub.agreement.relay.receive(from, addressed.message, ctx);
-      if (inner) deliverRelayed(hub, inner.from, inner.message, ctx);
+  const receiver = RECEIVERS[message.kind] as Receiver<Message["kind"]>;
+  // Every message proves that its sender is alive. Membership notes that itself for its own messages.
+  if (receiver !== toMembership) group.membership.heard(from, ctx);
+  receiver(message, { from, group, hub }, ctx);
+}
+
+export function handleLinkEvent(hub: Hub, event: LinkEvent, ctx: StepContext): void {
+  const { groupLookup } = hub;
+  switch (event.kind) {
+    case "up":
+      return linkUp(hub, event, ctx);
+    case "down": {
+      const group = groupLookup.groupOfPeer(event.peer);
+      groupLookup.unlinked(event.peer);
+      group?.gossip.peerDown(event.peer, ctx);
+      hub.tests.peerDown(event.peer, ctx.now);
+      hub.agreement.linkChanged(event.peer, false, ctx);
+      group?.membership.linkClosed(event.peer, event.expected, ctx);
       return;
     }
-    case "links":
-      return;
+    case "dial-failed": {
+      groupLookup.groupOfPeer(event.peer)?.membership.dialFailed(event.peer, event.reason, ctx);
+      return hub.registry.visited(event.peer, false, ctx);
+    }
+    case "refused":
+      if (event.reason === "not-in-group") return notePeerRejection(hub, event.peer);
+      return groupLookup.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, ctx.now);
+    case "answered": {
+      groupLookup.groupFor(event.hub)?.membership.heard(event.hub.hubId, ctx);
+      return hub.registry.visited(event.hub.hubId, true, ctx);
+    }
+    case "message":
+      clearPeerRejection(hub, event.from);
+      return deliver(hub, event.from, event.message, ctx);
     default:
-      return unreachable(addressed);
+      return unreachable(event);
   }
 }
 
-/** Only consensus goes by relay. */
-function deliverRelayed(hub: Hub, from: HubId, message: Message, ctx: StepContext): void {
-  const addressed = addresseeOf(message);
-  if (addressed.machine === "consensus") hub.agreement.receive(from, addressed.message, ctx);
+function linkUp(hub: Hub, event: Extract<LinkEvent, { kind: "up" }>, ctx: StepContext): void {
+  const { hubId, region } = event.hub;
+  hub.remember(event.hub);
+  const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
+  group?.membership.linkOpened(event, ctx);
+  group?.gossip.peerUp({ hubId, region, rttMs: null }, ctx);
+  if (!group) return;
+  hub.groupLookup.linked(hubId, group);
+  hub.tests.peerUp(hubId);
+  hub.agreement.linkChanged(hubId, true, ctx);
 }

@@ -2,7 +2,7 @@
 import { Beat } from "../common/beat.ts";
 import type { Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
-import { LinkLoad, measureEvery } from "../links/link-load.ts";
+import { LinkLoad, measureEvery } from "../links/index.ts";
 import { cutOffSince } from "./cut-off.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";

@@ -2,7 +2,7 @@ import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
 import type { DurationMs } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
-import { Links } from "../links/links.ts";
+import { Links } from "../links/index.ts";
 import { OLDEST_VERSION } from "../wire/versions.ts";
 import type { ActingCoordinator } from "./acting-coordinator.ts";
 import type { GroupLookup } from "./group-lookup.ts";

@@ -2,10 +2,10 @@
 
 import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
 import type { Metrics } from "../common/metrics.ts";
+import type { DialFailure } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
+import type { DurationMs, HubId, HubIdentity, Millis, RegionId, Tier } from "../common/types.ts";
 import type { NetworkConfig } from "../config/hub-config.ts";
-import type { DialFailure, HubEvent, LinkId } from "../hub/contract.ts";
 import type { Greeted } from "../membership/index.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import type { Message } from "../wire/messages.ts";
@@ -24,7 +24,22 @@ export type LinkEvent =
   | { readonly kind: "message"; readonly from: HubId; readonly message: Message };
 
 /** A link as the runner reports it. */
-export type Opened = Omit<Extract<HubEvent, { kind: "link-opened" }>, "kind">;
+export interface Opened {
+  readonly link: LinkId;
+  readonly peer: HubId;
+  readonly direction: "out" | "in";
+  /** The region and tier in the peer's signed token. */
+  readonly proof?: PeerProof;
+}
+
+/** The runner numbers links; a number is never used twice in one run. */
+export type LinkId = number;
+
+/** Where the peer has proven to be, and as what; its tier is null when it speaks of none. */
+export interface PeerProof {
+  readonly region: RegionId;
+  readonly tier: Tier | null;
+}
 
 export interface LinkOutbox {
   openLink(peer: HubIdentity, timeoutMs: DurationMs): void;

@@ -1,9 +1,9 @@
 /** One link as the hub sees it, and which of two to the same peer survives. */
 import type { HubId, Millis } from "../common/types.ts";
-import type { LinkId, PeerProof } from "../hub/contract.ts";
 import type { Greeted } from "../membership/index.ts";
 import { type Message, type MessageOf, messageSince } from "../wire/messages.ts";
 import { PartAssembly } from "../wire/parts.ts";
+import type { LinkId, PeerProof } from "./link-types.ts";
 import { helloOf, type LinksOptions } from "./link-types.ts";
 
 export type GoodbyeReason = MessageOf<"goodbye">["reason"];

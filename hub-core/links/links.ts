@@ -2,8 +2,9 @@
  * Links are leases: wanted by the overlay or asked for by a machine, dialled, greeted, renewed, replaced and let go.
  * Of two hubs the one with the lower id dials; the other waits a moment before it tries itself.
  */
+
+import type { DialFailure } from "../common/outbox.ts";
 import { type HubId, type Millis, unreachable } from "../common/types.ts";
-import type { DialFailure, LinkId } from "../hub/contract.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { DecodeError } from "../wire/codec.ts";
 import { decodeFrame } from "../wire/frame.ts";
@@ -15,6 +16,7 @@ import { canRead, type GoodbyeReason, type Greeting, type Link, longestUnheard, 
 import { sendQueued } from "./link-frames.ts";
 import { asked, isSilent, Patience } from "./link-silence.ts";
 import { LinkTimes } from "./link-times.ts";
+import type { LinkId } from "./link-types.ts";
 import {
   helloOf,
   type LinkContext,

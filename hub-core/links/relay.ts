@@ -6,8 +6,8 @@
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
-import { addresseeOf } from "../hub/addressee.ts";
 import { DecodeError, decode, encode } from "../wire/codec.ts";
+import { consensusMessages, traceMessages } from "../wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../wire/messages.ts";
 
 /** Who relays knows nothing of the addressee's version: consensus messages are as they came with this one, and later ones go by links alone. */
@@ -24,6 +24,11 @@ export interface RelayOptions {
   /** Linked hubs of the group. */
   readonly neighbours: (group: GroupId) => readonly HubId[];
 }
+
+type Relayable = MessageOf<keyof typeof consensusMessages | keyof typeof traceMessages>;
+
+const isRelayable = (message: Message): message is Relayable =>
+  message.kind in consensusMessages || message.kind in traceMessages;
 
 interface Sender {
   readonly now: Millis;
@@ -73,13 +78,12 @@ export class Relay {
   }
 
   /** @returns what is inside, when it is for this hub. */
-  receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Message } | null {
+  receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
     if (relayed.to === this.#o.self) {
       const message = decode(messageCodec, relayed.message, RELAYED_VERSION);
       const fits =
         !(message instanceof DecodeError) &&
-        addresseeOf(message).machine === "consensus" &&
-        "group" in message &&
+        isRelayable(message) &&
         message.group === relayed.group &&
         relayed.from !== this.#o.self;
       if (!fits) {
