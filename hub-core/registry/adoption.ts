@@ -11,8 +11,8 @@ import type { ClusterRecord } from "../wire/catalog.ts";
 import { MAX_ASSIGNED } from "../wire/registry-messages.ts";
 import type { Assignments } from "./assignments.ts";
 import type { Catalog } from "./catalog.ts";
-import { newOwnerOf } from "./new-owner.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
+import { newOwnerOf } from "./placement.ts";
 import type { Succession } from "./succession.ts";
 
 export interface AdoptionOptions {

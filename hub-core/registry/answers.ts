@@ -4,7 +4,7 @@ import { isoTime } from "../common/iso-time.ts";
 import { downGroupOf, type GroupId, type HubId, type Json, type Millis, type RegionId } from "../common/types.ts";
 import type { ClusterState, MemberState, SummaryRecord } from "../wire/catalog.ts";
 import { carries } from "./owned-cluster.ts";
-import type { RecordForm } from "./scoped-store.ts";
+import type { RecordForm } from "./store-view.ts";
 import { isServing, serviceTotals } from "./summary.ts";
 
 interface CoordinatesAnswer {

@@ -12,12 +12,10 @@ import { MAX_RECORD_BYTES } from "./limits.ts";
 import { shortfalls } from "./maintenance-safety.ts";
 import { recordSize } from "./own-log.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
-import { hasRoom, nearestFirst } from "./placement.ts";
+import { hasRoom, nearestFirst, shortageOf } from "./placement.ts";
 import { redirect } from "./redirect.ts";
-import { recordOf } from "./registration.ts";
+import { recordOf, validateRegistration } from "./registration.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
-import { shortageOf } from "./shortage.ts";
-import { validateRegistration } from "./validation.ts";
 
 export interface ClusterWritesOptions {
   readonly self: HubIdentity;

@@ -7,8 +7,8 @@ import type { Context } from "../common/outbox.ts";
 import type { HubId, Millis } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
 import { MAX_ASSIGNED } from "../wire/registry-messages.ts";
-import { newOwnerOf, type Within } from "./new-owner.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
+import { newOwnerOf, type Within } from "./placement.ts";
 
 export interface EvacuationOptions extends Within {
   readonly owned: OwnedClusters;

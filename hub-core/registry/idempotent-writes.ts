@@ -5,8 +5,7 @@ import type { ClusterId, Millis } from "../common/types.ts";
 import type { Catalog } from "./catalog.ts";
 import type { ClusterWrites } from "./cluster-writes.ts";
 import { IdempotencyTable, type KeyedWrite } from "./idempotency.ts";
-import { RecentRedirects } from "./recent-redirects.ts";
-import { redirectedTo } from "./redirect.ts";
+import { RecentRedirects, redirectedTo } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
 export interface IdempotentWritesOptions {

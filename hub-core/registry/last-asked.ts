@@ -5,7 +5,7 @@
 import type { HubIdentity } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
-import { formAt } from "./scoped-store.ts";
+import { formAt } from "./store-view.ts";
 
 export function asLastAsked(record: ClusterRecord, catalog: Catalog, self: HubIdentity): ClusterRecord {
   const later = catalog.claims.askedLater(record);

@@ -6,7 +6,7 @@ import type { ClusterRecord } from "../wire/catalog.ts";
 import { clusterAnswer, serviceAnswer, serviceDetail } from "./answers.ts";
 import type { Catalog } from "./catalog.ts";
 import type { ClusterFilter } from "./registry-requests.ts";
-import { formAt } from "./scoped-store.ts";
+import { formAt } from "./store-view.ts";
 
 const DEFAULT_PAGE = 100;
 const MAX_PAGE = 1_000;

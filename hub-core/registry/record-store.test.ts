@@ -8,7 +8,7 @@ import { MAX_AHEAD } from "./limits.ts";
 import { hub } from "./planet.test-helper.ts";
 import { RecordStore } from "./record-store.ts";
 import { clusterRecord, hubRecord } from "./records.test-helper.ts";
-import { RegionalStore } from "./scoped-store.ts";
+import { RegionalStore } from "./store-view.ts";
 
 const SELF: HubIdentity = hub("self", "local", "r", "p");
 const NOW = 1_000_000;

@@ -1,4 +1,5 @@
 /** Proposals and votes. Only log entries change them, so every replica reaches the same decision. */
+
 import { isJson } from "../../common/is-json.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import type { GroupId, HubId, Json, Millis } from "../../common/types.ts";
@@ -9,12 +10,12 @@ import type { ApplyContext, OperationOf, Verdict } from "../../wire/log.ts";
 import {
   BALLOT_GRACE_MS,
   MAX_DECIDED,
+  MAX_DECIDED_BYTES,
   MAX_PENDING,
   MAX_PENDING_BYTES,
   MAX_PROPOSAL_MS,
   PEOPLE_NEED_MS,
 } from "../limits.ts";
-import { DecidedProposals } from "./decided-proposals.ts";
 import { decide, decidedByCommit, electorateOf, mayVote, type Proposal, proposal, sizeOf } from "./proposal.ts";
 import { proposalStanding } from "./proposal-answers.ts";
 import {
@@ -251,4 +252,37 @@ function open(asked: OperationOf<"propose">, proposer: HubId, { at, configuratio
     decided: null,
     reason: null,
   };
+}
+
+// A bounded history of decided proposals, oldest decision first.
+
+export class DecidedProposals {
+  readonly #proposals = new Map<string, Proposal>();
+  #bytes = 0;
+
+  constructor(proposals: Iterable<Proposal> = []) {
+    for (const proposal of proposals) this.add(proposal);
+  }
+
+  get size(): number {
+    return this.#proposals.size;
+  }
+
+  get(proposalId: string): Proposal | undefined {
+    return this.#proposals.get(proposalId);
+  }
+
+  add(proposal: Proposal): void {
+    this.#proposals.set(proposal.proposalId, proposal);
+    this.#bytes += sizeOf(proposal);
+    for (const [proposalId, oldest] of this.#proposals) {
+      if (this.#proposals.size <= MAX_DECIDED && this.#bytes <= MAX_DECIDED_BYTES) return;
+      this.#proposals.delete(proposalId);
+      this.#bytes -= sizeOf(oldest);
+    }
+  }
+
+  [Symbol.iterator](): IterableIterator<Proposal> {
+    return this.#proposals.values();
+  }
 }

@@ -1,14 +1,14 @@
 /** What a hub says of itself: `GET /health`, `GET /api/status`, `GET /metrics`. */
-import type { Millis } from "../../common/types.ts";
+import type { HubId, Millis } from "../../common/types.ts";
+import type { GroupStatus } from "../../consensus/index.ts";
 import { MEMBER_STATES, type MemberState } from "../../wire/catalog.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
-import { consensusOf } from "./agreement-status.ts";
 import { describeConfig } from "./config-view.ts";
-import { coordinationOf } from "./coordination-status.ts";
 import { type CostEstimate, estimateCost } from "./cost.ts";
 import { healthOf } from "./health.ts";
 import { childrenOf, limitsOf } from "./limits.ts";
+import { type GroupSurvives, survives } from "./survives.ts";
 
 export function statusOf(hub: Hub, now: Millis): Record<string, unknown> {
   const byGroup = <T>(view: (group: Group) => T): Record<string, T> =>
@@ -61,4 +61,62 @@ export function costOf(hub: Hub, now: Millis): CostEstimate {
     // All is in memory: storage is read when a hub starts.
     rowsRead: 0,
   });
+}
+
+// What the hub says of its groups' consensus: in `/api/status`.
+
+export function consensusOf(hub: Hub, now: Millis): Record<string, GroupStatus & { survives: GroupSurvives }> {
+  return Object.fromEntries(
+    hub.agreement.all().map((consensus) => {
+      const group = hub.groups.find(({ id }) => id === consensus.group);
+      const status = consensus.status(now);
+      const { threshold } = consensus.raft.state.configuration;
+      return [
+        consensus.group,
+        { ...status, ...(group ? { survives: survives(group, threshold, status.voters) } : {}) },
+      ];
+    }),
+  ) as Record<string, GroupStatus & { survives: GroupSurvives }>;
+}
+
+// Who coordinates this hub's groups, for `/api/status`.
+
+export interface CoordinationStatus {
+  /** Null while nobody is known to. */
+  readonly coordinator: HubId | null;
+  /** It stands in for the parent that the configuration names. */
+  readonly acting: boolean;
+  /** Of the election; null: by configuration alone. */
+  readonly term: number | null;
+  readonly since_at: string | null;
+  readonly parent: HubId | null;
+}
+
+export function coordinationOf(hub: Hub): Record<string, CoordinationStatus> {
+  const entries = hub.groups.map((group): [string, CoordinationStatus] => [
+    group.id,
+    coordinatorOf(hub, group.parent, group.id),
+  ]);
+  return Object.fromEntries(entries);
+}
+
+/** As the group's own election says, where this hub takes part in it; else as the catalog says. */
+function coordinatorOf({ coordination, registry, self }: Hub, parent: HubId | null, group: string): CoordinationStatus {
+  const elected = coordination.standing(group);
+  if (elected) {
+    const { leader, term, since, leaderlessSince } = elected;
+    const coordinator = leaderlessSince === null ? leader : null;
+    const acting = coordinator !== null && coordinator !== parent;
+    return { coordinator, acting, term, since_at: new Date(since).toISOString(), parent };
+  }
+  const told = parent === null || parent === self.hubId ? null : registry.catalog.coordinatorOf(parent);
+  const coordinator = told?.hubId ?? (parent === self.hubId ? parent : null);
+  const since = told?.since ?? null;
+  return {
+    coordinator,
+    acting: coordinator !== null && coordinator !== parent,
+    term: told?.term || null,
+    since_at: since === null ? null : new Date(since).toISOString(),
+    parent,
+  };
 }

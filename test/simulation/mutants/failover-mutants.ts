@@ -22,7 +22,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "brings nothing of its region up as a stand-in",
-    file: "hub-core/registry/upward-store.ts",
+    file: "hub-core/registry/store-view.ts",
     find: 'return this.#provenance(origin) === "own-region";',
     replace: 'return this.#provenance(origin) === "unknown";',
     scenario: lost(),
