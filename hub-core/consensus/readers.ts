@@ -2,14 +2,14 @@
  * This hub's pending linearizable reads. Each waits for a read index from the leader, and then for that index to be
  * applied locally.
  */
+
 import { type Reply, refused } from "../common/problem.ts";
 import type { GroupId, HubId, Millis } from "../common/types.ts";
+import { type PendingRequest, PendingRequests } from "./pending-requests.ts";
 import type { QuorumView } from "./raft/index.ts";
 
-export interface ReadWanted {
+export interface ReadWanted extends PendingRequest {
   readonly answer: () => Reply;
-  readonly deadline: Millis;
-  readonly finish: (reply: Reply) => void;
 }
 
 interface Waiting extends ReadWanted {
@@ -30,7 +30,7 @@ export const MAX_READS_WAITING = 4_096;
 
 export class Readers {
   readonly #group: GroupId;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new PendingRequests<Waiting>();
   #lastId: number;
 
   /** `firstId` must differ after each restart, so that a late response cannot match a new read. */
@@ -44,9 +44,7 @@ export class Readers {
   }
 
   nextDeadline(): Millis {
-    let next = Number.POSITIVE_INFINITY;
-    for (const { deadline } of this.#waiting.values()) next = Math.min(next, deadline);
-    return next;
+    return this.#waiting.nextDeadline();
   }
 
   submit(wanted: ReadWanted): void {
@@ -85,10 +83,7 @@ export class Readers {
   /** Fails the given reads after the leader has reported that it lacks a quorum. */
   refusedBy(ids: readonly number[], quorum: QuorumView): void {
     for (const id of ids) {
-      const read = this.#waiting.get(id);
-      if (!read || read.index !== null) continue;
-      this.#waiting.delete(id);
-      read.finish(cannotRead(this.#group, quorum));
+      if (this.#waiting.get(id)?.index === null) this.#waiting.settle(id, cannotRead(this.#group, quorum));
     }
   }
 
@@ -100,28 +95,18 @@ export class Readers {
   }
 
   appliedUpTo(applied: number): void {
-    for (const [id, { index, answer, finish }] of this.#waiting) {
-      if (index === null || index > applied) continue;
-      this.#waiting.delete(id);
-      finish(answer());
-    }
+    this.#waiting.settleEach(({ index, answer }) => (index === null || index > applied ? null : answer()));
   }
 
   /** Fails all reads that have no read index yet, because quorum is lost. */
   fail(quorum: QuorumView): void {
-    for (const [id, { index, finish }] of this.#waiting) {
-      if (index !== null) continue;
-      this.#waiting.delete(id);
-      finish(cannotRead(this.#group, quorum));
-    }
+    this.#waiting.settleEach(({ index }) => (index === null ? cannotRead(this.#group, quorum) : null));
   }
 
   expire(now: Millis, delay: ReadDelay): void {
-    for (const [id, { deadline, index, finish }] of this.#waiting) {
-      if (deadline > now) continue;
-      this.#waiting.delete(id);
-      finish(index === null ? notConfirmed(this.#group, delay) : behind(this.#group, delay));
-    }
+    this.#waiting.expire(now, ({ index }) =>
+      index === null ? notConfirmed(this.#group, delay) : behind(this.#group, delay),
+    );
   }
 }
 

@@ -3,20 +3,20 @@
  * removes duplicates. A timeout is reported as "not written" only if no leader can have the command, and as "outcome
  * unknown" otherwise.
  */
+
 import { type Reply, refused } from "../common/problem.ts";
 import { traceOf } from "../common/trace.ts";
 import type { GroupId, HubId, Millis } from "../common/types.ts";
 import { asCarried, type Command, KEY_BYTES, type Operation, type Session, VALUE_BYTES } from "../wire/log.ts";
 import type { Batch } from "./batch.ts";
+import { type PendingRequest, PendingRequests } from "./pending-requests.ts";
 import type { QuorumView } from "./raft/index.ts";
 
-export interface WriteAsked {
+export interface WriteAsked extends PendingRequest {
   readonly operation: Operation;
   readonly idempotency: Command["idempotency"];
-  readonly deadline: Millis;
   /** `traceparent` of the client request. */
   readonly trace?: string | null;
-  readonly finish: (reply: Reply) => void;
 }
 
 interface Waiting extends WriteAsked {
@@ -37,7 +37,7 @@ export const MAX_WRITES = 1_024;
 export class Writers {
   readonly #group: GroupId;
   readonly #hub: Pick<Session, "hubId" | "replica" | "incarnation">;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new PendingRequests<Waiting>();
   #seq = 0;
 
   constructor(group: GroupId, hubId: HubId, replica: number, incarnation: number) {
@@ -50,9 +50,7 @@ export class Writers {
   }
 
   nextDeadline(): Millis {
-    let next = Number.POSITIVE_INFINITY;
-    for (const { deadline } of this.#waiting.values()) next = Math.min(next, deadline);
-    return next;
+    return this.#waiting.nextDeadline();
   }
 
   submit(asked: WriteAsked): void {
@@ -108,42 +106,30 @@ export class Writers {
     waiting.refusedIn = term;
     waiting.leaders -= 1;
     // Fail the write only if no earlier leader can have it in its log.
-    if (waiting.leaders === 0) this.#settle(seq, noQuorum(this.#group, quorum));
+    if (waiting.leaders === 0) this.#waiting.settle(seq, noQuorum(this.#group, quorum));
   }
 
   /** Fails the commands that no leader can have in its log. Called when quorum is lost. */
   failUnhanded(quorum: QuorumView): void {
-    for (const [seq, { leaders }] of this.#waiting) {
-      if (leaders === 0) this.#settle(seq, noQuorum(this.#group, quorum));
-    }
+    this.#waiting.settleEach(({ leaders }) => (leaders === 0 ? noQuorum(this.#group, quorum) : null));
   }
 
   /** Completes the pending write for an applied command, if this hub submitted it. */
   applied(session: Session, reply: Reply): void {
     const { hubId, replica, incarnation } = this.#hub;
     const own = session.hubId === hubId && session.replica === replica && session.incarnation === incarnation;
-    if (own) this.#settle(session.seq, reply);
+    if (own) this.#waiting.settle(session.seq, reply);
   }
 
   /** Completes pending writes from the session table, because an installed snapshot may already contain them. */
   lookUp(outcome: (session: Session) => Reply | undefined): void {
-    for (const [seq, { command }] of this.#waiting) {
-      const reply = outcome(command.session);
-      if (reply) this.#settle(seq, reply);
-    }
+    this.#waiting.settleEach(({ command }) => outcome(command.session));
   }
 
   expire(now: Millis, quorum: QuorumView): void {
-    for (const [seq, { deadline, leaders }] of this.#waiting) {
-      if (deadline > now) continue;
-      this.#settle(seq, leaders > 0 ? outcomeUnknown(this.#group) : noQuorum(this.#group, quorum));
-    }
-  }
-
-  #settle(seq: number, reply: Reply): void {
-    const waiting = this.#waiting.get(seq);
-    this.#waiting.delete(seq);
-    waiting?.finish(reply);
+    this.#waiting.expire(now, ({ leaders }) =>
+      leaders > 0 ? outcomeUnknown(this.#group) : noQuorum(this.#group, quorum),
+    );
   }
 }
 
