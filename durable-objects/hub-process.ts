@@ -81,7 +81,7 @@ export class HubProcess {
     });
     this.#timers = this.#openTimers();
     this.#checks = new CheckQueue(
-      (check) => this.#awake.during(httpCheck(check, connect)),
+      (check, done) => void this.#awake.during(httpCheck(check, connect)).then(done),
       ({ clusterId, token }, outcome) => this.#runner.feed({ kind: "checked", clusterId, token, outcome }),
     );
     log("debug", "hub_loaded", { records: stored.records.size, peers: stored.peers.length });

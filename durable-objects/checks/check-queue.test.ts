@@ -15,7 +15,7 @@ function fixture() {
   const started: { check: Check; finish: () => void }[] = [];
   const reported: string[] = [];
   const queue = new CheckQueue(
-    (each) => new Promise((resolve) => started.push({ check: each, finish: () => resolve(ANSWERED) })),
+    (each, done) => started.push({ check: each, finish: () => done(ANSWERED) }),
     ({ clusterId, token }, { kind }) => reported.push(`${clusterId}#${token} ${kind}`),
   );
   return { queue, started, reported };

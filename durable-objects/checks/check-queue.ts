@@ -11,7 +11,8 @@ import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
  */
 export const MAX_CHECKS_WAITING = 1_024;
 
-export type CheckRunner = (check: Check) => Promise<CheckOutcome>;
+/** Calls `done` exactly once. It takes a callback so that the simulator can run the queue on virtual time. */
+export type CheckRunner = (check: Check, done: (outcome: CheckOutcome) => void) => void;
 
 export class CheckQueue {
   readonly #waiting = new Map<string, Check>();
@@ -19,7 +20,6 @@ export class CheckQueue {
   readonly #report: (check: Check, outcome: CheckOutcome) => void;
   #running = 0;
 
-  /** `run` never rejects. */
   constructor(run: CheckRunner, report: (check: Check, outcome: CheckOutcome) => void) {
     this.#run = run;
     this.#report = report;
@@ -47,7 +47,7 @@ export class CheckQueue {
       if (this.#running >= MAX_CHECKS_AT_ONCE) return;
       this.#waiting.delete(clusterId);
       this.#running += 1;
-      void this.#run(check).then((outcome) => {
+      this.#run(check, (outcome) => {
         this.#running -= 1;
         this.#report(check, outcome);
         this.#pump();

@@ -1,8 +1,9 @@
 /** One hub of the simulated world: its process (or the lack of one), its storage, its clock and its troubles. */
+
+import type { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
 import type { HubIdentity, Millis } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
 import type { HubEvent, LinkId, TimerName } from "../../hub-core/hub/contract.ts";
-import type { CheckSlots } from "./check-slots.ts";
 import { Disk } from "./disk.ts";
 import type { Machine } from "./machine.ts";
 import type { End } from "./network/connection.ts";
@@ -36,7 +37,7 @@ export class SimHub {
   readonly inbox: HubEvent[] = [];
   readonly timers = new Map<TimerName, { readonly token: number; readonly at: Millis; readonly order: number }>();
   /** Of this run. */
-  checks: CheckSlots | null = null;
+  checks: CheckQueue | null = null;
   readonly ends = new Map<LinkId, End>();
   /** Extra time before each event is handled. */
   slowMs = 0;

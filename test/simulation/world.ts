@@ -1,5 +1,6 @@
 /** A whole federation in one process on virtual time: hubs, their network, their databases, and what befalls them. */
 
+import { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
 import type { Check, StoredWrite } from "../../hub-core/common/outbox.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import { hash32, Random } from "../../hub-core/common/random.ts";
@@ -7,7 +8,6 @@ import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } f
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import type { Request } from "../../hub-core/hub/requests/requests.ts";
 import type { MemberState } from "../../hub-core/wire/catalog.ts";
-import { CheckSlots } from "./check-slots.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
 import { Marks } from "./marks.ts";
@@ -146,7 +146,10 @@ export class World<M extends Machine = Machine> implements Surroundings {
     hub.crashPoint = null;
     hub.lastStepAt = this.hubNow(hub);
     const { run } = hub;
-    hub.checks = new CheckSlots((check, ended) => this.#check(hub, run, check, ended));
+    hub.checks = new CheckQueue(
+      (check, done) => this.#check(hub, run, check, done),
+      ({ clusterId, token }, outcome) => this.deliver(hub, run, { kind: "checked", clusterId, token, outcome }),
+    );
     hub.machine = this.#kind.create(
       {
         config: hub.config,
@@ -327,11 +330,10 @@ export class World<M extends Machine = Machine> implements Surroundings {
     });
   }
 
-  #check(hub: SimHub, run: number, check: Check, ended: (report: () => void) => void): void {
+  #check(hub: SimHub, run: number, check: Check, done: (outcome: CheckOutcome) => void): void {
     const { after, outcome } = this.answerCheck(hub, check);
-    const { clusterId, token } = check;
     this.clock.after(after, () => {
-      if (hub.run === run) ended(() => this.deliver(hub, run, { kind: "checked", clusterId, token, outcome }));
+      if (hub.run === run) done(outcome);
     });
   }
 
