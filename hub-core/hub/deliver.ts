@@ -19,35 +19,35 @@ interface Delivery {
   readonly hub: Pick<Hub, "agreement" | "registry" | "tests">;
 }
 
-type Receiver<Kind extends Message["kind"]> = (message: MessageOf<Kind>, delivery: Delivery, ctx: StepContext) => void;
+type Receiver<M extends Message> = (message: M, delivery: Delivery, ctx: StepContext) => void;
 
-const toMembership: Receiver<keyof typeof membershipMessages> = (message, { from, group }, ctx) =>
+const toMembership: Receiver<MessageOf<keyof typeof membershipMessages>> = (message, { from, group }, ctx) =>
   group.membership.receive(from, message, ctx);
 
-const toGossip: Receiver<keyof typeof gossipMessages> = (message, { from, group }, ctx) =>
+const toGossip: Receiver<MessageOf<keyof typeof gossipMessages>> = (message, { from, group }, ctx) =>
   group.gossip.receive(from, message, ctx);
 
-const toTestMessages: Receiver<keyof typeof receiptMessages> = (message, { from, hub }, ctx) =>
+const toTestMessages: Receiver<MessageOf<keyof typeof receiptMessages>> = (message, { from, hub }, ctx) =>
   hub.tests.receive(from, message, ctx);
 
-const toRegistry: Receiver<keyof typeof registryMessages> = (message, { from, hub }, ctx) =>
+const toRegistry: Receiver<MessageOf<keyof typeof registryMessages>> = (message, { from, hub }, ctx) =>
   hub.registry.receive(from, message, ctx);
 
-const toConsensus: Receiver<ConsensusMessage["kind"]> = (message, { from, hub }, ctx) => {
+const toConsensus: Receiver<ConsensusMessage> = (message, { from, hub }, ctx) => {
   hub.agreement.relay.heard(from, ctx.now);
   hub.agreement.receive(from, message, ctx);
 };
 
-const toRelay: Receiver<"group-relay"> = (message, { from, hub }, ctx) => {
+const toRelay: Receiver<MessageOf<"group-relay">> = (message, { from, hub }, ctx) => {
   const inner = hub.agreement.relay.receive(from, message, ctx);
   if (inner) hub.agreement.receive(inner.from, inner.message, ctx);
 };
 
 /** `Links` consumes these messages before they get here. */
-const handledByLinks: Receiver<"hello" | "goodbye" | "stand-in" | "message-part"> = () => {};
+const handledByLinks: Receiver<MessageOf<"hello" | "goodbye" | "stand-in" | "message-part">> = () => {};
 
 /** A message kind that is missing from this table, or that its receiver does not accept, is a compile error. */
-const RECEIVERS: { readonly [Kind in Message["kind"]]: Receiver<Kind> } = {
+const RECEIVERS: { readonly [Kind in Message["kind"]]: Receiver<MessageOf<Kind>> } = {
   ping: toMembership,
   ack: toMembership,
   "ping-request": toMembership,
@@ -100,7 +100,7 @@ function deliver(
 ): void {
   const group = hub.groupLookup.groupOfPeer(from);
   if (!group) return;
-  const receiver = RECEIVERS[message.kind] as Receiver<Message["kind"]>;
+  const receiver = RECEIVERS[message.kind] as Receiver<Message>;
   // Every message proves that its sender is alive. Membership notes that itself for its own messages.
   if (receiver !== toMembership) group.membership.heard(from, ctx);
   receiver(message, { from, group, hub }, ctx);

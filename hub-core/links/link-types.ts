@@ -6,8 +6,8 @@ import type { DialFailure } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
 import type { DurationMs, HubId, HubIdentity, Millis, RegionId, Tier } from "../common/types.ts";
 import type { NetworkConfig } from "../config/hub-config.ts";
-import type { Greeted } from "../membership/index.ts";
 import type { Leadership } from "../wire/catalog.ts";
+import type { Greeted } from "../wire/link-messages.ts";
 import type { Message } from "../wire/messages.ts";
 import type { VersionRange } from "../wire/versions.ts";
 

@@ -1,6 +1,7 @@
 /** One link as the hub sees it, and which of two to the same peer survives. */
+
 import type { HubId, Millis } from "../common/types.ts";
-import type { Greeted } from "../membership/index.ts";
+import type { Greeted } from "../wire/link-messages.ts";
 import { type Message, type MessageOf, messageSince } from "../wire/messages.ts";
 import { PartAssembly } from "../wire/parts.ts";
 import type { LinkId, PeerProof } from "./link-types.ts";

@@ -2,9 +2,11 @@
  * Group membership and failure detection: SWIM with Lifeguard, over an overlay of bounded degree. README.md lists the
  * parts.
  */
+
 import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
+import type { Greeted } from "../wire/link-messages.ts";
 import type { Coordinate, MemberUpdate, membershipMessages } from "../wire/membership-messages.ts";
 import type { Message } from "../wire/messages.ts";
 import { Awareness } from "./awareness.ts";
@@ -25,7 +27,7 @@ import { MAX_MEMBERS, Roster } from "./roster.ts";
 import { type DialFailure, type MembershipOptions, piggyback, type Shared, tellDoubt } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
 import { SuspicionTracker } from "./suspicion-tracker.ts";
-import { type Greeted, noticeTwin } from "./twins.ts";
+import { noticeTwin } from "./twins.ts";
 import { isPlausible, Vivaldi } from "./vivaldi.ts";
 
 export type MembershipMessage = Extract<Message, { kind: keyof typeof membershipMessages }>;

@@ -3,18 +3,8 @@
  * restarted.
  */
 import type { Context } from "../common/outbox.ts";
-import type { HubIdentity } from "../common/types.ts";
-import type { Leadership } from "../wire/catalog.ts";
+import type { Greeted } from "../wire/link-messages.ts";
 import type { Shared } from "./shared.ts";
-
-export interface Greeted {
-  readonly hub: HubIdentity;
-  readonly incarnation: number;
-  /** Random id that the hub generates each time it starts. */
-  readonly instance: number;
-  /** Set if the peer is an acting coordinator that replaces its parent in this group. */
-  readonly standsIn: Leadership | null;
-}
 
 export function noticeTwin(
   { links, roster, options }: Shared,

@@ -127,7 +127,7 @@ class FullStop {
 // leave a busy cluster at once, and all return when it is idle.
 
 /** Of one's own clients: what comes and goes within seconds is chance. */
-const CALM_MS: DurationMs = 30_000;
+const DEMAND_CALM_MS: DurationMs = 30_000;
 /** Too much is passed on within seconds. */
 const PRESSED_MS: DurationMs = 7_000;
 /** A load says no more than that all is taken; what is asked beyond that is found by steps. */
@@ -157,7 +157,7 @@ export class Demand {
     if (this.#value === 0) this.#value = withOverflow ? Math.min(asked, LEAST_DEMAND) : asked;
     const isPressed = asked > this.#value && asked > OVERFLOW_UP_TO;
     if (withOverflow && asked > this.#value && !isPressed) return;
-    this.#value += (asked - this.#value) * (1 - Math.exp(-span / (isPressed ? PRESSED_MS : CALM_MS)));
+    this.#value += (asked - this.#value) * (1 - Math.exp(-span / (isPressed ? PRESSED_MS : DEMAND_CALM_MS)));
   }
 
   /** Nobody can ask for anything now: what was asked before is what others must carry. */

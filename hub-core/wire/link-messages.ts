@@ -1,4 +1,6 @@
+import type { HubIdentity } from "../common/types.ts";
 import { TIERS } from "../common/types.ts";
+import type { Leadership } from "./catalog.ts";
 import { coordinates, id, leadership } from "./catalog.ts";
 import { bytes, nullable, oneOf, struct, text, uint, variant } from "./codec.ts";
 
@@ -41,3 +43,12 @@ export const standInMessages = {
   /** Behind the hello of a hub that stands in for its parent: why it belongs to the other end's group. */
   "stand-in": variant(3, { leadership }),
 } as const;
+
+export interface Greeted {
+  readonly hub: HubIdentity;
+  readonly incarnation: number;
+  /** Random id that the hub generates each time it starts. */
+  readonly instance: number;
+  /** Set if the peer is an acting coordinator that replaces its parent in this group. */
+  readonly standsIn: Leadership | null;
+}

@@ -32,8 +32,8 @@ const CLIENTS: readonly Mutant[] = [
   {
     name: "reads what it has when the leader has said up to where",
     file: "hub-core/consensus/readers.ts",
-    find: "if (index === null || index > applied) continue;",
-    replace: "if (index === null || applied < 0) continue;",
+    find: "index === null || index > applied ?",
+    replace: "index === null || applied < 0 ?",
     scenario: group(5, `slow-links,${FRAMES}`, 2),
     withinSeeds: 30,
   },
@@ -57,8 +57,8 @@ const CLIENTS: readonly Mutant[] = [
   {
     name: "fails what an earlier leader may have in its log",
     file: "hub-core/consensus/writers.ts",
-    find: "      if (leaders === 0) this.#settle(seq, noQuorum(this.#group, quorum));\n    }",
-    replace: "      if (leaders >= 0) this.#settle(seq, noQuorum(this.#group, quorum));\n    }",
+    find: "(leaders === 0 ? noQuorum",
+    replace: "(leaders >= 0 ? noQuorum",
     scenario: group(5, LEADERS, 3),
     withinSeeds: 12,
   },
@@ -73,8 +73,8 @@ const CLIENTS: readonly Mutant[] = [
   {
     name: "lets a request whose time is up wait for ever",
     file: "hub-core/consensus/writers.ts",
-    find: "      if (deadline > now) continue;",
-    replace: "      if (deadline > 0) continue;",
+    find: "this.#waiting.expire(now,",
+    replace: "this.#waiting.expire(0,",
     scenario: group(5, `${LEADERS},loss`, 3),
     withinSeeds: 12,
   },
