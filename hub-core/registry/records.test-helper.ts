@@ -1,6 +1,7 @@
 /** Records with every field present, for tests that care about some. */
 
 import type { ClusterRecord, HubRecord } from "../wire/catalog.ts";
+import { CLUSTER_DEFAULTS } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import type { StateReader } from "./state-reader.ts";
 
@@ -9,31 +10,13 @@ export const NO_STATES: StateReader = { admits: () => true, changed: () => {}, a
 
 export function clusterRecord(more: Partial<ClusterRecord> = {}): ClusterRecord {
   return {
-    kind: "cluster",
+    ...CLUSTER_DEFAULTS,
     clusterId: "c",
-    incarnation: 1,
     homeHub: "h",
     region: "r",
     coordinates: { latitude: 0, longitude: 0 },
     endpoints: [{ url: "http://c", weight: 1 }],
     services: [{ name: "web", version: null, tags: [], weight: 1, capacity: 100, load: 0, healthy: true, demand: 0 }],
-    healthCheck: null,
-    ttlMs: null,
-    namespace: "default",
-    jurisdiction: null,
-    metadata: null,
-    state: "passing",
-    reason: "registered",
-    stateSince: 0,
-    rampUntil: null,
-    load: 0,
-    inFlight: 0,
-    checkRttMs: null,
-    maintenance: null,
-    draining: false,
-    directedAt: 0,
-    updatedAt: 0,
-    verified: true,
     ...more,
   };
 }

@@ -1,9 +1,11 @@
 /** Applies hypothetical failures, drains and additions to a copy of the catalog. */
+
 import type { ClusterView } from "../common/catalog-view.ts";
 import type { Coordinates, Json } from "../common/types.ts";
 import { DEFAULT_NAMESPACE } from "../common/types.ts";
 import type { Mirror } from "../mirror/index.ts";
 import type { ClusterState } from "../wire/catalog.ts";
+import { CLUSTER_DEFAULTS } from "../wire/catalog.ts";
 
 export interface AddedCluster {
   readonly clusterId: string;
@@ -61,31 +63,15 @@ function viewOf(view: Mirror, added: AddedCluster): ClusterView {
     owner: home,
     vouched: true,
     record: {
-      kind: "cluster",
+      ...CLUSTER_DEFAULTS,
       clusterId,
-      incarnation: 1,
       homeHub: home,
       region,
       coordinates,
-      endpoints: [],
       services: services.map((service) => ({ ...service, weight: 1, load: 0, healthy: true, demand: 0 })),
-      healthCheck: null,
-      ttlMs: null,
       namespace: namespace ?? DEFAULT_NAMESPACE,
-      jurisdiction: null,
       metadata,
-      state: "passing",
       reason: "supposed",
-      stateSince: 0,
-      rampUntil: null,
-      load: 0,
-      inFlight: 0,
-      checkRttMs: null,
-      maintenance: null,
-      draining: false,
-      directedAt: 0,
-      updatedAt: 0,
-      verified: true,
     },
   };
 }

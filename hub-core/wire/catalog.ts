@@ -1,6 +1,14 @@
 /** The records of the catalog, as they travel and as every machine sees them. Each has one writer: its `origin` hub. */
 import { parseExactly } from "../common/exact-json.ts";
-import { type ClusterId, type Coordinates, type HubId, type Json, type Millis, TIERS } from "../common/types.ts";
+import {
+  type ClusterId,
+  type Coordinates,
+  DEFAULT_NAMESPACE,
+  type HubId,
+  type Json,
+  type Millis,
+  TIERS,
+} from "../common/types.ts";
 import { AUDIT_SINCE, auditRecord, MAX_AUDITED } from "./audit-records.ts";
 import {
   bool,
@@ -373,3 +381,27 @@ export interface RumorStore {
   /** A peer sent every change of `origin` up to `upTo`. */
   completeUpTo(origin: HubId, upTo: number): void;
 }
+
+/** The fields of a healthy, idle cluster that uses no optional feature. */
+export const CLUSTER_DEFAULTS = {
+  kind: "cluster",
+  incarnation: 1,
+  endpoints: [],
+  healthCheck: null,
+  ttlMs: null,
+  namespace: DEFAULT_NAMESPACE,
+  jurisdiction: null,
+  metadata: null,
+  state: "passing",
+  reason: "registered",
+  stateSince: 0,
+  rampUntil: null,
+  load: 0,
+  inFlight: 0,
+  checkRttMs: null,
+  maintenance: null,
+  draining: false,
+  directedAt: 0,
+  updatedAt: 0,
+  verified: true,
+} as const satisfies Partial<ClusterRecord>;
