@@ -1,6 +1,6 @@
 /**
- * The clusters of a hub that is gone find a new owner: the nearest living hub with room that the decider can reach. A few at
- * a time, so that a hundred clusters are no storm; those without room anywhere wait, unvouched for, and are tried again.
+ * Reassigns the clusters of a failed or departed hub to the nearest reachable hub with free capacity. Clusters move in
+ * small batches to avoid a burst. A cluster that fits nowhere stays unchecked and is retried.
  */
 import type { HubView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
@@ -28,7 +28,7 @@ export interface AdoptionOptions {
 }
 
 const BATCH_INTERVAL_MS = 100;
-/** Between tries when nobody has room or everybody's answer is awaited. */
+/** Retry interval while all hubs are full or offers are still unanswered. */
 const RETRY_MS = 1_000;
 
 export class Adoption {
@@ -43,7 +43,7 @@ export class Adoption {
     this.#o = options;
   }
 
-  /** Clusters that found no room at the last try. */
+  /** Number of clusters for which no hub had capacity in the last attempt. */
   get waiting(): number {
     return this.#waiting;
   }
@@ -52,7 +52,7 @@ export class Adoption {
     return this.#wakeAt;
   }
 
-  /** After any change of the catalog: cheap when nothing concerns this machine. */
+  /** Call after every catalog change. Returns quickly if no hub or orphaned cluster has changed. */
   review(now: Millis): void {
     const { orphanNews, hubsVersion } = this.#o.catalog;
     if (orphanNews === this.#seenNews && hubsVersion === this.#seenHubs) return;
@@ -76,7 +76,7 @@ export class Adoption {
     else this.#plan(now);
   }
 
-  /** The next moment at which a hub has been gone for long enough; soon, while clusters of such a hub are left. */
+  /** Schedules the next tick for the time at which a dead hub's clusters become due for adoption. */
   #plan(now: Millis): void {
     let next = Number.POSITIVE_INFINITY;
     for (const { hub, dueAt } of this.#dead()) {
@@ -86,7 +86,7 @@ export class Adoption {
     this.#wakeAt = next;
   }
 
-  /** Hubs with clusters that are gone and this hub's to provide for. A leave is meant, so nobody waits for a return. */
+  /** Yields the dead hubs whose clusters this hub must reassign. A hub that left on purpose gets no grace period. */
   *#dead(): IterableIterator<{ hub: HubView; dueAt: Millis }> {
     const { catalog, succession, config } = this.#o;
     const gone = [...catalog.claims.owners()].filter((owner) => catalog.directory.isGone(owner));

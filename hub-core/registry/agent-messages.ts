@@ -1,6 +1,6 @@
 /**
- * What is said over the socket of a cluster's agent, as JSON. Each message asks for what a call of the HTTP API does, and is
- * answered with that call's status and body; `seq` says to which message an answer belongs.
+ * JSON messages on an agent's WebSocket. Each corresponds to an HTTP API call and is answered with that call's status
+ * and body. `seq` matches answers to messages.
  */
 import { z } from "zod";
 import { parseExactly } from "../common/exact-json.ts";
@@ -11,7 +11,7 @@ import { METADATA_BYTES } from "../wire/catalog.ts";
 import { heartbeatSchema, registrationOf, registrationSchema, reportOf } from "./registration-schemas.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
-/** As a record may be: longer ones are not kept anyway. */
+/** Large enough for any registration that fits into a record. */
 export const MAX_AGENT_MESSAGE_CHARS = 65_536;
 const MAX_ERRORS = 20;
 
@@ -23,7 +23,7 @@ export const agentMessageSchema = z.discriminatedUnion("type", [
     type: z.literal("register"),
     seq,
     cluster: registrationSchema,
-    /** How many hubs have sent the agent on before it came here. */
+    /** Number of redirects that the agent followed to reach this hub. */
     redirects: z.int().min(0).max(16).optional(),
   }),
   z.strictObject({ type: z.literal("heartbeat"), seq, ...heartbeatSchema.shape }),
@@ -48,7 +48,7 @@ export function readAgentMessage(text: string): Heard {
   return { ok: false, seq: Number.isInteger(said) ? (said as number) : null, errors };
 }
 
-/** The schemas need usual numbers; metadata keeps the digits that the agent sent. */
+/** Parses the metadata again without rounding its numbers. Schema validation needed ordinary JavaScript numbers. */
 function withExactMetadata(message: AgentMessage, text: string): Heard {
   if (message.type !== "register" || message.cluster.metadata === undefined) return { ok: true, message };
   const { metadata } = (parseExactly(text) as unknown as { readonly cluster: typeof message.cluster }).cluster;
@@ -57,7 +57,7 @@ function withExactMetadata(message: AgentMessage, text: string): Heard {
   return { ok: false, seq: message.seq ?? null, errors: [{ path: "cluster.metadata", message: fault }] };
 }
 
-/** What the registry is asked; `of` is the cluster that the socket has registered. */
+/** Converts a message to a registry request. `of` is the cluster registered on this socket. */
 export function requestIn(message: AgentMessage, of: ClusterId): ClusterWrite {
   switch (message.type) {
     case "register": {

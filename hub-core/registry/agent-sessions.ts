@@ -1,6 +1,6 @@
 /**
- * The agents of clusters at one hub, each on a socket of its own. What they say becomes requests like those of the HTTP API, so that
- * the same rules hold; what is decided here is who speaks for which cluster, and what follows when a socket ends.
+ * Tracks the agents connected to a hub. Their messages become the same requests as HTTP API calls. This class decides
+ * which agent represents which cluster and what happens when a socket closes.
  */
 import { type Reply, refused } from "../common/problem.ts";
 import { RateLimit } from "../common/rate-limit.ts";
@@ -9,14 +9,14 @@ import { answerText, MAX_AGENT_MESSAGE_CHARS, readAgentMessage, requestIn } from
 import { redirectedTo } from "./redirect.ts";
 import type { ClusterWrite } from "./registry-requests.ts";
 
-/** The runner numbers sockets; a number is never used twice in one run. */
+/** Socket number assigned by the runner, unique until the hub restarts. */
 export type AgentId = number;
 
-/** What the runner keeps with the socket, and gives back when it has lost its memory. */
+/** State that the runner stores with the socket and restores after hibernation. */
 export interface AgentSession {
-  /** Null until it has registered one, and when it speaks for it no more. */
+  /** The cluster that this agent represents. Null before registration and after the agent is replaced or dismissed. */
   readonly clusterId: ClusterId | null;
-  /** Of its token. */
+  /** Expiry time of the agent's token. */
   readonly expiresAt: Millis | null;
 }
 
@@ -27,14 +27,14 @@ export interface Asking {
 }
 
 export type AgentAct =
-  /** In the name of the agent's caller; the reply goes to `answered`. */
+  /** Submit the request with the agent's credentials and pass the reply to `answered`. */
   | ({ readonly kind: "ask" } & Asking)
   | { readonly kind: "say"; readonly agent: AgentId; readonly text: string }
   | { readonly kind: "keep"; readonly agent: AgentId; readonly session: AgentSession }
-  /** Ends in `closed`, as when the agent closes it. */
+  /** Close the socket and then call `closed`. */
   | { readonly kind: "close"; readonly agent: AgentId; readonly code: number; readonly reason: string };
 
-/** Of the range that RFC 6455 §7.4.2 leaves to applications, after the HTTP status that says the same. */
+/** WebSocket close codes. The application codes (RFC 6455 §7.4.2) are 4000 plus the matching HTTP status. */
 const CLOSE = {
   left: 1000,
   tooFast: 1008,
@@ -50,7 +50,7 @@ const MESSAGES_PER_SECOND = 10;
 const BURST_MS: DurationMs = 10_000;
 
 export class AgentSessions {
-  /** Oldest first. */
+  /** Sessions in connection order, oldest first. */
   readonly #sessions = new Map<AgentId, AgentSession>();
   readonly #maxAgents: number;
   readonly #rate = new RateLimit({ perSecond: () => MESSAGES_PER_SECOND, burstMs: BURST_MS });
@@ -59,7 +59,7 @@ export class AgentSessions {
     this.#maxAgents = maxAgents;
   }
 
-  /** Also for a socket that outlived the memory of the run before. Of too many the oldest gives way that speaks for no cluster. */
+  /** Adds a new or restored socket. At the limit, closes the oldest socket that has not registered a cluster. */
   opened(agent: AgentId, session: AgentSession): AgentAct[] {
     this.#sessions.set(agent, session);
     if (this.#sessions.size <= this.#maxAgents) return [];
@@ -117,14 +117,17 @@ export class AgentSessions {
     return [...this.#replaced(agent, request.cluster.clusterId), this.#keep(agent, request.cluster.clusterId), told];
   }
 
-  /** Its end is a hint, and the cluster's own answer the verdict. @returns what to ask the registry; null: nothing follows. */
+  /**
+   * A closed socket does not prove that the cluster is down. Returns a request to check the cluster, or null if there
+   * is none.
+   */
   closed(agent: AgentId): ClusterWrite | null {
     const clusterId = this.#sessions.get(agent)?.clusterId ?? null;
     this.#sessions.delete(agent);
     return clusterId === null ? null : { kind: "cluster-check", clusterId };
   }
 
-  /** The hub has left: they find another one at once, and not at their next word. */
+  /** Disconnects all agents when the hub leaves, so that they reconnect elsewhere before their next heartbeat. */
   dismissed(): AgentAct[] {
     const left = refused(503, "hub_left", "this hub has left: connect again");
     return [...this.#sessions.keys()].flatMap((agent) => [say(agent, null, left), ...this.#dismiss(agent)]);
@@ -134,7 +137,7 @@ export class AgentSessions {
     return [...this.#silence(agent), close(agent, CLOSE.restart, "this hub has left")];
   }
 
-  /** One socket speaks for a cluster: the latest. An older one is left over from a connection that broke, or is another agent's. */
+  /** Closes older sockets for the same cluster. They belong to a broken connection or to a replaced agent. */
   #replaced(by: AgentId, clusterId: ClusterId): AgentAct[] {
     const others = [...this.#sessions].filter(([agent, session]) => agent !== by && session.clusterId === clusterId);
     return others.flatMap(([agent]) => [

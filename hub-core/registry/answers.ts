@@ -1,4 +1,4 @@
-/** Answers as they go out over HTTP: snake_case, times as ISO 8601. */
+/** The registry's HTTP response bodies, with snake_case fields and ISO 8601 times. */
 import type { CatalogView, ClusterView, HubView } from "../common/catalog-view.ts";
 import { isoTime } from "../common/iso-time.ts";
 import { downGroupOf, type GroupId, type HubId, type Json, type Millis, type RegionId } from "../common/types.ts";
@@ -21,7 +21,7 @@ export interface HubAnswer {
   readonly incarnation: number;
   readonly parent: HubId | null;
   readonly children: readonly HubId[];
-  /** Null until the hub's own record has arrived, like the three that follow. */
+  /** This field and the following ones are null until the hub's own record has arrived. */
   readonly clusters: number | null;
   readonly capacity: number | null;
   readonly load: number | null;
@@ -50,7 +50,7 @@ export interface ClusterAnswer {
   readonly ttl_ms: number | null;
   readonly namespace: string;
   readonly jurisdiction: string | null;
-  /** Absent where only the routing form is held, which has no more of it than what ranks. */
+  /** Absent on local hubs for clusters of other regions, whose records arrive without full metadata. */
   readonly metadata?: Json;
   readonly state: ClusterState;
   readonly reason: string;
@@ -60,7 +60,7 @@ export interface ClusterAnswer {
   readonly in_flight: number;
   readonly check_rtt_ms: number | null;
   readonly maintenance: { readonly starts_at: string; readonly ends_at: string } | null;
-  /** False while its hub is gone and no other has taken it over: the state is the last one known. */
+  /** False while no live hub checks the cluster. `state` is then the last known state. */
   readonly vouched: boolean;
   readonly updated_at: string;
   readonly age_ms: number;
@@ -71,31 +71,31 @@ export interface ServiceAnswer {
   readonly clusters: number;
   readonly healthy: number;
   readonly regions: readonly string[];
-  /** Of the healthy clusters, in requests in flight; null when one of them states no limit. */
+  /** Total capacity of the healthy clusters in concurrent requests; null if one of them is unlimited. */
   readonly capacity: number | null;
   readonly load: number;
 }
 
-/** Who acts for a group, as the catalog says. */
+/** A group and its coordinator, according to the catalog. */
 export interface GroupAnswer {
   readonly group: GroupId;
   readonly parent: HubId;
-  /** Null while nobody does. */
+  /** Null while the group has no coordinator. */
   readonly coordinator: HubId | null;
-  /** It stands in for the parent. */
+  /** True if the coordinator is a child that replaces the parent. */
   readonly acting: boolean;
-  /** Of its election, as is `since_at`; null: by configuration alone. */
+  /** Term in which the coordinator was elected; null if it coordinates by configuration alone. */
   readonly term: number | null;
   readonly since_at: string | null;
 }
 
-/** What a region's regional hub last told of it. */
+/** The latest summary published by a region's coordinator. */
 export interface RegionAnswer {
   readonly region: RegionId;
   readonly hubs: number;
   readonly clusters: number;
   readonly healthy: number;
-  /** Those with the most clusters, when there are more than a summary holds. */
+  /** If a summary cannot hold all services, it lists those with the most clusters. */
   readonly services: readonly Omit<ServiceAnswer, "regions">[];
   readonly updated_at: string;
 }
@@ -119,7 +119,7 @@ function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
   };
 }
 
-/** `form`: what this hub holds of the record. */
+/** `form` says whether this hub has the full record or only the fields for routing. */
 export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Millis, form: RecordForm): ClusterAnswer {
   const { healthCheck, maintenance, coordinates } = record;
   return {
@@ -163,7 +163,7 @@ export function serviceAnswer(catalog: CatalogView, name: string): ServiceAnswer
   return { name, clusters, healthy, regions, capacity, load };
 }
 
-/** The service, region by region and cluster by cluster. */
+/** Returns a service's totals, broken down by region and by cluster. */
 export function serviceDetail(catalog: CatalogView, name: string) {
   const offers = offersOf(catalog, name);
   const summary = serviceAnswer(catalog, name);
@@ -213,7 +213,7 @@ export function registryStatus(
   };
 }
 
-/** Undefined for a hub that has no children. */
+/** Returns the group that `hub` is the parent of, or undefined for a local hub. */
 function groupAnswer(hub: HubView, catalog: CatalogView): GroupAnswer | undefined {
   const group = downGroupOf(hub);
   if (group === null) return undefined;
@@ -228,7 +228,7 @@ function groupAnswer(hub: HubView, catalog: CatalogView): GroupAnswer | undefine
   };
 }
 
-/** A region's former regional hub may have left one as well: the newest counts. */
+/** Uses the newest summary per region, because a former coordinator may have published one too. */
 function regionAnswers(summaries: Iterable<SummaryRecord>): RegionAnswer[] {
   const newest = new Map<RegionId, SummaryRecord>();
   for (const summary of summaries) {
@@ -242,7 +242,7 @@ function regionAnswers(summaries: Iterable<SummaryRecord>): RegionAnswer[] {
     clusters,
     healthy,
     services: services.map(({ name, clusters, healthy, capacity, load }) => {
-      // A summary has no other word for "no limit": healthy clusters that state one can carry something.
+      // A summary encodes unlimited capacity as 0, which healthy clusters cannot otherwise have.
       return { name, clusters, healthy, capacity: healthy > 0 && capacity === 0 ? null : capacity, load };
     }),
     updated_at: isoTime(updatedAt),

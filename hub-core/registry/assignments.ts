@@ -1,6 +1,6 @@
 /**
- * Handing clusters to another hub: offered until answered, over as many hubs as lie between. Repeating is harmless, because
- * a hub that owns the cluster already says that it took it.
+ * Offers clusters to another hub, through intermediate hubs if necessary, and retries until it answers. Offers are
+ * idempotent, because a hub that already owns a cluster reports it as taken.
  */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context, Outbox } from "../common/outbox.ts";
@@ -24,13 +24,13 @@ interface Offer {
 
 const RETRY_MS = 1_000;
 const MAX_TRIES = 4;
-/** A hub that refused or did not answer is left out for this long. */
+/** A hub that refused or ignored an offer gets no new offers for this long. */
 const AVOID_MS = 10_000;
-/** What was taken is not offered again while the taker's record is on its way. */
+/** An accepted cluster is not offered again for this long, while the new owner's record propagates. */
 const SETTLE_MS = 10_000;
-/** There and back between the local hubs of two regions takes three; more is a circle. */
+/** Local hubs of different regions are three hops apart. Twice as many indicate a forwarding loop. */
 const MAX_HOPS = 6;
-/** Clusters on offer at once; more wait for answers. */
+/** Maximum clusters in outstanding offers. */
 const MAX_PENDING = 200;
 
 export class Assignments {
@@ -67,7 +67,7 @@ export class Assignments {
     return this.#avoided.get(hub) ?? 0;
   }
 
-  /** Clusters promised to the hub that its own record may not count yet. */
+  /** Number of clusters offered to `hub` that its published count may not include yet. */
   promisedTo(hub: HubId): number {
     let promised = 0;
     for (const to of this.#pending.values()) if (to === hub) promised += 1;
@@ -94,7 +94,7 @@ export class Assignments {
     }
   }
 
-  /** @returns the clusters that were taken. */
+  /** Handles the answer to an offer and returns the accepted clusters. */
   answered(message: Assigned, now: Millis): readonly ClusterId[] {
     const offer = this.#offers.get(message.assignment);
     if (offer?.message.to !== message.from) return [];
@@ -106,7 +106,7 @@ export class Assignments {
     return taken;
   }
 
-  /** One hop nearer to `to`; without a link one is asked for, and the sender's retry uses it. */
+  /** Sends the message to the next hop. If there is no link, dials one for the sender's retry. */
   forward(message: Assign | Assigned, out: Outbox): void {
     const hop = this.nextHop(message.to);
     if (hop === null || message.hops >= MAX_HOPS) {
@@ -116,7 +116,7 @@ export class Assignments {
     if (!out.send(hop, message)) out.dial(hop);
   }
 
-  /** Straight to a hub of an own group, else through whoever coordinates its siblings, else through who coordinates ours. */
+  /** The next hop is the target if it shares a group with us, otherwise its coordinator, otherwise our coordinator. */
   nextHop(to: HubId): HubId | null {
     const directory = this.#directory;
     if (directory.isMember(to)) return to;

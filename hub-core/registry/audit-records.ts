@@ -1,4 +1,4 @@
-/** The audit records of all hubs in the store, and this hub's own as they are written. What they mean is `hub/audit`. */
+/** Reads all hubs' audit records from the store and writes this hub's. `hub/audit` interprets them. */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { HubId } from "../common/types.ts";
 import { type AuditRecord, MAX_AUDITED } from "../wire/audit-records.ts";
@@ -19,7 +19,7 @@ export class AuditRecords {
     for (const hubId of this.#store.hubs()) for (const record of this.of(hubId)) yield { hubId, record };
   }
 
-  /** In the order of their places. */
+  /** Yields a hub's audit records in ring buffer order. */
   *of(hubId: HubId): Iterable<AuditRecord> {
     for (let place = 0; place < MAX_AUDITED; place++) {
       const body = this.#store.newest(hubId, recordKeys.audit(place))?.body;
@@ -27,12 +27,12 @@ export class AuditRecords {
     }
   }
 
-  /** Stores it, and tells nobody yet. */
+  /** Stores the record without publishing it. */
   keep(record: AuditRecord, out: Outbox): void {
     this.#log.keep(recordKeys.audit(record.number), { kind: "audit", ...record }, out);
   }
 
-  /** What was only kept under this number has not happened. */
+  /** Discards a stored but unpublished record, because its action did not take place. */
   discard(number: number, out: Outbox): void {
     this.#log.keep(recordKeys.audit(number), null, out);
   }

@@ -1,4 +1,4 @@
-/** The merged view: what the records of all hubs say when read together. */
+/** The catalog, merged from the records of all hubs. */
 import {
   type CatalogView,
   type Check,
@@ -30,9 +30,12 @@ import {
 import { type Claim, ClusterIndex } from "./cluster-index.ts";
 import { HubDirectory } from "./hub-directory.ts";
 
-/** Versions of one run: far more than a run can use, and few enough for 2²¹ runs. */
+/** Catalog versions reserved per incarnation. This leaves room for 2²¹ incarnations in a safe integer. */
 const VERSIONS_PER_RUN = 2 ** 32;
-/** Changes of clusters that can be told one by one: those of some seconds at the busiest. Whoever asks later reads everything anew. */
+/**
+ * Cluster changes kept for incremental readers, enough for a few seconds at peak rate. A slower reader reloads
+ * everything.
+ */
 const JOURNAL_ENTRIES = 4_096;
 const CLUSTER_PREFIX = recordKeys.cluster("");
 const HUB_STATE_PREFIX = recordKeys.hubState("");
@@ -47,10 +50,10 @@ export class Catalog implements CatalogView {
   readonly #links = new Map<HubId, LinksRecord>();
   readonly #latencies = new Map<string, { readonly origin: HubId; readonly record: LatencyRecord }>();
   readonly #summaries = new Map<HubId, SummaryRecord>();
-  /** Clusters of this hub's log that another hub's claim beats: to be withdrawn. */
+  /** Own clusters for which another hub's claim has won. Their records must be withdrawn. */
   readonly #lost = new Set<ClusterId>();
   readonly #journal: ChangeJournal<ClusterId>;
-  /** Hubs as they were when they last counted as a change of the network. */
+  /** Each hub's view as of its last change to `networkVersion`. */
   readonly #nodes = new Map<HubId, HubView>();
   #version: number;
   #networkVersion = 0;
@@ -60,7 +63,7 @@ export class Catalog implements CatalogView {
   #orphanNews = 0;
   #sortedIds: readonly ClusterId[] | null = null;
 
-  /** The version goes on from run to run, because the incarnation does. */
+  /** The version is derived from the incarnation, so it keeps increasing across restarts. */
   constructor(self: HubIdentity, incarnation: number) {
     this.#self = self.hubId;
     this.#version = incarnation * VERSIONS_PER_RUN;
@@ -89,17 +92,17 @@ export class Catalog implements CatalogView {
     return this.#changedAt;
   }
 
-  /** Goes up with every change to a hub's view: what depends on hubs alone is looked at again only then. */
+  /** Increases with every change to any hub, so that readers can skip changes that affect only clusters. */
   get hubsVersion(): number {
     return this.#hubsVersion;
   }
 
-  /** Goes up when a hub comes, goes, fails or moves: hubs say how full they are far more often. */
+  /** Increases when a hub joins, leaves, fails or moves, but not for the much more frequent load updates. */
   get presenceVersion(): number {
     return this.#presenceVersion;
   }
 
-  /** Goes up when a cluster may have lost its owner. */
+  /** Increases whenever a cluster may have lost its owner. */
   get orphanNews(): number {
     return this.#orphanNews;
   }
@@ -172,7 +175,7 @@ export class Catalog implements CatalogView {
     return this.#sortedIds;
   }
 
-  /** The own clusters overtaken since the last call. */
+  /** Returns and clears the list of own clusters that another hub has claimed. */
   takeLost(): ClusterId[] {
     const lost = [...this.#lost];
     this.#lost.clear();
@@ -183,7 +186,7 @@ export class Catalog implements CatalogView {
     return this.#lost.size > 0;
   }
 
-  /** The body under a key of an origin's log has become this; null when the key is gone. */
+  /** Applies a change in an origin's log. `body` is null if the key was removed. */
   changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void {
     if (body === null || body.kind === "withdrawn") return this.#removed(origin, key, body, now);
     switch (body.kind) {
@@ -274,21 +277,21 @@ export class Catalog implements CatalogView {
     else this.#nodes.delete(hubId);
   }
 
-  /** `at` is by the origin's clock; one that runs ahead is not believed beyond our own. */
+  /** `at` comes from the origin's clock, which may run ahead, so it is capped at `now`. */
   #touched(at: Millis, now: Millis): void {
     this.#version += 1;
     this.#changedAt = Math.max(this.#changedAt, Math.min(at, now));
   }
 }
 
-/** A hub's load and version are no news to who looks for ways. */
+/** Compares only the fields that affect paths between hubs, ignoring load and software version. */
 function sameNode(a: HubView | undefined, b: HubView | undefined): boolean {
   if (!a || !b) return a === b;
   if (a.record?.replica !== b.record?.replica) return false;
   return isGone(a.state) === isGone(b.state) && a.parent === b.parent && samePlace(a.coordinates, b.coordinates);
 }
 
-/** Of the way from the owner to its cluster. */
+/** Compares the fields that affect the latency model: owner, location and round-trip time. */
 function sameEnds(a: ClusterView | undefined, b: ClusterView | undefined): boolean {
   if (!a || !b) return a === b;
   return (

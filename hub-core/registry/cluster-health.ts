@@ -1,6 +1,7 @@
 /**
- * Is a cluster well? Two independent witnesses, of which the worse one counts: our own checks, and its heartbeats.
- * Checks: 2xx and 3xx pass, 429 warns, all else fails; a refused connection counts double, because nothing listens there.
+ * Derives a cluster's health from health checks and heartbeats. The worse of the two wins. A check passes with 2xx or
+ * 3xx, warns with 429 and fails otherwise. A refused connection counts as two failures, because it shows that nothing
+ * is listening.
  */
 
 import { type CheckOutcome, checkProblem } from "../common/check-outcome.ts";
@@ -18,14 +19,14 @@ export interface Verdict {
 
 type Thresholds = Pick<RegistryConfig, "unhealthyThreshold" | "healthyThreshold">;
 
-/** A check slower than this share of its time-out passes with a warning. */
+/** A check that takes more than this fraction of its timeout results in a warning. */
 const SLOW_SHARE = 0.5;
 
 const SEVERITY: Readonly<Record<Wellness, number>> = { passing: 0, warning: 1, critical: 2 };
 
 export class ClusterHealth {
   readonly #thresholds: Thresholds;
-  /** Where the checks go. */
+  /** URL of the health check. */
   readonly #address: string;
   #checks: Verdict;
   #failures = 0;
@@ -40,24 +41,28 @@ export class ClusterHealth {
     this.#address = record.healthCheck?.url ?? "";
     this.#checks = { state: wellnessOf(record), reason: record.reason };
     this.#rtt = new RoundTrip(record.checkRttMs);
-    // Without checks there is nothing to take a bad state back but heartbeats, or an answer of its endpoint.
+    // Without health checks, treat a critical state as a missed heartbeat, so that a heartbeat or an endpoint probe can
+    // clear it.
     if (!record.healthCheck) {
       if (this.#checks.state === "critical") this.#heartbeatMissed = record.reason;
       this.#checks = { state: "passing", reason: record.ttlMs === null ? "registered" : "heartbeats arrive" };
     }
   }
 
-  /** Of the checks, less what busy machines add. */
+  /** Round-trip time of the checks, filtered to exclude queueing delay. */
   get checkRttMs(): number | null {
     return this.#rtt.baseMs;
   }
 
-  /** Answers disagree with the state, and one more may settle it: ask again soon. */
+  /** True if recent check results contradict the current state, so the next check should come soon. */
   get undecided(): boolean {
     return this.#checks.state === "critical" ? this.#successes > 0 : this.#badAnswers > 0;
   }
 
-  /** `excused`: this hub was late itself, so that no slowness is the cluster's. */
+  /**
+   * Records a check result. `excused` means that this hub was slow itself, so a slow response is not held against the
+   * cluster.
+   */
   checked(outcome: CheckOutcome, timeoutMs: DurationMs, excused = false): void {
     const answer = judge(outcome, this.#address, excused ? Number.POSITIVE_INFINITY : timeoutMs);
     if (outcome.kind === "answered") this.#rtt.sample(outcome.latencyMs);
@@ -65,7 +70,7 @@ export class ClusterHealth {
       this.#successes = 0;
       this.#badAnswers += 1;
       this.#failures += outcome.kind === "refused" ? 2 : 1;
-      // One bad answer is never enough, unless the configuration says so.
+      // A single failed check changes the state only if the threshold is 1.
       const enough = this.#badAnswers >= Math.min(2, this.#thresholds.unhealthyThreshold);
       if (enough && this.#failures >= this.#thresholds.unhealthyThreshold) this.#checks = answer;
       return;
@@ -81,14 +86,14 @@ export class ClusterHealth {
     }
   }
 
-  /** Between passing and warning, too, it takes the thresholds in a row: one slow answer is a busy moment. */
+  /** Applies the thresholds between passing and warning too, so that one slow response does not change the state. */
   #wavers(answer: Verdict): boolean {
     const { unhealthyThreshold, healthyThreshold } = this.#thresholds;
     if (this.#checks.state === "passing") return answer.state === "warning" && this.#slowAnswers < unhealthyThreshold;
     return this.#checks.state === "warning" && answer.state === "passing" && this.#successes < healthyThreshold;
   }
 
-  /** As well as before, but elsewhere. */
+  /** Resets the round-trip time after the cluster has moved. Its health is kept. */
   moved(): void {
     this.#rtt = new RoundTrip(null);
   }
@@ -105,7 +110,7 @@ export class ClusterHealth {
     return this.#heartbeatMissed !== null;
   }
 
-  /** Being busy is no illness: that is what loads are told for. */
+  /** Returns the worst of the check, heartbeat and service states. Load does not affect health. */
   verdict(services: readonly OfferedService[]): Verdict {
     const sick = services.filter(({ healthy }) => !healthy);
     const verdicts: Verdict[] = [this.#checks];
@@ -119,12 +124,12 @@ export function isWorse(a: Wellness, b: Wellness): boolean {
   return SEVERITY[a] > SEVERITY[b];
 }
 
-/** The state is the same bad one that the others know, but for another reason. */
+/** True if the cluster is still in its published unhealthy state, but for a different reason. */
 export function isIllOtherwise({ state, reason }: Verdict, published: ClusterRecord): boolean {
   return state !== "passing" && state === published.state && reason !== published.reason;
 }
 
-/** What the record says of its health; drained or in maintenance, it was well when last asked. */
+/** Returns the health implied by a record. Draining and maintenance count as passing. */
 function wellnessOf({ state }: ClusterRecord): Wellness {
   return state === "warning" || state === "critical" ? state : "passing";
 }
@@ -142,7 +147,7 @@ function judge(outcome: CheckOutcome, address: string, timeoutMs: DurationMs): V
 
 function sickness(sick: readonly OfferedService[], all: number): Verdict {
   const names = sick.map(({ name }) => name).join(", ");
-  // At most 240 bytes, whatever the names are written in.
+  // 80 UTF-16 code units take at most 240 bytes in UTF-8.
   const reason = `unhealthy: ${names}`.slice(0, 80);
   return { state: sick.length === all ? "critical" : "warning", reason };
 }

@@ -1,6 +1,7 @@
 /**
- * Which record of a cluster counts, when several hubs have written one: the highest incarnation; of equal ones a tombstone
- * before a record before a withdrawal; then the higher origin id. A total order, so every hub that holds the same records agrees.
+ * Resolves conflicting records of one cluster. The highest incarnation wins. At equal incarnations a tombstone beats a
+ * record, which beats a withdrawal, and then the higher origin id wins. The order is total, so hubs with the same
+ * records agree.
  */
 import type { ClusterId, HubId, Millis } from "../common/types.ts";
 import type { ClusterRecord, ClusterTombstone, Withdrawal } from "../wire/catalog.ts";
@@ -17,15 +18,15 @@ export interface Ruling {
 }
 
 export class ClusterIndex {
-  /** Best claim first. */
+  /** All claims per cluster, with the winner first. */
   readonly #claims = new Map<ClusterId, Claim[]>();
-  /** Winning records by owner. */
+  /** Ids of the clusters that each hub owns. */
   readonly #ownedBy = new Map<HubId, Set<ClusterId>>();
 
   set(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null): Ruling {
     const claims = this.#claims.get(clusterId) ?? [];
     const before = claims[0];
-    // `concat` makes an array without spare room, unlike `push`: there is one for each cluster.
+    // Unlike `push`, `concat` allocates no spare capacity. That saves memory with one array per cluster.
     const rest = claims.filter((claim) => claim.origin !== origin).concat(body ? [{ origin, body }] : []);
     rest.sort((a, b) => (beats(a, b) ? -1 : 1));
     if (rest.length > 0) this.#claims.set(clusterId, rest);
@@ -39,18 +40,18 @@ export class ClusterIndex {
     return this.#claims.get(clusterId)?.[0];
   }
 
-  /** 0 when nothing is known of the id. */
+  /** Returns 0 for an unknown cluster. */
   highestIncarnation(clusterId: ClusterId): number {
     return this.#claims.get(clusterId)?.[0]?.body.incarnation ?? 0;
   }
 
-  /** When something was last asked of the cluster, by any record of it; 0 when nothing is known of the id. */
+  /** Returns the time of the latest registration, drain or maintenance request in any record of the cluster, or 0. */
   latestDirection(clusterId: ClusterId): Millis {
     const claims = this.#claims.get(clusterId) ?? [];
     return claims.reduce((latest, { body }) => Math.max(latest, directedAt(body)), 0);
   }
 
-  /** Whether the hub's record, though beaten, is of the same lifetime and knows of something asked later. */
+  /** True if the hub's losing record contains a later client request than the winning record of the same lifetime. */
   knowsBetter(hub: HubId, clusterId: ClusterId): boolean {
     const claims = this.#claims.get(clusterId) ?? [];
     const own = claims.find(({ origin }) => origin === hub)?.body;
@@ -58,7 +59,9 @@ export class ClusterIndex {
     return own?.kind === "cluster" && best?.kind === "cluster" && isAskedLater(own, best);
   }
 
-  /** Of the records of the same lifetime the one that was asked something last, if that is later than `record` knows of. */
+  /**
+   * Returns the claim of the same lifetime with the latest client request, if that is later than the one in `record`.
+   */
   askedLater(record: ClusterRecord): { readonly origin: HubId; readonly body: ClusterRecord } | undefined {
     let latest: { readonly origin: HubId; readonly body: ClusterRecord } | undefined;
     for (const { origin, body } of this.#claims.get(record.clusterId) ?? []) {
@@ -67,7 +70,7 @@ export class ClusterIndex {
     return latest;
   }
 
-  /** Whether a tombstone still keeps another hub's record from coming back. */
+  /** True if the tombstone is still needed to suppress another hub's record. */
   hidesAnother(clusterId: ClusterId): boolean {
     const claims = this.#claims.get(clusterId);
     return claims?.[0]?.body.kind === "tombstone" && claims.some(({ body }) => body.kind === "cluster");
@@ -114,7 +117,7 @@ export function beats(a: Claim, b: Claim): boolean {
 const RANK = { tombstone: 0, cluster: 1, withdrawn: 2 } as const;
 
 function isAskedLater(a: ClusterRecord, b: ClusterRecord): boolean {
-  // 0: it came by way of a hub of the version before, which keeps no such times.
+  // 0 means unknown: the record passed through a hub of an older version, which drops this field.
   if (b.directedAt === 0) return false;
   return a.directedAt > b.directedAt && endOfLifetime(a.incarnation) === endOfLifetime(b.incarnation);
 }

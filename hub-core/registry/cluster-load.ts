@@ -1,4 +1,4 @@
-/** How busy a cluster is, as its heartbeats say, and what of it the others are told. */
+/** Tracks the load reported in a cluster's heartbeats and decides when a change is worth publishing. */
 import { LEAST_DEMAND, OVERFLOW_UP_TO, OWN_UP_TO, partKept } from "../common/fullness.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import { type ClusterRecord, loadAsCarried } from "../wire/catalog.ts";
@@ -13,9 +13,9 @@ type Loads = Pick<ClusterRecord, "load" | "inFlight" | "services">;
 
 /** A smaller change of load waits for the periodic refresh. */
 const LOAD_STEP = 0.1;
-/** Of what is asked of it: every bit of room counts. */
+/** Demand is published in finer steps than load, because spilling depends on it. */
 const DEMAND_STEP = 0.04;
-/** Loads travel as hundredths: smaller differences are none. */
+/** Resolution of loads on the wire. */
 const LEAST_STEP = 0.01;
 
 export class ClusterLoad {
@@ -49,7 +49,10 @@ export class ClusterLoad {
     }
   }
 
-  /** `serves`: clients are sent to it, all who would come. `hasStrangers`: of a service, by its name. */
+  /**
+   * Updates the demand estimates. `serves` is true if the cluster gets its full traffic. `hasOverflow` reports whether
+   * a service has spilled traffic.
+   */
   passTime(serves: boolean, hasOverflow: (service: string) => boolean, now: Millis): void {
     for (const { name, load, demand } of this.#services) {
       if (serves) demand.observe(Math.max(load, this.#load), hasOverflow(name), now);
@@ -57,7 +60,7 @@ export class ClusterLoad {
     }
   }
 
-  /** As the others would be told it now. */
+  /** Returns `record` with the current loads, rounded as on the wire. */
   over(record: ClusterRecord): ClusterRecord {
     const services = record.services.map((service, i) => {
       const { load = 0, demand } = this.#services[i] ?? {};
@@ -66,7 +69,7 @@ export class ClusterLoad {
     return { ...record, load: loadAsCarried(this.#load), inFlight: this.#inFlight, services };
   }
 
-  /** The change is too large to wait for the periodic refresh. */
+  /** True if load or demand has changed too much to wait for the periodic refresh. */
   hasMoved(told: ClusterRecord): boolean {
     const far = (was: number, is: number) => Math.abs(was - is) >= LOAD_STEP - 1e-9;
     const farAsked = (was: number, is: number) => Math.abs(was - is) >= DEMAND_STEP;
@@ -95,16 +98,20 @@ export class ClusterLoad {
 
 type Differs = (was: number, is: number) => boolean;
 
-/** A cluster that carries this much, or did within the last minute, is filling up rather than closing. */
+/**
+ * If a cluster had at least this load in the minute before it became full, it is saturating rather than closing on
+ * purpose.
+ */
 const BUSY = 0.5;
 const CALM_MS: DurationMs = 60_000;
-/** For so long it tries to pass clients on before nobody is sent there. */
+/** How long a saturated cluster spills its excess before it is published as full. */
 const PATIENCE_MS: DurationMs = 30_000;
 const NEARLY = 0.99;
 
 /**
- * A load of 1 is a full stop: nobody is sent there. All at once they would fill the next, and return when this one is empty: so a busy cluster that
- * fills up is told as nearly full, and passes on as many as are too much.
+ * Delays publishing a load of 1, which removes a cluster from routing. All its clients would flood the next cluster and
+ * then return together. A busy cluster that fills up is first published as nearly full, so that it spills only the
+ * excess.
  */
 class FullStop {
   #busyAt: Millis = Number.NEGATIVE_INFINITY;
@@ -122,17 +129,17 @@ class FullStop {
   }
 }
 
-// What clients ask of a service, in parts of its capacity: what it carries, and what it passed on because it was nearly full. It is
-// measured where loads are heard, and told, so that all who decide go by one figure that changes slowly. By loads alone they would all
-// leave a busy cluster at once, and all return when it is idle.
+// Estimates a service's demand as a multiple of its capacity: its load plus the traffic that it spilled. The owner
+// publishes this slowly changing figure for all edges to use. With load alone, all edges would leave a busy cluster at
+// once and return together.
 
-/** Of one's own clients: what comes and goes within seconds is chance. */
+/** Normal smoothing time constant, which filters out fluctuations of a few seconds. */
 const DEMAND_CALM_MS: DurationMs = 30_000;
-/** Too much is passed on within seconds. */
+/** Shorter time constant under overload, so that spilling starts within seconds. */
 const PRESSED_MS: DurationMs = 7_000;
-/** A load says no more than that all is taken; what is asked beyond that is found by steps. */
+/** Load saturates at 1 and hides further demand. This gain raises the estimate until the overload ends. */
 const PRESSURE = 4;
-/** More is not told apart: two in three are passed on by then. */
+/** Upper limit of the demand. At this value about two thirds of the clients are spilled. */
 const MOST = 2.5;
 
 export class Demand {
@@ -148,7 +155,10 @@ export class Demand {
     return this.#value;
   }
 
-  /** `load`: as it has been since the last time. `withStrangers`: more may come of clients that others passed on, and it is not what is asked of this one. */
+  /**
+   * Updates the estimate with the load since the last call. `withOverflow` means that the load may include traffic
+   * spilled from other clusters, which does not count as demand.
+   */
   observe(load: number, withOverflow: boolean, now: Millis): void {
     const span = Math.max(0, now - this.#at);
     this.#at = now;
@@ -160,7 +170,7 @@ export class Demand {
     this.#value += (asked - this.#value) * (1 - Math.exp(-span / (isPressed ? PRESSED_MS : DEMAND_CALM_MS)));
   }
 
-  /** Nobody can ask for anything now: what was asked before is what others must carry. */
+  /** Freezes the estimate while the cluster gets no traffic, because other clusters must carry that demand. */
   pause(now: Millis): void {
     this.#at = now;
   }

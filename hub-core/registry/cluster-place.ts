@@ -1,4 +1,4 @@
-/** The region and coordinates of a cluster whose registration leaves them out. */
+/** Defaults for the region and coordinates of a cluster whose registration omits them. */
 import type { Coordinates, HubIdentity, RegionId } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -18,8 +18,8 @@ interface Surroundings {
 }
 
 /**
- * A cluster does not move because its region is down. Hubs that are gone therefore count here like any other, and so does the
- * region of an earlier registration (`former`).
+ * A cluster must not change its region because of an outage. Failed hubs and the region of an earlier registration
+ * (`former`) are therefore considered too.
  */
 export function placeOf(
   { region: named, coordinates }: Pick<ClusterRegistration, "region" | "coordinates">,
@@ -37,14 +37,14 @@ function nearestRegion(coordinates: Coordinates, around: Surroundings): RegionId
   return nearestFirst(hubs, coordinates)[0]?.region ?? self.region;
 }
 
-/** Where the region's regional hub is. */
+/** Returns the coordinates of the region's regional hub. */
 function centreOf(region: RegionId, around: Surroundings): Coordinates {
   const hubs = knownHubs(around).filter((hub) => hub.region === region && hub.tier === "regional");
   const { coordinates } = hubs.sort((a, b) => (a.hubId < b.hubId ? -1 : 1))[0] ?? around.self;
   return coordinates;
 }
 
-/** The catalog forgets a hub that has been away for a day. The configuration still names it. */
+/** Includes configured hubs, because the catalog forgets a hub that has been down for a day. */
 function knownHubs({ self, config, catalog }: Surroundings): HubIdentity[] {
   const hubs: HubIdentity[] = [...config.above, ...config.seeds, self, ...catalog.hubs()];
   return [...new Map(hubs.map((hub) => [hub.hubId, hub])).values()];

@@ -1,4 +1,4 @@
-/** Writes to clusters: answered here when this hub owns the cluster or may take it, else sent on to the hub that does. */
+/** Handles writes to clusters that this hub owns or may take, and redirects other writes to the responsible hub. */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context } from "../common/outbox.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
@@ -30,7 +30,7 @@ type Register = Extract<ClusterWrite, { kind: "cluster-register" }>;
 type Maintain = Extract<ClusterWrite, { kind: "cluster-maintenance" }>;
 type OfOwned = Exclude<ClusterWrite, Register>;
 
-/** Hubs that one registration is sent to before it is refused: what they know of each other's room is a moment old. */
+/** Maximum redirects per registration. Hubs could otherwise loop, because their views of each other's capacity lag. */
 const MAX_REDIRECTS = 3;
 
 export class ClusterWrites {
@@ -79,7 +79,7 @@ export class ClusterWrites {
     }
   }
 
-  /** What is answered without changing anything: another hub is to be asked, or the write is refused, or done already. */
+  /** Returns the reply if the write changes nothing here (redirect, rejection or repeated removal), otherwise null. */
   #settled(write: OfOwned, now: Millis): Reply | null {
     const { catalog, owned, self } = this.#o;
     const view = catalog.cluster(write.clusterId);
@@ -87,21 +87,21 @@ export class ClusterWrites {
       if (!view) return this.#isRemoved(write) ? answered(null, 204) : unknown(write);
       const owner = catalog.hub(view.owner);
       if (owner && !catalog.directory.isGone(view.owner) && view.owner !== self.hubId) return redirect(owner);
-      // Whoever adopts it checks it at once.
+      // The hub that adopts the cluster will check it immediately anyway.
       if (write.kind === "cluster-check") return answered(null, 202);
-      // Deleting needs no room.
+      // A removal does not need free capacity.
       if (write.kind !== "cluster-remove" && !owned.hasRoom) return this.#noRoom();
     }
     return write.kind === "cluster-maintenance" ? this.#unsafe(write, now) : null;
   }
 
-  /** A retry may come by here though another hub removed the cluster, or this one before a restart. */
+  /** Recognizes a retried removal that another hub, or this hub before a restart, has already performed. */
   #isRemoved({ kind, clusterId, idempotencyKey }: OfOwned): boolean {
     const isRetry = kind === "cluster-remove" && idempotencyKey !== undefined;
     return isRetry && this.#o.catalog.claims.winner(clusterId)?.body.kind === "tombstone";
   }
 
-  /** Makes sure that this hub owns the cluster: whoever is asked takes the place of an owner that is gone. */
+  /** Takes over the cluster if its owner is gone, so that this hub can apply the write. */
   #secure({ kind, clusterId }: OfOwned, ctx: Context): void {
     const { catalog, owned } = this.#o;
     const view = catalog.cluster(clusterId);
@@ -147,7 +147,7 @@ export class ClusterWrites {
     );
   }
 
-  /** Null when the cluster is to be taken here. */
+  /** Returns a redirect or a capacity error, or null if this hub should take the cluster. */
   #elsewhere(write: Register, { region, coordinates }: ClusterPlace): Reply | null {
     const { catalog, self } = this.#o;
     const view = catalog.cluster(write.cluster.clusterId);

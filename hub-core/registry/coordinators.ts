@@ -1,18 +1,18 @@
 /**
- * Who coordinates which group, as the hubs' own records say. A group goes by its configured parent. Of several claims the one
- * with the highest term of a hub that lives counts; without any, the parent by its configuration, while it lives.
+ * Tracks which hubs claim to coordinate each group. A group is identified by its configured parent. The live claimant
+ * with the highest term wins. Without a claim, the parent coordinates while it is alive.
  */
 import type { HubId } from "../common/types.ts";
 import type { HubRecord, Leadership } from "../wire/catalog.ts";
 
 export class Coordinators {
-  /** By parent, then by who claims it. */
+  /** Claims by parent id, then by claimant. */
   readonly #claims = new Map<HubId, Map<HubId, Leadership>>();
   readonly #claimed = new Map<HubId, readonly HubId[]>();
 
-  /** @returns the parents whose claims have changed. */
+  /** Replaces a hub's claims and returns the parents of the affected groups. */
   set(hub: HubId, record: HubRecord | null): readonly HubId[] {
-    // A hub may lead its own children, or stand in for its parent.
+    // A hub may coordinate only its own children or its parent's group.
     const claims = (record?.leads ?? []).filter(({ parent }) => parent === hub || parent === record?.parent);
     const before = this.#claimed.get(hub) ?? [];
     const after = claims.map(({ parent }) => parent);
@@ -27,12 +27,12 @@ export class Coordinators {
     return [...new Set([...before, ...after])];
   }
 
-  /** Parents in whose place this hub says that it stands, or that it is. */
+  /** Returns the parents of the groups that `hub` claims to coordinate. */
   claimedBy(hub: HubId): readonly HubId[] {
     return this.#claimed.get(hub) ?? [];
   }
 
-  /** Of those who are fit, the one elected last. */
+  /** Returns the claim with the highest term among the hubs that satisfy `isFit`. */
   newest(parent: HubId, isFit: (hub: HubId) => boolean): { readonly hubId: HubId; readonly claim: Leadership } | null {
     let best: { hubId: HubId; claim: Leadership } | null = null;
     for (const [hubId, claim] of this.#claims.get(parent) ?? []) {

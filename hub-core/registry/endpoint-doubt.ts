@@ -1,14 +1,14 @@
 /**
- * A cluster without health checks that somebody could not reach: its own endpoints are asked in turn, where any answer will do. Two
- * silences, and one of each, are as a missed heartbeat. A heartbeat takes that back, and if the endpoint is silent even then, this hub cannot reach it and has
- * no say: whoever spreads doubts of such a cluster changes nothing.
+ * Probes the endpoints of a cluster without health checks after it was reported unreachable. Almost any HTTP response
+ * counts as alive. If every endpoint fails, with at least two failures in total, that counts as a missed heartbeat. If
+ * the probes fail again after a new heartbeat, this hub cannot reach the cluster and ignores further reports.
  */
 import type { CheckOutcome } from "../common/outbox.ts";
 
 const LEAST_SILENCES = 2;
-/** More would take too long. */
+/** Probing more endpoints in sequence would take too long. */
 const MAX_ENDPOINTS = 4;
-/** Gateways say so of what is behind them, and from 520 on the platform of an origin. */
+/** Statuses with which a gateway reports an unreachable backend. Cloudflare also uses 520 and above. */
 const NOBODY_THERE: ReadonlySet<number> = new Set([502, 504]);
 
 export type Finding = "answers" | "undecided" | "silent" | "out-of-reach";
@@ -23,7 +23,7 @@ export class EndpointDoubt {
     this.#endpoints = Math.max(1, Math.min(MAX_ENDPOINTS, endpoints));
   }
 
-  /** Which is asked next. */
+  /** Index of the endpoint to probe next. */
   get next(): number {
     return this.#silences % this.#endpoints;
   }
@@ -36,7 +36,7 @@ export class EndpointDoubt {
     return this.#outOfReach;
   }
 
-  /** @returns whether the endpoint is worth another look. */
+  /** Records a heartbeat. Returns true if it contradicts the probes, so that they should be repeated. */
   heartbeat(): boolean {
     if (!this.#isSilent || this.#outOfReach) return false;
     this.#silences = 0;

@@ -1,6 +1,6 @@
 /**
- * A hub that drains hands its clusters to others: it vouches for each, and answers for it, until another hub's record stands in
- * the place of its own. A few at a time; those without room anywhere stay with it, and are tried again.
+ * Hands a draining hub's clusters to other hubs in small batches. The hub keeps checking each cluster until the new
+ * owner's record arrives. Clusters that fit nowhere stay and are retried.
  */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context } from "../common/outbox.ts";
@@ -17,14 +17,14 @@ export interface EvacuationOptions extends Within {
 }
 
 const BATCH_INTERVAL_MS = 100;
-/** Between tries while nobody has room, or answers are awaited. */
+/** Retry interval while all hubs are full or offers are still unanswered. */
 const RETRY_MS = 1_000;
 
 export class Evacuation {
   readonly #o: EvacuationOptions;
   #seenOwned = -1;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
-  /** At the last look nobody had room for any of them. */
+  /** True if no hub had capacity in the last attempt. */
   #isStuck = false;
 
   constructor(options: EvacuationOptions) {
@@ -42,7 +42,7 @@ export class Evacuation {
     );
   }
 
-  /** After any change: cheap when this hub does not drain. */
+  /** Call after every change. Returns quickly unless this hub is draining. */
   review(now: Millis): void {
     const { owned, draining } = this.#o;
     if (!draining()) {

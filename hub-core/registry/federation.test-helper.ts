@@ -1,4 +1,7 @@
-/** Registries of a whole federation on virtual time: an oracle for membership, instant gossip, messages through the codec. */
+/**
+ * Runs the registries of a whole federation on virtual time, with idealized membership and gossip. Messages pass
+ * through the real codec.
+ */
 
 import FlatQueue from "flatqueue";
 import { contextAt } from "../common/context.test-helper.ts";
@@ -30,7 +33,7 @@ export interface Node {
   metrics: Metrics;
   up: boolean;
   frozen: boolean;
-  /** Cut off from all that are not. */
+  /** Nodes with this flag are partitioned from the nodes without it. */
   island: boolean;
   incarnation: number;
   seqCeiling: number;
@@ -51,7 +54,7 @@ const SUSPICION_MS = 1_000;
 const SILENT_DEATH_MS = 4_000;
 const REPAIR_MS = 1_000;
 const CHECK_MS = 10;
-/** Steps at one instant: more means that a deadline is never served. */
+/** Detects a busy loop, in which a deadline stays due without time advancing. */
 const MAX_STEPS_PER_INSTANT = 500_000;
 
 export class World {
@@ -59,7 +62,7 @@ export class World {
   readonly #options: WorldOptions;
   readonly #queue = new FlatQueue<() => void>();
   now: Millis = 1_000_000;
-  /** How a check of a cluster turns out. */
+  /** Determines the result of each health check. Tests replace it. */
   outcome: (clusterId: string, url: string) => CheckOutcome = () => ({
     kind: "answered",
     status: 200,
@@ -101,7 +104,7 @@ export class World {
     return this.node(id).registry;
   }
 
-  /** Registers a cluster at a hub that takes it. */
+  /** Registers a cluster at the given hub, bypassing placement. */
   register(hub: HubId, clusterId: string, more: object = {}): void {
     const cluster = { clusterId, endpoints: [{ url: `http://${clusterId}` }], services: [{ name: "web" }], ...more };
     const reply = this.registry(hub).request(
@@ -133,7 +136,7 @@ export class World {
     }
   }
 
-  /** As a stopped process, its sockets open: suspected after a second, failed when a pause may no longer be that long. */
+  /** Simulates a paused process with open sockets. Peers suspect it after one second and later declare it failed. */
   freeze(id: HubId): void {
     const node = this.node(id);
     node.up = false;
@@ -152,7 +155,7 @@ export class World {
     for (const mate of this.#mates(id)) this.#tell(mate, node, "alive");
   }
 
-  /** These hubs and the others neither hear nor reach each other, and give each other up. */
+  /** Partitions these hubs from the rest. Each side later declares the other failed. */
   cut(ids: readonly HubId[]): void {
     for (const id of ids) this.node(id).island = true;
     this.#later(SILENT_DEATH_MS, () => this.#tellAcross(ids, "failed", (id, mate) => !this.#joined(id, mate)));
@@ -257,7 +260,7 @@ export class World {
     return [...this.nodes.values()].filter(({ identity }) => identity.hubId !== id && this.#group(id, identity.hubId));
   }
 
-  /** Of a dead hub a returning one hears from a third in their group, or not at all. */
+  /** A restarted hub can learn about a dead hub only from a third, live member of their group. */
   #someoneKnows(id: HubId, dead: HubId): boolean {
     const group = this.#group(id, dead);
     return this.#mates(id).some((mate) => mate.up && this.#group(mate.identity.hubId, dead) === group);
@@ -313,7 +316,7 @@ export class World {
     return true;
   }
 
-  /** At most so many dials at once, as the links have it; one that nobody answers takes its time to end. */
+  /** Simulates a probe dial, with the real links' concurrency limit and timeout. */
   #visit(from: Node, to: HubId): boolean {
     if (this.#group(from.identity.hubId, to)) return true;
     if (!from.dialling.has(to) && from.dialling.size >= MAX_DIALS) return false;
@@ -350,7 +353,7 @@ export class World {
     this.#push(to, rumor.origin, rumor.seq, from.identity.hubId);
   }
 
-  /** Anti-entropy between all that share a group. */
+  /** Runs anti-entropy between all hubs that share a group. */
   repair(): void {
     for (const node of this.nodes.values()) {
       if (!node.up) continue;

@@ -1,13 +1,13 @@
 /**
- * How often a cluster may change its state in public, counted at its owner only (design.md §8; the idea is RFC 2439's).
- * A worsening is told at once, always. An improvement waits until it and the next worsening can both be paid for,
- * so that over any time T at most burst + T / window changes are told; and one that did not last while it waited must last for a window. What an owner says while it settles in (a busy start
- * looks like a sick cluster) is not the cluster's flapping: one worsening and its end are free then.
+ * Flap damping for a cluster's published health, after RFC 2439. A deterioration is always published immediately. A
+ * recovery waits until the token bucket can pay for it and for the next deterioration, so at most burst + T / window
+ * changes are published in any period T. After a relapse, the next recovery waits a full window. One failure and
+ * recovery are free just after the owner starts, because a busy hub can mistake its own slowness for the cluster's.
  */
 import type { DurationMs, Millis } from "../common/types.ts";
 
 export const FLAP_BURST = 4;
-/** After an owner's start, or its taking over. */
+/** Grace period after the owner starts or takes over the cluster. */
 export const SETTLING_MS: DurationMs = 30_000;
 export const SETTLING_CHANGES = 2;
 
@@ -25,14 +25,14 @@ export class FlapDamper {
     this.#settledAt = now + SETTLING_MS;
   }
 
-  /** One change was told. */
+  /** Accounts for one published state change. */
   spend(now: Millis): void {
     this.#refill(now);
     if (this.#isFree(now)) this.#free -= 1;
     else this.#credit -= 1;
   }
 
-  /** An improvement that waited is over before it was told: the next one must last. */
+  /** Records that the cluster failed again while its recovery was being held back. */
   relapsed(now: Millis): void {
     this.#relapsedAt = now;
   }

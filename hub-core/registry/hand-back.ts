@@ -1,6 +1,6 @@
 /**
- * Clusters that an outage brought to this hub go back: to their home hub, or to another hub of their region when the home hub
- * cannot take them. Only so many move per second, so that the return of a region is no storm.
+ * Returns adopted clusters to their home hub, or to another hub of their region if the home hub cannot take them. The
+ * rate is limited, so that a recovering region is not flooded.
  */
 import type { HubView } from "../common/catalog-view.ts";
 import type { Context } from "../common/outbox.ts";
@@ -20,9 +20,12 @@ export interface HandBackOptions {
   readonly assignments: Assignments;
 }
 
-/** A hub that has been alive for less may be gone again. */
+/** A recovered hub must stay alive for this long before it gets clusters back. */
 const STABLE_MS: DurationMs = 5_000;
-/** After an outage the hubs of a region return one after the other. The home hub gets this long before another one takes its place. */
+/**
+ * A region's hubs recover one after another. The home hub gets this long to return before another hub receives its
+ * clusters.
+ */
 const HOME_FIRST_MS: DurationMs = 30_000;
 const BATCH_INTERVAL_MS = 1_000;
 
@@ -64,7 +67,7 @@ export class HandBack {
       const promised = (hub: HubId): number => offers.get(hub)?.length ?? 0;
       const target = assignments.isPending(record.clusterId) ? undefined : this.#target(record, promised, now);
       if (!target) continue;
-      // A home outside the cluster's region was only a refuge.
+      // A home hub outside the cluster's region was only a fallback, so replace it.
       const homeHub = this.#hasHomeInRegion(record) ? record.homeHub : target;
       offers.set(target, [...(offers.get(target) ?? []), { ...record, homeHub }]);
       offered += 1;
@@ -92,7 +95,7 @@ export class HandBack {
     return [...this.#o.owned.records()].sort((a, b) => (a.clusterId < b.clusterId ? -1 : 1));
   }
 
-  /** The home hub if it is ready, else the nearest hub that is. */
+  /** Returns the home hub if it is ready, otherwise the nearest ready hub. */
   #target(record: ClusterRecord, promised: (hub: HubId) => number, now: Millis): HubId | undefined {
     const ready = this.#candidates(record)
       .filter(([hub, stableMs]) => this.#readyAt(hub, stableMs, promised(hub.hubId)) <= now)
@@ -119,7 +122,10 @@ export class HandBack {
     return this.#o.catalog.hub(homeHub)?.region === region;
   }
 
-  /** Infinity for a hub that is away, full, or out of reach. A change of its view leads to another look. */
+  /**
+   * Returns when `hub` may receive clusters, or Infinity if it is down, full or unreachable. `review` replans when that
+   * changes.
+   */
   #readyAt(hub: HubView, stableMs: DurationMs, promised: number): Millis {
     const { catalog, assignments } = this.#o;
     const { hubId } = hub;

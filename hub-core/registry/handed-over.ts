@@ -1,4 +1,4 @@
-/** Clusters that another hub hands over: taken while there is room, unless the world has moved on. */
+/** Accepts clusters that another hub offers, unless this hub is full or draining, or the offer is superseded. */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context } from "../common/outbox.ts";
 import type { ClusterId, HubIdentity } from "../common/types.ts";

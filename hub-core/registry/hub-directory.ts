@@ -1,7 +1,7 @@
 /**
- * Which hubs there are and how they are. Of a hub in an own group, that group's membership says; of any other, its group's
- * coordinator says, while that lives; when it does not, the latest word of anyone (the sponsor of its region) counts, and so it
- * does of the coordinator itself; of whom nobody has spoken, it is taken to be alive.
+ * Determines the state of every hub. For hubs in our own groups, membership decides. For other hubs, their live
+ * coordinator's report decides. If the coordinator is down, and for the coordinator itself, the latest report from any
+ * hub is used. A hub without any report is assumed to be alive.
  */
 import type { Coordinator, HubView } from "../common/catalog-view.ts";
 import { type HubId, type HubIdentity, type Millis, type RegionId, TIERS } from "../common/types.ts";
@@ -16,10 +16,12 @@ export interface Member {
 
 interface Known {
   member: Member | null;
-  /** In a group where only a stand-in meets it: counts as long as it is well there. */
+  /**
+   * Membership in a group that we share only because one of us is an acting coordinator. Ignored once failed or left.
+   */
   guest: Member | null;
   record: HubRecord | null;
-  /** By who says it. */
+  /** Reports about this hub's state, by reporting hub. */
   readonly words: Map<HubId, HubStateRecord>;
   view: HubView | null;
   /** When the view's state last changed, by this hub's clock. */
@@ -36,14 +38,14 @@ export class HubDirectory {
 
   #removed: ReadonlySet<RegionId> = new Set();
 
-  /** `changed` is told of every change to a view. */
+  /** `changed` is called whenever a hub's view changes. */
   constructor(self: HubIdentity, incarnation: number, changed: (hubId: HubId, now: Millis) => void) {
     this.#self = self;
     this.#incarnation = incarnation;
     this.#changed = changed;
   }
 
-  /** Whatever is said of their hubs, they are gone: the federation has decided. */
+  /** Hubs of regions that the federation has removed count as left, regardless of any reports. */
   setRemovedRegions(removed: ReadonlySet<RegionId>, now: Millis): void {
     this.#removed = removed;
     for (const id of [...this.#known.keys()]) this.#review(id, now);
@@ -65,7 +67,10 @@ export class HubDirectory {
     return this.#known.get(id)?.changedAt ?? 0;
   }
 
-  /** `changedAt`, or what is said: a hub that has just started learns late who died before. */
+  /**
+   * Returns when the hub entered its state. Uses a reported time if earlier, because after a restart we learn of old
+   * failures late.
+   */
   stateSince(id: HubId): Millis {
     const known = this.#known.get(id);
     if (!known?.view) return 0;
@@ -77,19 +82,19 @@ export class HubDirectory {
     return since;
   }
 
-  /** Unknown hubs are gone: nobody vouches for them. */
+  /** True for failed, departed and unknown hubs. */
   isGone(id: HubId): boolean {
     const view = this.view(id);
     return view === undefined || isGone(view.state);
   }
 
-  /** Whether it is in one of this hub's groups. */
+  /** True if the given hub is in one of our groups. */
   isMember(id: HubId): boolean {
     const known = this.#known.get(id);
     return known?.member != null || (known?.guest != null && !isGone(known.guest.state));
   }
 
-  /** Members that are here, or that this hub meets, by a stand-in's place: as the group finds them, in id order. */
+  /** Returns the hubs that share a group with us only through an acting coordinator, sorted by id. */
   guests(): readonly Member[] {
     const guests = [...this.#known.values()].flatMap(({ guest }) => guest ?? []);
     return guests.sort((a, b) => (a.identity.hubId < b.identity.hubId ? -1 : 1));
@@ -104,13 +109,13 @@ export class HubDirectory {
     return this.isGone(parent) ? null : { hubId: parent, group: null, term: 0, since: null };
   }
 
-  /** Whether another hub than the parent acts for its children. */
+  /** True if a hub other than `parent` coordinates its group. */
   hasStandIn(parent: HubId): boolean {
     const coordinator = this.coordinatorOf(parent);
     return coordinator !== null && coordinator.hubId !== parent;
   }
 
-  /** Those that name this hub as their parent, by record or membership. */
+  /** Returns the hubs whose record or membership entry names `id` as their parent. */
   childrenOf(id: HubId): readonly HubId[] {
     return [...(this.#children.get(id) ?? [])].sort();
   }
@@ -120,17 +125,20 @@ export class HubDirectory {
     this.#review(identity.hubId, now);
   }
 
-  /** Met by a stand-in's place. One that is not well there is judged by what is said of it: it may be well at home. */
+  /**
+   * Updates a hub known through an acting coordinator's group. A failure there is not conclusive, because the hub may
+   * be alive in its own group.
+   */
   setGuest(identity: HubIdentity, incarnation: number, state: MemberState, now: Millis): void {
     const known = this.#at(identity.hubId);
     const turned = known.guest?.state !== state;
     known.guest = state === "left" ? null : { identity, incarnation, state };
     this.#review(identity.hubId, now);
-    // There is something to say of it, even when this hub goes on taking it for well.
+    // The guest's new state must be published even if our own view of the hub is unchanged.
     if (turned) this.#changed(identity.hubId, now);
   }
 
-  /** This hub stands in for nobody any more. */
+  /** Called when this hub stops being an acting coordinator. */
   forgetGuests(now: Millis): void {
     for (const { identity } of this.guests()) {
       this.#at(identity.hubId).guest = null;
@@ -171,7 +179,7 @@ export class HubDirectory {
     if (before?.state !== after?.state) known.changedAt = now;
     if (before?.parent !== after?.parent) this.#adopt(id, before?.parent ?? null, after?.parent ?? null);
     this.#changed(id, now);
-    // Whose word counts of its children has just changed.
+    // The hub went down or came back, which changes whose reports about its children apply.
     if ((before === null || isGone(before.state)) !== (after === null || isGone(after.state))) {
       for (const parent of new Set([id, ...this.#coordinators.claimedBy(id)])) this.#reviewChildren(parent, now);
     }
@@ -188,7 +196,7 @@ export class HubDirectory {
     this.#children.set(to, children.add(id));
   }
 
-  /** A parent is of a higher tier: whatever the records say, words never go round in a circle. */
+  /** Requires the parent to be of a higher tier, so that inconsistent records cannot form a cycle. */
   #leads(parent: HubId, hub: HubIdentity | undefined): boolean {
     const leader = this.view(parent);
     return leader !== undefined && hub !== undefined && TIERS.indexOf(leader.tier) < TIERS.indexOf(hub.tier);
@@ -213,7 +221,7 @@ export class HubDirectory {
     const parent = hub.parent !== null && this.#leads(hub.parent, hub) ? hub.parent : null;
     const elected = parent === null ? null : this.#coordinators.newest(parent, () => true);
     const coordinates = elected?.hubId === hub.hubId;
-    // The hub has been back since. A parent that was replaced may have lost sight of who replaced it.
+    // Ignore reports about an earlier incarnation, self-reports, and a replaced parent's reports about its successor.
     const current = ([from, word]: readonly [HubId, HubStateRecord]) =>
       word.incarnation >= (record?.incarnation ?? 0) && from !== hub.hubId && !(coordinates && from === parent);
     const speaker = coordinates ? null : this.#speaker(parent, elected?.hubId ?? null);
@@ -222,7 +230,10 @@ export class HubDirectory {
     return word && current([speaker, word]) ? word : undefined;
   }
 
-  /** Whose word counts of the parent's children. How the elected one is depends on no other child, so nobody waits for another. */
+  /**
+   * Returns the hub whose reports about the parent's children apply. The coordinator's own state is resolved without
+   * it, which avoids a cycle.
+   */
   #speaker(parent: HubId | null, elected: HubId | null): HubId | null {
     if (parent === null) return null;
     if (elected !== null && !this.isGone(elected)) return elected;
@@ -230,7 +241,7 @@ export class HubDirectory {
   }
 }
 
-/** Heard well in one group, a hub is well. */
+/** A hub that is alive in either group counts as alive. */
 function fitter({ member, guest }: Known): Member | null {
   if (!guest || isGone(guest.state)) return member;
   if (!member) return guest;

@@ -1,6 +1,6 @@
 /**
- * What a coordinator tells the others about the hubs of its group, guests included: the parent, or its stand-in. Only settled
- * states travel; a suspicion is the group's own business. A hub of which nothing was said is alive.
+ * Publishes the states of a group's members from its coordinator to the rest of the federation. Suspicions stay within
+ * the group. A hub without a published state is assumed to be alive.
  */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
@@ -14,7 +14,7 @@ export interface HubStatePublisherOptions {
   readonly catalog: Catalog;
   readonly log: OwnLog;
   readonly succession: Succession;
-  /** How long after the start a child that the catalog knows may stay away before it is failed. */
+  /** Time after our start within which a known child must rejoin before it is published as failed. */
   readonly childGraceMs: DurationMs;
 }
 
@@ -36,7 +36,7 @@ export class HubStatePublisher {
     return this.#wakeAt;
   }
 
-  /** After any change to a hub's view. */
+  /** Call after every change to a hub's view. */
   review(ctx: Context): void {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;
@@ -61,14 +61,14 @@ export class HubStatePublisher {
         }
         continue;
       }
-      // Stored before this hub's restart, and not met in the group since.
+      // The child is known from before our restart and has not rejoined the group since.
       const dueAt = this.#startedAt + this.#o.childGraceMs;
       if (ctx.now >= dueAt) this.#say(hubId, view.incarnation, "failed", ctx);
       else this.#wakeAt = Math.min(this.#wakeAt, dueAt);
     }
   }
 
-  /** Who is among the group's members in another's place: how it is there, the group above its own is the first to know. */
+  /** Publishes the states of acting coordinators, because the global group is the first to notice their failure. */
   #speakOfGuests(ctx: Context): void {
     const { self, catalog, succession } = this.#o;
     const { parent, tier } = self;
@@ -78,14 +78,17 @@ export class HubStatePublisher {
     }
   }
 
-  /** Own children, those of the parent that this hub stands in for, and whoever was spoken of before. */
+  /**
+   * Returns the hubs to report on: our children, our siblings if we are the acting coordinator, and members reported
+   * earlier.
+   */
   #subjects(): Set<HubId> {
     const { self, catalog, succession, log } = this.#o;
     const { directory } = catalog;
     const subjects = new Set(directory.childrenOf(self.hubId));
     const { parent } = self;
     if (parent !== null && succession.standsInFor(parent)) {
-      // Of any other parent the group above speaks.
+      // Report only on the global hub. The group above reports on any other parent.
       if (catalog.hub(parent)?.parent === null) subjects.add(parent);
       for (const sibling of directory.childrenOf(parent)) subjects.add(sibling);
     }
@@ -99,7 +102,8 @@ export class HubStatePublisher {
   #say(hubId: HubId, incarnation: number, state: HubStateRecord["state"], ctx: Context): void {
     const { self, catalog, log } = this.#o;
     const said = wordOf(log, hubId);
-    // What it said before it lost its storage it cannot know, and some may still go by it: so it says that a child lives, once.
+    // Publish "alive" once for each child, because peers may still hold a failure report from before we lost our
+    // storage.
     const isNews = said
       ? said.state !== state || (state !== "alive" && said.incarnation !== incarnation)
       : state !== "alive" || catalog.hub(hubId)?.parent === self.hubId;

@@ -1,4 +1,7 @@
-/** First outcomes of writes by their key: a retry gets the same answer and applies nothing twice, also after a crash of this hub. */
+/**
+ * Stores the outcomes of writes by idempotency key. A retry gets the same answer and is not applied again, even after a
+ * crash.
+ */
 import type { Context, Outbox, StoredOutcome } from "../common/outbox.ts";
 import { type Reply, refused } from "../common/problem.ts";
 import { hash32 } from "../common/random.ts";
@@ -6,7 +9,7 @@ import type { Millis } from "../common/types.ts";
 import { IDEMPOTENCY_TTL_MS, MAX_IDEMPOTENCY_KEYS } from "./limits.ts";
 import { redirectedTo } from "./redirect.ts";
 
-/** Any request that may carry a key. */
+/** A request that may carry an idempotency key. */
 export interface KeyedWrite {
   readonly idempotencyKey?: string | undefined;
   readonly assigned?: boolean | undefined;
@@ -15,7 +18,7 @@ export interface KeyedWrite {
 }
 
 export class IdempotencyTable {
-  /** Oldest first, as a Map keeps them. */
+  /** Outcomes in insertion order, oldest first. */
   readonly #outcomes: Map<string, StoredOutcome>;
 
   constructor(stored: ReadonlyMap<string, StoredOutcome>) {
@@ -26,12 +29,12 @@ export class IdempotencyTable {
     return this.#outcomes.size;
   }
 
-  /** What was answered the first time; a refusal when the key came with another body; undefined when it is new. */
+  /** Returns the original reply, an error if the key was used for a different request, or undefined for a new key. */
   recall(write: KeyedWrite, now: Millis): Reply | undefined {
     if (write.idempotencyKey === undefined) return undefined;
     const outcome = this.#outcomes.get(write.idempotencyKey);
     if (!outcome || now - outcome.at >= IDEMPOTENCY_TTL_MS) return undefined;
-    // Sent back here by the hub that it was sent on to.
+    // The hub to which we redirected the request has redirected it back, so handle it again.
     if (write.assigned === true && redirectedTo(outcome.reply) !== null) return undefined;
     if (outcome.request === fingerprint(write)) return outcome.reply;
     const detail = "This Idempotency-Key came with another request before. Use a new key for a new request.";
@@ -39,8 +42,8 @@ export class IdempotencyTable {
   }
 
   /**
-   * Refusals that another try may turn are not outcomes: the next try is a try. A redirect is one: the hub that the first try
-   * was sent on to is the one that knows how it ended.
+   * Server errors are not stored, so that a retry can succeed. Redirects are stored, because only the first attempt's
+   * target knows its outcome.
    */
   record(write: KeyedWrite, reply: Reply, ctx: Context): void {
     if (write.idempotencyKey === undefined || (!reply.ok && reply.problem.status >= 500)) return;
@@ -54,7 +57,7 @@ export class IdempotencyTable {
     ctx.persist({ table: "outcome", key: write.idempotencyKey, value });
   }
 
-  /** @returns how many answers were past their time. */
+  /** Removes expired outcomes and returns their number. */
   cleanUp(ctx: Context): number {
     const before = this.#outcomes.size;
     for (const [key, { at }] of this.#outcomes) {
@@ -69,7 +72,7 @@ export class IdempotencyTable {
   }
 }
 
-/** Where the request came by is not what it asks. */
+/** Hashes the request without the fields that differ between retries and redirects. */
 function fingerprint(write: KeyedWrite): string {
   const { idempotencyKey: _key, assigned: _assigned, redirects: _redirects, onlyIfSynced: _condition, ...body } = write;
   const text = JSON.stringify(body);

@@ -1,4 +1,7 @@
-/** What a write meets first: how it ended the last time, and where the cluster that it is about has just been sent. */
+/**
+ * Entry point for writes. It answers retries from stored outcomes and redirects requests for clusters that were just
+ * registered elsewhere.
+ */
 import type { Context, StoredOutcome } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import type { ClusterId, Millis } from "../common/types.ts";
@@ -24,7 +27,7 @@ export class IdempotentWrites {
     this.#idempotency = new IdempotencyTable(options.storedOutcomes);
   }
 
-  /** Idempotency keys remembered. */
+  /** Number of stored idempotency keys. */
   get keys(): number {
     return this.#idempotency.size;
   }
@@ -41,7 +44,7 @@ export class IdempotentWrites {
     return reply;
   }
 
-  /** A write of another machine: `act` is done once for each Idempotency-Key. */
+  /** Runs `act` at most once per idempotency key. Used for writes outside the registry. */
   once(write: KeyedWrite, act: () => Reply, ctx: Context): Reply {
     const first = this.#idempotency.recall(write, ctx.now);
     if (first) return first;
@@ -50,7 +53,7 @@ export class IdempotentWrites {
     return reply;
   }
 
-  /** Where the registration of a cluster that is not known here yet has gone. */
+  /** Returns the redirect given to a recent registration, if the cluster's record has not arrived yet. */
   whereSent(clusterId: ClusterId, now: Millis): Reply | undefined {
     if (this.#o.catalog.claims.winner(clusterId)) return undefined;
     const reply = this.#recentRedirects.find(clusterId, now);
@@ -67,7 +70,7 @@ export class IdempotentWrites {
     return (isUnknown ? this.whereSent(write.clusterId, ctx.now) : undefined) ?? reply;
   }
 
-  /** A redirect to a hub that is gone. */
+  /** True if the reply redirects to a hub that has failed or left. */
   #leadsNowhere(reply: Reply): boolean {
     const to = redirectedTo(reply);
     return to !== null && this.#o.catalog.directory.isGone(to);

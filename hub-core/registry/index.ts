@@ -1,4 +1,4 @@
-/** The public face of the registry. */
+/** Public API of the registry. */
 
 export { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "./agent-sessions.ts";
 export { heartbeatSchema, registrationOf, registrationSchema, reportOf } from "./registration-schemas.ts";

@@ -1,6 +1,6 @@
 /**
- * A hand-over carries a cluster as its sender saw it, and may be late. What this hub's catalog knows to have been asked
- * of the cluster later goes before that.
+ * An offered record may be outdated. If our catalog has one with a later registration, drain or maintenance request,
+ * this returns that one instead.
  */
 import type { HubIdentity } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -12,6 +12,7 @@ export function asLastAsked(record: ClusterRecord, catalog: Catalog, self: HubId
   if (!later) return record;
   const asked = { ...later.body, incarnation: record.incarnation };
   if (formAt(self, catalog.hub(later.origin)) === "whole") return asked;
-  // Its metadata may have been asked for as well, and is not here: who holds it must still know better.
+  // We lack the later record's full metadata. Keep the old `directedAt`, so that the hub with the full record reclaims
+  // the cluster.
   return { ...asked, metadata: record.metadata, directedAt: record.directedAt };
 }

@@ -1,16 +1,16 @@
 /**
- * A cluster's incarnation counts two things: in its high part lifetimes, from a registration to the removal, and in its low
- * part changes of owner within one. A removal takes the last number of the lifetime, so that no adoption made meanwhile on
- * the other side of a partition, however often, brings the cluster back; the next registration begins a new lifetime.
+ * The high bits of a cluster's incarnation count lifetimes (from registration to removal), and the low bits count
+ * changes of owner. A removal uses the lifetime's last number, so that adoptions on the other side of a partition
+ * cannot resurrect the cluster. The next registration starts a new lifetime.
  */
 const OWNERS_PER_LIFETIME = 2 ** 20;
 
-/** The first that any owner in the lifetime of `incarnation` can have. */
+/** Returns the lowest incarnation of the same lifetime. */
 export function startOfLifetime(incarnation: number): number {
   return incarnation - (incarnation % OWNERS_PER_LIFETIME);
 }
 
-/** The incarnation that buries all of the lifetime that `incarnation` is in. */
+/** Returns the highest incarnation of the same lifetime, which tombstones use. */
 export function endOfLifetime(incarnation: number): number {
   return startOfLifetime(incarnation) + OWNERS_PER_LIFETIME - 1;
 }

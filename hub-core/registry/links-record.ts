@@ -1,4 +1,7 @@
-/** Is a link measured differently enough to tell everyone? Round trips wobble, and busy machines add to them; only what could change a route is news. */
+/**
+ * Decides when link measurements are published. Round-trip times are noisy, so only changes that could affect a route
+ * count.
+ */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { LinksRecord } from "../wire/catalog.ts";
 import { RESTING_RTT_SPACING_MS, RoundTrip, RTT_SPACING_MS } from "./round-trip.ts";
@@ -6,20 +9,20 @@ import { RESTING_RTT_SPACING_MS, RoundTrip, RTT_SPACING_MS } from "./round-trip.
 export type MeasuredLink = LinksRecord["links"][number];
 
 const MAX_LINKS = 64;
-/** Between two records when links came or went, */
+/** Minimum interval between two records. */
 const SPACING_MS = 1_000;
-/** when they only measure differently, */
+/** Minimum interval when only the measurements have changed. */
 const DRIFT_AFTER_MS = RTT_SPACING_MS;
-/** or do so where hubs rest and each telling wakes them all, */
+/** Minimum interval for changed measurements when hubs hibernate, because each publication wakes them all. */
 const RESTING_DRIFT_AFTER_MS = RESTING_RTT_SPACING_MS;
-/** and when nothing changed, so that a reader can tell a quiet link from a forgotten one. */
+/** An unchanged record is republished at this interval, so that readers can see that it is current. */
 const REFRESH_AFTER_MS: DurationMs = 3_600_000;
 
-/** The least that a link has measured of late: what a start, or a busy minute, adds is no longer way. */
+/** Tracks each link's recent minimum round-trip time, which filters out delays from startup and load. */
 export class LinkTrips {
   readonly #trips = new Map<HubId, RoundTrip>();
 
-  /** From before a restart: a cold process measures its own haste. */
+  /** Restores the measurements from before a restart, because the first samples of a cold process are too high. */
   know(links: readonly MeasuredLink[]): void {
     for (const { peer, rttMs } of links) this.#trips.set(peer, new RoundTrip(rttMs));
   }
@@ -38,7 +41,7 @@ export class LinkTrips {
   }
 }
 
-/** `wakes`: hubs rest. */
+/** True if the measurements should be published. `wakes` means that publishing would wake hibernating hubs. */
 export function isNews(
   told: LinksRecord | undefined,
   measured: readonly MeasuredLink[],
@@ -60,7 +63,7 @@ export function isNews(
   });
 }
 
-/** A tenth and two milliseconds of round trip, 5 % of loss, 10 % of utilisation. */
+/** Significant changes are 10 % and 2 ms of round-trip time, 5 points of loss or 10 points of utilisation. */
 function differs(a: MeasuredLink, b: MeasuredLink): boolean {
   return rttDiffers(a, b) || Math.abs(a.loss - b.loss) >= 0.05 || Math.abs(a.utilisation - b.utilisation) >= 0.1;
 }
@@ -70,7 +73,7 @@ function rttDiffers(a: MeasuredLink, b: MeasuredLink): boolean {
   return rtt >= 2 && rtt >= 0.1 * a.rttMs;
 }
 
-/** The nearest, when there are more links than a record holds; in peer order, so that equal measurements are equal bytes. */
+/** Keeps the MAX_LINKS fastest links, sorted by peer so that equal measurements encode identically. */
 export function linksRecord(measured: readonly MeasuredLink[], now: Millis): LinksRecord {
   const nearest = [...measured].sort((a, b) => a.rttMs - b.rttMs || (a.peer < b.peer ? -1 : 1)).slice(0, MAX_LINKS);
   return { kind: "links", links: nearest.sort((a, b) => (a.peer < b.peer ? -1 : 1)), updatedAt: now };

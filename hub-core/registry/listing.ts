@@ -1,4 +1,4 @@
-/** Filtering and paging: pages go by id, so a cursor stays good while clusters come and go. */
+/** Filtering and pagination. The cursor is an id, so it stays valid while clusters are added and removed. */
 import { covers } from "../common/namespaces.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { HubIdentity, Millis } from "../common/types.ts";
@@ -62,7 +62,7 @@ function matches(record: ClusterRecord, filter: ClusterFilter): boolean {
   if (region !== undefined && record.region !== region) return false;
   if (state !== undefined && record.state !== state) return false;
   if (namespace !== undefined && record.namespace !== namespace) return false;
-  // With a service named, the tag is looked for on that service.
+  // If a service is specified, that service must have the tag.
   return (
     tag === undefined ||
     record.services.some(({ name, tags }) => (service === undefined || name === service) && tags.includes(tag))

@@ -1,6 +1,6 @@
 /**
- * A hub that lost its storage meets its own log at its peers. Once it notices, it does not vouch for its log for a while, so
- * that anti-entropy brings it what there is. That comes back under new numbers, above every one seen, and counts again.
+ * Recovers a hub's own log from its peers after a loss of storage. The hub temporarily omits its log from its version
+ * vector, so that anti-entropy sends it all surviving records. It then republishes them with higher sequence numbers.
  */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context } from "../common/outbox.ts";
@@ -15,22 +15,22 @@ export interface LogRecoveryOptions {
   readonly store: RecordStore;
   readonly owned: OwnedClusters;
   readonly metrics: Metrics;
-  /** Of this life of the hub's storage. */
+  /** Stays the same across restarts, and changes when the hub loses its storage. */
   readonly replica: number;
   readonly withdrawnTtlMs: DurationMs;
-  /** How long peers are asked. */
+  /** How long the hub requests its own log from its peers. */
   readonly doubtMs: DurationMs;
 }
 
-/** More than a hub may have of its own. */
+/** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
 const MAX_ECHOES = 4_096;
 const GATHER_MS = 500;
-/** The store tells without a clock: the next tick sets the time. */
+/** Makes the next tick start the recovery, because the store's callback has no timestamp. */
 const DOUBT_AT_ONCE = 0;
 
 export class LogRecovery {
   readonly #o: LogRecoveryOptions;
-  /** Newest by key. What is beyond the limit is met again. */
+  /** The newest recovered record per key. Records beyond the limit arrive again later. */
   readonly #echoes = new Map<string, Rumor>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   #vouchAt: Millis = Number.POSITIVE_INFINITY;
@@ -39,7 +39,7 @@ export class LogRecovery {
     this.#o = options;
   }
 
-  /** A peer knows this hub from before. */
+  /** Starts the recovery, because a peer has records from before this hub lost its storage. */
   remembered(): void {
     if (this.#vouchAt === Number.POSITIVE_INFINITY) this.#vouchAt = DOUBT_AT_ONCE;
   }
@@ -48,22 +48,24 @@ export class LogRecovery {
     return Math.min(this.#dueAt, this.#vouchAt);
   }
 
-  /** A peer has a record of this hub that is not in its own log. More of them follow, so they are gathered. */
+  /**
+   * Buffers one of our records that a peer has and our log lacks. More usually follow, so they are restored in a batch.
+   */
   echoed(rumor: Rumor, now: Millis): void {
     this.#dueAt = Math.min(this.#dueAt, now + GATHER_MS);
     this.#o.log.jump(rumor.seq);
-    // From a peer that cannot carry what stands there: those who can send it, or say it in this hub's place.
+    // This is a placeholder from a peer with an older protocol version. Newer peers send or republish the real record.
     if (isUncarried(rumor)) return;
     const known = this.#echoes.get(rumor.key);
     if (known ? known.seq < rumor.seq : this.#echoes.size < MAX_ECHOES) this.#echoes.set(rumor.key, rumor);
   }
 
-  /** A peer is complete to this number of this hub's own log. */
+  /** Called when a peer has this hub's own log up to sequence number `upTo`. */
   numbered(upTo: number): void {
     if (this.#o.log.jump(upTo) && this.#dueAt === Number.POSITIVE_INFINITY) this.#dueAt = 0;
   }
 
-  /** @returns whether records came back. */
+  /** Returns true if a batch of records was recovered. */
   tick(ctx: Context): boolean {
     const { now } = ctx;
     const restored = this.#dueAt <= now;
@@ -85,7 +87,8 @@ export class LogRecovery {
     this.#o.metrics.count("registry_log_recoveries_total");
     ctx.log("warn", "own_log_recovered_from_peers", { records: echoes.length });
     const { log } = this.#o;
-    // The hub's own record is published again in any case, and what is not durable at its next change.
+    // Skip the hub record, which is always republished, and non-durable records, which are republished on their next
+    // change.
     for (const rumor of log.rumors()) {
       const { key, body, priority, expiresAt } = rumor;
       if (!isDurable(key) || key === recordKeys.hub || !log.isDisputed(rumor)) continue;
@@ -103,7 +106,7 @@ export class LogRecovery {
       case "state-graves":
         return;
       case "state":
-        // Of the life that was lost: this one has other actors, and so nothing is counted twice.
+        // The new replica uses different CRDT actor ids, so restoring the old contribution counts nothing twice.
         log.publish(
           { key, body: { ...body, saidIn: this.#o.replica }, priority: "normal", expiresAt, durable: true },
           ctx,

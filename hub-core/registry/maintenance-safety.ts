@@ -1,4 +1,4 @@
-/** Could the others carry a cluster's load while it is away? */
+/** Checks whether the other clusters can carry a cluster's load during its maintenance. */
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import type { ClusterId, Millis } from "../common/types.ts";
 import type { OfferedService } from "../wire/catalog.ts";
@@ -6,7 +6,7 @@ import { carries } from "./owned-cluster.ts";
 
 export interface Shortfall {
   readonly service: string;
-  /** Requests in flight to be carried, and the most the others can carry. */
+  /** Total demand and remaining capacity, both in concurrent requests. */
   readonly demand: number;
   readonly capacity: number;
 }
@@ -16,7 +16,7 @@ export interface Window {
   readonly endsAt: Millis;
 }
 
-/** The services that would be short; a service that nobody else offers always is. */
+/** Returns the services that would lack capacity, including those that no other cluster offers. */
 export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window): Shortfall[] {
   const leaving = catalog.cluster(clusterId);
   if (!leaving) return [];
@@ -40,7 +40,7 @@ function offered({ record }: ClusterView, service: string): OfferedService | und
   return record.services.find(({ name }) => name === service);
 }
 
-/** Where a service reports no load of its own, its cluster's counts; without a capacity, what is in flight. */
+/** Returns the concurrent requests of a service: load × capacity, or the reported count if it has no capacity. */
 function demandOn(cluster: ClusterView, service: string): number {
   const entry = offered(cluster, service);
   if (!entry) return 0;

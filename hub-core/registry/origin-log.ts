@@ -1,4 +1,4 @@
-/** What is known of one hub's log: the newest rumor of each key, and how far it is complete. */
+/** The local copy of one hub's log: the newest rumor per key, and the sequence number up to which it is complete. */
 import { isAuditKey, isLasting, type Rumor } from "../wire/catalog.ts";
 import { MAX_AHEAD } from "./limits.ts";
 
@@ -6,25 +6,25 @@ const NOTHING_AHEAD: ReadonlySet<number> = new Set();
 
 export class OriginLog {
   readonly #byKey = new Map<string, Rumor>();
-  /** The same, by number. */
+  /** The rumors of `#byKey`, sorted by sequence number. */
   readonly #ordered: Rumor[] = [];
-  /** Seen, but past a gap. */
+  /** Sequence numbers received beyond a gap. */
   #ahead: Set<number> | null = null;
   #completeUpTo = 0;
   #lasting = 0;
   #audited = 0;
 
-  /** Every change up to this seq that still matters is here. */
+  /** Sequence number up to which all records that are not superseded have been received. */
   get completeUpTo(): number {
     return this.#completeUpTo;
   }
 
-  /** Less records of eventual state and of the audit trail. */
+  /** Number of records, excluding eventual keys and audit records. */
   get catalogSize(): number {
     return this.#byKey.size - this.#lasting;
   }
 
-  /** Nothing is left but its audit trail. */
+  /** True if only audit records remain. */
   get isSpent(): boolean {
     return this.#byKey.size === this.#audited;
   }
@@ -33,7 +33,7 @@ export class OriginLog {
     return (this.#ahead ?? NOTHING_AHEAD).size > 0;
   }
 
-  /** The highest seq seen, complete or not. */
+  /** The highest sequence number received, including those beyond a gap. */
   get highest(): number {
     let highest = this.#completeUpTo;
     for (const seq of this.#ahead ?? NOTHING_AHEAD) highest = Math.max(highest, seq);
@@ -62,7 +62,7 @@ export class OriginLog {
     if (old) this.#take(old);
     else this.#count(rumor.key, 1);
     this.#byKey.set(rumor.key, rumor);
-    // Nearly always the last.
+    // This is almost always an append, so the splice is cheap.
     this.#ordered.splice(this.#firstAbove(rumor.seq), 0, rumor);
   }
 
@@ -75,7 +75,7 @@ export class OriginLog {
     return rumor;
   }
 
-  /** Past a gap only so many are remembered: what is forgotten is asked for again. */
+  /** Marks `seq` as received. At most MAX_AHEAD numbers are tracked beyond a gap, and the rest are fetched again. */
   see(seq: number): void {
     if (this.seen(seq)) return;
     if (seq !== this.#completeUpTo + 1) {
@@ -94,13 +94,13 @@ export class OriginLog {
     this.#closeGap();
   }
 
-  /** What is here stays, but past `upTo` nothing is vouched for any more. */
+  /** Marks the log as incomplete after `upTo`, but keeps its records. */
   reopen(upTo: number): void {
     this.#completeUpTo = Math.min(this.#completeUpTo, upTo);
     this.#ahead = null;
   }
 
-  /** With seq > `after`, ascending. */
+  /** Yields the rumors with a sequence number above `after`, in ascending order. */
   *since(after: number): IterableIterator<Rumor> {
     for (let i = this.#firstAbove(after); i < this.#ordered.length; i++) yield this.#ordered[i] as Rumor;
   }
@@ -120,7 +120,7 @@ export class OriginLog {
     if (this.#ordered[at]?.seq === seq) this.#ordered.splice(at, 1);
   }
 
-  /** Where the first number above `bound` stands. */
+  /** Returns the index of the first rumor with a sequence number above `bound`. */
   #firstAbove(bound: number): number {
     const ordered = this.#ordered;
     let low = 0;

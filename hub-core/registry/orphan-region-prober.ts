@@ -1,8 +1,7 @@
 /**
- * A region whose regional hub is gone is orphaned while nobody stands in for it: nobody outside hears of its local hubs. The nearest living regional or
- * global hub sponsors it: it visits each of them, and tells the others which are gone. Visits begin with the suspicion, so
- * that one verdict is ready with the other; while the regional hub is not failed, its word counts and the sponsor's does not.
- * Twice refused is gone; without a refusal it takes the silence that a paused hub is allowed.
+ * Probes the local hubs of a region that has no coordinator, and publishes their states. The nearest live regional or
+ * global hub does this. Probing starts as soon as the regional hub is suspected, but the results apply only once it has
+ * failed. A hub counts as failed after two refused dials, or after being silent for the pause tolerance.
  */
 import type { HubView } from "../common/catalog-view.ts";
 import type { Context } from "../common/outbox.ts";
@@ -18,29 +17,29 @@ export interface OrphanRegionProberOptions {
   readonly catalog: Catalog;
   readonly log: OwnLog;
   readonly succession: Succession;
-  /** A hub may be silent this long: two visits, back to back. */
+  /** How long a hub may stay silent. Two consecutive probes fit into this time. */
   readonly pauseToleranceMs: DurationMs;
   readonly withdrawnTtlMs: DurationMs;
 }
 
 interface Visits {
   misses: number;
-  /** When the first of the visits began that were not answered since; null: the last was answered. */
+  /** Start of the current series of unanswered probes; null if the last probe was answered. */
   missingSince: Millis | null;
-  /** One of them was not refused but heard nothing: what is reported of it later is no refusal either. */
+  /** True if a probe of this series timed out. Later failures then do not count as refusals. */
   silent: boolean;
   startedAt: Millis;
-  /** When the next visit starts, or, while one is under way, when it is given up. */
+  /** Start of the next probe, or deadline of the probe in progress. */
   nextAt: Millis;
   underWay: boolean;
 }
 
 const SECOND_LOOK_MS = 500;
-/** This hub had no dial to spare for the visit. */
+/** Retry delay when the limit on concurrent dials prevents a probe. */
 const NO_DIAL_MS = 250;
 const REVISIT_MS = 5_000;
 const MISSES_TO_FAIL = 2;
-/** A dial that fails later than this was not refused. */
+/** A dial that takes longer than this to fail counts as a timeout instead of a refusal. */
 const REFUSED_WITHIN_MS = 1_000;
 
 export class OrphanRegionProber {
@@ -58,7 +57,7 @@ export class OrphanRegionProber {
     return next;
   }
 
-  /** After any change to a hub's view: which hubs are to be visited, and which words are to be taken back. */
+  /** Updates the set of hubs to probe and withdraws obsolete reports. Call after every change to a hub's view. */
   review(ctx: Context): void {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;
@@ -122,7 +121,7 @@ export class OrphanRegionProber {
     return !silent || now - missingSince >= this.#o.pauseToleranceMs;
   }
 
-  /** The local hubs of the regions that this hub sponsors. */
+  /** Returns the local hubs of the orphaned regions for which this hub is responsible. */
   #wards(): Set<HubId> {
     const { self, catalog, succession } = this.#o;
     const wards = new Set<HubId>();
@@ -141,7 +140,7 @@ export class OrphanRegionProber {
     return wards;
   }
 
-  /** Once the regional hub lives again its word counts, or a new sponsor's does. */
+  /** Withdraws our reports about hubs whose region has a coordinator again. */
   #takeBack(wards: ReadonlySet<HubId>, ctx: Context): void {
     const { self, catalog, log, withdrawnTtlMs } = this.#o;
     for (const { body } of log.rumors()) {
@@ -150,7 +149,7 @@ export class OrphanRegionProber {
       const parent = view?.parent ?? null;
       if (parent === null || parent === self.hubId) continue;
       const coordinator = catalog.directory.coordinatorOf(parent);
-      // As a stand-in this hub has the word itself.
+      // Keep the report if the region has no coordinator, or if we are its coordinator.
       if (coordinator === null || coordinator.hubId === self.hubId) continue;
       const key = recordKeys.hubState(body.hubId);
       const expiresAt = ctx.now + withdrawnTtlMs;

@@ -1,9 +1,11 @@
-/** Whether clients of a service look for another cluster than their own, because that is lost, nearly full, or just back. */
+/**
+ * Detects whether a service has spilled traffic, because one of its clusters is unavailable, nearly full or ramping up.
+ */
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import { partKept } from "../common/fullness.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 
-/** Every cluster of the service is looked at, so not at every turn. */
+/** The result is cached for this long, because computing it scans all clusters of the service. */
 const LOOK_EVERY_MS: DurationMs = 2_000;
 const MAX_SERVICES = 1_000;
 

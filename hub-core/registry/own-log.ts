@@ -1,4 +1,4 @@
-/** This hub's own log: every change gets the next number, is stored when it must survive, and is handed to gossip. */
+/** This hub's origin log. Each change gets the next sequence number, is stored if durable, and is passed to gossip. */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, invariant, type Millis } from "../common/types.ts";
@@ -16,26 +16,29 @@ import { NEWEST_VERSION } from "../wire/versions.ts";
 import { MAX_LATENCIES, MAX_TESTS } from "./limits.ts";
 import type { RecordStore } from "./record-store.ts";
 
-/** Numbers are reserved in blocks, so that a change costs no write of the ceiling. */
+/** Sequence numbers are reserved in blocks, so that most changes need no extra storage write. */
 export const SEQ_BLOCK = 1_000;
-/** Of a record that is stored and that nobody was told: the next start tells it. */
+/** Sequence number of a record that is stored but not published. It is published after the next start. */
 const UNTOLD = 0;
-/** Loses nothing that the next start needs, and is read by the build before, should this one be rolled back. */
+/** Wire version used for records on disk. The previous build must be able to read it, so that a rollback works. */
 const STORED_VERSION = 3;
-/** No hub uses numbers faster than this for long, restarts included, each of which skips the rest of a block. */
+/**
+ * A new log derives its first sequence number from the clock. No hub sustains this rate, even with the blocks that
+ * restarts skip.
+ */
 const MS_PER_NUMBER = 1;
 
 export interface OwnLogOptions {
   readonly self: HubId;
   readonly store: RecordStore;
   readonly seqCeiling: number;
-  /** Of this life of the hub's storage. */
+  /** Stays the same across restarts, and changes when the hub loses its storage. */
   readonly firstStartedAt: Millis;
   readonly maxTombstones: number;
   readonly maxWithdrawals: number;
   readonly metrics: Metrics;
   reserveSeq(upTo: number): void;
-  /** Whether a tombstone still keeps another hub's record from coming back. */
+  /** True if the tombstone is still needed to suppress another hub's record. */
   hides(rumor: Rumor): boolean;
 }
 
@@ -44,20 +47,20 @@ export interface Publication {
   readonly body: RecordBody;
   readonly priority: Priority;
   readonly expiresAt: Millis | null;
-  /** False for what the next start says anew: loads, measurements. */
+  /** False for records that are regenerated after a restart, such as loads and measurements. */
   readonly durable: boolean;
 }
 
 export interface LatencyShortage {
   readonly max_latencies: number;
   readonly used: number;
-  /** Pairs that the log does not hold yet. */
+  /** Number of reported pairs that are not in the log yet. */
   readonly wanted: number;
 }
 
 export class OwnLog {
   readonly #o: OwnLogOptions;
-  /** The last number used. */
+  /** The last sequence number used. */
   #seq: number;
   #ceiling: number;
   #floor = 0;
@@ -68,26 +71,32 @@ export class OwnLog {
     this.#seq = Math.max(0, options.seqCeiling - 1);
     if (this.#seq === 0) return;
     options.store.completeOwn(this.#seq);
-    // Where `begin` had the numbers begin. A log of before they went by the clock is still below that.
+    // Recompute the first number that `begin` chose. Logs that predate clock-based numbering are below it.
     const beforeFirst = numberAt(options.firstStartedAt);
     if (this.#seq > beforeFirst) options.store.beginOwn(beforeFirst + 1);
   }
 
-  /** Numbers up to this one are in use out there though this hub has forgotten them; false when they are known of. */
+  /**
+   * Skips past sequence numbers that peers have seen but this hub has forgotten. Returns false if it is already past
+   * them.
+   */
   jump(upTo: number): boolean {
     if (upTo <= Math.max(this.#seq, this.#floor)) return false;
     this.#floor = upTo;
     return true;
   }
 
-  /** Numbers that peers may know another record by. */
+  /**
+   * True if `seq` is at or below the floor. Before losing its storage, this hub may have used the number for another
+   * record.
+   */
   isDisputed({ seq }: Rumor): boolean {
     return seq <= this.#floor;
   }
 
   /**
-   * With nothing in storage this is a new hub, or one that has lost its log. Numbers go by the clock then, so that they are
-   * above those of a former life, and a peer that knows only lower ones gives the loss away.
+   * Starts an empty log at a number derived from the clock, which exceeds any number used before a loss of storage. A
+   * peer that has lower numbers thereby reveals the loss.
    */
   begin(now: Millis): void {
     if (this.#ceiling > 0) return;
@@ -95,7 +104,7 @@ export class OwnLog {
     this.#o.store.beginOwn(this.#seq + 1);
   }
 
-  /** The log of the run before, in order, and the keys of what nobody can read. */
+  /** Loads the stored log after a restart and deletes the records that could not be decoded. */
   restore(stored: readonly Rumor[], unreadable: readonly string[], ctx: Context): void {
     for (const key of unreadable) ctx.log("error", "stored_record_unreadable", { key });
     this.forget(unreadable, ctx);
@@ -127,7 +136,7 @@ export class OwnLog {
     return true;
   }
 
-  /** Stores what may have to be told in place of what stands under the key; null: what was told stands again. */
+  /** Stores a record without publishing it. A null `body` reverts storage to the last published record. */
   keep(key: string, body: RecordBody | null, out: Outbox): void {
     const told = this.newest(key);
     const draft = { origin: this.#o.self, seq: UNTOLD, key, priority: "normal", expiresAt: null } as const;
@@ -135,7 +144,7 @@ export class OwnLog {
     out.persist({ table: "record", key, bytes: stands ? storedBytes(stands) : null });
   }
 
-  /** Why not all of these round trips would be kept, or null. */
+  /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */
   latencyShortage(keys: readonly string[]): LatencyShortage | null {
     const used = this.rumors().filter(({ body }) => body.kind === "latency").length;
     const wanted = [...new Set(keys)].filter((key) => this.newest(key)?.body.kind !== "latency").length;
@@ -207,7 +216,7 @@ function readStored(bytes: Uint8Array): Rumor | DecodeError {
   return decode(rumorCodec, bytes.subarray(1), version);
 }
 
-/** The log in order, and the keys of what is not a record of this hub, or is none that others would take. */
+/** Decodes the stored log in sequence order. Also returns the keys of records that are corrupt or invalid. */
 export function readStoredLog(
   stored: ReadonlyMap<string, Uint8Array>,
   self: HubId,
@@ -223,7 +232,7 @@ export function readStoredLog(
   return [rumors.sort((a, b) => a.seq - b.seq), unreadable];
 }
 
-/** Encoded size, or why the record cannot be encoded at all. */
+/** Returns the record's encoded size, or the error that prevents encoding it. */
 export function recordSize(key: string, body: RecordBody): number | RangeError {
   const probe: Rumor = { origin: "", seq: 0, key, priority: "normal", expiresAt: null, body };
   try {

@@ -1,4 +1,4 @@
-/** One cluster that this hub answers for: what it reports, what is known of its health, and what the others are told. */
+/** One cluster that this hub owns. Tracks its heartbeats and health checks, and decides what to publish. */
 
 import { Beat } from "../common/beat.ts";
 import { type CheckOutcome, checkProblem, ranOutOfTime } from "../common/check-outcome.ts";
@@ -32,25 +32,25 @@ interface Maintenance {
   readonly endsAt: Millis;
 }
 
-/** Small changes of load are told when the last word is this old. */
+/** Small load changes are published once the last publication is this old. */
 const LOAD_REFRESH_MS = 30_000;
 /** Reasons that alternate are published no more often than this. */
 const REASON_REFRESH_MS = 10_000;
-/** After an answer that may settle the state, the next check comes this soon; after a refused one, at once. */
+/** Delay of the next check while the state is about to change. It is shorter after a refused connection. */
 const RECHECK_MS = 1_000;
 const RECHECK_REFUSED_MS = 250;
 const CHECK_JITTER = 0.1;
-/** Agents that lost their hub wait up to half a minute between tries. */
+/** Time for a cluster to report back after its hub restarts. Agents wait up to 30 s between reconnection attempts. */
 const RETURN_MS: DurationMs = 300_000;
-/** The runner reports time-outs; one that is lost itself is assumed after this. */
+/** If the runner reports no result within the check's timeout plus this, a timeout is assumed. */
 const CHECK_GRACE_MS = 5_000;
-/** A time-out that is reported this late was waited for by a busy hub: the answer may lie unread. */
+/** A timeout reported this late indicates that the hub was busy, and the response may have arrived in time. */
 const LATE_REPORT_MS = 250;
-/** In a row: a hub that is always late must not take the dead for living. */
+/** Maximum consecutive timeouts to ignore, so that a permanently slow hub still detects dead clusters. */
 const MAX_EXCUSED = 3;
 
 export class OwnedCluster {
-  /** As the others know it. */
+  /** The record as last published. */
   record: ClusterRecord;
   readonly #config: RegistryConfig;
   readonly #beat: Beat;
@@ -70,7 +70,7 @@ export class OwnedCluster {
   #check: { readonly token: number; readonly startedAt: Millis; readonly giveUpAt: Millis } | null = null;
   #excused = 0;
   #endpoint: EndpointDoubt;
-  /** Somebody doubts it since the check under way began. */
+  /** True if the cluster was reported unreachable after the current check began. */
   #doubted = false;
   #doubtCheckAt: Millis = Number.NEGATIVE_INFINITY;
   #heldUntil: Millis = Number.POSITIVE_INFINITY;
@@ -78,16 +78,16 @@ export class OwnedCluster {
   #rttToldAt: Millis = Number.NEGATIVE_INFINITY;
   #storedAt: Millis;
   /**
-   * The hub has started again, and no heartbeat has come since. The stored load may be older than the last heartbeat, so it does
-   * not count here. Other hubs still have the last one that was announced.
+   * True from a restart of the hub until the next heartbeat. The stored load may be outdated and is ignored. Other hubs
+   * keep the last published load.
    */
   #isLoadUnknown = false;
-  /** The first heartbeat after a restart replaces what the others have, however little it differs from what is known here. */
+  /** Forces publication of the first load after a restart, because other hubs may hold a different value. */
   #isFirstLoad = false;
   /** Set while a changed load waits for the next batch of its hub. */
   #loadDueAt: Millis | null = null;
 
-  /** `checkWithinMs`: the first check is spread over this, so that a hub with a hundred clusters does not burst. */
+  /** The first check starts at a random time within `checkWithinMs`, which avoids a burst of checks. */
   constructor(record: ClusterRecord, hub: HubConfig, random: Random, now: Millis, checkWithinMs: DurationMs) {
     const config = hub.registry;
     this.record = record;
@@ -100,7 +100,7 @@ export class OwnedCluster {
     this.#load = new ClusterLoad(record, now);
     this.#endpoint = new EndpointDoubt(record.endpoints.length);
     this.#services = record.services;
-    // Of the version before nothing but the state says so.
+    // Records of the previous protocol version have no `draining` field, only the state.
     this.#draining = record.draining || record.state === "draining";
     this.#maintenance = record.maintenance;
     this.#directedAt = record.directedAt;
@@ -112,7 +112,9 @@ export class OwnedCluster {
     if (record.healthCheck || isSilent) this.#nextCheckAt = now + Math.floor(random.float() * checkWithinMs);
   }
 
-  /** From the log of the run before. `hadLoad`: other hubs may have a load of this cluster. */
+  /**
+   * Restores a cluster from storage after a restart. `hadLoad` means that other hubs may hold a non-zero load for it.
+   */
   static restored(
     record: ClusterRecord,
     hadLoad: boolean,
@@ -136,12 +138,12 @@ export class OwnedCluster {
     return this.#check !== null;
   }
 
-  /** When the next check may go out; Infinity while one is under way, or without checks. */
+  /** Time of the next check; Infinity while one is in progress or if none is planned. */
   get checkDueAt(): Millis {
     return this.#check ? Number.POSITIVE_INFINITY : this.#nextCheckAt;
   }
 
-  /** The cluster's owner said it anew: its own words replace the old ones, its health is kept. */
+  /** Applies a repeated registration. It replaces the cluster's definition and keeps its health. */
   replace(record: ClusterRecord, now: Millis): void {
     const checkedElsewhere = record.healthCheck?.url !== this.record.healthCheck?.url;
     const moved = !hasSameEnds(record, this.record);
@@ -178,7 +180,7 @@ export class OwnedCluster {
     this.#expectHeartbeat(now);
   }
 
-  /** Somebody could not reach it. That is a hint: what counts is the check that it brings forward, once a second at most. */
+  /** Handles a report that the cluster is unreachable by checking it early, at most once per second. */
   doubt(now: Millis): void {
     if (this.checkUrl === null || this.#endpoint.isOutOfReach) return;
     this.#doubted = this.#check !== null;
@@ -197,7 +199,7 @@ export class OwnedCluster {
     this.#directedAt = directedAt;
   }
 
-  /** What it was asked holds on under this incarnation. */
+  /** Republishes the record with a higher incarnation, so that the client requests in it prevail. */
   reclaim(incarnation: number, now: Millis): Announcement {
     this.record = { ...this.record, incarnation };
     return { ...this.current(now), priority: "urgent" };
@@ -207,7 +209,10 @@ export class OwnedCluster {
     this.#check = { token, startedAt: now, giveUpAt: now + this.checkTimeoutMs + CHECK_GRACE_MS };
   }
 
-  /** False for an answer to a check that is over. `hubLateAt`: when this hub last ran later than it should have. */
+  /**
+   * Records a check result. Returns false if the check is obsolete. `hubLateAt` is the last time at which this hub
+   * missed a timer.
+   */
   checked(token: number, outcome: CheckOutcome, now: Millis, hubLateAt: Millis): boolean {
     const check = this.#check;
     if (check?.token !== token) return false;
@@ -225,7 +230,8 @@ export class OwnedCluster {
       return true;
     }
     this.#health.checked(outcome, this.checkTimeoutMs, excused);
-    // One bad answer leaves the state as it was told; it takes a good one, or a settled state, to stand by it.
+    // An adopted cluster is verified once it responds or enough checks have failed. One connection failure is not
+    // enough.
     this.#verified ||= outcome.kind === "answered" || !this.#health.undecided;
     if (outcome.kind === "answered") this.#heardAt = now;
     const soon = outcome.kind === "refused" ? RECHECK_REFUSED_MS : RECHECK_MS;
@@ -237,7 +243,7 @@ export class OwnedCluster {
     return true;
   }
 
-  /** @returns how long until the next look. */
+  /** Records the result of an endpoint probe and returns the delay until the next one. */
   #endpointChecked(outcome: CheckOutcome, intervalMs: DurationMs): DurationMs {
     const problem = checkProblem(outcome, this.checkUrl ?? "", this.checkTimeoutMs);
     const finding = this.#endpoint.checked(outcome);
@@ -257,12 +263,12 @@ export class OwnedCluster {
     }
   }
 
-  /** Whether it has been critical and unheard of for so long that it is gone. */
+  /** True if the cluster has been critical and silent for long enough to be deregistered. */
   isAbandoned(now: Millis): boolean {
     return now >= this.#abandonedAt();
   }
 
-  /** What to tell the others, if anything. `hasStrangers`: see `ClusterLoad`. */
+  /** Updates the state and returns the record to publish, if any. For `hasOverflow`, see `ClusterLoad.passTime`. */
   settle(
     now: Millis,
     hubLateAt: Millis,
@@ -289,12 +295,12 @@ export class OwnedCluster {
     return isNews ? this.#announce(this.record, now, "bulk") : null;
   }
 
-  /** As it is now, whoever asks. */
+  /** Returns the current record for publication, even if nothing has changed. */
   current(now: Millis): Announcement {
     return this.#announce(this.record, now, "normal");
   }
 
-  /** The next moment at which `settle` or a lost check may matter; checks themselves are the collection's. */
+  /** Returns when `settle` must next be called. `OwnedClusters` schedules the checks separately. */
   wakeAt(): Millis {
     const { startsAt, endsAt } = this.#maintenance ?? NEVER;
     const inMaintenance = this.record.state === "maintenance";
@@ -308,7 +314,7 @@ export class OwnedCluster {
     );
   }
 
-  /** Restarts do not put off the removal of a dead cluster. One that has recovered gets time to say so. */
+  /** A restart does not reset the deregistration timer, but a recovered cluster gets time to report back. */
   #stayCritical(now: Millis): void {
     const { deregisterAfterMs } = this.#config;
     const { stateSince } = this.record;
@@ -337,7 +343,7 @@ export class OwnedCluster {
     if (this.#maintenance && now >= this.#maintenance.endsAt) this.#maintenance = null;
   }
 
-  /** The record with the state and services as the others may be shown them, or null when they know already. */
+  /** Applies the new state, subject to flap damping. Returns the updated record, or null if nothing visible changes. */
   #show(verdict: Verdict, now: Millis): ClusterRecord | null {
     const wanted = this.#wanted(verdict, now);
     const old = this.record;
@@ -384,7 +390,7 @@ export class OwnedCluster {
     const checkRttMs = this.#rttToTell(now);
     const rttMoved = checkRttMs !== this.record.checkRttMs;
     if (rttMoved) this.#rttToldAt = now;
-    // A restart begins with what was measured, because its own first checks measure the start.
+    // Store a changed round-trip time too, because the first measurements after a restart are too high.
     const durable =
       priority !== "bulk" ||
       rttMoved ||
@@ -396,7 +402,7 @@ export class OwnedCluster {
       draining: this.#draining,
       directedAt: this.#directedAt,
       verified: this.#verified,
-      // Until it has answered, what is told of it is what its last owner knew.
+      // An adopted cluster keeps the previous owner's timestamp until it is verified.
       updatedAt: this.#verified ? now : record.updatedAt,
     };
     this.#toldAt = now;
@@ -421,7 +427,7 @@ export class OwnedCluster {
 
   #abandonedAt(): Millis {
     const { deregisterAfterMs } = this.#config;
-    // It may be well, and only out of this hub's reach.
+    // Never deregister a cluster without heartbeats or checks. It may be healthy and only unreachable from this hub.
     const mayGo = deregisterAfterMs > 0 && !isForGood(this.record);
     if (!mayGo || this.#criticalSince === null) return Number.POSITIVE_INFINITY;
     return Math.max(this.#criticalSince, this.#heardAt) + deregisterAfterMs;
@@ -430,12 +436,12 @@ export class OwnedCluster {
 
 const NEVER: Maintenance = { startsAt: Number.POSITIVE_INFINITY, endsAt: Number.POSITIVE_INFINITY };
 
-/** Registered once, by somebody who promised neither heartbeats nor checks, and will not do so again. */
+/** True for a static registration, which has neither heartbeats nor health checks and will not be repeated. */
 function isForGood({ ttlMs, healthCheck }: ClusterRecord): boolean {
   return ttlMs === null && !healthCheck;
 }
 
-/** The state may get traffic. */
+/** True if a cluster in this state may receive traffic. */
 export function carries(state: ClusterState): boolean {
   return state === "passing" || state === "warning";
 }
@@ -448,7 +454,7 @@ export function isLoaded({ load, inFlight, services }: ClusterRecord): boolean {
   return load > 0 || inFlight > 0 || services.some((service) => service.load > 0);
 }
 
-/** As the log of an earlier run is read. Of `demand` nothing is stored. */
+/** Clears the outdated loads of a record read from storage. `demand` is never stored. */
 export function withoutLoad(record: ClusterRecord): ClusterRecord {
   return { ...record, load: 0, inFlight: 0, services: record.services.map((service) => ({ ...service, load: 0 })) };
 }

@@ -1,4 +1,4 @@
-/** The clusters that this hub answers for, at most `maxClusters`: checked, renewed, told of, handed on, removed. */
+/** Manages the clusters that this hub owns (at most `maxClusters`): checks, heartbeats, publication and removal. */
 import type { Metrics } from "../common/metrics.ts";
 import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE } from "../common/outbox.ts";
 import type { Random } from "../common/random.ts";
@@ -20,19 +20,19 @@ export interface OwnedClustersOptions {
   readonly catalog: Catalog;
   readonly random: Random;
   readonly metrics: Metrics;
-  /** The number of clusters has changed. */
+  /** Called when the number of clusters changes. */
   counted(now: Millis): void;
 }
 
-/** After a start, first checks are spread over this much; what was taken over is checked at once. */
+/** After a start, the first checks are spread over this period. Adopted clusters are checked immediately. */
 export const FIRST_CHECKS_MS = 2_000;
-/** Later than it asked to be woken by this, a hub is paused or starved, and its checks say as much of itself as of others. */
+/** A timer that fires this late indicates a paused or overloaded hub, whose check timeouts are then unreliable. */
 const LATE_WAKE_MS: DurationMs = 250;
 
 export class OwnedClusters {
   readonly #o: OwnedClustersOptions;
   readonly #clusters = new Map<ClusterId, OwnedCluster>();
-  /** Round trips of clusters that went to other hubs: when they come back, what those measured from elsewhere is no use. */
+  /** Our round-trip times to clusters that moved to other hubs, kept for their return. */
   readonly #measured = new Map<ClusterId, Trip>();
   readonly #overflowTraffic: OverflowTraffic;
   readonly #pacer = new LoadPacer();
@@ -51,7 +51,7 @@ export class OwnedClusters {
     return this.#clusters.size;
   }
 
-  /** Goes up when a cluster comes or goes. */
+  /** Increases whenever a cluster is added or removed. */
   get changes(): number {
     return this.#changes;
   }
@@ -77,8 +77,8 @@ export class OwnedClusters {
   }
 
   /**
-   * From the stored log, at the start. `hadLoad`: a load was stored, which the record leaves out. A hub whose limit was lowered
-   * keeps what it has and takes nothing new.
+   * Restores a stored cluster at startup, even above a lowered limit. `hadLoad` means that the stored record had a
+   * non-zero load.
    */
   restore(record: ClusterRecord, hadLoad: boolean, now: Millis): void {
     const { config, random } = this.#o;
@@ -86,7 +86,7 @@ export class OwnedClusters {
     this.#counted(now);
   }
 
-  /** As its agent said it; new, or again. */
+  /** Registers a new cluster or updates an existing one. */
   register(record: ClusterRecord, ctx: Context): void {
     const { now } = ctx;
     const known = this.#clusters.get(record.clusterId);
@@ -98,12 +98,12 @@ export class OwnedClusters {
     this.#work(ctx);
   }
 
-  /** From another hub, which has died or gives it up: a higher incarnation than anyone has seen makes it ours. */
+  /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
   take(offered: ClusterRecord, ctx: Context): void {
     invariant(!this.has(offered.clusterId) && this.hasRoom, "a cluster is taken once, and only with room");
     const record = asLastAsked(offered, this.#o.catalog, this.#o.config.hub);
     const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
-    // Nobody living vouches for it, and it can be asked: what was last said of it is only a rumor until then.
+    // An orphan's last known state stays unverified until its first check or heartbeat.
     const orphan = this.#o.catalog.cluster(record.clusterId)?.vouched !== true;
     const askable = record.healthCheck !== null || record.ttlMs !== null;
     const verified = !(orphan && askable);
@@ -116,7 +116,7 @@ export class OwnedClusters {
     this.#change(id, ctx, (cluster) => cluster.heartbeat(report, ctx.now));
   }
 
-  /** Somebody could not reach it: it is checked at once, and what that finds counts. */
+  /** Checks a cluster early because it was reported unreachable. */
   doubt(id: ClusterId, ctx: Context): void {
     this.#clusters.get(id)?.doubt(ctx.now);
     this.#o.metrics.count("registry_doubts_total", 1);
@@ -131,7 +131,7 @@ export class OwnedClusters {
     this.#change(id, ctx, (cluster) => cluster.setMaintenance(window, this.#directionAt(id, ctx.now)));
   }
 
-  /** Gone for good: neither a hand-over under way nor an adoption on the other side of a partition outlives it. */
+  /** Removes the cluster permanently. The tombstone also beats concurrent handovers and adoptions. */
   remove(id: ClusterId, ctx: Context): void {
     const { now } = ctx;
     this.#drop(id, now);
@@ -141,14 +141,17 @@ export class OwnedClusters {
     this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "urgent", expiresAt, durable: true }, ctx);
   }
 
-  /** Another hub's claim has won without knowing what was asked here: a still higher incarnation carries it over. */
+  /**
+   * Takes the cluster back with a higher incarnation, because the winning claim lacks a client request that we
+   * accepted.
+   */
   reclaim(id: ClusterId, ctx: Context): void {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is claimed again");
     this.#tell(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, ctx.now), ctx);
   }
 
-  /** Another hub's claim has won: this hub's record is taken back. */
+  /** Withdraws our record, because another hub's claim has won. */
   release(id: ClusterId, ctx: Context): void {
     this.#drop(id, ctx.now);
     const expiresAt = ctx.now + this.#o.config.registry.tombstoneTtlMs;
@@ -170,7 +173,7 @@ export class OwnedClusters {
     let next = Number.POSITIVE_INFINITY;
     const slots = this.#freeSlots();
     for (const cluster of this.#clusters.values()) {
-      // With every slot taken, the answer that frees one starts the next check.
+      // While all check slots are busy, the next check is started by a result and not by a timer.
       next = Math.min(next, cluster.wakeAt(), slots > 0 ? cluster.checkDueAt : Number.POSITIVE_INFINITY);
     }
     this.#wakeAt = next;
@@ -200,7 +203,7 @@ export class OwnedClusters {
     return cluster;
   }
 
-  /** The way from another hub is another way. */
+  /** Replaces the previous owner's round-trip time, which does not apply here, with our own if we have one. */
   #seenFromHere(record: ClusterRecord): ClusterRecord {
     const measured = this.#measured.get(record.clusterId);
     return { ...record, checkRttMs: measured && hasSameEnds(measured, record) ? measured.checkRttMs : null };
@@ -256,7 +259,7 @@ export class OwnedClusters {
     this.#o.log.publish({ key, body: record, priority, expiresAt: null, durable }, ctx);
   }
 
-  /** Starts the checks that are due, the longest due first, while there are slots. */
+  /** Starts due checks in the free slots, most overdue first. */
   #work(ctx: Context): void {
     this.#wakeAt = null;
     const slots = this.#freeSlots();

@@ -7,7 +7,7 @@ import { recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import type { RecordStore } from "./record-store.ts";
 
-/** Includes the ten seconds by which the former owner's clock may differ. */
+/** Time allowed for the new owner's record to arrive, including 10 s of clock skew. */
 const ARRIVES_WITHIN_MS: DurationMs = 15_000;
 
 interface Records {
@@ -16,7 +16,9 @@ interface Records {
   readonly withdrawnTtlMs: DurationMs;
 }
 
-/** For a cluster that is not in the catalog: whether the record of a new owner is probably on its way. */
+/**
+ * True if a cluster that is missing from the catalog was withdrawn recently, so that a new owner's record is expected.
+ */
 export function isChangingOwner(id: ClusterId, { catalog, store, withdrawnTtlMs }: Records, now: Millis): boolean {
   if (catalog.claims.winner(id)?.body.kind === "tombstone") return false;
   return [...catalog.hubs()].some(({ hubId }) => {

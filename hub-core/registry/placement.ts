@@ -1,4 +1,7 @@
-/** Which hub takes a cluster: the nearest living one with room. Room elsewhere is hearsay, so the taker decides. */
+/**
+ * Places a cluster on the nearest live hub with free capacity. Published capacities can be stale, so the target hub may
+ * still refuse.
+ */
 import type { HubView } from "../common/catalog-view.ts";
 import { fibreRttMs } from "../common/great-circle.ts";
 import type { HubId, HubIdentity, Millis, RegionId } from "../common/types.ts";
@@ -8,7 +11,7 @@ import { asCarried } from "../wire/catalog.ts";
 import type { Assignments } from "./assignments.ts";
 import type { Catalog } from "./catalog.ts";
 
-/** A regional or global hub has other things to do: it is as good as a local one this much farther off, per tier. */
+/** Latency penalty per tier above local. Regional and global hubs have other duties, so local hubs are preferred. */
 export const TIER_PENALTY_MS = 25;
 
 export function placementCost(hub: Pick<HubView, "coordinates" | "tier">, at: Coordinates): number {
@@ -16,12 +19,12 @@ export function placementCost(hub: Pick<HubView, "coordinates" | "tier">, at: Co
   return distanceMs(hub.coordinates, at) + tiersAboveLocal * TIER_PENALTY_MS;
 }
 
-/** `claimed`: clusters already promised to the hub that its record does not count yet. */
+/** `claimed` is the number of clusters offered to the hub that its record does not include yet. */
 export function hasRoom({ state, record }: HubView, claimed = 0): boolean {
   return state === "alive" && record !== null && !record.draining && record.clusters + claimed < record.capacity;
 }
 
-/** Nearest first; ids settle ties, so that every hub draws the same list from the same view. */
+/** Sorts by placement cost and then by id, so that all hubs compute the same order. */
 export function nearestFirst<Hub extends Pick<HubView, "hubId" | "coordinates" | "tier">>(
   hubs: Iterable<Hub>,
   at: Coordinates,
@@ -33,7 +36,7 @@ export function nearestFirst<Hub extends Pick<HubView, "hubId" | "coordinates" |
   return sorted.sort((a, b) => cost(a) - cost(b) || (a.hubId < b.hubId ? -1 : 1));
 }
 
-/** The nearest by distance alone, whatever its tier. */
+/** Returns the nearest hub, without a tier penalty. */
 export function nearestTo(at: Coordinates, hubs: Iterable<HubView>): HubView | undefined {
   let best: HubView | undefined;
   let bestCost = Number.POSITIVE_INFINITY;
@@ -48,14 +51,14 @@ export function nearestTo(at: Coordinates, hubs: Iterable<HubView>): HubView | u
 }
 
 /**
- * By coordinates as the wire carries them: a hub that measured from its own unrounded ones could think another nearer at the
- * same place, the other could think the same of it, and neither would act.
+ * Rounds coordinates as on the wire. Otherwise two hubs at the same place could each consider the other nearer, and
+ * neither would act.
  */
 function distanceMs(a: Coordinates, b: Coordinates): number {
   return fibreRttMs(asCarried(a), asCarried(b));
 }
 
-// Who of the hubs within reach takes a cluster that needs another owner: the nearest with room.
+// Chooses a cluster's new owner, which is the nearest reachable hub with free capacity.
 
 export interface Within {
   readonly self: HubIdentity;
@@ -63,10 +66,10 @@ export interface Within {
   readonly assignments: Assignments;
 }
 
-/** What this round has promised so far. */
+/** Clusters assigned to each hub so far in the current batch. */
 export type Offers = ReadonlyMap<HubId, readonly ClusterRecord[]>;
 
-/** First within the region, then among all of this hub's peers. `roomHere`: whether this hub itself is one of them. */
+/** Prefers hubs in `region` over other peers. `roomHere` says whether this hub is a candidate itself. */
 export function newOwnerOf(
   { coordinates }: ClusterRecord,
   region: RegionId,
@@ -87,7 +90,7 @@ export function newOwnerOf(
   return nearestFirst(near.length > 0 ? near : open, coordinates)[0];
 }
 
-// Why no hub takes another cluster: this hub by its own count, the others by what they last told.
+// Explains why no hub can take another cluster, from this hub's live count and the other hubs' published counts.
 
 interface Here {
   readonly used: number;
@@ -99,7 +102,7 @@ export interface Shortage {
   readonly hubs: number;
   readonly used: number;
   readonly capacity: number;
-  /** Of `capacity`, on hubs that take nothing new. */
+  /** Free slots that are unavailable because their hubs are draining. */
   readonly draining: number;
   readonly detail: string;
 }
@@ -120,7 +123,7 @@ export function shortageOf(self: HubId, here: Here, hubs: Iterable<HubView>): Sh
   }
   const full = `${used} of ${capacity} places on ${known} living hubs are taken`;
   const closed = draining > 0 ? `, ${draining} are on hubs that drain` : "";
-  // Those that were asked said no: what they told of themselves before is a moment old.
+  // Published counts lag, so they can show free slots on hubs that have just refused the cluster.
   const detail =
     told > 0
       ? `The nearest hubs were asked and are full. By what was last told, ${full}${closed}: try again in a second.`

@@ -1,4 +1,4 @@
-/** Hubs to fill a world with, and their configuration. */
+/** Hub identities and configurations for tests. */
 import type { HubId, HubIdentity } from "../common/types.ts";
 import type { HubConfig, LimitsConfig, RegistryConfig } from "../config/hub-config.ts";
 

@@ -1,4 +1,4 @@
-/** The replicated store: one log per origin, complete up to the vector. Pure bookkeeping; what records mean is `catalog.ts`. */
+/** The replicated record store, with one log per origin and a version vector. `catalog.ts` interprets the records. */
 import { ChangeJournal } from "../common/change-journal.ts";
 import type { Metrics } from "../common/metrics.ts";
 import { type HubId, type Millis, unreachable } from "../common/types.ts";
@@ -30,15 +30,17 @@ import { sharedRumor } from "./shared-rumors.ts";
 import { VectorDigest } from "./vector-digest.ts";
 
 interface StoreListener {
-  /** The body under `key` of `origin` is now this; null when it is gone. */
+  /** Called when a record changes. `body` is null if it was removed. */
   changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void;
-  /** False for a record of eventual state that cannot be taken yet: its clock runs ahead. */
+  /** Returns false for an eventual-key record whose timestamp is too far in the future. */
   admits(rumor: Rumor, now: Millis): boolean;
-  /** A peer has a record of this very hub that is newer than its own log: its storage was lost. */
+  /** Called when a peer sends one of our own records that our log lacks, which means that we lost our storage. */
   echoed(rumor: Rumor, now: Millis): void;
-  /** A peer is complete to this number of this hub's own log. */
+  /** Called when a peer has this hub's own log up to sequence number `upTo`. */
   numbered(upTo: number): void;
-  /** A peer knows this hub's log only from before it began anew: its storage was lost. */
+  /**
+   * Called when a peer's copy of our log ends before our first sequence number, which means that we lost our storage.
+   */
   remembered(): void;
 }
 
@@ -56,7 +58,7 @@ export class RecordStore implements RumorStore {
   readonly catalogShare = new Share({ records: MAX_RECORDS, bytes: MAX_RECORD_BYTES_KEPT });
   readonly stateShare = new Share({ records: MAX_STATE_RECORDS, bytes: MAX_STATE_BYTES });
   readonly auditShare = new Share({ records: MAX_AUDIT_RECORDS, bytes: MAX_AUDIT_BYTES });
-  /** How far the logs were complete whose gaps were given up. */
+  /** For each log whose gaps were abandoned, the sequence number up to which it is really complete. */
   readonly #givenUp = new Map<HubId, number>();
   readonly #journal = new ChangeJournal<HubId>(JOURNAL_ENTRIES, 0);
   #version = 0;
@@ -72,7 +74,7 @@ export class RecordStore implements RumorStore {
     return this.#logs.size;
   }
 
-  /** When the first record may expire. */
+  /** Earliest time at which a record may expire. */
   get nextExpiry(): Millis {
     return this.#nextExpiry;
   }
@@ -106,17 +108,17 @@ export class RecordStore implements RumorStore {
     return this.#logs.get(origin)?.newest(key);
   }
 
-  /** Goes up with every change of a log. */
+  /** Increases with every change to any log. */
   get version(): number {
     return this.#version;
   }
 
-  /** The origins whose logs changed after `version`; null when that is too long ago to tell. */
+  /** Returns the origins whose logs changed after `version`, or null if the journal does not reach back that far. */
   changedSince(version: number): readonly HubId[] | null {
     return this.#journal.since(version);
   }
 
-  /** Whether any record of the origin is here, but for its audit trail, which stays. */
+  /** True if the store has any record of `origin` other than audit records. */
   holds(origin: HubId): boolean {
     return this.#logs.get(origin)?.isSpent === false;
   }
@@ -138,16 +140,16 @@ export class RecordStore implements RumorStore {
     const log = this.#logs.get(origin);
     if (!log) return { rumors: [], upTo: after, more: false };
     if (origin === this.#o.self && after > 0 && after < this.#firstOwn) this.#o.listener.remembered();
-    // What this hub has given up asking for, others may still find.
+    // Do not report abandoned gaps as complete, because the peer may still get those records elsewhere.
     const vouched = this.#givenUp.get(origin) ?? log.completeUpTo;
     const rumors: Rumor[] = [];
     let room = maxBytes;
     for (const entry of log.since(after)) {
       room -= rumorCodec.size(entry, NEWEST_VERSION);
-      // The first goes whatever its size, or a large one would block those behind it for ever.
+      // Always include the first record. Otherwise an oversized one would block the log forever.
       if (room < 0 && rumors.length > 0) {
         const upTo = (rumors.at(-1) as Rumor).seq;
-        // Past a gap this log completes nothing: the rest is for another peer to ask of another.
+        // We cannot complete the peer's log beyond our own gap. It must fetch the rest from another hub.
         return { rumors, upTo: Math.min(upTo, vouched), more: upTo <= vouched };
       }
       rumors.push(form(entry));
@@ -166,7 +168,7 @@ export class RecordStore implements RumorStore {
     if (!isKeyOf(key, rumor.body)) return this.#reject("key");
     const log = this.#logs.get(origin) ?? this.#admit();
     if (!log) return this.#reject("origins");
-    // What was given up and comes after all is as new as ever.
+    // A record from an abandoned gap is still accepted if it arrives later.
     if (log.seen(seq) && seq <= (this.#givenUp.get(origin) ?? seq)) return "stale";
     const known = log.newest(key);
     if (known && known.seq >= seq) {
@@ -183,7 +185,8 @@ export class RecordStore implements RumorStore {
     } else if (isAuditKey(key)) {
       if (!this.auditShare.hasRoom(rumor, known)) {
         this.#reject("audit");
-        // The trails of dead hubs stay: there may never be room, and a gap would hold up the rest of the log.
+        // Skip the record instead of leaving a gap. Audit records of dead hubs are kept, so space may never become
+        // free.
         this.#see(origin, log, seq);
         return "stale";
       }
@@ -201,24 +204,24 @@ export class RecordStore implements RumorStore {
     if (log) this.#complete(origin, log, upTo);
   }
 
-  /** A record of this hub's own log: whatever is below it is known here by definition. */
+  /** Adds one of our own records. Our log is by definition complete up to it. */
   putOwn(rumor: Rumor, now: Millis): void {
     const log = this.#log(rumor.origin);
     this.#put(rumor.origin, log, rumor, now);
     this.#complete(rumor.origin, log, rumor.seq);
   }
 
-  /** Own numbers up to this one are spent. */
+  /** Marks our own sequence numbers up to `upTo` as used. */
   completeOwn(upTo: number): void {
     this.#complete(this.#o.self, this.#log(this.#o.self), upTo);
   }
 
-  /** The own log begins anew at this number: what is below it is of a life that this hub has forgotten. */
+  /** Sets the first sequence number of our log. Lower numbers predate a loss of storage. */
   beginOwn(first: number): void {
     this.#firstOwn = first;
   }
 
-  /** While this hub does not vouch for its own log, peers are asked for all that they have of it. */
+  /** While false, our own log is omitted from the version vector, so that peers send us their copies of it. */
   vouchForOwn(vouches: boolean): void {
     if (vouches === this.#vouchesForOwn) return;
     this.#vouchesForOwn = vouches;
@@ -236,7 +239,7 @@ export class RecordStore implements RumorStore {
     return true;
   }
 
-  /** Drops what has expired, but for what `keep` still needs. @returns the keys dropped from this hub's own log. */
+  /** Drops expired records unless `keep` returns true. Returns the keys dropped from this hub's own log. */
   expire(now: Millis, keep: (rumor: Rumor) => boolean): string[] {
     const own: string[] = [];
     let next = Number.POSITIVE_INFINITY;
@@ -255,7 +258,7 @@ export class RecordStore implements RumorStore {
     return own;
   }
 
-  /** Gaps of an origin that nobody alive can fill: what is here is all there will be while the origin is away. */
+  /** Treats a dead origin's log as complete, because no live hub can fill its gaps. */
   giveUpGaps(origin: HubId): void {
     const log = this.#logs.get(origin);
     if (!log?.hasGap) return;
@@ -263,7 +266,7 @@ export class RecordStore implements RumorStore {
     this.#complete(origin, log, log.highest);
   }
 
-  /** The origin, or those who know more of it, can be asked again for what was given up. @returns whether anything was. */
+  /** Undoes `giveUpGaps`, so that the missing records are requested again. Returns false if no gaps were abandoned. */
   reopen(origin: HubId): boolean {
     const from = this.#givenUp.get(origin);
     const log = this.#logs.get(origin);
@@ -275,14 +278,17 @@ export class RecordStore implements RumorStore {
     return true;
   }
 
-  /** The records of an origin go, but for its audit trail; its place in the vector stays, so that peers do not send them again. */
+  /**
+   * Drops an origin's records except its audit records. Its version vector entry stays, so that peers do not resend
+   * them.
+   */
   collect(origin: HubId, now: Millis): void {
     const log = this.#logs.get(origin);
     if (!log) return;
     for (const { key } of [...log.rumors()]) if (!isAuditKey(key)) this.drop(origin, key, now);
   }
 
-  /** As if never heard of: everything of the origin is asked for anew. */
+  /** Drops an origin's log and its version vector entry, so that all its records are fetched again. */
   forget(origin: HubId, now: Millis): void {
     const log = this.#logs.get(origin);
     if (!log) return;
@@ -311,7 +317,7 @@ export class RecordStore implements RumorStore {
     return log;
   }
 
-  /** A log for an origin that is new; it joins the others with its first record. */
+  /** Creates a log for a new origin, evicting an empty one if necessary. The caller adds it to `#logs`. */
   #admit(): OriginLog | undefined {
     if (this.#logs.size < MAX_ORIGINS) return new OriginLog();
     for (const [origin, log] of this.#logs) {
@@ -365,11 +371,14 @@ export class RecordStore implements RumorStore {
   }
 }
 
-/** For those who follow the store by what changed. */
+/** Number of changes kept for `changedSince`. */
 const JOURNAL_ENTRIES = 1_024;
 const KEPT_RECHECK_MS = 60_000;
 
-/** A key and its body belong together; `withdrawn` frees any key but those of eventual state: an old hub passes them on so. */
+/**
+ * True if the key matches the body. Withdrawals of eventual keys and audit records are invalid, because older hubs send
+ * them as placeholders.
+ */
 function isKeyOf(key: string, body: RecordBody): boolean {
   switch (body.kind) {
     case "hub":

@@ -1,11 +1,11 @@
-/** Records with every field present, for tests that care about some. */
+/** Record factories with default values, for tests. */
 
 import type { ClusterRecord, HubRecord } from "../wire/catalog.ts";
 import { CLUSTER_DEFAULTS } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import type { StateReader } from "./state-reader.ts";
 
-/** For a registry whose records of eventual state nobody reads. */
+/** A stub for tests that do not use eventual keys. */
 export const NO_STATES: StateReader = { admits: () => true, changed: () => {}, awayTooLong: () => {} };
 
 export function clusterRecord(more: Partial<ClusterRecord> = {}): ClusterRecord {

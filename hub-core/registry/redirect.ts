@@ -1,4 +1,4 @@
-/** A write that another hub has to answer: the edge sends it on. */
+/** Replies that make the edge forward a write to another hub. */
 
 import type { HubView } from "../common/catalog-view.ts";
 import type { Reply } from "../common/problem.ts";
@@ -10,22 +10,22 @@ export function redirect(hub: HubView): Reply {
   return refused(421, "redirect", detail, { hub_id: hub.hubId, region: hub.region });
 }
 
-/** The hub that the reply leads to; null when it is no redirect. */
+/** Returns the redirect's target hub, or null if the reply is not a redirect. */
 export function redirectedTo(reply: Reply): HubId | null {
   if (reply.ok || reply.problem.code !== "redirect") return null;
   const to = reply.problem.extra?.hub_id;
   return typeof to === "string" ? to : null;
 }
 
-// Clusters whose registration this hub has just sent on to another: until gossip brings their record, who asks here for them is
-// sent after it. An answer to the registration may overtake the news of it.
+// Remembers where registrations were redirected. A client's next request can arrive before gossip delivers the
+// cluster's record, and is then redirected to the same hub.
 
-/** News from anywhere is here by then, or its hub is in trouble. */
+/** Gossip normally delivers the cluster's record within this time. */
 const REMEMBERED_MS: DurationMs = 10_000;
 const MAX_SENT_ON = 1_000;
 
 export class RecentRedirects {
-  /** Oldest first. */
+  /** Redirects in insertion order, oldest first. */
   readonly #redirects = new Map<ClusterId, { readonly reply: Reply; readonly at: Millis }>();
 
   note(clusterId: ClusterId, reply: Reply, now: Millis): void {

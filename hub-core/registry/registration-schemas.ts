@@ -1,4 +1,4 @@
-/** What is said of a cluster, as the API has it, and the same in the words of the registry. */
+/** API schemas for registrations and heartbeats, and their conversion to the registry's types. */
 import { z } from "zod";
 import {
   coordinatesSchema,

@@ -1,4 +1,4 @@
-/** From what an agent says of its cluster to the record that its hub publishes. */
+/** Converts a cluster's registration to the record that its hub publishes. */
 import { type Reply, refused } from "../common/problem.ts";
 import type { HubIdentity } from "../common/types.ts";
 import {
@@ -25,7 +25,7 @@ export interface ClusterRegistration {
     readonly version?: string | undefined;
     readonly tags?: readonly string[] | undefined;
     readonly weight?: number | undefined;
-    /** Requests in flight that it can carry; absent: unlimited. */
+    /** Maximum concurrent requests; unlimited if absent. */
     readonly capacity?: number | undefined;
   }[];
   readonly healthCheck?:
@@ -41,20 +41,20 @@ const DEFAULT_WEIGHT = 1;
 
 export interface RegistrationContext {
   readonly self: HubId;
-  /** Where the cluster is, told or assumed. */
+  /** The cluster's location, from the registration or by default. */
   readonly region: RegionId;
   readonly coordinates: Coordinates;
   readonly incarnation: number;
-  /** The record it replaces, if this hub owns the cluster already: what the hub knows of it is kept. */
+  /** The current record if this hub already owns the cluster. Its health and load are kept. */
   readonly known: ClusterRecord | undefined;
-  /** What stood before, whoever owned it: a registration does not end its draining or maintenance. */
+  /** The previous record from any owner. Draining and maintenance survive a new registration. */
   readonly former: ClusterRecord | undefined;
   readonly directedAt: Millis;
   readonly config: RegistryConfig;
   readonly now: Millis;
 }
 
-/** What is not said fits what is: a check has ended when the next one is due. */
+/** Fills in defaults so that the timeout never exceeds the interval. */
 function checkTimes(
   { intervalMs, timeoutMs }: NonNullable<ClusterRegistration["healthCheck"]>,
   { healthCheckIntervalMs, healthCheckTimeoutMs }: RegistryConfig,
@@ -63,7 +63,7 @@ function checkTimes(
   return { intervalMs: interval, timeoutMs: timeoutMs ?? Math.min(healthCheckTimeoutMs, interval) };
 }
 
-/** A registration is a sign of life: a new cluster passes until a check or a missed heartbeat says otherwise. */
+/** Builds the record. A new cluster starts as passing, because registering shows that it is alive. */
 export function recordOf(cluster: ClusterRegistration, context: RegistrationContext): ClusterRecord {
   const { known, former, now, config } = context;
   return {
@@ -112,7 +112,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
   };
 }
 
-// What can be wrong with a registration that only someone who knows the federation can tell.
+// Validates a registration against the federation's hubs and regions, which the request schema cannot do.
 
 interface Surroundings {
   readonly self: HubIdentity;

@@ -1,18 +1,18 @@
-/** What an edge may ask of the registry, already validated. Answers are built in the words of docs/API.md. */
+/** Validated requests from an edge to the registry. The answers have the format described in docs/API.md. */
 import type { Namespaces } from "../common/namespaces.ts";
 import type { ClusterId, Millis, RegionId } from "../common/types.ts";
 import type { ClusterState } from "../wire/catalog.ts";
 import type { HeartbeatReport } from "./owned-cluster.ts";
 import type { ClusterRegistration } from "./registration.ts";
 
-/** What every write may carry. */
+/** Options common to all writes. */
 interface WriteOptions {
   readonly idempotencyKey?: string | undefined;
-  /** Another hub sent the edge here: this one takes the cluster if it has room, however near others are. */
+  /** Set after a redirect. The hub then takes the cluster if it has capacity, even if another hub is nearer. */
   readonly assigned?: boolean | undefined;
-  /** How many hubs have sent the edge on so far. */
+  /** Number of redirects followed so far. */
   readonly redirects?: number | undefined;
-  /** A hub that has not caught up since its start refuses it with 503 `hub_starting`, so that another one can be asked. */
+  /** Makes a hub that is not synced yet answer 503 `hub_starting`, so that the edge can try another one. */
   readonly onlyIfSynced?: boolean | undefined;
 }
 
@@ -43,7 +43,7 @@ export type ClusterWrite =
   | ({ readonly kind: "cluster-register"; readonly cluster: ClusterRegistration } & WriteOptions)
   | ({ readonly kind: "cluster-heartbeat" } & OfCluster & HeartbeatReport & WriteOptions)
   | ({ readonly kind: "cluster-remove" } & OfCluster & WriteOptions)
-  /** Somebody could not reach it: its owner looks at once. A hint, which changes nothing by itself. */
+  /** Reports the cluster as unreachable. Its owner checks it immediately, and only the check can change its state. */
   | ({ readonly kind: "cluster-check" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-drain" } & OfCluster & WriteOptions)
   | ({ readonly kind: "cluster-undrain" } & OfCluster & WriteOptions)

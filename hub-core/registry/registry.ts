@@ -1,4 +1,6 @@
-/** The catalog's machine: the replicated store, the merged view, and this hub's part in both. README.md is the map. */
+/**
+ * The registry state machine. It combines the replicated store, the catalog and this hub's own clusters. See README.md.
+ */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { CheckOutcome, Context, Notice, StoredOutcome } from "../common/outbox.ts";
@@ -57,25 +59,25 @@ export interface RegistryOptions {
   readonly self: HubIdentity;
   readonly incarnation: number;
   readonly replica: number;
-  /** Numbers below it may have been used by earlier runs. */
+  /** Sequence numbers below this may have been used before the restart. */
   readonly seqCeiling: number;
   readonly firstStartedAt: Millis;
-  /** Own log as stored, by key. */
+  /** This hub's stored records, by key. */
   readonly storedRecords: ReadonlyMap<string, Uint8Array>;
   readonly storedOutcomes: ReadonlyMap<string, StoredOutcome>;
   readonly config: HubConfig;
   readonly softwareVersion: string;
   readonly random: Random;
   readonly metrics: Metrics;
-  /** Who reads the records of eventual state. */
+  /** Receives the records of eventual keys. */
   readonly states: StateReader;
-  /** Makes the ceiling durable, with the step that uses a number below it. */
+  /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
   reserveSeq(upTo: number): void;
 }
 
-/** Beyond what a child may need to be met again after its parent's restart. */
+/** Time for a child to reconnect after its parent restarts. */
 const CHILD_GRACE_MS = 10_000;
-/** Rounds in which a hub that has lost its log asks its peers for it. */
+/** Anti-entropy rounds during which a hub that lost its log requests it from its peers. */
 const DOUBT_ROUNDS = 3;
 
 export class Registry {
@@ -84,7 +86,7 @@ export class Registry {
   readonly #store: RecordStore;
   readonly #log: OwnLog;
   readonly #owned: OwnedClusters;
-  /** What this hub says of itself. */
+  /** The records that this hub publishes about itself. */
   readonly selfRecords: SelfRecords;
   readonly audits: AuditRecords;
   readonly #assignments: Assignments;
@@ -177,12 +179,12 @@ export class Registry {
     return this.#catalog;
   }
 
-  /** The store as the group may see it. */
+  /** Returns the view of the store for gossip in `group`. */
   storeFor(group: GroupId | null): RumorStore {
     return storeFor(group, this.#o.self, this.#store, this.#catalog);
   }
 
-  /** Whether every record is here that the hub had written when it last published its own. */
+  /** True if we have the log of `hub` at least up to its latest hub record. */
   hasLogOf(hub: HubId): boolean {
     const record = this.#store.newest(hub, recordKeys.hub);
     return record !== undefined && this.#store.completeTo(hub) >= record.seq;
@@ -214,7 +216,8 @@ export class Registry {
     this.#log.restore(withoutLoads, this.#unreadable, ctx);
     this.selfRecords.start(ctx);
     const hub = this.#stored.find(({ key }) => key === recordKeys.hub);
-    // Tombstones of what was deleted meanwhile are gone by now, so nothing of the old clusters may come back by itself.
+    // After a long outage, the tombstones of clusters deleted meanwhile have expired. Restoring our clusters could
+    // resurrect those.
     const awayTooLong = hub !== undefined && hub.expiresAt !== null && hub.expiresAt <= now;
     for (const { body } of this.#stored) {
       if (body.kind !== "cluster") continue;
@@ -227,7 +230,7 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  /** Another hub of one of the own groups has changed. */
+  /** Handles a membership change in one of this hub's groups. */
   memberChanged(notice: Extract<Notice, { kind: "member-changed" }>, ctx: Context): void {
     const { self } = this.#o;
     if (notice.hub.hubId === self.hubId) return;
@@ -247,7 +250,7 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  /** This hub has left the group in which it stood in for its parent. */
+  /** Called when this hub leaves the group that it joined as an acting coordinator. */
   guestsGone(ctx: Context): void {
     this.#catalog.directory.forgetGuests(ctx.now);
     this.#settle(ctx);
@@ -258,12 +261,12 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  /** Clusters of this hub that drains are on their way to others, or may be. */
+  /** True while this draining hub is still handing clusters to other hubs. */
   get evacuates(): boolean {
     return this.#evacuation.isUnderWay;
   }
 
-  /** After rumors of other hubs have entered the store. */
+  /** Call after gossip has added records to the store. */
   rumorsApplied(ctx: Context): void {
     this.#settle(ctx);
   }
@@ -273,7 +276,7 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  /** A hub outside the own groups, dialled for a visit, has answered or has not. */
+  /** Reports the result of probing a hub outside our groups. */
   visited(hubId: HubId, wasAnswered: boolean, ctx: Context): void {
     this.#orphanProber.visited(hubId, wasAnswered, ctx);
     this.#settle(ctx);
@@ -337,17 +340,17 @@ export class Registry {
     }
   }
 
-  /** A write that another machine answers, once for each Idempotency-Key. */
+  /** Runs `act` at most once per idempotency key. Used for writes outside the registry. */
   once(write: KeyedWrite, act: () => Reply, ctx: Context): Reply {
     return this.idempotentWrites.once(write, act, ctx);
   }
 
-  /** One change of the own log. @returns false when the log has no room for another record of this kind. */
+  /** Appends a record to this hub's log. Returns false if the limit for this kind of record is reached. */
   publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean {
     return this.#log.publish({ key, body, priority, expiresAt, durable: isDurable(key) }, ctx);
   }
 
-  /** Why not all of these round trips would be kept, or null. */
+  /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */
   latencyShortage(keys: readonly string[]): LatencyShortage | null {
     return this.#log.latencyShortage(keys);
   }
@@ -382,7 +385,7 @@ export class Registry {
     this.#settle(ctx);
   }
 
-  /** For `/api/status`. */
+  /** Returns the registry's part of `/api/status`. */
   status() {
     const catalog = this.#catalog;
     return {
@@ -397,7 +400,7 @@ export class Registry {
     };
   }
 
-  /** What follows from a change, whatever it was. Each part looks only at what has changed since it last looked. */
+  /** Lets all components react after a change. Each skips its work if its inputs are unchanged. */
   #settle(ctx: Context): void {
     const { now } = ctx;
     this.#yieldLost(ctx);

@@ -1,4 +1,4 @@
-/** A small federation, and what an edge may ask of its hubs. */
+/** A small test federation with shortcuts for sending requests to its hubs. */
 import { contextAt } from "../common/context.test-helper.ts";
 import { World, type WorldOptions } from "./federation.test-helper.ts";
 import { planet } from "./planet.test-helper.ts";

@@ -1,28 +1,28 @@
 /**
- * The round trip to one cluster, and when it is news. Queues and busy machines only ever add to a sample, so the least of
- * the last few is the way itself (base delay: LEDBAT, RFC 6817 §3.1.1). A process that has just started, or that shares its
- * machine with one, measures only its own haste: what was known before outweighs it, and with nothing known it waits.
+ * Estimates a round-trip time and decides when to publish it. Queueing only adds delay, so the estimate is the minimum
+ * of recent samples (LEDBAT's base delay, RFC 6817 §3.1.1). Samples taken during startup are too high, so an earlier
+ * estimate is kept at first. Without one, several samples are required.
  */
 import type { DurationMs, Millis } from "../common/types.ts";
 import { asCarried, type ClusterRecord } from "../wire/catalog.ts";
 
-/** Long enough that some seconds of load do not fill it. */
+/** The sample window is long enough to outlast a few seconds of high load. */
 const SAMPLES = 16;
-/** Fewer say nothing. */
+/** Minimum number of samples for an estimate. */
 const ENOUGH = 4;
-/** A change is told when it could turn a route, */
+/** A change is published only if it could affect routing, which takes at least 2 ms and 20 %. */
 const NEWS_MS: DurationMs = 2;
 const NEWS_SHARE = 0.2;
-/** and a longer way no more often than this: load passes. */
+/** Minimum interval before publishing an increase, which is often caused by temporary load. */
 export const RTT_SPACING_MS: DurationMs = 30_000;
-/** Where hubs rest each telling wakes them all, so that any change waits for so long. */
+/** Minimum interval for any change when hubs hibernate, because each publication wakes them all. */
 export const RESTING_RTT_SPACING_MS: DurationMs = 600_000;
 
 export class RoundTrip {
   #samples: DurationMs[] = [];
   #known: DurationMs | null;
 
-  /** `known`: what this very hub has measured before. It counts as a sample until as many new ones have come. */
+  /** `known` is this hub's earlier estimate. It counts as a sample until the window is full. */
   constructor(known: DurationMs | null) {
     this.#known = known;
   }
@@ -32,7 +32,7 @@ export class RoundTrip {
     return Math.min(...this.#samples, this.#known ?? Number.POSITIVE_INFINITY);
   }
 
-  /** Of however few samples, for those who cannot wait. */
+  /** Like `baseMs`, but available from the first sample. */
   get leastMs(): DurationMs {
     return Math.min(...this.#samples, this.#known ?? Number.POSITIVE_INFINITY);
   }
@@ -43,17 +43,20 @@ export class RoundTrip {
   }
 }
 
-/** A cluster's round trip, and between which ends it was measured. */
+/** A cluster's round-trip time, with the check URL and location for which it was measured. */
 export type Trip = Pick<ClusterRecord, "checkRttMs" | "healthCheck" | "coordinates">;
 
-/** Whether what was measured of the one says something of the other. */
+/** True if both have the same check URL and location, so that one's measurement applies to the other. */
 export function hasSameEnds(a: Trip, b: Trip): boolean {
   const [one, other] = [asCarried(a.coordinates), asCarried(b.coordinates)];
   const samePlace = one.latitude === other.latitude && one.longitude === other.longitude;
   return samePlace && a.healthCheck?.url === b.healthCheck?.url;
 }
 
-/** Whether `measured` is worth a rumor, `toldAt` being when `told` was told. `wakes`: hubs rest. */
+/**
+ * True if `measured` differs enough from the published value. `wakes` means that publishing would wake hibernating
+ * hubs.
+ */
 export function isRttNews(
   told: DurationMs | null,
   measured: DurationMs | null,

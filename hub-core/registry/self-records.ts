@@ -1,4 +1,6 @@
-/** What a hub says of itself: that it is there, how full it is, what its links measure, what its region offers. */
+/**
+ * Publishes the records that describe this hub: its identity and load, its link measurements and its region's summary.
+ */
 import { Beat } from "../common/beat.ts";
 import type { Context } from "../common/outbox.ts";
 import type { HubIdentity, Millis } from "../common/types.ts";
@@ -22,12 +24,15 @@ export interface SelfRecordsOptions {
   readonly owned: OwnedClusters;
 }
 
-/** A hundred registrations in a row are one change of the hub's own record. */
+/** Delay that combines a burst of registrations into one update of the hub record. */
 const COALESCE_MS = 500;
 const SUMMARY_SPACING_MS = 5_000;
-/** Between two words to those that take this hub for what it is not. */
+/** Minimum interval between republications that correct a peer's outdated replica id for this hub. */
 const MISTAKEN_SPACING_MS = 5_000;
-/** The hub's record expires with its tombstones, and is renewed this often before: a hub long gone is forgotten. */
+/**
+ * The hub record expires after the tombstone TTL, so that dead hubs are forgotten. A live hub renews it this often per
+ * TTL.
+ */
 const RENEWALS_PER_TTL = 4;
 
 export class SelfRecords {
@@ -69,7 +74,7 @@ export class SelfRecords {
     this.#publishHub(ctx);
   }
 
-  /** `leaving`: as one that drains, but in this run of the hub alone. */
+  /** "leaving" drains the hub too, but does not persist across a restart. */
   setDraining(draining: boolean | "leaving", ctx: Context): void {
     if (draining === "leaving") this.#leaving = true;
     else if (draining === this.#draining) return;
@@ -78,7 +83,7 @@ export class SelfRecords {
   }
 
   setCutOff(since: Millis | null, ctx: Context): void {
-    // How long it lasts is counted from the first.
+    // Keep the original start time while the hub stays cut off.
     if ((since === null) === (this.#cutOffSince === null)) return;
     this.#cutOffSince = since;
     this.#publishHub(ctx);
@@ -89,7 +94,7 @@ export class SelfRecords {
     this.#publishHub(ctx);
   }
 
-  /** The groups that this hub coordinates now. */
+  /** Sets the groups that this hub currently coordinates. */
   setLeads(leads: readonly Leadership[], ctx: Context): void {
     if (leads.length === this.#leads.length && leads.every((each, i) => sameLeadership(each, this.#leads[i]))) return;
     this.#leads = leads;
@@ -101,15 +106,17 @@ export class SelfRecords {
     return this.#leads;
   }
 
-  /** The number of own clusters has changed. That there is no more room, or room again, is told at once. */
+  /**
+   * Schedules an update after the cluster count has changed. Becoming full or no longer full is published immediately.
+   */
   counted(now: Millis): void {
     const turned = this.#o.owned.hasRoom !== this.#toldRoom;
     this.#hubAt = Math.min(this.#hubAt, turned ? now : now + COALESCE_MS);
   }
 
   /**
-   * Someone takes this hub for the replica that it was. Its record may have come to them by way of a hub of an older version,
-   * which passes on only what it can read: under a new number it goes the way of now.
+   * Republishes the hub record because a peer has an outdated replica id for us. The record may have reached that peer
+   * through an older hub, which drops fields that it does not know.
    */
   mistaken(now: Millis): void {
     this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubToldAt + MISTAKEN_SPACING_MS));
@@ -123,7 +130,7 @@ export class SelfRecords {
     log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
   }
 
-  /** After any change of the catalog. */
+  /** Schedules a new region summary. Call after every catalog change. */
   review(now: Millis): void {
     const { self, catalog } = this.#o;
     if (!this.#summarises(self) || catalog.version === this.#seenVersion) return;
@@ -132,12 +139,12 @@ export class SelfRecords {
     this.#summaryAt = Math.min(this.#summaryAt, next <= now ? now : this.#beat.from(next));
   }
 
-  /** The regional hub, and whoever stands in for it. */
+  /** Only a regional hub or its acting coordinator publishes the region's summary. */
   #summarises({ tier, parent }: HubIdentity): boolean {
     return tier === "regional" || this.#leads.some((lead) => lead.parent === parent && lead.above !== null);
   }
 
-  /** All of it again, under new numbers. */
+  /** Publishes all of these records again with new sequence numbers. */
   republish(ctx: Context): void {
     this.#publishHub(ctx);
     this.#links = undefined;
@@ -181,7 +188,7 @@ export class SelfRecords {
       leads: this.#leads,
     };
     const expiresAt = now + tombstoneTtlMs;
-    // The next start finds what was said before, and does not drain for having left.
+    // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
     const durable = !this.#leaving;
     log.publish({ key: recordKeys.hub, body, priority: "normal", expiresAt, durable }, ctx);
   }

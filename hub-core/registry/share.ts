@@ -1,4 +1,4 @@
-/** What one kind of records may take of the store: the catalog's and those of eventual state never crowd each other out. */
+/** A quota for one kind of record, so that catalog, eventual-key and audit records cannot crowd each other out. */
 import { type Rumor, rumor as rumorCodec } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 
@@ -24,7 +24,10 @@ export class Share {
     return this.#bytes;
   }
 
-  /** Whether `rumor` fits in place of `known`. What makes a record no larger always does, or nothing could be removed. */
+  /**
+   * True if `rumor` fits in place of `known`. An update that is no larger always fits, so that deletions work at the
+   * limit.
+   */
   hasRoom(rumor: Rumor, known: Rumor | undefined): boolean {
     const grown = sizeOf(rumor) - (known ? sizeOf(known) : 0);
     if (known && grown <= 0) return true;

@@ -1,10 +1,10 @@
-/** Every hub of a region holds the records of the whole federation: those in one isolate hold one copy of each. */
+/** Lets the hubs of one isolate share identical record objects, because each of them holds the whole catalog. */
 import { hash32 } from "../common/random.ts";
 import { SharedValues } from "../common/shared-values.ts";
 import { type Rumor, rumor as rumorCodec } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 
-/** A newer record replaces the older one of the same key, so the pool holds little that no hub holds. */
+/** A newer record replaces the older one with the same key, so the pool retains few unused records. */
 const shared = new SharedValues<Rumor>({
   maxValues: 32_768,
   maxBytes: 8 * 1_048_576,
@@ -16,12 +16,12 @@ export function sharedRumor(rumor: Rumor): Rumor {
   return shared.find(hash, (held) => held.seq === rumor.seq && isSame(held, rumor)) ?? shared.keep(hash, rumor);
 }
 
-/** Local hubs hold the clusters of other regions with less metadata than their regional hub does: each form has its place in the pool. */
+/** Hashes the full and the reduced form of a cluster record differently, so that the pool can hold both. */
 function partsOfMetadata({ body }: Rumor): number {
   return body.kind === "cluster" && body.metadata !== null ? Object.keys(Object(body.metadata)).length : 0;
 }
 
-/** The order of the names counts as well: users read their metadata in the order in which they wrote it. */
+/** Deep equality that includes key order, because metadata is returned in the order in which it was written. */
 function isSame(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return Object.is(a, b);
   if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;

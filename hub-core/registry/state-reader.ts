@@ -1,13 +1,13 @@
-/** The machine that reads the records of eventual state, which the registry only keeps. */
+/** Interface to the state machine for eventual keys, whose records the registry stores but does not interpret. */
 import type { Context } from "../common/outbox.ts";
 import type { HubId, Millis } from "../common/types.ts";
 import type { RecordBody, Rumor } from "../wire/catalog.ts";
 
 export interface StateReader {
-  /** False while a record cannot be taken: it comes again. */
+  /** Returns false to reject a record for now. Anti-entropy delivers it again later. */
   admits(rumor: Rumor, now: Millis): boolean;
-  /** The body under `key` of `origin`, this hub's own included, is now this; null when it is gone. */
+  /** Called when a record of any origin changes, including our own. `body` is null if it was removed. */
   changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void;
-  /** This hub comes back after so long that what was removed meanwhile may have been forgotten. */
+  /** Called at startup if this hub was down for so long that it may have missed expired tombstones. */
   awayTooLong(ctx: Context): void;
 }

@@ -1,4 +1,4 @@
-/** What each view of the store shows as it is: how far it goes, and whether it has something. */
+/** Base class for filtered views of the store. The version vector and digest are passed through unchanged. */
 
 import { rankingMetadata } from "../common/ranking-metadata.ts";
 import type { Millis } from "../common/types.ts";
@@ -31,18 +31,18 @@ export abstract class StoreView {
   }
 }
 
-// The store as one group sees it. Inside a region records travel whole; down to a region's local hubs, those of other
-// regions travel in routing form, and so are never taken back from them.
+// A regional hub's view of the store for gossip with its local hubs. The region's own records are sent in full. Records
+// of other regions are sent in routing form (with reduced metadata), so they are never accepted back.
 
 export type Provenance = "own-region" | "foreign" | "unknown";
 
-/** `hub`: what `self` knows of the origin. */
+/** Classifies an origin as inside or outside our region. `hub` is the origin's identity, if known. */
 export function provenanceOf(origin: HubId, hub: HubIdentity | undefined, self: HubIdentity): Provenance {
   if (origin === self.hubId) return "own-region";
   if (!hub) return "unknown";
-  // A stand-in brings up what its parent would.
+  // An acting coordinator forwards the same records to the global group as its parent would.
   if (self.tier === "local") return origin === self.parent || hub.parent === self.parent ? "own-region" : "foreign";
-  // The global hub may stand in the same place, but its log comes from above.
+  // The global hub counts as foreign even in our region, because its log arrives through the global group.
   return hub.region === self.region && hub.parent === self.hubId ? "own-region" : "foreign";
 }
 
@@ -65,7 +65,7 @@ export class RegionalStore extends StoreView implements RumorStore {
     return this.store.changesSince(origin, after, maxBytes, (rumor) => this.#form(rumor));
   }
 
-  /** A hub nobody has heard of is refused until its own record or the group says where it belongs. */
+  /** Rejects records of an unknown origin until its hub record or membership reveals its region. */
   apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected" {
     const introducesItself = rumor.body.kind === "hub" && rumor.body.region === this.#region;
     const provenance = introducesItself ? "own-region" : this.#provenance(rumor.origin);
@@ -82,7 +82,7 @@ export class RegionalStore extends StoreView implements RumorStore {
   }
 }
 
-/** What a hub holds of the records of `owner`: a local one, of other regions, what routing needs. */
+/** Local hubs hold other regions' records in "routing" form, with reduced metadata. All other records are "whole". */
 export type RecordForm = "whole" | "routing";
 
 export function formAt(self: HubIdentity, owner: HubIdentity | undefined): RecordForm {
@@ -90,14 +90,14 @@ export function formAt(self: HubIdentity, owner: HubIdentity | undefined): Recor
   return owner && (owner.hubId === self.parent || owner.parent === self.parent) ? "whole" : "routing";
 }
 
-/** What a decision needs, less what only people read. */
+/** Removes the cluster metadata that routing does not use. */
 export function routingForm(rumor: Rumor): Rumor {
   if (rumor.body.kind !== "cluster" || rumor.body.metadata === null) return rumor;
   return { ...rumor, body: { ...rumor.body, metadata: rankingMetadata(rumor.body.metadata) } };
 }
 
-// The store as a stand-in for a regional hub shows it to the group above: its region's records whole, and nothing of the others,
-// which it holds in routing form only. What it is told of those it keeps in that form too.
+// An acting coordinator's view of the store for gossip in the global group. It sends only its own region's records,
+// because it holds the others with reduced metadata. Records received from other regions are reduced too.
 
 export class UpwardStore extends StoreView implements RumorStore {
   readonly #provenance: (origin: HubId) => Provenance;
@@ -117,7 +117,7 @@ export class UpwardStore extends StoreView implements RumorStore {
       : { rumors: [], upTo: after, more: false };
   }
 
-  /** Of a hub nobody has heard of only its own record is taken, which says where it belongs. */
+  /** From an unknown origin, accepts only the hub record, which reveals its region. */
   apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected" {
     switch (this.#provenance(rumor.origin)) {
       case "own-region":
@@ -138,10 +138,10 @@ export class UpwardStore extends StoreView implements RumorStore {
   }
 }
 
-// The store as a group may see it: a region's local hubs get the records of other regions in routing form, and from one of them
-// that stands in for their regional hub the group above gets none of those back.
+// Selects the view of the store for gossip in one group. Local hubs get other regions' records with reduced metadata,
+// and an acting coordinator must not send those reduced records back to the global group.
 
-/** Null: as the hub itself sees it. */
+/** Returns the unfiltered store if `group` is null. */
 export function storeFor(group: GroupId | null, self: HubIdentity, store: RecordStore, catalog: Catalog): RumorStore {
   const provenance = (origin: HubId) => provenanceOf(origin, catalog.hub(origin), self);
   if (group === null) return store;

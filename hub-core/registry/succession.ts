@@ -1,4 +1,7 @@
-/** Who acts for whom when a hub is gone. Every answer is a function of the view alone, so equal views agree. */
+/**
+ * Determines which hub takes over a dead hub's duties. The result depends only on the catalog, so hubs with equal
+ * catalogs agree.
+ */
 import type { HubView } from "../common/catalog-view.ts";
 import { type HubId, type HubIdentity, type RegionId, unreachable, upGroupOf } from "../common/types.ts";
 import { isGone } from "../wire/catalog.ts";
@@ -14,7 +17,7 @@ export class Succession {
     this.#catalog = catalog;
   }
 
-  /** The living regional or global hub nearest to a region whose own regional hub is gone. */
+  /** Returns the live regional or global hub nearest to a failed regional hub. */
   proberOf(regional: HubView): HubId | undefined {
     return nearestTo(
       regional.coordinates,
@@ -22,7 +25,10 @@ export class Succession {
     )?.hubId;
   }
 
-  /** The elected child stands in for a parent that is gone; where nobody was elected, the one with the lowest id. */
+  /**
+   * True if this hub replaces `parent`, either by election or, without a coordinator, as the live child with the lowest
+   * id.
+   */
   standsInFor(parent: HubId): boolean {
     if (this.#self.parent !== parent) return false;
     const { hubId } = this.#self;
@@ -58,7 +64,10 @@ export class Succession {
     }
   }
 
-  /** Whoever coordinates the region; without one, in a region that still has hubs, one of them; else the region's sponsor. */
+  /**
+   * The region's coordinator decides. Without one, a surviving hub of the region decides, or else the hub that probes
+   * the region.
+   */
   #decidesFor(regional: HubId | null, region: RegionId): boolean {
     if (regional === null) return false;
     const coordinator = this.#catalog.directory.coordinatorOf(regional);

@@ -1,18 +1,18 @@
-/** What a region offers, in one record, for those who plan by regions. */
+/** Summarizes a region's services in one record. */
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import type { Millis, RegionId } from "../common/types.ts";
 import { isGone, type OfferedService, type SummaryRecord } from "../wire/catalog.ts";
 import { carries } from "./owned-cluster.ts";
 
-/** Names are at most 128 bytes, so that a summary stays well within a record's size. */
+/** With names of at most 128 bytes, this keeps a summary below the record size limit. */
 const MAX_SUMMARY_SERVICES = 128;
 
 export interface ServiceTotals {
   clusters: number;
   healthy: number;
-  /** Of the healthy ones; null when one of them has no limit. */
+  /** Total capacity of the healthy clusters; null if one of them is unlimited. */
   capacity: number | null;
-  /** 0…1: by capacity where all state one, else the plain mean of the healthy ones. */
+  /** Mean load of the healthy clusters from 0 to 1, weighted by capacity if all declare one. */
   load: number;
 }
 
@@ -38,7 +38,7 @@ export function serviceTotals(offers: Iterable<{ cluster: ClusterView; service: 
   return { clusters, healthy, capacity: unlimited ? null : capacity, load: Math.round(load * 100) / 100 };
 }
 
-/** The services with the most clusters, when there are more than a summary holds. */
+/** Builds a region's summary. If there are too many services, keeps those with the most clusters. */
 export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis): SummaryRecord {
   const clusters = [...catalog.clusters()].filter(({ record }) => record.region === region);
   const offers = new Map<string, { cluster: ClusterView; service: OfferedService }[]>();
@@ -65,7 +65,7 @@ export function summaryOf(catalog: CatalogView, region: RegionId, now: Millis): 
   };
 }
 
-/** Whether two summaries say the same, whenever they were made; loads count by tenths. */
+/** Compares two summaries, ignoring timestamps and load differences below 0.1. */
 export function sameSummary(a: SummaryRecord, b: SummaryRecord): boolean {
   if (a.hubs !== b.hubs || a.clusters !== b.clusters || a.healthy !== b.healthy) return false;
   if (a.services.length !== b.services.length) return false;

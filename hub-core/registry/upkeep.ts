@@ -1,4 +1,4 @@
-/** What time does to the store: records expire, hubs that are long gone are forgotten, gaps nobody can fill are given up. */
+/** Periodic store maintenance. It expires records, forgets long-dead hubs and abandons gaps that no hub can fill. */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
@@ -15,15 +15,15 @@ export interface UpkeepOptions {
   readonly log: OwnLog;
 }
 
-/** Between two looks through the store. */
+/** Minimum interval between two scans of the store. */
 const SPACING_MS = 5_000;
-/** Anti-entropy has had its chance with every living peer by then. */
+/** A dead hub's gaps are abandoned after this time, when anti-entropy has tried every live peer. */
 const GAP_PATIENCE_MS: DurationMs = 120_000;
 const RECHECK_MS = 60_000;
 
 export class Upkeep {
   readonly #o: UpkeepOptions;
-  /** Hubs that are gone, since when: noticed by this hub, so it starts anew with it. */
+  /** When this hub first saw each dead hub as gone. The times are not stored, so a restart resets them. */
   readonly #goneSince = new Map<HubId, Millis>();
   #seenPresence = -1;
   #lookedAt: Millis = 0;
@@ -33,7 +33,7 @@ export class Upkeep {
     this.#o = options;
   }
 
-  /** After any change to a hub's view. */
+  /** Call after every change to a hub's view. */
   review(ctx: Context): void {
     const { now } = ctx;
     const { catalog, store, config, self } = this.#o;
@@ -45,7 +45,7 @@ export class Upkeep {
       if (gone && since === undefined) this.#goneSince.set(hubId, now);
       if (gone || since === undefined) continue;
       this.#goneSince.delete(hubId);
-      // Its withdrawals and tombstones of that time have expired unseen, so what is here of it cannot be trusted.
+      // We may have missed tombstones and withdrawals that have since expired, so fetch the hub's whole log again.
       if (now - since >= config.registry.tombstoneTtlMs) store.forget(hubId, now);
       else if (store.reopen(hubId)) ctx.log("info", "gaps_asked_for_again", { hub: hubId });
     }
@@ -78,13 +78,13 @@ export class Upkeep {
     this.#plan(now);
   }
 
-  /** The next age at which one of those that are gone is looked at. */
+  /** Schedules the next scan for when a dead hub reaches an age threshold. */
   #plan(now: Millis): void {
     const { tombstoneTtlMs } = this.#o.config.registry;
     let next = Number.POSITIVE_INFINITY;
     for (const [hubId, since] of this.#goneSince) {
       for (const age of [GAP_PATIENCE_MS, tombstoneTtlMs]) if (since + age > now) next = Math.min(next, since + age);
-      // It still owns clusters that nobody has taken over.
+      // The dead hub still owns clusters that have not been adopted, so check again later.
       if (now >= since + tombstoneTtlMs && this.#o.store.holds(hubId)) next = Math.min(next, now + RECHECK_MS);
     }
     this.#ripeAt = next;
@@ -94,7 +94,9 @@ export class Upkeep {
     return Math.min(SPACING_MS, this.#o.config.limits.cleanupIntervalMs);
   }
 
-  /** A tombstone stays while it keeps something from coming back, a hub's record while the hub still owns clusters. */
+  /**
+   * Keeps an expired tombstone while it suppresses a record, and an expired hub record while that hub owns clusters.
+   */
   #isNeeded({ origin, body }: Rumor): boolean {
     const { catalog } = this.#o;
     if (body.kind === "tombstone") {

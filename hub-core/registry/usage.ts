@@ -1,4 +1,4 @@
-/** How much of each bound is in use, for `/api/status`. */
+/** Reports the current usage of each limit for `/api/status`. */
 
 import type { IdempotentWrites } from "./idempotent-writes.ts";
 import {

@@ -1,4 +1,7 @@
-/** 64 bits over a version vector, kept as it changes: the exclusive or of one hash per entry, so order does not matter. */
+/**
+ * An incrementally updated 64-bit digest of a version vector. It is the XOR of one hash per entry, so order does not
+ * matter.
+ */
 import { hash32 } from "../common/random.ts";
 import type { HubId } from "../common/types.ts";
 
@@ -13,7 +16,7 @@ export class VectorDigest {
     return [this.#high >>> 0, this.#low >>> 0];
   }
 
-  /** Zero means absent, before as after. */
+  /** Updates an origin's entry. A value of 0 means that the entry is absent. */
   moved(origin: HubId, before: number, after: number): void {
     this.#toggle(origin, before);
     this.#toggle(origin, after);
