@@ -1,4 +1,4 @@
-/** A backup on disk, a document a line, so that no more than one group is in memory. */
+/** The backup file format: one JSON document per line, so that only one group is in memory at a time. */
 import { createReadStream } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { createInterface } from "node:readline/promises";
@@ -10,7 +10,7 @@ export class BadBackup extends Error {}
 
 const sealedHeader = z.object({ format: z.literal("mpreg-backup-sealed"), version: z.literal(1), seal: sealSchema });
 
-/** Takes its name once it is whole: what breaks off leaves nothing that looks like a backup. */
+/** Writes to a temporary file and renames it when complete, so that an interrupted run leaves no partial backup. */
 export class BackupWriter {
   readonly #path: string;
   readonly #file: FileHandle;
@@ -23,7 +23,7 @@ export class BackupWriter {
     this.#seal = seal;
   }
 
-  /** `secret` null: anyone who has the file can read it. */
+  /** A null `secret` writes the file unencrypted. */
   static async create(path: string, secret: Secret | null): Promise<BackupWriter> {
     const file = await open(unfinished(path), "w", 0o600);
     if (secret === null) return new BackupWriter(path, file, null);
@@ -52,7 +52,7 @@ export class BackupWriter {
 
 const unfinished = (path: string): string => `${path}.unfinished`;
 
-/** One after the other; throws `BadBackup` at what is not as it was written. */
+/** Yields the documents in order. Throws `BadBackup` if the file is corrupt or was modified. */
 export async function* readBackup(path: string, secret: Secret | null): AsyncGenerator<BackupDocument> {
   let seal: Seal | null = null;
   let number = 0;
@@ -72,7 +72,7 @@ export async function* readBackup(path: string, secret: Secret | null): AsyncGen
   if (number === 0) throw new BadBackup(`${path} is empty`);
 }
 
-/** Reads it to its end. Throws `BadBackup` unless every group of the federation is there, once. */
+/** Reads the whole file. Throws `BadBackup` unless it contains every group exactly once. */
 export async function inspect(path: string, secret: Secret | null): Promise<Summary> {
   const contents = new Contents();
   for await (const document of readBackup(path, secret)) {
@@ -97,7 +97,7 @@ function sealOf(line: string, secret: Secret | null, path: string): Seal {
   throw new BadBackup(`the backup is encrypted with a ${seal.key.from}: give it with ${option}`);
 }
 
-/** Undefined: it is none. */
+/** Returns undefined for invalid JSON. */
 function jsonOf(text: string): unknown {
   try {
     return JSON.parse(text);

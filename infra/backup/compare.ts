@@ -1,4 +1,4 @@
-/** Whether two backups say the same of every key. */
+/** Compares two backups key by key. */
 import type { BackupDocument } from "./documents.ts";
 
 export interface Difference {
@@ -13,7 +13,7 @@ export interface Comparison {
 }
 
 const GLOBAL = "global";
-/** Decisions of the federation, which its hubs copy from the global group into the others by themselves. */
+/** Prefix of federation decisions, which hubs copy from the global group to the other groups. */
 const DECIDED = "mpreg/";
 const REVOKED = "mpreg/revoked/";
 
@@ -49,7 +49,7 @@ async function fingerprints(
   return all;
 }
 
-/** Hubs forget a revocation once the tokens have expired by themselves. */
+/** Whether a revocation has expired. Hubs delete those, so they do not count as differences. */
 function isOver(value: unknown, now: number): boolean {
   return Date.parse((value as { readonly expires_at: string }).expires_at) <= now;
 }

@@ -1,4 +1,4 @@
-/** The documents of the API, and what makes a set of them whole. */
+/** Validates backup documents and checks that a set of them is complete. */
 import { createHash } from "node:crypto";
 import { z } from "zod";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
@@ -23,7 +23,7 @@ const documentSchema = z.looseObject({
 });
 export type BackupDocument = z.output<typeof documentSchema>;
 
-/** Or what is wrong with it. */
+/** Returns the document, or an error message. */
 export function readDocument(text: string): BackupDocument | string {
   let value: unknown;
   try {
@@ -34,14 +34,14 @@ export function readDocument(text: string): BackupDocument | string {
   const parsed = documentSchema.safeParse(value);
   if (!parsed.success)
     return parsed.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ");
-  // The very bytes that were summed up, which the schema may have put in another order.
+  // Hash the original value, because the schema may reorder properties.
   const { groups } = value as { groups: unknown };
   return checksumOf(groups) === parsed.data.checksum
     ? (value as BackupDocument)
     : "was changed: its checksum is another";
 }
 
-/** Of an API's answer, which may hold several groups, what is left; null: nothing is. */
+/** Removes the named groups and updates the checksum. Returns null if no group remains. */
 export function withoutGroups(document: BackupDocument, names: readonly string[]): BackupDocument | null {
   const groups = document.groups.filter(({ group }) => !names.includes(group));
   return groups.length === 0 ? null : { ...document, groups, checksum: checksumOf(groups) };
@@ -61,16 +61,16 @@ export interface Summary {
     readonly keys: number;
     readonly leased_keys: number;
   }[];
-  /** Groups of the federation that are not in it. */
+  /** Groups of the federation that the backup lacks. */
   readonly missing: readonly string[];
 }
 
-/** Gathers what the documents of one backup say, without their keys. */
+/** Accumulates a summary of a backup's documents without retaining their keys. */
 export class Contents {
   #first: BackupDocument | null = null;
   readonly #groups: Summary["groups"][number][] = [];
 
-  /** What keeps the document from being a part of the same backup. */
+  /** Returns an error message if the document does not belong to this backup, otherwise null. */
   add(document: BackupDocument): string | null {
     this.#first ??= { ...document, groups: [] };
     if (document.federation !== this.#first.federation) return "is of another federation than the first line";

@@ -1,10 +1,10 @@
-/** The smallest federation that a backup fits: its name, its regions, and a hub for each group. */
+/** Builds the smallest federation that can hold a backup: the same name and regions, with one hub per group. */
 import type { Summary } from "./documents.ts";
 
 const GLOBAL = "global";
 const ROUND_TRIP_MS = 20;
 
-/** A federation file; JSON is YAML. */
+/** Returns a federation file as JSON, which is valid YAML. */
 export function planetFor({ federation, groups }: Summary): string {
   const regions = groups.map(({ group }) => group).filter((group) => group !== GLOBAL);
   const pairs = regions.flatMap((a, i) => regions.slice(i + 1).map((b) => [a, b]));

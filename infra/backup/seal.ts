@@ -1,6 +1,6 @@
 /**
- * Lines under a key of their file alone: what was sealed for one place does not open in another, nor in another file. The last line says
- * that it is the last.
+ * Encrypts backup lines with a per-file key. Each line authenticates its number and whether it is the last, which
+ * detects reordering and truncation.
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes, scryptSync } from "node:crypto";
 import { z } from "zod";
@@ -8,7 +8,7 @@ import { z } from "zod";
 const KEY_BYTES = 32;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
-/** OWASP's advice for passwords; 128 MiB and a fraction of a second. */
+/** OWASP's recommended scrypt parameters. They take 128 MiB and a fraction of a second. */
 const SCRYPT = { N: 2 ** 17, r: 8, p: 1 } as const;
 const MAX_MEMORY = 256 * 1_024 * 1_024;
 
@@ -55,7 +55,7 @@ export class Seal {
     return Buffer.concat([nonce, cipher.update(text, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64");
   }
 
-  /** Null: another key, or not what was written there. */
+  /** Decrypts a line. Returns null if the key is wrong or the line was modified or moved. */
   open(sealed: string, line: number, isLast: boolean): string | null {
     const bytes = Buffer.from(sealed, "base64");
     if (bytes.length < NONCE_BYTES + TAG_BYTES) return null;

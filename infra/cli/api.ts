@@ -1,4 +1,4 @@
-/** Calls of the HTTP API, and its refusals told to people. */
+/** Calls the HTTP API and turns its errors into messages for the user. */
 import { Edges } from "../../client/edges.ts";
 import { type Problem, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
@@ -15,11 +15,11 @@ const TIMEOUT_MS = 15_000;
 
 export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>;
-  /** Where hubs must agree, an answer may take longer. */
+  /** Overrides the default timeout, for example for consensus requests. */
   readonly timeoutMs?: number;
 }
 
-/** Whoever typed the command sees what the edge said to it, and decides about another try. */
+/** The command line does not retry. The user sees the error and decides. */
 export function edgesOf({ url, token }: Target, timeoutMs = TIMEOUT_MS): Edges {
   return new Edges({ edges: [url], token, timeoutMs, attempts: 1 });
 }
@@ -64,7 +64,7 @@ function silent({ url }: Target, { cause }: UnreachableError): CommandError {
   );
 }
 
-/** The body of a success; anything else ends the command with what the problem says. */
+/** Returns the body of a 2xx response. Throws `CommandError` for any other status. */
 export async function callOk<T>(
   target: Target,
   method: string,
@@ -77,7 +77,7 @@ export async function callOk<T>(
   throw problemError(answer);
 }
 
-/** The items of every page of a list. `field` names them in a page. */
+/** Fetches all pages of a list. `field` is the property that holds a page's items. */
 export async function allPages<T>(target: Target, path: string, field: string): Promise<T[]> {
   const first = `${path}${path.includes("?") ? "&" : "?"}limit=1000`;
   const items: T[] = [];
@@ -118,7 +118,7 @@ export function problemError({ status, body }: ApiAnswer): CommandError {
   if (problem.code === undefined) lines.push("  every refusal of an edge has a code: is that an edge?");
   for (const { path = "", message = "" } of problem.errors ?? [])
     if (!reason.endsWith(message)) lines.push(`  ${path}: ${message}`);
-  // Of a write that nobody said the end of.
+  // Explain how to safely retry a write whose outcome is unknown.
   if (problem.code === "outcome_unknown" && problem.idempotency_key !== undefined)
     lines.push(`  the same again, applied once in any case: --idempotency-key ${problem.idempotency_key}`);
   if (status === 401 || problem.code === "forbidden") {

@@ -1,4 +1,4 @@
-/** The names in a federation's catalog, and the one that a user means. */
+/** Lists names from the catalog and resolves what the user typed to one of them. */
 import { allPages, call, callOk, problemError } from "./api.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
 import type { NamedHub } from "./hubs-named.ts";

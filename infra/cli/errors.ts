@@ -1,4 +1,4 @@
-/** How the command ends, so that scripts can tell. */
+/** Exit codes and user-facing errors. */
 export const EXIT = {
   ok: 0,
   failed: 1,

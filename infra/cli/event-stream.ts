@@ -1,4 +1,4 @@
-/** The event stream of an edge, for as long as someone reads what this command prints. */
+/** Follows an edge's event stream until the command's output is closed. */
 import { ProblemError, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { follow, type Told } from "../../client/event-stream.ts";
 import { edgesOf, problemError } from "./api.ts";
@@ -6,10 +6,10 @@ import { CommandError } from "./errors.ts";
 import { progress } from "./output.ts";
 import type { Target } from "./target.ts";
 
-/** Throws what the edge refuses, now or later. */
+/** Throws `CommandError` if the edge rejects the watch, at the start or later. */
 export async function* followed(target: Target, path: string): AsyncGenerator<Told> {
   const unread = new AbortController();
-  // Whoever read it (`| head`) has gone.
+  // Stop when the reader of the output, such as `head`, exits.
   process.stdout.once("error", () => unread.abort());
   const interrupted = (reason: string): void => progress(`the stream broke off (${reason}): trying again`);
   try {

@@ -1,4 +1,4 @@
-/** What `mpreg rolling-update` changes: the planet that runs here, or a federation on the platform. */
+/** The targets of `mpreg rolling-update`: the local planet, or a federation on Cloudflare. */
 import { join, resolve } from "node:path";
 import { buildConsole } from "../console/build.ts";
 import { hubsOf } from "../deploy/plan.ts";
@@ -21,7 +21,7 @@ import { localPlanet } from "./target.ts";
 export interface Fleet {
   readonly installer: Installer;
   readonly regions: readonly UpdatedRegion[];
-  /** Of the global hub: all others look to it. */
+  /** The region of the global hub. */
   readonly center: string | undefined;
   readonly token: Access["token"];
 }
@@ -57,7 +57,7 @@ function supervisorInstalls(state: FederationState, { file, hash }: { file: stri
   };
 }
 
-/** Its regions are there already: `mpreg deploy` is for the first time, and for their secrets. */
+/** The regions must already exist. `mpreg deploy` creates them and sets their secrets. */
 export async function deployedFleet(topology: string, stateDir: string, token: string | undefined): Promise<Fleet> {
   if (token === undefined) throw usageError("hubs drain for an admin only: give --token, or set MPREG_TOKEN");
   const deployable = await topologyToDeploy(topology);
@@ -82,7 +82,7 @@ export async function deployedFleet(topology: string, stateDir: string, token: s
     restore: async (region: string) => {
       const version = before.get(region);
       if (version === undefined) return;
-      // Without a version it takes the one before the newest: too old, when the deployment did not come about.
+      // Name the version. By default wrangler picks the second newest, which is too old if the upload failed.
       await wrangler(tool, region, ["rollback", version, "--yes", "--message", message, ...AT_ONCE]);
     },
   };

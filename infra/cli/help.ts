@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { EXAMPLES } from "./examples.ts";
 
-/** Without hidden commands, and without commander's own `help`. */
+/** Visible subcommands, without commander's own `help`. */
 export function subcommandsOf(command: Command): Command[] {
   const visible = command.createHelp().visibleCommands(command);
   return command.commands.filter((each) => visible.includes(each));
@@ -19,12 +19,12 @@ export function commandTree(command: Command): Command[] {
   return [command, ...subcommandsOf(command).flatMap(commandTree)];
 }
 
-/** Such as `mpreg state get`. */
+/** The full name of a command, such as `mpreg state get`. */
 export function pathOf(command: Command): string {
   return command.parent ? `${pathOf(command.parent)} ${command.name()}` : command.name();
 }
 
-/** Includes those of its subcommands. */
+/** The examples of a command and of its subcommands. */
 export function examplesOf(command: Command): string[] {
   return EXAMPLES.filter((line) => `${line} `.startsWith(`${pathOf(command)} `));
 }

@@ -1,4 +1,4 @@
-/** Whom an operator means by the name of a hub or of a region. */
+/** Resolves the name of a hub or a region to hubs. */
 import { callOk } from "./api.ts";
 import { usageError } from "./errors.ts";
 import { knownName, suggestion } from "./parse-name.ts";
@@ -12,7 +12,7 @@ export interface NamedHub {
   readonly state: string;
 }
 
-/** Those that are in one of these states: of a region all, the ones below first. */
+/** The named hub, or the named region's hubs with the lowest tier first. Includes only hubs in one of `states`. */
 export async function hubsNamed(
   target: Target,
   typed: string,
@@ -39,19 +39,19 @@ export async function hubsNamed(
   return here.sort((a, b) => rank.indexOf(a.tier) - rank.indexOf(b.tier) || a.hub_id.localeCompare(b.hub_id));
 }
 
-/** A region in any letter case. One that hubs do not know stays as it was typed, for the edge to refuse. */
+/** Resolves a region id in any letter case. An unknown id is returned unchanged, for the edge to reject. */
 export function regionAt(target: Target, typed: string): Promise<string> {
   return nameAt(target, typed, ({ region }) => region);
 }
 
-/** The same for the id of a hub. */
+/** Resolves a hub id in any letter case. */
 export function hubAt(target: Target, typed: string): Promise<string> {
   return nameAt(target, typed, ({ hub_id }) => hub_id);
 }
 
 async function nameAt(target: Target, typed: string, nameOf: (hub: NamedHub) => string): Promise<string> {
   const name = typed.trim();
-  // Most names are written so, and need no request.
+  // A name that already looks canonical needs no lookup.
   if (/^[a-z\d.-]+$/.test(name)) return name;
   const { hubs } = await callOk<{ hubs: readonly NamedHub[] }>(target, "GET", "/api/registry/status");
   return knownName(name, hubs.map(nameOf)) ?? name;

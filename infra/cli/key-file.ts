@@ -1,4 +1,4 @@
-/** A private key that signs tokens: PEM or JWK, of a kind that edges take. */
+/** Reads a private key for signing tokens from a PEM or JWK file. */
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { existsSync } from "node:fs";
 import { calculateJwkThumbprint, exportJWK, type JWK } from "jose";
@@ -9,7 +9,7 @@ import { quoted } from "./shell.ts";
 
 export interface KeyFile {
   readonly signer: Exclude<Signer, string>;
-  /** For `security.authentication.jwks`. */
+  /** The public key, for `security.authentication.jwks`. */
   readonly published: JWK;
 }
 
@@ -18,7 +18,7 @@ interface PrivateKey {
   readonly kid?: string | undefined;
 }
 
-/** `command`: the one that takes the file as its last argument, for advice. */
+/** `command` is the mpreg command that takes the file. Error messages quote it. */
 export async function readKeyFile(file: string, command: string): Promise<KeyFile> {
   const text = await readText(file);
   const { key, kid: named } = text.trimStart().startsWith("{") ? fromJwk(text, file) : fromPem(text, file, command);
@@ -30,7 +30,7 @@ export async function readKeyFile(file: string, command: string): Promise<KeyFil
   return { signer: { key, alg, kid }, published: { ...jwk, kid, alg, use: "sig" } };
 }
 
-/** A set is taken when just one of its keys is private. */
+/** Also accepts a JWK set that contains exactly one private key. */
 function fromJwk(text: string, file: string): PrivateKey {
   const read = jsonIn(text);
   const keys = Array.isArray(read?.keys) ? (read.keys as JWK[]) : read === null ? [] : [read as JWK];
@@ -44,7 +44,7 @@ function fromJwk(text: string, file: string): PrivateKey {
 }
 
 function fromPem(text: string, file: string, command: string): PrivateKey {
-  // Variables and JSON hold a key on one line, and YAML indents it.
+  // Undo the escaped newlines, quotes and indentation of a key copied from a variable, JSON or YAML.
   const pem = text.replaceAll("\\n", "\n").replace(/^[^\S\n]+|^["']|["']$/gm, "");
   const labels = [...pem.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----/g)].map(([, label]) => label as string);
   if (labels.includes("ENCRYPTED PRIVATE KEY") || /^Proc-Type: 4,ENCRYPTED/m.test(pem))
@@ -60,14 +60,14 @@ function fromPem(text: string, file: string, command: string): PrivateKey {
   throw noKey(file);
 }
 
-/** By the end of their PEM labels. */
+/** Descriptions of other PEM contents, by the suffix of their label. */
 const NOT_PRIVATE: Readonly<Record<string, string>> = {
   "PUBLIC KEY": "a public key",
   "CERTIFICATE REQUEST": "a request for a certificate",
   CERTIFICATE: "a certificate",
 };
 
-/** Null: it is none. What the parser says may quote the key. */
+/** Returns null for an invalid key. The parser's error is dropped, because it may quote the key. */
 function keyOrNull(parse: () => KeyObject): KeyObject | null {
   try {
     return parse();
@@ -92,7 +92,7 @@ function noKey(file: string): Error {
   return refused(file, `has no private key in PEM or JWK. ${newKey()}`);
 }
 
-/** Openssl overwrites what is there, so the name must be free. */
+/** Suggests a command that generates a key. It picks an unused file name, because openssl overwrites files. */
 function newKey(): string {
   for (let i = 1; ; i++) {
     const name = i === 1 ? "signing-key.pem" : `signing-key-${i}.pem`;

@@ -14,7 +14,7 @@ export interface ValueOptions {
   readonly asText?: boolean;
 }
 
-/** For commands with a `[value]`. */
+/** Adds the options of commands that take a `[value]` argument. */
 export function withValue(command: Command): Command {
   return command
     .option("--file <file>", "read the value from a file, without its last line break; - is standard input")
@@ -76,13 +76,13 @@ function isPlain(typed: string): boolean {
 
 const SHOWN = 60;
 
-/** For messages, as values may be long. */
+/** Truncates a value for use in a message. */
 function shortened(text: string): string {
   const characters = [...text.slice(0, 2 * SHOWN + 1)];
   return characters.length > SHOWN ? `${characters.slice(0, SHOWN).join("")}…` : text;
 }
 
-/** `the text "2.10"`, or JSON alone, so that a text is not taken for a number. */
+/** Describes a value, labelling strings (`the text "2.10"`) so that they are not mistaken for numbers. */
 export function describedValue(value: unknown): string {
   return `${typeof value === "string" ? "the text " : ""}${shortened(visibleJson(value))}`;
 }

@@ -1,4 +1,4 @@
-/** The `mpreg` command. One file per command, and only the one that was asked for is loaded. */
+/** Entry point of `mpreg`. Each command has its own file, and only the requested one is loaded. */
 import { CommanderError } from "commander";
 import { CommandError, EXIT, usageError } from "./errors.ts";
 import { asksForJson, withJsonAfterCommand } from "./json-flag.ts";
@@ -6,7 +6,7 @@ import { fail } from "./output.ts";
 import { programFor } from "./program.ts";
 
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  // `mpreg route … | head` closes the pipe early: that is no failure.
+  // Ignore EPIPE, which `mpreg route … | head` causes by closing the pipe early.
   if (error.code !== "EPIPE") fail(new CommandError(`the output cannot be written: ${error.message}`), false);
 });
 

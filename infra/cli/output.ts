@@ -1,4 +1,4 @@
-/** What the command prints: results on stdout, for people or as JSON; progress and complaints on stderr. */
+/** Command output. Results go to stdout as text or JSON. Progress and errors go to stderr. */
 import { UnusablePath } from "../local/files.ts";
 import { HubRefused } from "../rollout/hub-duties.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
@@ -7,7 +7,7 @@ import { visibleJson, visibleLine, visibleText } from "./visible.ts";
 const DEFAULT_WIDTH = 80;
 const LEAST_WIDTH = 40;
 
-/** Of the terminal. What goes to a file or to another command is whole, unless COLUMNS says how wide it may be. */
+/** The terminal's width. Redirected output has no limit unless COLUMNS is set. */
 export function terminalWidth(): number {
   const told = Number(process.env.COLUMNS);
   return (
@@ -16,12 +16,12 @@ export function terminalWidth(): number {
   );
 }
 
-/** `human` is not even built when JSON is asked for. */
+/** Prints `value` as JSON, or else the text that `human` returns. */
 export function print(json: boolean | undefined, value: unknown, human: () => string): void {
   process.stdout.write(`${json ? visibleJson(value, 2) : visibleText(human())}\n`);
 }
 
-/** For commands that go on printing: one line for each event. */
+/** Prints one event per line, for streaming commands. */
 export function printLine(json: boolean | undefined, value: unknown, human: () => string): void {
   process.stdout.write(`${json ? visibleJson(value) : visibleLine(human())}\n`);
 }
@@ -29,7 +29,7 @@ export function printLine(json: boolean | undefined, value: unknown, human: () =
 const ERASE_LINE = "\r\x1b[K";
 let unfinished = false;
 
-/** A line that stays. */
+/** Prints a permanent line to stderr. */
 export function progress(line: string): void {
   process.stderr.write(`${unfinished ? ERASE_LINE : ""}${visibleText(line)}\n`);
   unfinished = false;
@@ -37,7 +37,7 @@ export function progress(line: string): void {
 
 let lastStep = "";
 
-/** On a terminal a line that the next one replaces; elsewhere a line like any other, and not twice in a row. */
+/** Prints a status line. On a terminal it replaces the previous one. Elsewhere, consecutive duplicates are skipped. */
 export function step(text: string): void {
   const line = visibleLine(text);
   const isSaid = line === lastStep;
@@ -48,13 +48,13 @@ export function step(text: string): void {
   unfinished = true;
 }
 
-/** After steps: what was said last is wiped away, as what follows says more. */
+/** Erases the last status line. */
 export function endSteps(): void {
   if (unfinished) process.stderr.write(ERASE_LINE);
   unfinished = false;
 }
 
-/** What the user or a hub said no to needs no stack trace. */
+/** Converts expected errors to `CommandError`, so that they are not reported as bugs. */
 function told(thrown: unknown): unknown {
   if (thrown instanceof UnusablePath) return usageError(thrown.message);
   if (thrown instanceof Error && "code" in thrown && thrown.code === "ENOSPC")
@@ -67,12 +67,12 @@ function told(thrown: unknown): unknown {
   return thrown instanceof HubRefused ? new CommandError(thrown.message) : thrown;
 }
 
-/** Prints why, and leaves the exit code; the process ends when its work does. */
+/** Prints the error and sets the exit code, without terminating the process. */
 export function fail(thrown: unknown, json: boolean): void {
   endSteps();
   const error = told(thrown);
   if (error instanceof CommandError) {
-    // On one line, as some commands print an object a line.
+    // Keep the JSON on one line, because streaming commands print one object per line.
     if (json) process.stdout.write(`${visibleJson(error.body ?? { error: error.message })}\n`);
     else process.stderr.write(`mpreg: ${visibleText(error.message)}\n`);
     process.exitCode = error.exitCode;

@@ -1,4 +1,4 @@
-/** Names as people type them: in another letter case, with other separators, several with commas between. */
+/** Parses names leniently: any letter case, any word separator, and comma-separated lists. */
 import type { Option } from "commander";
 import { nearestOf } from "../../hub-core/config/edit-distance.ts";
 import { usageError } from "./errors.ts";
@@ -25,19 +25,19 @@ export function regionNamed(typed: string, known: readonly string[]): string {
   throw usageError(`no region ${typed}${suggestion(typed, known)}; regions: ${known.join(", ")}`);
 }
 
-/** " (did you mean eu-west?)", or nothing. */
+/** Returns a suffix such as " (did you mean eu-west?)", or an empty string. */
 export function suggestion(typed: string, known: readonly string[]): string {
   const nearest = nearestOf(folded(typed), known);
   return nearest === undefined ? "" : ` (did you mean ${nearest}?)`;
 }
 
-/** `a,b`, `a, b` and `a b` after a flag that takes several. */
+/** Collects the values of a list flag, given as `a,b`, `a, b` or `a b`. */
 export function separateNames(typed: string, before: readonly string[] = []): readonly string[] {
   const names = typed.split(",").map((name) => name.trim());
   return [...before, ...names.filter((name) => name !== "")];
 }
 
-/** An option with fixed choices accepts them in any letter case. */
+/** Makes an option with fixed choices accept them in any letter case. */
 export function takeAnyCase(option: Option): void {
   const { argChoices, parseArg } = option;
   if (argChoices === undefined || parseArg === undefined) return;

@@ -1,4 +1,4 @@
-/** Numbers as people type them after a flag. Every message begins with the flag and the text. */
+/** Parses numeric flag values. Every error message starts with the flag and the input. */
 import { usageError } from "./errors.ts";
 
 interface Bounds {
@@ -12,7 +12,7 @@ const NUMBER = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i;
 /** Digits in groups of three. */
 const GROUPED = /^\d{1,3}([,._' \u00A0\u202F]\d{3})+$/;
 
-/** With a point or a decimal comma. `1,000` is refused, because it means one to some people and a thousand to others. */
+/** Accepts a decimal point or a decimal comma. `1,000` is rejected because it is ambiguous. */
 export function decimal(text: string, flag: string, bounds: Bounds = {}): number {
   const typed = text.trim();
   const value = GROUPED.test(typed) && !typed.includes(".") ? null : numberOf(typed);
@@ -21,7 +21,7 @@ export function decimal(text: string, flag: string, bounds: Bounds = {}): number
   throw usageError(`${flag} ${text}: a number${rangeOf(bounds)}${withoutGroups(typed)}`);
 }
 
-/** `200`; also `2e3` and `200.0`, which are whole as well. */
+/** Accepts any notation of an integer, such as `200`, `2e3` or `200.0`. */
 export function wholeNumber(text: string, flag: string, bounds: Bounds = {}): number {
   const typed = text.trim();
   const value = NUMBER.test(typed) && !GROUPED.test(typed) ? Number(typed) : Number.NaN;
@@ -54,14 +54,14 @@ export function coordinates(
   lon: string | undefined,
 ): { readonly latitude: number; readonly longitude: number } | undefined {
   if (lat === undefined && lon === undefined) return undefined;
-  // First each by itself: `--lat 52.52,13.4` has both, and says so.
+  // Parse each flag first, so that `--lat 52.52,13.4` gets its more specific error.
   const latitude = lat === undefined ? undefined : degrees(lat, "--lat");
   const longitude = lon === undefined ? undefined : degrees(lon, "--lon");
   if (latitude !== undefined && longitude !== undefined) return { latitude, longitude };
   throw usageError("--lat and --lon go together");
 }
 
-/** `52.52`, `52,52`, `52.52°`, `0.12 W` and `52°31′12″N`. */
+/** Accepts forms such as `52.52`, `52,52`, `52.52°`, `0.12 W` and `52°31′12″N`. */
 export function degrees(text: string, flag: keyof typeof DEGREES): number {
   const { most, sides, example } = DEGREES[flag];
   const typed = text.trim();

@@ -17,13 +17,13 @@ const UNITS: readonly (readonly [pattern: RegExp, ms: number])[] = [
 ];
 
 interface DurationRule {
-  /** The unit of a number without one. If there is none here either, such a number is refused. */
+  /** The unit of a bare number. If it is not set, bare numbers are rejected. */
   readonly unit?: "ms" | "s";
   readonly leastMs?: number;
   readonly mostMs?: number;
 }
 
-/** `90s`, `5 min`, `1h30m`, `1,5 hours`; and a number alone, in the unit that the flag is documented with. */
+/** Accepts forms such as `90s`, `5 min`, `1h30m` and `1,5 hours`, or a bare number in the flag's unit. */
 export function durationMs(text: string, flag: string, { unit, leastMs = 0, mostMs = Infinity }: DurationRule): number {
   const typed = text.trim().toLowerCase();
   const isBare = /^(\d+([.,]\d+)?|[.,]\d+)$/.test(typed);
@@ -40,7 +40,7 @@ export function durationMs(text: string, flag: string, { unit, leastMs = 0, most
   throw usageError(`${flag} ${text}: ${form}, as in 90s, 5m or 12h${range}`);
 }
 
-/** Null: it is no duration. */
+/** Adds up the parts of a duration such as `1h30m`. Returns null for invalid syntax. */
 function sumOf(typed: string): number | null {
   const parts = [...typed.matchAll(/(\d+(?:[.,]\d+)?)\s*([a-z]+)[\s,]*/g)];
   if (parts.length === 0 || parts.map(([part]) => part).join("") !== typed) return null;
@@ -53,7 +53,7 @@ function sumOf(typed: string): number | null {
   return sum;
 }
 
-/** In the largest unit that keeps the number whole. */
+/** Formats a duration in the largest unit that gives an integer. */
 export function spoken(ms: number): string {
   const [size, name] = (
     [
@@ -69,8 +69,8 @@ export function spoken(ms: number): string {
 const MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 
 /**
- * A time in the past, in ISO 8601 for the API: how long ago (`5m`, `2 hours ago`), seconds or milliseconds since 1970, or a date. A
- * date has its year first or its month by name, or can be read in one way only (`25.12.2026`). `Date.parse` alone would guess: it takes 5 for May 2001.
+ * Parses a past time into ISO 8601. Accepts a duration (`5m`, `2 hours ago`), a Unix time in seconds or milliseconds,
+ * or an unambiguous date. `Date.parse` is too lenient: it reads "5" as May 2001.
  */
 export function pastTime(text: string, flag: string, now: number): string {
   const typed = text.trim().replace(/\s+/g, " ");
@@ -104,7 +104,7 @@ function dateAndTime(text: string, flag: string, relative: string): string {
   throw usageError(`${flag} ${text}: does the day or the month come first? Write ${dates.join(" or ") || forms}`);
 }
 
-/** `Fri, 01 May 2026 12:00 GMT` and `May 1, 2026` begin with the date in digits; other text is unchanged. */
+/** Rewrites a leading date with a month name, such as `May 1, 2026`, in ISO form. Other text is unchanged. */
 function isoDateFirst(typed: string): string {
   const date =
     /^(?:[a-z]{3,9},? )?(?:(\d{1,2})(?:st|nd|rd|th)?[ -]([a-z]{3,9})|([a-z]{3,9}) (\d{1,2})(?:st|nd|rd|th)?),?[ -](\d{4}),?/i;
@@ -118,7 +118,7 @@ function isoDateFirst(typed: string): string {
 const DATE = /^(\d{4})[-/](\d{1,2})(?:[-/](\d{1,2}))?/;
 const TIME = /^[t ](\d{1,2})(:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:(z|utc|gmt)|([+-]\d\d):?(\d\d)?)?$/i;
 
-/** Null: it is no date, or one that no calendar has. Without a zone a time is local, and a date alone is in UTC. */
+/** Returns null for an invalid date. A time without a zone is local, and a date without a time is UTC. */
 function timeOf(typed: string): number | null {
   const [written = "", year, month = "", day = "01"] = DATE.exec(typed) ?? [];
   if (year === undefined) return null;

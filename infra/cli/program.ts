@@ -1,4 +1,4 @@
-/** The command and its parts. Of what was not asked for, the name and what it does are enough: its options stay unloaded. */
+/** The table of commands. Only the requested command's module is loaded, which keeps startup fast. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
@@ -10,7 +10,7 @@ import { visibleText } from "./visible.ts";
 
 interface Part {
   readonly description: string;
-  /** Adds its options and what it does. */
+  /** Loads the function that adds the command's options and action. */
   load(): Promise<(command: Command) => Command>;
 }
 
@@ -187,7 +187,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
 
 export const PART_NAMES = Object.values(PARTS).flatMap(Object.keys);
 
-/** Ready to parse `args`, which say what must be loaded. */
+/** Builds the program, loading only the command that `args` names. */
 export async function programFor(args: readonly string[]): Promise<Command> {
   // `MPREG_URL=` in a shell or a .env file means that it is not set.
   for (const name of ["MPREG_URL", "MPREG_TOKEN"]) if (process.env[name]?.trim() === "") delete process.env[name];
@@ -209,7 +209,7 @@ export async function programFor(args: readonly string[]): Promise<Command> {
   return withHelp(program, args);
 }
 
-/** Usage errors say where to look. Commander would end the process itself, with 1. */
+/** Adds help hints to usage errors, and stops commander from exiting with its own code 1. */
 function withHelp(command: Command, args: readonly string[]): Command {
   command.exitOverride().showHelpAfterError(`(see ${pathOf(command)} --help)`);
   command.addHelpText("after", () => helpFooter(command));

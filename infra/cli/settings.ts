@@ -81,7 +81,7 @@ export function parseSetting(name: string, text: string): unknown {
   throw usageError([`${name} cannot be ${text}`, ...reasons].join("\n  "));
 }
 
-/** `undefined` removes the setting, and its section with the last one. */
+/** A value of `undefined` removes the setting, and also its section if that becomes empty. */
 export function withSetting(agreed: Sections, name: string, value: unknown): Sections {
   const [section = "", key = ""] = name.split(".");
   const { [section]: before, ...others } = agreed;

@@ -1,6 +1,6 @@
-/** Being asked to stop: the first time in order, the second time at once. */
+/** Handles stop signals. The first one stops gracefully, and the second one immediately. */
 
-/** One Ctrl-C may come twice: from the terminal, and from who started this process. */
+/** Debounce time. One Ctrl-C may arrive twice, from the terminal and from the parent process. */
 const ONE_REQUEST_MS = 300;
 
 export function onStopSignal(

@@ -1,11 +1,11 @@
-/** Tables that fit the terminal: columns as wide as they need; where that is too much, spare ones go, then the widest give way. */
+/** Formats tables to fit the terminal, first by dropping optional columns and then by narrowing the widest. */
 import { visibleLine } from "./visible.ts";
 
 export interface Column<Row> {
   readonly title: string;
   readonly value: (row: Row) => string | number | null | undefined;
   readonly align?: "left" | "right";
-  /** May be left out where space is short; the highest goes first. */
+  /** Marks the column as optional. Higher numbers are dropped first. */
   readonly spare?: number;
 }
 
@@ -40,7 +40,7 @@ function neededBy<Row>(column: Column<Row>, rows: readonly Row[]): number {
   return rows.reduce((most, row) => Math.max(most, length(printable(column.value(row)))), column.title.length);
 }
 
-/** Without its spare columns, as far as it takes. */
+/** Drops optional columns until the table fits. */
 function affordable<Row>(all: readonly Column<Row>[], rows: readonly Row[], width: number): readonly Column<Row>[] {
   let kept = all.map((column) => ({ column, needed: neededBy(column, rows) }));
   while (kept.reduce((sum, { needed }) => sum + needed + GAP.length, -GAP.length) > width) {
@@ -51,7 +51,7 @@ function affordable<Row>(all: readonly Column<Row>[], rows: readonly Row[], widt
   return kept.map(({ column }) => column);
 }
 
-/** Takes from the widest column until all fit, or none can give more. */
+/** Narrows the widest column repeatedly until all fit or have the minimum width. */
 export function fitted(needed: readonly number[], width: number): number[] {
   const widths = [...needed];
   let over = widths.reduce((sum, w) => sum + w, 0) - width;
@@ -82,7 +82,7 @@ function padded(text: string, width: number, align: "left" | "right"): string {
   return align === "right" ? space + text : text + space;
 }
 
-/** Broken between words, further lines indented; a word longer than the line stays whole, so that it can be copied. */
+/** Wraps text with a hanging indent. Overlong words are not split, so that they can be copied. */
 export function wrapped(text: string, width: number, indent: string): string {
   const lines: string[] = [];
   let line = "";

@@ -1,4 +1,4 @@
-/** Which edge a command talks to, and as whom: flags, then the environment, then the planet or node that runs here. */
+/** Resolves a command's edge URL and token from flags, then the environment, then the local planet or node. */
 import { type Command, Option } from "commander";
 import { typedValue } from "../../hub-core/common/typed-value.ts";
 import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
@@ -32,7 +32,7 @@ export function jsonOption(): Option {
   return new Option("--json", "print JSON");
 }
 
-/** The token alone, wherever it was copied from: a header, an editor or a file. */
+/** The `--token` option. It strips what is often pasted with a token, such as `Bearer` or white space. */
 export function tokenOption(description: string): Option {
   return new Option("--token <jwt>", description).env("MPREG_TOKEN").argParser((typed) => {
     const name = originOf(typed, "--token", "MPREG_TOKEN");
@@ -43,7 +43,7 @@ export function tokenOption(description: string): Option {
   });
 }
 
-/** The variable counts only where no flag is given, so the text says where it is from. */
+/** Returns the name of the flag or variable that supplied the value, for error messages. */
 function originOf(typed: string, flag: string, variable: string): string {
   return process.env[variable] === typed && !process.argv.some((arg) => arg.startsWith(flag)) ? variable : flag;
 }
@@ -86,7 +86,7 @@ async function nodeTarget({ stateDir, region, token }: TargetOptions, role: Role
   throw new CommandError(`the nodes in ${stateDir} are stopped: start one with ${start}, or name an edge with --url`);
 }
 
-/** For what asks hubs one by one. */
+/** Adapts a target for the functions in infra/rollout. */
 export function accessOf({ url, token }: Target): Access {
   return { url, token: () => token ?? "" };
 }

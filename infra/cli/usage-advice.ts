@@ -1,9 +1,9 @@
-/** Names the likely slip behind an error of the option parser, whose own message does not. */
+/** Adds a hint about the likely typing mistake to errors of the option parser. */
 import type { Command } from "commander";
 import { characterName } from "../../hub-core/common/typed-value.ts";
 import { suggestion } from "./parse-name.ts";
 
-/** A line for the user, or nothing. `args`: what was typed. */
+/** Returns a hint line for the user's `args`, or an empty string. */
 export function usageAdvice(message: string, command: Command, args: readonly string[]): string {
   const dashed = args.find((arg) => /^[\u2010-\u2015\u2212]-?[a-z]/i.test(arg));
   if (dashed !== undefined) {

@@ -1,11 +1,11 @@
-/** Addresses as people type and paste them. `name` is the flag or variable that messages begin with. */
+/** Parses URLs leniently. `name` is the flag or variable to mention in error messages. */
 import { typedValue } from "../../hub-core/common/typed-value.ts";
 import { usageError } from "./errors.ts";
 
-/** A word alone, or a path, is more likely a mistake than a host: it needs a scheme or a port. */
+/** Addresses accepted without a scheme. A single word needs a port, because it is otherwise probably a mistake. */
 const BARE_ADDRESS = /^(localhost|[a-z\d-]+(\.[a-z\d-]+)+|(\[[\da-f:.]+\]|[a-z\d.-]*[a-z\d]):\d+)([/?#]|$)/i;
 
-/** With its scheme, which may be left out, and otherwise as it was typed. */
+/** Validates an HTTP(S) URL and adds the scheme if it is missing. */
 export function webAddress(text: string, name: string): string {
   const read = typedValue(text, "url");
   if (!read.ok) throw usageError(`${name} ${read.reason}`);
@@ -19,21 +19,18 @@ export function webAddress(text: string, name: string): string {
   throw usageError(`${name} ${typed} begins with ${url.protocol}//, and not with http:// or https://`);
 }
 
-/** A public name without a port is reached by HTTPS, because tokens are sent there. */
+/** Public host names default to HTTPS, because tokens are sent to them. */
 function schemeFor(typed: string): "http" | "https" {
   const [, host = "", port] = /^(\[[^\]]*\]|[^:/?#]*)(:\d*)?/.exec(typed) ?? [];
   const isPublicName = /\.[a-z]{2,}$/i.test(host) && !/\.(local|localhost|internal|lan|test)$/i.test(host);
   return isPublicName && (port === undefined || port === ":443") ? "https" : "http";
 }
 
-/**
- * Pages and calls of an edge, whose addresses are often copied in place of the edge's own. Other paths stay, because an edge may be
- * reached below one.
- */
+/** Known edge paths, which are stripped from a pasted URL. Other paths stay, because an edge may have a path prefix. */
 const PAGE =
   /\/(?:console(?:\/.*)?|docs|openapi\.json|health|metrics|api(?:\/(?:clusters|registry|route|services|simulate|state|status|topology|watch)(?:\/.*)?)?)$/;
 
-/** Without a slash at its end. */
+/** Parses an edge's base URL. The result has no trailing slash. */
 export function edgeUrl(text: string, name: string): string {
   const { origin, pathname, username, password } = new URL(webAddress(text, name));
   if (username !== "" || password !== "")

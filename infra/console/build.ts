@@ -1,4 +1,4 @@
-/** The console as files that an edge serves. A clone builds them again when their sources are newer. */
+/** Builds the console's static files. In a git clone, they are rebuilt when their sources change. */
 import { copyFile, cp, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
@@ -9,9 +9,9 @@ export const CONSOLE_FILES = IS_BUILT ? BUILT.console : join(SOURCES, "dist");
 const PAGE = join(CONSOLE_FILES, "index.html");
 
 export interface BuiltConsole {
-  /** False: it was there already. */
+  /** False if the existing build was up to date. */
   readonly isNew: boolean;
-  /** The page's text, which names its scripts by their content. */
+  /** The contents of index.html, which refers to its scripts by content hash. */
   readonly page: string;
 }
 
@@ -21,7 +21,7 @@ export async function buildConsole(): Promise<BuiltConsole> {
   return { isNew, page: await readFile(PAGE, "utf8") };
 }
 
-/** Beside what is there, which runtimes may be serving: scripts first, then the page that names them, and then nobody needs the old ones. */
+/** Updates files that may be in use: it adds the new assets, replaces the page, and only then deletes old assets. */
 async function build(): Promise<void> {
   const vite = await import("vite");
   const begun = new Date();
@@ -30,7 +30,7 @@ async function build(): Promise<void> {
     await vite.build({ configFile: join(SOURCES, "vite.config.ts"), logLevel: "warn", build: { outDir } });
     await cp(join(outDir, "assets"), join(CONSOLE_FILES, "assets"), { recursive: true });
     await copyFile(join(outDir, "index.html"), PAGE);
-    // What was saved meanwhile is newer.
+    // Backdate the page, so that sources saved during the build trigger another one.
     await utimes(PAGE, begun, begun);
     const needed = new Set(await readdir(join(outDir, "assets")));
     const old = (await readdir(join(CONSOLE_FILES, "assets"))).filter((name) => !needed.has(name));
@@ -40,7 +40,7 @@ async function build(): Promise<void> {
   }
 }
 
-/** A runtime holds on to the directory that it was given: it is filled anew, and never replaced. */
+/** workerd keeps this directory open, so builds update its contents and never replace it. */
 export async function makeConsoleDirectory(): Promise<void> {
   if (!IS_BUILT) await mkdir(CONSOLE_FILES, { recursive: true });
 }

@@ -1,4 +1,4 @@
-/** `npm run build:console`. */
+/** Entry point of `npm run build:console`. */
 import { buildConsole, CONSOLE_FILES } from "./build.ts";
 
 const { isNew } = await buildConsole();

@@ -1,4 +1,4 @@
-/** The process that plays a region's clusters: each answers under its own path, and is kept registered with the region's edge. */
+/** The process that emulates a region's clusters. It serves each under its own path and keeps it registered. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
 import { runAsChild } from "./child-process.ts";
@@ -30,7 +30,7 @@ runAsChild<BackendConfig, BackendReady>(async ({ region, port, edgeUrl, signing,
       url: `${url}/c/${cluster.id}`,
       inFlight: () => inFlight(cluster.id),
     };
-    // One cluster that is refused is no reason to take the others down: it answers, but nobody is sent there.
+    // Only log a rejected registration, so that the other clusters keep running.
     void sleep(arrivalMs(index, clusters.length))
       .then(() => keepRegistered(agent))
       .catch((error: unknown) => {

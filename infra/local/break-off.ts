@@ -1,10 +1,7 @@
-/** Ends a connection so that the other side sees it break. */
+/** Aborts a TCP connection, so that the peer sees a failure. */
 import type { Socket } from "node:net";
 
-/**
- * A socket that is being ended is closed and not reset: the runtime refuses the reset (EINVAL) and would leave the connection
- * open, and a client that writes before it reads would hang on it.
- */
+/** Resets the socket, or destroys it if it is half-closed. A reset would then fail with EINVAL and leave it open. */
 export function breakOff(socket: Socket): void {
   if (socket.writableEnded) socket.destroy();
   else socket.resetAndDestroy();

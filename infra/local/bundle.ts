@@ -1,4 +1,4 @@
-/** The worker, bundled as the platform would bundle it. */
+/** Bundles the Worker for the local runtime. */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";

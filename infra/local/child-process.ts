@@ -1,6 +1,6 @@
 /**
- * Node processes that live and die with the one that started them. The channel between them carries the configuration (so that
- * no secret stands in an argument or a file) and, by closing, the news that the parent is gone, however it went.
+ * Child processes that exit with their parent. The IPC channel carries the configuration, which keeps secrets out of
+ * arguments and files. It closes when the parent dies, which stops the child.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
@@ -12,7 +12,7 @@ export interface Child<Ready> {
   readonly process: ChildProcess;
   readonly pid: number;
   readonly ready: Ready;
-  /** Resolves with how it ended: see `endingOf`. */
+  /** Resolves with a description of the exit, from `endingOf`. */
   readonly exited: Promise<string>;
 }
 
@@ -39,7 +39,7 @@ export async function startChild<Config, Ready>(
       () => reject(new Error(`the ${program} process was not ready in time, see ${logFile}`)),
       readyWithinMs,
     ).unref();
-    // Also later, when a signal or a message does not reach it: without a listener, that would end this process.
+    // Keep this listener after startup. An unhandled error from `kill` or `send` would crash this process.
     child.on("error", reject);
     child.once("exit", (code) => reject(new Error(`the ${program} process ended with ${code}, see ${logFile}`)));
     child.once("message", (message) => {
@@ -60,16 +60,18 @@ export async function startChild<Config, Ready>(
   }
 }
 
-/** The child's side: `main` gets the configuration, and what it returns tells the parent that all is up. */
+/**
+ * Entry point for a child. `main` receives the configuration, and its result is sent to the parent as the ready signal.
+ */
 export function runAsChild<Config, Ready>(main: (config: Config) => Promise<Ready>): void {
   process.once("disconnect", () => process.exit(0));
-  // Ctrl-C reaches the whole process group; the parent says when it is over.
+  // Ctrl-C reaches the whole process group. Ignore it, because the parent controls the shutdown.
   process.on("SIGINT", () => undefined);
   process.once("message", (config) => {
     main(config as Config).then(
       (ready) => {
         process.send?.({ kind: "ready", ready });
-        // Kept now: a child that is killed would not. Node 20 has no such cache.
+        // Flush the compile cache now, because a killed child cannot. Node 20 lacks this function.
         nodeModule.flushCompileCache?.();
       },
       (error: unknown) => {

@@ -1,10 +1,10 @@
-/** One HTTP server with a path per cluster: `/c/{cluster_id}/health` and whatever else is asked of it. */
+/** An HTTP server that emulates several clusters, each under `/c/{cluster_id}/`. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
 
 export interface ClusterServer {
   readonly server: Server;
-  /** Requests that the cluster is answering now, health checks apart. */
+  /** The cluster's requests in flight, excluding health checks. */
   inFlight(clusterId: string): number;
 }
 
@@ -36,7 +36,7 @@ export function clusterServer(region: string, clusters: readonly FederationClust
       found.inFlight -= 1;
     });
     const served = found.served;
-    // `?delay_ms=` makes a slow answer, for trying what load and time-outs do.
+    // `?delay_ms=` delays the response, for experiments with load and timeouts.
     const delay = Math.min(LONGEST_DELAY_MS, Math.max(0, Number(new URLSearchParams(query).get("delay_ms")) || 0));
     bodyLength(request, (length) => {
       if (length === null) return send(response, 413, { error: `at most ${MAX_BODY} bytes` });
@@ -63,7 +63,7 @@ function bodyLength(request: IncomingMessage, done: (length: number | null) => v
   request.on("end", () => done(length > MAX_BODY ? null : length));
 }
 
-/** A malformed escape names no cluster. */
+/** Returns an empty string for invalid percent-encoding, which matches no cluster. */
 function decodeURIComponentOr(text: string): string {
   try {
     return decodeURIComponent(text);

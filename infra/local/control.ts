@@ -1,4 +1,7 @@
-/** How `mpreg stop` and `mpreg chaos kill|start` reach the supervisor: loopback, and only for who has read the state file. */
+/**
+ * The supervisor's control API, used by commands such as `mpreg chaos`. It listens on loopback and requires the key
+ * from the state file.
+ */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { json } from "node:stream/consumers";
 import { CONTROL_HEADER } from "../wan/control-header.ts";
@@ -7,12 +10,12 @@ import { listen } from "./listen.ts";
 
 export interface Controls {
   state(): FederationState | null;
-  /** False: no such region. */
+  /** Kills a region's runtime and clusters. Returns false for an unknown region. */
   kill(region: string): Promise<boolean>;
-  /** Its clusters live on. */
+  /** Kills only the region's runtime. Its clusters keep running. */
   killRuntime(region: string): Promise<boolean>;
   start(region: string): Promise<boolean>;
-  /** In order, for nobody to notice. */
+  /** Gracefully restarts the region with another bundle. */
   update(region: string, bundle: RegionState["bundle"]): Promise<boolean>;
   stop(): Promise<unknown>;
 }
@@ -46,7 +49,7 @@ async function answer(
   if (request.method === "GET" && request.url === "/state") return { status: 200, body: controls.state() };
   if (request.method !== "POST") return { status: 404, body: { error: "nothing there" } };
   if (request.url === "/stop") {
-    // Answered first: stopping closes this very connection.
+    // Respond first, because stopping closes this connection.
     setImmediate(() => void controls.stop());
     return { status: 202, body: { stopping: true } };
   }

@@ -1,4 +1,4 @@
-/** Whether this machine can run a planet, before it starts. */
+/** Estimates whether this machine has enough CPU and memory for a planet. */
 import { availableParallelism, totalmem } from "node:os";
 import type { Federation } from "../../hub-core/config/index.ts";
 import { profileValues } from "../../hub-core/config/profiles.ts";
@@ -27,16 +27,16 @@ const HUB_MB = 14;
 /** A start of 22 hubs took 15 s of processor time, and one of 211 hubs 640 s: each hub learns of each other one. */
 const START_CPU_MS_PER_PAIR = 15;
 
-/** What is left belongs to everything else that runs here, and to peaks. */
+/** Usable fraction of the machine. The rest is headroom for other programs and for peaks. */
 const USABLE = 0.75;
 
 export function thisMachine(): Machine {
-  // In a container the limit counts. Without one it is 0 or a number beyond any memory.
+  // The container's memory limit. Without one, Node returns 0 or a huge number.
   const limit = process.constrainedMemory() || Number.POSITIVE_INFINITY;
   return { cores: availableParallelism(), memoryMb: Math.min(totalmem(), limit) / 1_048_576 };
 }
 
-/** While nobody asks anything. */
+/** The CPU and memory that an idle planet needs. */
 export function demandOf({ hubs, regions }: Federation, probeIntervalMs: number): Machine {
   return {
     cores: (hubs.length * CPU_MS_PER_PROBE) / probeIntervalMs,
@@ -44,7 +44,7 @@ export function demandOf({ hubs, regions }: Federation, probeIntervalMs: number)
   };
 }
 
-/** A warning with what to do, or null. */
+/** Returns a warning with advice if the machine is too small, otherwise null. */
 export function shortageOf(federation: Federation, machine: Machine): string | null {
   const { probeIntervalMs } = federation.settings.membership;
   const needed = demandOf(federation, probeIntervalMs);

@@ -1,6 +1,6 @@
 /**
- * A file that takes up room on the hubs' disk. When the disk is full, the file is emptied: then hubs can store votes and terms, and
- * this program its state and logs. While the file is empty, hubs refuse what needs more room (`durable-objects/storage/free-space.ts`).
+ * A ballast file on the hubs' disk. It is truncated when the disk fills up, which leaves room for Raft votes, state and
+ * logs. While it is empty, hubs reject writes that need more space (`durable-objects/storage/free-space.ts`).
  */
 import { open, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,16 +9,16 @@ import { giveBack, preallocate } from "./preallocated.ts";
 
 const MIB = 1_048_576;
 const RESERVE_BYTES = 8 * MIB;
-/** With less than this, the disk is full. */
+/** The disk counts as full below this much free space. */
 const LEAST_FREE = 4 * MIB;
-/** With so much beside what the reserve gave free, it is full no more. */
+/** Free space needed, in addition to the reserve, before the disk no longer counts as full. */
 const ENOUGH_FREE = 16 * MIB;
 const LOOK_AGAIN_MS = 250;
-/** Databases are looked at each time after so many looks at the disk. */
+/** Database preallocation runs once per this many disk checks. */
 const LOOKS_PER_ROUND = 4;
 const ZEROS = Buffer.alloc(MIB);
 
-/** The directory that runtimes are given as `DISK`. `home` is where whoever keeps the reserve has its files. */
+/** The directory that runtimes get as their `DISK` binding. `home` is the state directory of the planet or node. */
 export const diskDirectory = (home: string): string => join(home, "disk");
 
 export class DiskReserve {
@@ -33,7 +33,7 @@ export class DiskReserve {
   #looking: Promise<void> = Promise.resolve();
   #isFull = false;
 
-  /** `databases`: directories in which runtimes keep those of their hubs. */
+  /** `databases` lists the directories that contain the hubs' SQLite files. */
   constructor(home: string, databases: readonly string[], log: (line: string) => void) {
     this.#directory = diskDirectory(home);
     this.#file = join(this.#directory, "reserve");
@@ -42,11 +42,11 @@ export class DiskReserve {
   }
 
   async start(): Promise<void> {
-    // A process that was killed has left its own.
+    // Remove the reserve that a killed process may have left.
     await rm(this.#directory, { recursive: true, force: true });
     await makeDirectory(this.#directory);
     const free = await this.#free();
-    // Half of a small disk is left to whoever writes.
+    // Never reserve more than half of the free space.
     this.#bytes = Math.min(this.#bytes, Math.floor(free / 2));
     if (free >= 2 * LEAST_FREE) await this.#fill();
     await this.look();
@@ -54,12 +54,12 @@ export class DiskReserve {
     this.#timer.unref();
   }
 
-  /** Hubs create their databases when they start. Until those have room of their own, a full disk would stop the hubs. */
+  /** Preallocates space for newly created databases, which a full disk would otherwise stop. */
   coverNewDatabases(): Promise<void> {
     return this.#inTurn(async () => this.#preallocate(await this.#free()));
   }
 
-  /** Gives the room back, once no runtime runs. */
+  /** Releases the reserved space. Call it only after all runtimes have stopped. */
   async stop(): Promise<void> {
     if (this.#timer) clearInterval(this.#timer);
     await this.#looking;
@@ -84,7 +84,7 @@ export class DiskReserve {
     );
   }
 
-  /** A failure is ignored, because the timer repeats the work. */
+  /** Serialises work. Failures are ignored, because the timer repeats it. */
   #inTurn(work: () => Promise<void>): Promise<void> {
     this.#looking = this.#looking.then(work).catch(() => undefined);
     return this.#looking;
@@ -103,7 +103,7 @@ export class DiskReserve {
     return (await stat(this.#file).catch(() => null))?.size ?? 0;
   }
 
-  /** An empty file, and not none: hubs look at its length. */
+  /** Truncates the file instead of deleting it, because hubs read its size. */
   async #empty(): Promise<void> {
     await writeFile(this.#file, "", { mode: 0o600 });
   }

@@ -13,7 +13,7 @@ export interface WorkerdProcess {
   listensOn(port: number): boolean;
   /** The port of the socket with this name. Null: it does not listen yet. */
   portOf(socket: string): number | null;
-  /** Resolves with how it ended: see `endingOf`. */
+  /** Resolves with a description of the exit, from `endingOf`. */
   readonly exited: Promise<string>;
   /** It takes nothing new, and ends with its last connection; false: that took longer than `graceMs`, and the rest was cut off. */
   stop(graceMs: number): Promise<boolean>;

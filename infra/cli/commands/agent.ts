@@ -1,4 +1,4 @@
-/** `mpreg agent`: beside a service, from its start to its end. */
+/** `mpreg agent`: runs the agent beside a service. */
 import type { Command } from "commander";
 import { ProblemError, UnreachableError } from "../../../client/errors.ts";
 import { idSchema } from "../../../hub-core/common/input-schemas.ts";
@@ -139,7 +139,7 @@ function tokenOf(
   if (token !== null || hasNamedEdges) return async () => token;
   let last: string | null = null;
   return async () => {
-    // A planet that is stopped comes back: until then the agent tries, as with any edge that is away.
+    // While the planet is stopped, keep using the last token so that the agent retries until it is back.
     if (last === null || (await readFederationState(options.stateDir)))
       last = (await resolveTarget(options, "operator")).token;
     return last;

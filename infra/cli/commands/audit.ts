@@ -38,7 +38,7 @@ interface AuditOptions extends TargetOptions {
 }
 
 const LOOK_AGAIN_MS = 2_000;
-/** What an entry that has been told may still count on. */
+/** Polls overlap by this much, because the count of an already printed entry can still grow. */
 const OVERLAP_MS = 120_000;
 const MAX_PAGE = "1000";
 
@@ -75,7 +75,7 @@ function nothing({ target }: AuditOptions): string {
   );
 }
 
-/** Until the process is ended. */
+/** Prints new entries until the process is stopped or its output is closed. */
 async function follow(target: Target, options: AuditOptions, first: Page): Promise<void> {
   let told = new Map<string, string>();
   const gone = new AbortController();
@@ -113,7 +113,7 @@ export function auditTable(entries: readonly AuditEntry[], width = terminalWidth
       { title: "who", value: (one) => one.subject },
       { title: "role", value: (one) => one.role, spare: 1 },
       { title: "did", value: (one) => one.action },
-      // A drain has no other target than the hub itself.
+      // A hub drain has an empty target, so show the hub.
       { title: "to", value: (one) => one.target || one.hub_id },
       { title: "times", value: times, spare: 3 },
       { title: "hub", value: (one) => one.hub_id, spare: 2 },

@@ -1,4 +1,4 @@
-/** `mpreg backup` and `mpreg restore`: what the federation agreed on, into a file and back. */
+/** `mpreg backup` and `mpreg restore`: save the strong keys to a file and load them again. */
 import { type Command, Option } from "commander";
 import { BackupWriter, BadBackup, inspect, readBackup } from "../../backup/backup-file.ts";
 import { type BackupDocument, type Summary, withoutGroups } from "../../backup/documents.ts";
@@ -36,7 +36,7 @@ export interface Restored {
   }[];
 }
 
-/** Of one group: thousands of keys, each agreed on. */
+/** Timeout per group. A restore commits thousands of keys. */
 const GROUP_WITHIN_MS = 600_000;
 const LEAST_PASSPHRASE = 12;
 const KEY_BYTES = 32;
@@ -84,7 +84,7 @@ async function run(file: string, options: BackupOptions): Promise<void> {
   print(options.json, summary, () => summaryText(file, summary));
 }
 
-/** One group at a time. */
+/** Fetches one group at a time, which bounds memory use. */
 export async function backupTo(file: string, secret: Secret | null, target: Target): Promise<void> {
   await refuseUnwritable(file);
   const { federation_groups: groups } = await taken(target, []);
@@ -105,7 +105,7 @@ function taken(target: Target, groups: readonly string[]): Promise<BackupDocumen
   return callOk(target, "POST", "/admin/backup", { groups }, { timeoutMs: GROUP_WITHIN_MS });
 }
 
-/** Nothing is written before every group has said that it could be. The global one, which decides about regions, comes last. */
+/** Checks all groups before writing any. The global group comes last, because its decisions may remove regions. */
 export async function restoreFrom(
   file: string,
   secret: Secret | null,

@@ -1,4 +1,4 @@
-/** A month's bill, every line of it, the profiles side by side. */
+/** Formats the itemised monthly bill, with the profiles side by side. */
 import type { Bill, BillLine } from "../../../hub-core/config/index.ts";
 import type { Plan } from "../../deploy/plan.ts";
 import { terminalWidth } from "../output.ts";

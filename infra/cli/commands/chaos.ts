@@ -1,4 +1,4 @@
-/** `mpreg chaos`: what can go wrong with a planet, on demand. */
+/** `mpreg chaos`: injects faults into the local planet. */
 import type { Command } from "commander";
 import type { PairChange, PairState } from "../../wan/control.ts";
 import { usageError } from "../errors.ts";

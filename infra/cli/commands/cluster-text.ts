@@ -68,7 +68,7 @@ export function clusterDetails(cluster: Cluster): string {
   return `${head}\n\n${offers}`;
 }
 
-/** The result of a change. */
+/** The short summary that is printed after a cluster was changed. */
 export function clusterSummary(cluster: Cluster): string {
   const { cluster_id, reason, maintenance } = cluster;
   const state = `${cluster_id}: ${stateOf(cluster)}${reason ? ` (${reason})` : ""}`;

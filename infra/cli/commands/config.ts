@@ -22,7 +22,7 @@ import { shortValue } from "./values.ts";
 
 interface Agreed {
   readonly value: Sections;
-  /** 0: nothing has been agreed yet. */
+  /** Version of the configuration key. 0 if it does not exist yet. */
   readonly version: number;
 }
 

@@ -1,4 +1,4 @@
-/** `mpreg console`: the way to the operations page, signed in. */
+/** `mpreg console`: prints or opens a sign-in link for the console. */
 import { spawn } from "node:child_process";
 import { type Command, Option } from "commander";
 import { ROLES, type Role } from "../../local/tokens.ts";
@@ -23,7 +23,7 @@ export function consoleCommand(command: Command): Command {
     });
 }
 
-/** A fragment stays in the browser: no server and no log on the way sees the token. */
+/** The token goes in the URL fragment, which browsers never send to a server. */
 export function consoleLink(url: string, token: string | null): string {
   return `${url}/console/${token === null ? "" : `#token=${token}`}`;
 }

@@ -1,4 +1,4 @@
-/** `mpreg deploy`: a federation onto the platform, one region at a time, each well before the next. */
+/** `mpreg deploy`: deploys a federation to Cloudflare, one region at a time. */
 import { resolve } from "node:path";
 import { createInterface } from "node:readline/promises";
 import type { Command } from "commander";
@@ -138,7 +138,7 @@ async function dryRun(
   );
 }
 
-/** Refuses while a secret is neither there nor here, as half a federation would not know the other half; and to set one that is too short. */
+/** Surveys the regions. Fails before deploying anything if a required secret is missing or too short. */
 async function lookAround(
   { federation, secrets, keys }: Deployable,
   asking: Pick<SurveyOptions, "wrangler" | "wanted" | "token">,
@@ -212,7 +212,7 @@ function tell(
   }
   const { error, region } = failed;
   if (!(error instanceof WranglerFailed || error instanceof RegionNotWell)) throw error;
-  // What was new has nothing to go back to, and where nothing was uploaded a rollback would go back too far.
+  // Suggest a rollback only for existing regions that received an upload.
   const changed = error instanceof RegionNotWell ? [...deployed, region] : deployed;
   const before = steps.filter(({ id, change }) => change === "update" && changed.includes(id));
   const lines = [

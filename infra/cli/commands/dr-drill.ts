@@ -1,4 +1,4 @@
-/** `mpreg dr-drill`: the whole way from a running federation to another one with the same state, on this machine. */
+/** `mpreg dr-drill`: rehearses disaster recovery by restoring a backup into a fresh local planet. */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -36,16 +36,16 @@ interface Drill {
   readonly federation: string;
   readonly groups: number;
   readonly keys: number;
-  /** From nothing to a federation that was restored and checked. */
+  /** Recovery time: from starting an empty planet until the restore is verified. */
   readonly rto_ms: number;
-  /** How old the state was that came back, when the restore began. */
+  /** Recovery point: the age of the backup when the recovery began. */
   readonly rpo_ms: number;
   readonly phases: readonly Phase[];
   readonly differences: Comparison["differences"];
 }
 
 const MPREG = programFile("cli");
-/** A planet's ports follow its first one. */
+/** Distance between the base ports to try. A planet uses a range of consecutive ports. */
 const PORTS_APART = 100;
 const PORTS_TRIED = 20;
 const DIFFERENCES_SHOWN = 20;
@@ -79,7 +79,7 @@ async function run(file: string | undefined, options: DrillOptions): Promise<voi
   } finally {
     await mpreg("stop", "--state-dir", place);
     await rm(folder, { recursive: true, force: true });
-    // What was asked of hubs may still wait for its answer.
+    // Exit explicitly, because pending hub requests would keep the process alive.
     if (stopping.signal.aborted) {
       progress("the drill was stopped, and has left nothing behind");
       process.exit(EXIT.failed);
@@ -102,12 +102,12 @@ async function carriedOut(
     if (stop.aborted) await stopped;
     step(`${phase} …`);
     const began = performance.now();
-    // Only a planet that has started is sure to be found by who stops it.
+    // Do not interrupt the start phase, because `mpreg stop` might miss a half-started planet.
     const result = await (phase === "start" ? work() : Promise.race([work(), stopped]));
     phases.push({ phase, took_ms: Math.round(performance.now() - began) });
     return result;
   };
-  // It is gone with the folder; a value is never on the disk in plain all the same.
+  // Encrypt even the temporary backup, with a throwaway key.
   const secret: Secret | null = given === undefined ? { key: randomBytes(32) } : await secretOf(options);
   const file = given ?? join(folder, "backup");
   if (given === undefined) {
@@ -155,7 +155,7 @@ async function freePort(first: number): Promise<number> {
 
 function mpreg(...args: readonly string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
   return new Promise((resolve, reject) => {
-    // Detached: Ctrl-C in the terminal is for the drill alone, which ends what it has begun.
+    // Detached, so that Ctrl-C reaches only the drill, which then cleans up.
     const child = spawn(process.execPath, [MPREG, ...args], { detached: true, stdio: ["ignore", "pipe", "pipe"] });
     const said = { stdout: "", stderr: "" };
     child.stdout.on("data", (text: Buffer) => {

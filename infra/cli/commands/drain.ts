@@ -32,7 +32,7 @@ async function drainAll(name: string, options: DrainOptions): Promise<void> {
   const target = await resolveTarget(options, "admin");
   const hubs = (await hubsNamed(target, name, options.stateDir)).map(({ hub_id, tier }) => ({ id: hub_id, tier }));
   const access = accessOf(target);
-  // Of a region each tier hands over to the next: somebody has to follow them.
+  // A region is drained tier by tier, so the command must wait between tiers.
   const once = !options.wait && hubs.length === 1;
   let total = 0;
   const answers = await regionDrained(access, byTier(hubs), {
@@ -78,7 +78,7 @@ function drainTable(answers: readonly Drain[]): string {
   );
 }
 
-/** How long a step may take, in milliseconds. */
+/** Parses a timeout flag into milliseconds. */
 export function waitOf(text: string, flag: string): number {
   return durationMs(text, flag, { unit: "s", mostMs: MOST_WAIT_MS });
 }

@@ -1,4 +1,4 @@
-/** Commands as they are typed, against an edge that answers as a test says. */
+/** Test fixture that runs commands against a scripted edge. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, vi } from "vitest";
@@ -16,13 +16,13 @@ export interface Asked {
 
 export interface TestEdge {
   readonly asked: Asked[];
-  /** Status and body; or answers itself. */
+  /** Returns the status and body to send, or undefined if it writes the response itself. */
   says: (asked: Asked, response: ServerResponse) => readonly [number, unknown] | undefined;
-  /** What the command printed, and why it failed, when it did. */
+  /** Runs a command and returns its output and error. */
   run(...args: string[]): Promise<{ readonly out: string; readonly error: CommandError | null }>;
 }
 
-/** For the tests of one file: fresh before each. */
+/** Call once per test file. The fixture is reset before each test. */
 export function testEdge(): TestEdge {
   let server: Server;
   const edge: TestEdge = { asked: [], says: () => [200, {}], run: (...args) => run(addressOf(server), args) };

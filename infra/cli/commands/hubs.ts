@@ -55,7 +55,7 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
     print(options.json, { ...listed[0], status }, () => [hubTable(listed), ...details(status)].join("\n\n"));
   } catch (error) {
     if (!isTransient(error)) throw error;
-    // What the other hubs know is most useful when the hub itself is down.
+    // The hub is down, so print what the catalog has about it.
     const { message } = error;
     print(options.json, { ...listed[0], status: null, error: message }, () => `${hubTable(listed)}\n\n${message}`);
     process.exitCode = EXIT.failed;

@@ -1,4 +1,4 @@
-/** `mpreg network-test`: what lies between here and an edge, step by step. */
+/** `mpreg network-test`: diagnoses the connection to an edge, layer by layer. */
 import { lookup } from "node:dns/promises";
 import { request } from "node:http";
 import { request as secureRequest } from "node:https";
@@ -41,7 +41,7 @@ export function networkTestCommand(command: Command): Command {
     .action(async (options: TestOptions) => {
       const targets = await targetsOf(options);
       const results = await Promise.all(
-        // A token from the environment is for the edge that commands ask, and not for whatever is to be tested.
+        // Never send the user's token to an arbitrary `--target`.
         targets.map(async (url) => ({
           target: url.href,
           steps: await test(url, options.target === undefined ? options.token : undefined),
@@ -57,13 +57,13 @@ export function networkTestCommand(command: Command): Command {
 async function targetsOf({ url, region, target = url ?? region, stateDir }: TestOptions): Promise<URL[]> {
   if (target === undefined) return (await localPlanet(stateDir)).regions.map((region) => new URL(region.url));
   const regions = (await readFederationState(stateDir))?.regions.map(({ region }) => region) ?? [];
-  // The name of a region may have a dot, as an address does.
+  // A dot does not prove that this is an address, because region ids may contain one.
   if (/[:/]/.test(target) || (target.includes(".") && knownName(target, regions) === undefined))
     return [await addressOf(target)];
   return [new URL(regionOf(await localPlanet(stateDir), target).url)];
 }
 
-/** For `HOST:PORT` the port itself shows whether it serves TLS. */
+/** Parses the target. For `HOST:PORT`, it probes the port to choose between HTTP and HTTPS. */
 async function addressOf(target: string): Promise<URL> {
   const typed = target
     .trim()
@@ -90,7 +90,7 @@ function servesTls(url: URL): Promise<boolean> {
   }).finally(() => socket.destroy());
 }
 
-/** Each step stands on the one before: after a failure the rest is skipped, and says so. */
+/** Runs the steps in order. Each depends on the previous one, so the rest are skipped after a failure. */
 async function test(url: URL, token: string | undefined): Promise<Step[]> {
   const steps: [string, () => Promise<string>][] = [
     ["name", () => resolveName(url)],
@@ -119,7 +119,7 @@ async function test(url: URL, token: string | undefined): Promise<Step[]> {
   return done;
 }
 
-/** An error of `fetch` in the words of health checks. */
+/** Describes a `fetch` error with the same wording as health checks. */
 function failureOf(error: unknown, { href }: URL): string {
   const fault = fetchFault(error);
   if (fault === null) return reasonOf(error);
@@ -186,7 +186,7 @@ async function health(url: URL, token: string | undefined): Promise<string> {
   return said;
 }
 
-/** Without a peer's token an upgrade is refused with 401: the way is open for WebSockets, and guarded. */
+/** Attempts an upgrade without a peer token. A 401 shows that it reached the edge and that authentication works. */
 function webSocket(url: URL): Promise<string> {
   return new Promise((resolve, reject) => {
     const send = url.protocol === "https:" ? secureRequest : request;

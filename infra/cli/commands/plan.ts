@@ -59,7 +59,7 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
   );
 }
 
-/** Named as seen from the repository, so that what is written from it is the same wherever the command runs. */
+/** Makes the file's path relative to the repository, so that generated files do not depend on the working directory. */
 export async function topologyToDeploy(topology = DEFAULT_TOPOLOGY): Promise<Deployable> {
   try {
     const deployable = await readDeployable(resolve(topology));
@@ -83,7 +83,7 @@ function placeLines({ federation, topology, regions, limits, profile }: Plan): s
         { title: "region", value: (one) => one.region },
         { title: "hubs", value: (one) => one.hubs.length, align: "right" },
         { title: "near", value: (one) => one.location_hint },
-        // Never left out: what is deployed without it is another, empty hub.
+        // Always show this column: changing the jurisdiction creates new, empty hubs.
         { title: "jurisdiction", value: (one) => one.jurisdiction },
         { title: "script", value: (one) => one.script, spare: 1 },
         { title: "edge", value: (one) => one.url },
@@ -105,7 +105,7 @@ function placeLines({ federation, topology, regions, limits, profile }: Plan): s
   ];
 }
 
-/** `topology` as it was typed. */
+/** The next steps to print. `topology` is the path that the user typed. */
 function nextLines({ secrets, obstacles }: Plan, topology: string | undefined): string[] {
   const missing = secrets.filter(({ state }) => state !== "set").map(({ name }) => name);
   const width = terminalWidth();

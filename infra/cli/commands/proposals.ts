@@ -1,4 +1,4 @@
-/** `mpreg proposals`: what the hubs of a group decide together. */
+/** `mpreg proposals`: list, create, vote on and withdraw proposals. */
 import { type Command, Option } from "commander";
 import { call, callOk, problemError } from "../api.ts";
 import { EXIT, usageError } from "../errors.ts";
@@ -66,7 +66,7 @@ interface WithdrawOptions extends TargetOptions {
   readonly idempotencyKey?: string;
 }
 
-/** A write is decided, or given up, within the proposal time-out of the hubs. */
+/** Longer than the hubs' default proposal timeout, within which a write commits or fails. */
 const TIMEOUT_MS = 30_000;
 const PATH = "/api/consensus/proposals";
 
@@ -153,7 +153,7 @@ async function vote(id: string, typed: string, options: VoteOptions): Promise<vo
 }
 
 async function withdraw(id: string, options: WithdrawOptions): Promise<void> {
-  // Only an admin may withdraw a decision, and what this is about only the hubs know.
+  // Use the admin role, because the proposal may be a federation decision.
   const target = await resolveTarget(options, "admin");
   const path = `${PATH}/${encodeURIComponent(id)}`;
   const proposal = await callOk<Proposal>(target, "DELETE", path, undefined, written(options.idempotencyKey));

@@ -1,4 +1,4 @@
-/** `mpreg regions`: which regions are part of the federation, as its hubs have decided, and deciding it anew. */
+/** `mpreg regions`: lists regions, and removes or adds one by ballot. */
 import type { Command } from "commander";
 import { callOk } from "../api.ts";
 import { passBallot } from "../ballot.ts";

@@ -1,4 +1,4 @@
-/** `mpreg register`: a cluster, from flags or from a file in the shape of the API. */
+/** `mpreg register`: registers a cluster from flags or from a file in the API's format. */
 import type { Command } from "commander";
 import { formatError, readRegistration } from "../../../hub-core/config/index.ts";
 import { readText } from "../../local/files.ts";
@@ -70,7 +70,7 @@ async function register(options: RegisterOptions): Promise<void> {
   );
 }
 
-/** Reading the registry takes a token; a local planet's is at hand, and anyone else's is not for printing. */
+/** Builds a curl command for the user. It refers to the token instead of printing it. */
 export function lookAt(url: string, options: Pick<RegisterOptions, "url" | "stateDir">): string {
   const token = options.url === undefined ? `$(${mpregLine("token --role viewer", options.stateDir)})` : "$MPREG_TOKEN";
   return `curl -H "authorization: Bearer ${token}" ${quoted(url)}`;
@@ -84,7 +84,7 @@ async function fromFile(file: string): Promise<unknown> {
 
 type Flags = Omit<RegisterOptions, keyof TargetOptions>;
 
-/** The body of the request. */
+/** Builds the registration body from flags alone. */
 export function fromFlags(options: Flags): Record<string, unknown> {
   if (options.id === undefined || options.endpoint.length === 0 || options.service.length === 0) {
     throw usageError("give --file, or --id with at least one --endpoint and one --service");
@@ -92,7 +92,7 @@ export function fromFlags(options: Flags): Record<string, unknown> {
   return replacing({}, options);
 }
 
-/** What a file says, with the flags given beside it. The edge explains a file that is no mapping. */
+/** Overrides the file's fields with flags. A file that is not a mapping is left for the edge to reject. */
 export function withFlags(file: unknown, options: Flags): unknown {
   if (typeof file !== "object" || file === null || Array.isArray(file)) return file;
   const body = replacing(file, options);
@@ -126,7 +126,7 @@ function replacing(body: Registration, options: Flags): Record<string, unknown> 
   };
 }
 
-/** The hub chooses a time-out that fits the interval. */
+/** Sets no timeout, so that the hub chooses one that fits the interval. */
 function healthCheck(written: unknown, endpoints: unknown, { healthUrl, healthInterval }: Flags): unknown {
   const before = typeof written === "object" && written !== null ? written : undefined;
   const interval =
@@ -145,7 +145,7 @@ function separateServices(typed: string): readonly string[] {
   throw usageError(`--service ${typed}: write the capacity without separators, as ${grouped.replaceAll(",", "")}`);
 }
 
-/** `/health` is a page of the first endpoint. */
+/** Resolves a path such as `/health` against the first endpoint. */
 function healthAddress(typed: string, endpoint: string | undefined): string {
   return typed.trim().startsWith("/") ? new URL(typed.trim(), endpoint).href : webAddress(typed, "--health-url");
 }

@@ -1,4 +1,4 @@
-/** `mpreg replay`: a decision of before, made again from the catalog of then. */
+/** `mpreg replay`: repeats a past routing decision against the catalog that it was made from. */
 import type { Command } from "commander";
 import { callOk } from "../api.ts";
 import { print } from "../output.ts";

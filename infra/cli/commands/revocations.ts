@@ -1,4 +1,4 @@
-/** `mpreg token revoke`, `unrevoke` and `revocations`: tokens that count no more, though they have not expired. */
+/** `mpreg token revoke`, `unrevoke` and `revocations`: manage revoked tokens. */
 import type { Command } from "commander";
 import { decodeJwt, type JWTPayload } from "jose";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
@@ -82,7 +82,7 @@ async function list(options: TargetOptions): Promise<void> {
   });
 }
 
-/** Of a whole token only its id and its end leave this machine. */
+/** Builds the revocation request. Given a full token, it sends only the token's id and expiry. */
 export function named(typed: string | undefined, subject: string | undefined): Omit<Partial<Revocation>, "revoked_at"> {
   if ((typed === undefined) === (subject === undefined)) throw usageError("name a token (or its id), or --subject");
   if (subject !== undefined) return { subject };
@@ -101,12 +101,12 @@ export function named(typed: string | undefined, subject: string | undefined): O
   return { token_id: claims.jti, ...(claims.exp && { expires_at: new Date(claims.exp * 1_000).toISOString() }) };
 }
 
-/** The header of every JWT begins with a brace and a quote, which is eyJ in its encoding. */
+/** Distinguishes a JWT from a token id. Every JWT starts with `eyJ`, the encoding of `{"`. */
 function isWhole(typed: string | undefined): boolean {
   return /\beyJ[^.]*\./.test(typed ?? "");
 }
 
-/** Null: a part is missing or damaged. */
+/** Returns null for a malformed token. */
 function claimsOf(token: string): JWTPayload | null {
   try {
     return decodeJwt(token);

@@ -1,4 +1,4 @@
-/** `mpreg rolling-update`: another build for every region, one after the other, without anyone noticing. */
+/** `mpreg rolling-update`: updates the regions one at a time, without downtime. */
 import type { Command } from "commander";
 import { nodeObstacle } from "../../deploy/wrangler.ts";
 import { oneAtATime } from "../../local/one-at-a-time.ts";
@@ -85,7 +85,9 @@ const SAID: Readonly<Record<Outcome["result"], string>> = {
   untouched: "not touched",
 };
 
-/** The smallest first, as the canary, and the one with the global hub last: all others need it, and it needs no other. */
+/**
+ * Orders regions: the named ones first, then by size. The global hub's region is last, because all others depend on it.
+ */
 function inOrder({ regions, center }: Fleet, wanted: readonly string[] = []): UpdatedRegion[] {
   const rank = (id: string): number => {
     const named = wanted.indexOf(id);
@@ -94,7 +96,7 @@ function inOrder({ regions, center }: Fleet, wanted: readonly string[] = []): Up
   return regions.toSorted((a, b) => rank(a.id) - rank(b.id) || a.hubs.length - b.hubs.length);
 }
 
-/** The first Ctrl-C ends it after the region under way, the second at once. */
+/** The first Ctrl-C stops after the current region. The second stops immediately. */
 function stopBetweenRegions(): AbortSignal {
   const stopping = new AbortController();
   onStopSignal(

@@ -1,4 +1,4 @@
-/** `mpreg rotate-key`: a new key for the hubs of this machine, and, when every region has it, the end of the one before. */
+/** `mpreg rotate-key`: generates a new local peer key. `--finish` retires the old one once all regions have the new. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { FederationState } from "../../local/federation-state.ts";
@@ -41,7 +41,7 @@ async function rotateKey({ stateDir, finish = false, json }: RotateKeyOptions): 
   print(json, { regions_to_restart: ids, previous_accepted: !finish }, () => lines.join("\n"));
 }
 
-/** Regions that run with another. */
+/** Running regions that do not use the current peer key yet. */
 async function withoutKey(regions: FederationState["regions"], stateDir: string): Promise<string[]> {
   const mark = markOf((await loadSecrets(resolve(stateDir))).peerKey);
   return regions.filter(({ state, peer_key }) => state !== "stopped" && peer_key !== mark).map(({ region }) => region);

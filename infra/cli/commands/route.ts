@@ -45,12 +45,12 @@ interface Candidate {
   readonly score?: number;
   readonly terms?: Readonly<Record<"latency" | "load" | "health" | "cost" | "policy" | "tier", number>>;
   readonly equal?: true;
-  /** Parts of its capacity: what it carries, and what clients ask of it. */
+  /** Current load and client demand, both as fractions of the cluster's capacity. */
   readonly load?: number;
   readonly demand?: number;
 }
 
-/** Of the clients a part that belongs to clusters of its own. */
+/** A traffic split: a share of the clients that goes to one version or set of tags. */
 interface Split {
   readonly version?: string;
   readonly tags?: readonly string[];
@@ -75,7 +75,7 @@ export interface Decision {
     readonly place?: string;
     readonly other_places?: readonly string[];
   };
-  /** Hubs of an older build do not give it. */
+  /** Absent in responses from older builds. */
   readonly selection?: { readonly reason: string };
   readonly spilled?: { readonly from: string; readonly because: string };
   readonly split?: Split;
@@ -167,7 +167,7 @@ export function decisionText(found: Decision, from: string | undefined): string 
   return parts.join("\n");
 }
 
-/** Only where the name could mean another place. */
+/** Names the resolved place, but only if `--from` was ambiguous. */
 function placeLine({ position: { place, other_places: others = [] } }: Decision): string[] {
   return place === undefined || others.length === 0
     ? []
@@ -200,7 +200,7 @@ function choices(list: readonly Choice[]): string {
   );
 }
 
-/** Nothing to show of clusters that were all removed. */
+/** Load columns, which are omitted if no cluster is eligible. */
 const BUSYNESS: readonly Column<Candidate>[] = [
   { title: "equal", value: ({ equal }) => (equal ? "yes" : ""), spare: 4 },
   { title: "used", value: ({ load }) => percent(load), align: "right", spare: 5 },

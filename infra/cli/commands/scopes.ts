@@ -13,7 +13,7 @@ export function scopeOption(byDefault: string): Option {
   return new Option("--scope <scope>", `global or a region (default: ${byDefault})`);
 }
 
-/** As the API spells them. */
+/** The scopes of all regions, in the API's `region:{id}` form. */
 export async function regionalScopes(target: Target): Promise<string[]> {
   return (await namesOf(target, "region")).map((region) => `region:${region}`);
 }
@@ -22,7 +22,7 @@ export function scopeName(scope: string): string {
   return scope.replace(/^region:/, "");
 }
 
-/** A region that is down does not hide what the other scopes have. */
+/** Reads all scopes in parallel and reports unavailable ones instead of failing. */
 export async function readScopes<T>(
   scopes: readonly string[],
   read: (scope: string) => Promise<T>,

@@ -1,4 +1,4 @@
-/** `mpreg shutdown`: a hub, or all of a region, leaves the federation in order. */
+/** `mpreg shutdown`: gracefully shuts down a hub, or all hubs of a region. */
 import type { Command } from "commander";
 import { byTier, type Departure, regionDeparted, unfinishedText } from "../../rollout/hub-duties.ts";
 import { hubsNamed } from "../hubs-named.ts";
@@ -32,7 +32,7 @@ async function shutdown(name: string, options: ShutdownOptions): Promise<void> {
     step(`${left} of ${hubs.length} hubs left${rest}`);
   };
   const tiers = byTier(hubs.map(({ hub_id, tier }) => ({ id: hub_id, tier })));
-  // Of a region each tier tells of the one below: somebody has to follow them.
+  // A region is shut down tier by tier, so the command must wait between tiers.
   const once = !options.wait && hubs.length === 1;
   const answers = await regionDeparted(access, tiers, { withinMs, progress, once });
   endSteps();

@@ -1,4 +1,4 @@
-/** `mpreg simulate`: what would follow of a failure, a drain or a new cluster, before it happens. */
+/** `mpreg simulate`: predicts the effect of a failure, a drain or a new cluster. */
 import type { Command } from "commander";
 import { type ApiAnswer, call, callOk, problemError } from "../api.ts";
 import { usageError } from "../errors.ts";
@@ -78,7 +78,7 @@ async function run(options: SimulateOptions): Promise<void> {
   print(options.json, consequences, () => told(consequences));
 }
 
-/** Hubs, clusters and regions by what somebody typed. */
+/** Returns a function that resolves user input to a hub, cluster or region id. */
 async function namesAt(target: Target): Promise<(typed: string) => string> {
   const { nodes } = await callOk<Topology>(target, "GET", "/api/topology");
   const all = [...new Set(nodes.flatMap(({ id, region }) => [id, ...(region === undefined ? [] : [region])]))];
@@ -147,13 +147,13 @@ const NOTES: readonly (readonly [string, string])[] = [
   ["room", "A cluster that is full or lost passes clients on to the nearest with room."],
 ];
 
-/** Why the clients of one place go to several clusters. */
+/** Footnotes that explain why one place's clients go to several clusters. */
 function notes(moves: readonly Move[]): string[] {
   const reasons = new Set(moves.flatMap(({ by }) => (by ? [by.before, by.after] : [])));
   return NOTES.flatMap(([reason, note]) => (reasons.has(reason) ? [note] : []));
 }
 
-/** The largest are named: what they leave of 1 goes to others. */
+/** Formats traffic shares. The API lists only the largest, so the remainder is shown as "others". */
 function shares(parts: Readonly<Record<string, number>>): string {
   const all = Object.entries(parts);
   const rest = 1 - all.reduce((sum, [, part]) => sum + part, 0);

@@ -126,7 +126,7 @@ function logReady(node: NodeFile, log: NodeLog): void {
 
 function stopSignals(log: TopicLog): { readonly stop: AbortSignal; readonly kill: AbortSignal } {
   const [stop, kill] = [new AbortController(), new AbortController()];
-  // Node undoes what nohup has set. A process that writes to no terminal has to ignore the hangup itself.
+  // Node resets the signal handling that nohup sets up, so ignore SIGHUP when there is no terminal.
   const hasTerminal = process.stdout.isTTY || process.stderr.isTTY;
   if (!hasTerminal) process.on("SIGHUP", () => undefined);
   onStopSignal(
@@ -149,7 +149,7 @@ async function load(file: string, options: StartNodeOptions): Promise<NodeFile> 
   const flags = { ...options, metricsEnabled: metricsEnabled === undefined ? undefined : String(metricsEnabled) };
   const parsed = parseNodeFile(text, process.env, flags);
   if (parsed.ok) {
-    // Those that no file need name.
+    // Validate the keys that are read from the environment even if the file does not mention them.
     const keys = ["MPREG_PEER_KEY", ...(parsed.value.settings.security.secretKey === null ? ["JWT_SECRET_KEY"] : [])];
     refuseOddKeys(keys);
     refuseShortKeys(secretStates(keys, keys, process.env));
@@ -161,7 +161,7 @@ async function load(file: string, options: StartNodeOptions): Promise<NodeFile> 
   });
 }
 
-/** A character that no editor shows would make two equal keys differ. */
+/** Rejects invisible characters, which would make seemingly equal keys differ. */
 function refuseOddKeys(names: readonly string[]): void {
   for (const name of names) {
     const read = typedValue(process.env[name] ?? "", "secret");

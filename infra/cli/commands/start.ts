@@ -23,7 +23,7 @@ import { jsonOption, stateDirOption } from "../target.ts";
 
 interface StartOptions {
   readonly topology: string;
-  /** Absent: nobody named one. */
+  /** Undefined unless `--port` was given. */
   readonly port?: string;
   readonly worker?: string;
   readonly stateDir: string;
@@ -31,7 +31,7 @@ interface StartOptions {
   readonly json?: boolean;
 }
 
-/** Without any progress. Each stage of a start ends sooner by itself. */
+/** Give up after this long without progress. Each startup stage also has its own, shorter timeout. */
 const SILENT_FOR_MS = 600_000;
 const USUAL_PORT = 8_080;
 
@@ -67,14 +67,14 @@ async function start(options: StartOptions): Promise<void> {
       announce(state, clusters, options, began);
       return;
     }
-    // Only who stays needs the bundler and all that runs a planet.
+    // Imported lazily, because only the foreground process needs the bundler and the supervisor.
     const { CUT_OFF, startPlanet } = await import("../../local/planet.ts");
-    // Its log may be on a disk that is full.
+    // A log file on a full disk must not crash the supervisor.
     process.stderr.on("error", () => undefined);
     let started: Planet | null = null;
     onStopSignal(
       () => {
-        // What was begun ends with this process.
+        // Still starting, so just exit. Child processes exit with their parent.
         if (started === null) process.exit(EXIT.failed);
         progress("stopping once requests in flight have ended; once more stops at once");
         void started.stop();
@@ -101,7 +101,7 @@ async function start(options: StartOptions): Promise<void> {
   }
 }
 
-/** Each stage with the time it was reached. Once the planet is up, every line stays. */
+/** Prints progress with the elapsed time. Lines overwrite each other until the planet is up. */
 function timed(began: number, isUp: () => boolean): (line: string) => void {
   return (line) => {
     const whole = `${((Date.now() - began) / 1_000).toFixed(1).padStart(5)} s  ${line}`;
@@ -110,7 +110,7 @@ function timed(began: number, isUp: () => boolean): (line: string) => void {
   };
 }
 
-/** What went wrong, with what to do about it. */
+/** Converts known startup errors into messages with a remedy. */
 async function explained(error: unknown, stateDir: string): Promise<unknown> {
   if (error instanceof AlreadyRunning) {
     const state = await readFederationState(stateDir);
@@ -125,7 +125,7 @@ async function explained(error: unknown, stateDir: string): Promise<unknown> {
   return error;
 }
 
-/** Starts this very command in the background, and follows its log until it is ready or gives up. */
+/** Runs this command again in the background, and follows its log until the planet is ready or fails. */
 async function startDetached(
   options: StartOptions,
   port: number | null,
@@ -162,7 +162,7 @@ async function startDetached(
     const isSettled = state?.ready === true || state?.without_quorum !== undefined;
     const lines = (await readFile(logFile, "utf8")).split("\n").slice(0, -1);
     if (isSettled && state.supervisor.pid === child.pid) {
-      // The last steps, without the supervisor's own announcement.
+      // Show the remaining progress lines, but not the supervisor's final summary.
       for (const line of lines.slice(shown)) if (/^ *[\d.]+ s /.test(line)) step(line);
       child.unref();
       return state;
@@ -180,7 +180,7 @@ async function startDetached(
   }
 }
 
-/** The planet goes on running: what is wrong can be found out, and may pass. */
+/** The message for groups without a quorum. The planet keeps running, so that it can be inspected or recover. */
 export function notUp(state: Pick<FederationState, "name" | "url" | "without_quorum">, stateDir: string): string {
   const groups = Object.entries(state.without_quorum ?? {}).map(([group, reason]) => `  ${group}: ${reason}`);
   return [
@@ -210,7 +210,7 @@ function announce(
   );
 }
 
-/** Every line works as it is pasted. */
+/** Suggested next commands, ready to paste. */
 export function whatNext(
   state: Pick<FederationState, "url" | "regions">,
   options: Pick<StartOptions, "stateDir" | "detach">,

@@ -1,4 +1,4 @@
-/** `mpreg state`: keys that the hubs agree on, and keys that they merge. */
+/** `mpreg state`: reads and writes strong and eventual keys. */
 import { type Command, Option } from "commander";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
 import { call, callOk, problemError } from "../api.ts";
@@ -111,7 +111,7 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
   });
 }
 
-/** A plain value replaces the one before. */
+/** Wraps a plain value in a last-writer-wins operation. */
 function operationOf(value: unknown): unknown {
   const isOperation = typeof value === "object" && value !== null && "type" in value;
   return isOperation ? value : { type: "lww", op: "set", value };
@@ -130,7 +130,7 @@ async function writePath(target: Target, key: string, options: WriteOptions): Pr
   return withQuery(keyPath(key), { consistency, scope: await scopeOf(target, options.scope), lease, fence });
 }
 
-/** Refuses what no header can carry. */
+/** Builds the Idempotency-Key header, rejecting characters that are invalid in a header. */
 export function idempotency(typed: string | undefined): Readonly<Record<string, string>> {
   if (typed === undefined) return {};
   const key = typedValue(typed, "header");

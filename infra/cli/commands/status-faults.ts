@@ -12,7 +12,7 @@ export interface ToldHealth {
   readonly checks?: Readonly<Record<string, { readonly status: string; readonly details: string }>>;
 }
 
-/** The first detail of each check that is not healthy. Faults stand before notes. */
+/** The first detail of each failing check. Hubs list faults before informational notes. */
 export function faultsOf({ checks = {} }: ToldHealth): string[] {
   const ill = Object.values(checks).filter(({ status }) => status === "degraded" || status === "unhealthy");
   return [...new Set(ill.flatMap(({ details }) => details.split("; ").slice(0, 1)))];

@@ -1,4 +1,4 @@
-/** What the groups agree by, as `mpreg status` shows it. */
+/** The table of Raft groups in `mpreg status`. */
 import { call } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
@@ -14,14 +14,14 @@ interface GroupStatus {
   readonly commit_index: number;
   readonly quorum?: { readonly have: number; readonly need: number };
   readonly survives?: {
-    /** Hubs that may go at once, whichever they are. */
+    /** Number of simultaneous hub failures that the group always tolerates. */
     readonly may_lose: number;
-    /** Null: the group is in one region, and goes with it. */
+    /** Regions whose loss would cost the quorum. Null if the whole group is in one region. */
     readonly regions_at_risk: readonly string[] | null;
   } | null;
 }
 
-/** By group, as the hub says that knows most of it. */
+/** Status by group, taken from the most up-to-date hub. */
 export type Agreement = Readonly<Record<string, GroupStatus>>;
 
 interface Hub {
@@ -31,10 +31,10 @@ interface Hub {
   readonly state: string;
 }
 
-/** Null: none of its hubs answers. */
+/** The status is null if none of the group's hubs responded. */
 type Line = readonly [group: string, status: GroupStatus | null];
 
-/** Each regional hub is in the group of its region and in the global one; of a group that they tell differently, the leader is right. */
+/** Asks the regional hubs, which together cover all groups. If their reports differ, the leader's wins. */
 export async function agreementOf(target: Target, hubs: readonly Hub[]): Promise<Agreement> {
   const alive = hubs.filter(({ state }) => state === "alive");
   const regional = alive.filter(({ tier }) => tier === "regional");
@@ -54,7 +54,7 @@ function better(a: GroupStatus, b: GroupStatus): boolean {
   return a.commit_index > b.commit_index;
 }
 
-/** Nothing, when the hub does not answer: that is seen elsewhere in the table. */
+/** Returns no groups for an unreachable hub. The hub table already shows the failure. */
 async function consensusAt(target: Target, hub: string): Promise<Agreement> {
   try {
     const { status, body } = await call(target, "GET", `/hubs/${encodeURIComponent(hub)}/api/status`);
@@ -64,7 +64,7 @@ async function consensusAt(target: Target, hub: string): Promise<Agreement> {
   }
 }
 
-/** Every group that there should be, and below it which region is one too many to lose. */
+/** Lists all expected groups, followed by warnings about regions whose loss would cost a quorum. */
 export function groupTable(agreement: Agreement, hubs: readonly Hub[]): string {
   const width = terminalWidth();
   const lines = groupLines(agreement, hubs);
@@ -86,7 +86,7 @@ export function groupTable(agreement: Agreement, hubs: readonly Hub[]): string {
   return [rows, ...risks.map((risk) => wrapped(risk, width, "  "))].join("\n");
 }
 
-/** Of a region that has left there is no group to ask for. */
+/** One line per group, except for regions whose hubs have all left. */
 function groupLines(agreement: Agreement, hubs: readonly Hub[]): Line[] {
   const regions = hubs.filter(({ tier, state }) => tier !== "global" && state !== "left").map(({ region }) => region);
   const groups = new Set([...Object.keys(agreement), ...regions]);
@@ -95,7 +95,7 @@ function groupLines(agreement: Agreement, hubs: readonly Hub[]): Line[] {
     .map((group) => [group, agreement[group] ?? null]);
 }
 
-/** Hubs that may go; or that the group cannot write as it is. */
+/** The number of hub failures that the group tolerates, or the reason why it cannot write. */
 function mayGo({ leader, quorum, survives }: GroupStatus): string | number | undefined {
   if (quorum && quorum.have < quorum.need) return "no quorum";
   if (leader === null) return quorum ? "no leader" : "no quorum";
@@ -109,7 +109,7 @@ function atRisk(group: string, status: GroupStatus | null): string | null {
   return `${group} cannot write without ${which}: too few votes would be left`;
 }
 
-/** Null: the group is in one region. */
+/** `atRisk` is null if the whole group is in one region. */
 export function regionNote(atRisk: readonly string[] | null): string {
   if (atRisk === null) return "goes with it";
   return atRisk.length === 0 ? "survives any" : `not ${atRisk.join(", ")}`;

@@ -24,7 +24,7 @@ interface RegistryStatus {
   readonly hubs: readonly ListedHub[];
   readonly clusters: { readonly total: number; readonly healthy: number; readonly draining: number };
   readonly services: number;
-  /** Absent at a hub of the version before. */
+  /** Absent in responses from older builds. */
   readonly summaries?: readonly Summary[];
 }
 
@@ -39,20 +39,20 @@ interface Summary {
 interface CriticalCluster {
   readonly cluster_id: string;
   readonly region: string;
-  /** A local hub of another region does not know it. */
+  /** Absent if the answering hub is a local hub of another region. */
   readonly reason?: string | undefined;
 }
 
 interface RegionLine {
   readonly region: string;
   readonly url: string;
-  /** Null: it has ended. */
+  /** Null if the process has exited. */
   readonly pid: number | null;
   readonly backend_pid: number | null;
   readonly process: string;
   readonly health: string;
   readonly faults: readonly string[];
-  /** Estimated, of all its hubs. Null: not known. */
+  /** Estimated memory of all hubs in the region. Null if unknown. */
   readonly memory: Memory | null;
 }
 
@@ -81,7 +81,7 @@ export function statusCommand(command: Command): Command {
       const consensus = await agreementOf(target, registry.hubs);
       const critical = await criticalClusters(registry, target);
       const damaged = state ? await keptDamaged(options.stateDir) : [];
-      // A planet's faults are listed by region.
+      // Skip this for a planet, whose faults are already listed by region.
       const health = state ? null : await answeringHub(target);
       const others = state || options.url !== undefined ? [] : await otherNodes(options, target);
       print(options.json, { ...registry, regions, consensus, critical, damaged, health, other_nodes: others }, () =>
@@ -100,7 +100,7 @@ export function statusCommand(command: Command): Command {
 
 const MOST_CRITICAL = 10;
 
-/** The first of them, with the reason. */
+/** The first few critical clusters, with the reason for their state. */
 async function criticalClusters({ clusters }: RegistryStatus, target: Target): Promise<readonly CriticalCluster[]> {
   if (clusters.total === clusters.healthy) return [];
   const { body } = await call(target, "GET", `/api/clusters?state=critical&limit=${MOST_CRITICAL}`);
@@ -131,14 +131,14 @@ function regionLines(state: FederationState, { token }: Target): Promise<RegionL
         const { region_memory: memory = null } = (status.body ?? {}) as { readonly region_memory?: Memory | null };
         return { ...line, health: told.status ?? "?", faults: faultsOf(told), memory };
       } catch {
-        // A region that does not answer is what this table is for.
+        // An unreachable region is a result to show, not an error.
         return { ...line, health: "no answer" };
       }
     }),
   );
 }
 
-/** The edge says how the hub is that answers for the region: others of it may be gone. */
+/** `/health` describes only the hub that answered, so add how many of the region's hubs are alive. */
 function healthOf({ region, health }: RegionLine, registry: RegistryStatus): string {
   const total = hubsIn(region, registry);
   const alive = aliveIn(region, registry);
@@ -150,7 +150,7 @@ function memoryText({ used, max }: Memory): string {
   return `${Math.round(used / 2 ** 20)} of ${Math.round(max / 2 ** 20)} MiB`;
 }
 
-/** As the region's own hubs said last: while there are any. */
+/** Healthy clusters according to the region's last summary. Unknown if none of its hubs is alive. */
 function healthyOf({ region, healthy, clusters }: Summary, registry: RegistryStatus): string {
   return aliveIn(region, registry) > 0 ? `${healthy}/${clusters}` : "unknown";
 }

@@ -14,10 +14,10 @@ interface StopOptions {
   readonly json?: boolean;
 }
 
-/** Requests in flight are given 30 s, and then all has to end. */
+/** Allows 30 s for requests in flight, plus time for the processes to exit. */
 const WITHIN_MS = 50_000;
 const TELLS_AFTER_MS = 2_000;
-/** For its process to end, once all that it ran has ended. */
+/** How long to wait for the supervisor to exit after its children have. */
 const EXITS_WITHIN_MS = 2_000;
 
 export function stopCommand(command: Command): Command {
@@ -41,7 +41,7 @@ async function stop(options: StopOptions): Promise<void> {
   const deadline = Date.now() + WITHIN_MS;
   const line = `requests in flight have 30 s to end; ${mpregLine("stop", options.stateDir)} once more ends them at once`;
   const telling = setTimeout(() => progress(line), TELLS_AFTER_MS);
-  // Not until its process is gone: one that has ended is seen until its parent has taken note.
+  // Also check the lock, because an exited process stays visible as a zombie until it is reaped.
   while (isLocked(stateDir) && isAlive(supervisor)) {
     if (Date.now() > deadline)
       throw new CommandError(
@@ -50,12 +50,12 @@ async function stop(options: StopOptions): Promise<void> {
     await sleep(50);
   }
   clearTimeout(telling);
-  // It was still starting, and had nothing to end in order.
+  // The supervisor exited during startup without cleaning up.
   if (isLocked(stateDir)) {
     await endLeftovers(stateDir);
     await releaseLock(stateDir);
   }
-  // Until then its log is open, and a disk under it cannot be unmounted.
+  // Wait for the process to exit, because its open log file would prevent unmounting the disk.
   const exited = Date.now() + EXITS_WITHIN_MS;
   while (Date.now() < exited && (await isStillThere(supervisor, SUPERVISOR))) await sleep(20);
   const inOrder = (await takeEnding(stateDir))?.in_order ?? true;

@@ -1,4 +1,4 @@
-/** What a federation survives, as `mpreg validate-config` tells it. */
+/** The fault tolerance report of `mpreg validate-config`. */
 import { inMillionths } from "../../../hub-core/common/required-votes.ts";
 import {
   type Federation,
@@ -17,9 +17,9 @@ interface GroupLine {
   readonly members: readonly string[];
   readonly voters: readonly string[];
   readonly required_votes: number;
-  /** Hubs that may go at once, whichever they are. */
+  /** Number of simultaneous hub failures that the group always tolerates. */
   readonly may_lose: number;
-  /** Null: the group is in one region, and goes with it. */
+  /** Regions whose loss would cost the quorum. Null if the whole group is in one region. */
   readonly regions_at_risk: readonly string[] | null;
 }
 
@@ -30,14 +30,14 @@ interface SizeLine {
 }
 
 export interface Survives {
-  /** Of a federation file, by group; null where the file names no groups. */
+  /** Fault tolerance per group. Set only for a federation file. */
   readonly survives: readonly GroupLine[] | null;
-  /** Of a node file, which does not know who else is in its groups: by the number of voters. */
+  /** Fault tolerance by number of voters. Set only for a node file, which does not list the group's members. */
   readonly survives_by_size: readonly SizeLine[] | null;
   readonly warnings: readonly string[];
 }
 
-/** Of a file that is not sound. */
+/** The empty report, used for invalid files. */
 export const NOTHING_SURVIVES: Survives = { survives: null, survives_by_size: null, warnings: [] };
 
 export function survivesOfFederation({ hubs, settings, warnings = [] }: Federation): Survives {

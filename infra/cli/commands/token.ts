@@ -1,4 +1,4 @@
-/** `mpreg token`: a token for the API, signed with the key of the planet or node here, of a node file, of the environment, or of a file. */
+/** `mpreg token`: issues an API token. The key comes from the local planet or node, a file, or the environment. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { signingKey } from "../../../hub-core/common/shared-key.ts";
@@ -40,13 +40,13 @@ type Expiry = Pick<SecurityConfig, "rbacEnabled" | "tokenExpiryMs" | "serviceTok
 type Settings = Pick<SecurityConfig, "issuer" | "audience" | "adminRoles" | "operatorRoles"> & Expiry;
 
 interface Signing {
-  /** Null: none is at hand. */
+  /** Null if no signing secret is available. */
   readonly key: string | null;
   readonly security: Settings;
 }
 
 const HOUR_MS = 3_600_000;
-/** Of a deployment that says nothing else. */
+/** The security settings to assume when no configuration is available. */
 const DEFAULTS: Settings = {
   issuer: "mpreg-federation",
   audience: null,
@@ -118,7 +118,7 @@ export function namespaces(given: readonly string[]): readonly string[] {
   throw usageError(`--namespace ${wrong}: letters, digits and . _ : @ -, with a * at the end for all that begin so`);
 }
 
-/** One that the role does not have would be there in vain. */
+/** Validates `--verb`, rejecting verbs that the role does not have. */
 export function verbs(given: readonly string[], role: Role): readonly string[] {
   const all = ["read", "write", "admin"];
   const held = all.slice(0, ROLES.indexOf(role) + 1);
@@ -138,7 +138,7 @@ interface Reach {
   readonly verbs: readonly string[];
 }
 
-/** Edges refuse a token that holds for longer than they are told, so none is issued. */
+/** Resolves the token's lifetime. Rejects one above the configured maximum, because edges would refuse the token. */
 export function lifetime(
   asked: string | undefined,
   { rbacEnabled, tokenExpiryMs, serviceTokenExpiryMs }: Expiry,
@@ -162,14 +162,14 @@ function wayToLonger(rbacEnabled: boolean, serviceTokenExpiryMs: number | null):
   return "one for a program may hold for longer: limit it with --namespace, or to --role viewer";
 }
 
-/** As edges judge it. */
+/** Whether the token qualifies for the longer service lifetime. Mirrors the rule in workers/auth/user-token.ts. */
 function mayLast({ role, namespaces, verbs }: Reach): boolean {
   if (role === "admin") return false;
   const isLimited = namespaces.length > 0 && !namespaces.includes("*");
   return isLimited || role === "viewer" || (verbs.length > 0 && verbs.every((verb) => verb === "read"));
 }
 
-/** Null: there is none. */
+/** The key in JWT_SECRET_KEY, or null if it is not set. */
 function environmentKey(): string | null {
   const { JWT_SECRET_KEY: written = "" } = process.env;
   const read = typedValue(written, "secret");

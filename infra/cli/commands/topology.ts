@@ -1,4 +1,4 @@
-/** `mpreg topology`: the graph that routes are made on, with what was measured. */
+/** `mpreg topology`: prints hubs, clusters and the measured links between them. */
 import type { Command } from "commander";
 import { callOk } from "../api.ts";
 import { print, terminalWidth } from "../output.ts";

@@ -1,4 +1,4 @@
-/** `mpreg validate-config`: what is wrong with a file, where, and what would be right. */
+/** `mpreg validate-config`: checks configuration files and explains each error. */
 import { type Command, Option } from "commander";
 import {
   type ConfigError,

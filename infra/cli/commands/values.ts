@@ -1,11 +1,11 @@
-/** Keys and scopes as people type them, and secrets as they export them. */
+/** Shared helpers for command arguments: keys, scopes, queries and secrets. */
 import type { Secret } from "../../deploy/secrets.ts";
 import { usageError } from "../errors.ts";
 import { regionAt } from "../hubs-named.ts";
 import type { Target } from "../target.ts";
 import { visibleJson } from "../visible.ts";
 
-/** A region alone, or in the words of the API. */
+/** Accepts `global`, a region id or `region:{id}`, and returns the API's form. */
 export async function scopeOf(target: Target, typed: string | undefined): Promise<string | undefined> {
   if (typed === undefined) return undefined;
   const group = await groupOf(target, typed.trim().replace(/^region:/i, ""));
@@ -17,19 +17,19 @@ export async function groupOf(target: Target, typed: string): Promise<string> {
   return /^\s*global\s*$/i.test(typed) ? "global" : regionAt(target, typed);
 }
 
-/** A key's slashes stay: they are part of the path. */
+/** The API path of a key. Slashes stay unencoded where possible. */
 export function keyPath(key: string): string {
   if (key === "") throw usageError("a key is not empty");
   if (key === "conflicts")
     throw usageError("no key is named conflicts: that is the report of concurrent writes, GET /api/state/conflicts");
   if (/^\.{1,2}$/.test(key))
     throw usageError(`no key is named ${key}, because a URL cannot end in it: name it otherwise`);
-  // What a URL would take for a step up, or none, is hidden from it.
+  // URL parsing would resolve `.` and `..` segments, so encode the slashes of keys that contain them.
   const hidden = key.split("/").map((part) => (/^\.{1,2}$/.test(part) ? null : encodeURIComponent(part)));
   return `/api/state/${hidden.includes(null) ? encodeURIComponent(key) : hidden.join("/")}`;
 }
 
-/** On one line, for a table. */
+/** Formats a value on one line, for a table cell. */
 export function shortValue(value: unknown): string {
   return value === undefined ? "" : visibleJson(value);
 }

@@ -19,7 +19,7 @@ interface Change {
   readonly revision: number;
 }
 
-/** Until the process is ended, or the changes are no longer known. */
+/** Runs until the process is stopped or the watch falls behind the retained history. */
 export async function watchKeys(prefix: string, options: WatchOptions): Promise<void> {
   const since = options.since === undefined ? undefined : revisionOf(options.since);
   const target = await resolveTarget(options, "viewer");

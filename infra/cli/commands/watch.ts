@@ -14,7 +14,7 @@ interface Thing {
   readonly state?: string;
   readonly reason?: string;
   readonly draining?: boolean | null;
-  /** Of a cluster: somebody answers for its state. */
+  /** For a cluster: false while its hub is down and no other hub has adopted it. */
   readonly vouched?: boolean;
 }
 
@@ -32,7 +32,7 @@ export function watchCommand(command: Command): Command {
     .action(run);
 }
 
-/** Until the process is ended. When the edges no longer know what has changed, all there is now is compared with what was known. */
+/** Runs until the process is stopped. If the history is compacted, it diffs a new snapshot against the known state. */
 async function run({ only, all = false, json = false, ...options }: WatchOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const kinds: readonly Kind[] = only ? [only] : ["hubs", "clusters"];
@@ -68,7 +68,7 @@ async function follow(target: Target, kinds: readonly Kind[], known: Known, isSi
   }
 }
 
-/** What was told last of each. */
+/** The last known state of each hub and cluster. */
 class Known {
   readonly #things = new Map<string, { readonly kind: Kind; readonly thing: Thing }>();
   readonly #tell: (kind: Kind, now: Thing, before: Thing | null) => void;
@@ -86,7 +86,7 @@ class Known {
     return key;
   }
 
-  /** The others have gone. */
+  /** Reports every entry that is missing from the snapshot `whole` as deleted. */
   only(whole: ReadonlySet<string>): void {
     for (const [key, { kind, thing }] of this.#things) {
       if (whole.has(key)) continue;

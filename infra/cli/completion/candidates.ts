@@ -12,7 +12,7 @@ export interface Candidate {
 
 type Candidates = readonly Candidate[] | typeof FILES;
 
-/** By the name of a flag or an argument. */
+/** The kinds of catalog names to complete, by flag or argument name. */
 const NOUNS: Readonly<Record<string, readonly Noun[]>> = {
   cluster: ["cluster"],
   service: ["service"],

@@ -39,7 +39,7 @@ export class Job {
     });
   }
 
-  /** False: no process of the group is left that this user may signal. */
+  /** Signals the process group. Returns false if it has no process left that this user may signal. */
   signal(signal: NodeJS.Signals | 0): boolean {
     try {
       return process.kill(-this.#group, signal);

@@ -36,13 +36,13 @@ export class Lock {
     this.#o = options;
   }
 
-  /** Null: the lock is free. */
+  /** The current holder, or null if the lock is free. */
   holder(): Promise<Holder | null> {
     const path = withQuery(keyPath(this.#o.key), { scope: this.#o.scope, consistency: "linearizable" });
     return nullOn("key_unknown", this.#call<Holder>("GET", path));
   }
 
-  /** Null: another process was faster. */
+  /** Returns null if another process acquired the lock first. */
   async tryAcquire(): Promise<Grant | null> {
     const { key, scope, ttlMs } = this.#o;
     const requestedAt = performance.now();
@@ -62,7 +62,7 @@ export class Lock {
     }
   }
 
-  /** False: the lease has ended. The time limit leaves room for another attempt within the TTL. */
+  /** Returns false if the lease has ended. The timeout leaves room for a retry within the TTL. */
   async renew(lease: string): Promise<boolean> {
     const timeoutMs = Math.min(LONGEST_CALL_MS, this.#o.ttlMs / 3);
     const renewal = this.#call("PUT", this.#leasePath(lease), undefined, { timeoutMs });
