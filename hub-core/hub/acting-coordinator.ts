@@ -13,6 +13,21 @@ import type { StepContext } from "./effects.ts";
 import { type Group, type GroupParts, openGroup } from "./group.ts";
 import type { Hub } from "./hub.ts";
 
+type ActingCoordinatorParts = Pick<
+  Hub,
+  | "coordination"
+  | "decisions"
+  | "find"
+  | "groupFor"
+  | "groups"
+  | "incarnation"
+  | "known"
+  | "part"
+  | "registry"
+  | "self"
+  | "setGroups"
+>;
+
 /** The successor is there well before: it only has to say hello. */
 export const HANDOVER_MS: DurationMs = 10_000;
 
@@ -26,12 +41,14 @@ interface Place {
 }
 
 export class ActingCoordinator {
+  readonly #hub: ActingCoordinatorParts;
   readonly #parts: GroupParts;
   #place: Place | null = null;
   /** Groups coordinated at the last look: a role may lapse by itself. */
   #held = 0;
 
-  constructor(parts: GroupParts) {
+  constructor(hub: ActingCoordinatorParts, parts: GroupParts) {
+    this.#hub = hub;
     this.#parts = parts;
   }
 
@@ -51,44 +68,44 @@ export class ActingCoordinator {
   }
 
   /** After every change of who coordinates what. */
-  review(hub: Hub, ctx: StepContext): void {
-    const held = hub.coordination.held(ctx.now);
+  review(ctx: StepContext): void {
+    const held = this.#hub.coordination.held(ctx.now);
     this.#held = held.length;
-    const role = held.find(({ parent }) => parent !== hub.self.hubId);
-    const leadership = role && leadershipOf(hub, role);
-    if (leadership && leadership.above !== null) this.#enter(hub, leadership, ctx);
-    else if (this.#place && this.#place.leavesAt === null) this.#yield(hub, this.#place, ctx.now);
-    for (const { id, membership } of hub.groups) {
-      membership.admitFor(held.find(({ group }) => group === id)?.parent ?? hub.self.hubId);
+    const role = held.find(({ parent }) => parent !== this.#hub.self.hubId);
+    const leadership = role && leadershipOf(this.#hub, role);
+    if (leadership && leadership.above !== null) this.#enter(leadership, ctx);
+    else if (this.#place && this.#place.leavesAt === null) this.#yield(this.#place, ctx.now);
+    for (const { id, membership } of this.#hub.groups) {
+      membership.admitFor(held.find(({ group }) => group === id)?.parent ?? this.#hub.self.hubId);
     }
-    this.#say(hub, held, ctx);
+    this.#say(held, ctx);
   }
 
-  nextDeadline(hub: Hub, now: Millis): Millis {
+  nextDeadline(now: Millis): Millis {
     const comparedAt = this.#place?.inService === false ? this.#place.group.gossip.comparedAt : null;
     return Math.min(
-      hub.coordination.lapsesAt(now),
+      this.#hub.coordination.lapsesAt(now),
       this.#place?.leavesAt ?? Number.POSITIVE_INFINITY,
       comparedAt === null ? Number.POSITIVE_INFINITY : comparedAt + ARRIVAL_MS,
     );
   }
 
   /** Cheap when nothing is due: called in every step. */
-  tick(hub: Hub, ctx: StepContext): void {
+  tick(ctx: StepContext): void {
     const { now } = ctx;
-    if (hub.coordination.held(now).length !== this.#held) this.review(hub, ctx);
+    if (this.#hub.coordination.held(now).length !== this.#held) this.review(ctx);
     const place = this.#place;
     if (!place) return;
     const { comparedAt } = place.group.gossip;
     if (!place.inService && comparedAt !== null && now >= comparedAt + ARRIVAL_MS) {
       place.inService = true;
-      this.#say(hub, hub.coordination.held(now), ctx);
+      this.#say(this.#hub.coordination.held(now), ctx);
     }
-    const isOver = place.leavesAt !== null && (now >= place.leavesAt || isReplaced(place, hub));
-    if (isOver) this.#leave(hub, place, ctx);
+    const isOver = place.leavesAt !== null && (now >= place.leavesAt || isReplaced(place, this.#hub));
+    if (isOver) this.#leave(place, ctx);
   }
 
-  #enter(hub: Hub, leadership: Leadership, ctx: StepContext): void {
+  #enter(leadership: Leadership, ctx: StepContext): void {
     const place = this.#place;
     if (place) {
       const { term } = place.leadership;
@@ -97,43 +114,43 @@ export class ActingCoordinator {
       if (leadership.term > term) place.group.membership.standFor(leadership, ctx);
       return;
     }
-    const parent = hub.find(leadership.parent);
+    const parent = this.#hub.find(leadership.parent);
     const id = parent && upGroupOf(parent);
     if (!id) return;
     // It may have left this group as the present incarnation.
-    this.#parts.raiseIncarnation(hub.incarnation + 1);
+    this.#parts.raiseIncarnation(this.#hub.incarnation + 1);
     const { above } = leadership;
-    const members = hub.known().filter((other) => other.hubId === above || other.parent === above);
-    const seeds = members.filter((other) => hub.groupFor(other) === undefined);
+    const members = this.#hub.known().filter((other) => other.hubId === above || other.parent === above);
+    const seeds = members.filter((other) => this.#hub.groupFor(other) === undefined);
     const group = openGroup({ id, role: "acting", parent: above }, this.#parts, leadership, seeds);
     this.#place = { group, leadership, inService: false, leavesAt: null };
-    hub.setGroups([...hub.groups, group]);
+    this.#hub.setGroups([...this.#hub.groups, group]);
     group.membership.start(seeds, ctx);
     ctx.log("info", "stands_in", { group: leadership.group, for: leadership.parent, term: leadership.term });
   }
 
-  #yield(hub: Hub, place: Place, now: Millis): void {
-    const standing = hub.coordination.standing(place.leadership.group);
+  #yield(place: Place, now: Millis): void {
+    const standing = this.#hub.coordination.standing(place.leadership.group);
     // What it says of itself last still has to go up by it.
     place.leavesAt = now + (standing?.leaderlessSince === null ? HANDOVER_MS : ARRIVAL_MS);
-    hub.decisions.isRejectedByPeer = false;
+    this.#hub.decisions.isRejectedByPeer = false;
   }
 
-  #leave(hub: Hub, { group, leadership }: Place, ctx: StepContext): void {
+  #leave({ group, leadership }: Place, ctx: StepContext): void {
     this.#place = null;
     group.membership.leave(ctx);
-    hub.part(group, ctx);
-    hub.setGroups(hub.groups.filter((other) => other !== group));
-    hub.registry.guestsGone(ctx);
+    this.#hub.part(group, ctx);
+    this.#hub.setGroups(this.#hub.groups.filter((other) => other !== group));
+    this.#hub.registry.guestsGone(ctx);
     ctx.log("info", "stands_in_no_more", { group: leadership.group, for: leadership.parent, term: leadership.term });
-    this.#say(hub, hub.coordination.held(ctx.now), ctx);
+    this.#say(this.#hub.coordination.held(ctx.now), ctx);
   }
 
   /** In the own record; a stand-in only once it can do what it says. */
-  #say(hub: Hub, held: readonly Standing[], ctx: StepContext): void {
-    const leads = held.flatMap((standing) => leadershipOf(hub, standing) ?? []);
-    const standing = (each: Leadership) => each.parent === hub.self.hubId || each.above === null;
-    hub.registry.setLeads(
+  #say(held: readonly Standing[], ctx: StepContext): void {
+    const leads = held.flatMap((standing) => leadershipOf(this.#hub, standing) ?? []);
+    const standing = (each: Leadership) => each.parent === this.#hub.self.hubId || each.above === null;
+    this.#hub.registry.setLeads(
       leads.filter((each) => standing(each) || this.#place?.inService === true),
       ctx,
     );
@@ -141,13 +158,16 @@ export class ActingCoordinator {
 }
 
 /** Undefined while it is not known where the parent stands. */
-function leadershipOf(hub: Hub, { group, parent, term, since }: Standing): Leadership | undefined {
+function leadershipOf(
+  hub: Pick<Hub, "find" | "self">,
+  { group, parent, term, since }: Standing,
+): Leadership | undefined {
   const leader: HubIdentity | undefined = parent === hub.self.hubId ? hub.self : hub.find(parent);
   return leader && { group, parent, above: leader.parent, term, since };
 }
 
 /** The parent, or whoever stands in for it now, is in the group. */
-function isReplaced({ group, leadership }: Place, hub: Hub): boolean {
+function isReplaced({ group, leadership }: Place, hub: Pick<Hub, "coordination" | "self">): boolean {
   const leader = hub.coordination.standing(leadership.group)?.leader;
   return group.membership
     .members()

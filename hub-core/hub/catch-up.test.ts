@@ -46,8 +46,7 @@ function caughtUp(world: HubWorld, ids: readonly string[], withinMs: number): Ma
     world.run(50);
     for (const id of ids) {
       const hub = world.hubs.get(id) as Hub;
-      if (!known.has(id) && hub.catchUp.done(hub, world.now))
-        known.set(id, [...hub.registry.catalog.clusters()].length);
+      if (!known.has(id) && hub.catchUp.done(world.now)) known.set(id, [...hub.registry.catalog.clusters()].length);
     }
   }
   return known;
@@ -87,7 +86,7 @@ test("ROUTE-50: a hub whose others never come answers for itself in the end, soo
     const hub = new Hub({ config: alone, stored, seed: 1, softwareVersion: "test" }, 0);
     const effects = hub.step({ kind: "start" }, 0);
     let ms = 0;
-    while (!hub.catchUp.done(hub, ms)) ms += 1_000;
+    while (!hub.catchUp.done(ms)) ms += 1_000;
     return { ms, stored: storedAfter(effects) };
   };
   const first = syncedAfter(["g", "r-east"], EMPTY);

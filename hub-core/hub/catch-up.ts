@@ -10,6 +10,8 @@ import { isGone } from "../wire/catalog.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
+type CatchUpParts = Pick<Hub, "config" | "groups" | "known" | "registry" | "self" | "startedAt">;
+
 /** By then the first peer has told of hubs that the federation file does not name. */
 export const ARRIVAL_MS: DurationMs = 500;
 export const PATIENCE_MS: DurationMs = 30_000;
@@ -19,6 +21,7 @@ const FIRST_PAUSE_MS: DurationMs = 250;
 const LONGEST_PAUSE_MS: DurationMs = 2_000;
 
 export class CatchUp {
+  readonly #hub: CatchUpParts;
   #isDone = false;
   /** When nothing was found missing for the first time. */
   #completeSince: Millis | null = null;
@@ -28,12 +31,13 @@ export class CatchUp {
   #pauseMs = FIRST_PAUSE_MS;
   readonly #isFirstRun: boolean;
 
-  constructor(isFirstRun: boolean) {
+  constructor(hub: CatchUpParts, isFirstRun: boolean) {
+    this.#hub = hub;
     this.#isFirstRun = isFirstRun;
   }
 
-  done(hub: Hub, now: Millis): boolean {
-    this.#isDone ||= now - hub.startedAt >= PATIENCE_MS || this.#isComplete(hub, now);
+  done(now: Millis): boolean {
+    this.#isDone ||= now - this.#hub.startedAt >= PATIENCE_MS || this.#isComplete(now);
     return this.#isDone;
   }
 
@@ -41,17 +45,17 @@ export class CatchUp {
     return this.#isDone ? Number.POSITIVE_INFINITY : this.#nextAt;
   }
 
-  tick(hub: Hub, ctx: StepContext): void {
-    if (this.done(hub, ctx.now)) return;
+  tick(ctx: StepContext): void {
+    if (this.done(ctx.now)) return;
     this.#nextAt = ctx.now + this.#pauseMs;
     this.#pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * this.#pauseMs);
-    if (this.#completeSince === null) for (const { gossip } of hub.groups) gossip.compare(ctx);
+    if (this.#completeSince === null) for (const { gossip } of this.#hub.groups) gossip.compare(ctx);
   }
 
-  #isComplete(hub: Hub, now: Millis): boolean {
-    const others = this.#expected(hub, now);
+  #isComplete(now: Millis): boolean {
+    const others = this.#expected(now);
     if (others.size === 0) return true;
-    if (!hasCompared(hub) || ![...others].every((other) => this.#hasHeard(hub, other))) {
+    if (!hasCompared(this.#hub) || ![...others].every((other) => this.#hasHeard(other))) {
       this.#completeSince = null;
       return false;
     }
@@ -59,16 +63,17 @@ export class CatchUp {
     return now - this.#completeSince >= ARRIVAL_MS;
   }
 
-  #expected(hub: Hub, now: Millis): Set<HubId> {
-    const heardOf = [...hub.registry.catalog.hubs()];
-    const mayNotExist = this.#isFirstRun && now - hub.startedAt >= FIRST_RUN_PATIENCE_MS;
-    const all = mayNotExist ? heardOf : [...heardOf, ...hub.known()];
-    const others = new Set([...all.map(({ hubId }) => hubId), ...(mayNotExist ? [] : hub.config.named)]);
-    others.delete(hub.self.hubId);
+  #expected(now: Millis): Set<HubId> {
+    const heardOf = [...this.#hub.registry.catalog.hubs()];
+    const mayNotExist = this.#isFirstRun && now - this.#hub.startedAt >= FIRST_RUN_PATIENCE_MS;
+    const all = mayNotExist ? heardOf : [...heardOf, ...this.#hub.known()];
+    const others = new Set([...all.map(({ hubId }) => hubId), ...(mayNotExist ? [] : this.#hub.config.named)]);
+    others.delete(this.#hub.self.hubId);
     return others;
   }
 
-  #hasHeard({ registry }: Hub, other: HubId): boolean {
+  #hasHeard(other: HubId): boolean {
+    const { registry } = this.#hub;
     if (this.#heard.has(other)) return true;
     const view = registry.catalog.hub(other);
     // Of a hub that is gone the others may have forgotten everything.
@@ -79,7 +84,7 @@ export class CatchUp {
 }
 
 /** With a peer in each group that has others. */
-function hasCompared({ groups }: Hub): boolean {
+function hasCompared({ groups }: Pick<Hub, "groups">): boolean {
   const shared = groups.filter(({ membership }) => membership.members().length > 1);
   return shared.length > 0 && shared.every(({ gossip }) => gossip.comparedAt !== null);
 }

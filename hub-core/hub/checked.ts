@@ -4,7 +4,11 @@ import { REPORT_FRESH_MS } from "../routing/index.ts";
 import type { HubEvent } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 
-export function checked(hub: Hub, event: Extract<HubEvent, { kind: "checked" }>, ctx: Context): void {
+export function checked(
+  hub: Pick<Hub, "metrics" | "registry" | "soundings">,
+  event: Extract<HubEvent, { kind: "checked" }>,
+  ctx: Context,
+): void {
   const { clusterId, token, outcome } = event;
   const { soundings } = hub;
   if (!soundings.awaits(token)) return hub.registry.checked(clusterId, token, outcome, ctx);

@@ -12,6 +12,20 @@ import type { StepContext } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Hub } from "./hub.ts";
 
+type DeliverParts = Pick<
+  Hub,
+  | "actingCoordinator"
+  | "agreement"
+  | "decisions"
+  | "find"
+  | "groupFor"
+  | "groupLookup"
+  | "registry"
+  | "remember"
+  | "self"
+  | "tests"
+>;
+
 interface Delivery {
   readonly from: HubId;
   /** The group that this hub shares with the sender. */
@@ -106,7 +120,7 @@ function deliver(
   receiver(message, { from, group, hub }, ctx);
 }
 
-export function handleLinkEvent(hub: Hub, event: LinkEvent, ctx: StepContext): void {
+export function handleLinkEvent(hub: DeliverParts, event: LinkEvent, ctx: StepContext): void {
   const { groupLookup } = hub;
   switch (event.kind) {
     case "up":
@@ -139,7 +153,11 @@ export function handleLinkEvent(hub: Hub, event: LinkEvent, ctx: StepContext): v
   }
 }
 
-function linkUp(hub: Hub, event: Extract<LinkEvent, { kind: "up" }>, ctx: StepContext): void {
+function linkUp(
+  hub: Pick<Hub, "agreement" | "groupLookup" | "remember" | "tests">,
+  event: Extract<LinkEvent, { kind: "up" }>,
+  ctx: StepContext,
+): void {
   const { hubId, region } = event.hub;
   hub.remember(event.hub);
   const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
@@ -153,7 +171,7 @@ function linkUp(hub: Hub, event: Extract<LinkEvent, { kind: "up" }>, ctx: StepCo
 
 /** A rumor goes on in every group but the one it came from, whose gossip has passed it on already. */
 export function passOn(
-  hub: Hub,
+  hub: Pick<Hub, "groupLookup" | "groups" | "registry" | "tests">,
   { rumor, from, hops }: Extract<Notice, { kind: "rumor-applied" }>,
   ctx: StepContext,
 ): void {

@@ -4,15 +4,18 @@
  * From then on it only says how it is, until its next start, which is a new incarnation. Nothing of a departure is stored: a hub that
  * dies on the way starts again as one that never meant to go. A departure ends a stored drain, so that the next start accepts work.
  */
+
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
+import type { ConsensusRequest } from "../consensus/index.ts";
 import { isConsensusRequest, isWrite } from "../consensus/index.ts";
 import type { HubEvent } from "./contract.ts";
 import { hasHandedOver, missedBy } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
-import { answerNow } from "./requests/answer.ts";
 import type { Request } from "./requests/requests.ts";
+
+type DepartureParts = Pick<Hub, "agreement" | "groups" | "incarnation" | "links" | "registry" | "self" | "waits">;
 
 /** RFC 6455 §7.4.1: "going away". */
 const GOING_AWAY = 1001;
@@ -46,6 +49,8 @@ export interface Departed extends Unfinished {
   readonly told: readonly HubId[];
 }
 
+type ImmediateRequest = Exclude<Request, ConsensusRequest>;
+
 interface Shutdown {
   readonly withinMs?: DurationMs;
   /** For a supervisor that restarts the process, which must not undo an operator's drain. */
@@ -53,32 +58,40 @@ interface Shutdown {
 }
 
 export class Departure {
+  readonly #hub: DepartureParts;
   #state: DepartureState = "running";
   #deadline: Millis = Number.POSITIVE_INFINITY;
   #departed: Departed | null = null;
+
+  constructor(hub: DepartureParts) {
+    this.#hub = hub;
+  }
 
   get state(): DepartureState {
     return this.#state;
   }
 
   /** Asked again, it says how far it has come; a shorter time counts, a longer one does not. */
-  begin(hub: Hub, shutdown: Shutdown, ctx: StepContext): Reply<Departing | Departed> {
+  begin(shutdown: Shutdown, ctx: StepContext): Reply<Departing | Departed> {
     const { withinMs = FINISH_WITHIN_MS, keepsDrain = false } = shutdown;
     if (this.#departed) return answered(this.#departed, 202);
     this.#deadline = Math.min(this.#deadline, ctx.now + withinMs);
     if (this.#state === "running") {
       this.#state = "finishing";
       // First, because the record of a hub that is leaving is not stored.
-      if (!keepsDrain) hub.registry.selfRecords.setDraining(false, ctx);
-      hub.registry.setDraining("leaving", ctx);
-      hub.agreement.leaving(ctx);
-      hub.waits.dismiss(ctx);
-      ctx.log("info", "hub_leaving", { within_ms: withinMs, ...logged(unfinished(hub)) });
+      if (!keepsDrain) this.#hub.registry.selfRecords.setDraining(false, ctx);
+      this.#hub.registry.setDraining("leaving", ctx);
+      this.#hub.agreement.leaving(ctx);
+      this.#hub.waits.dismiss(ctx);
+      ctx.log("info", "hub_leaving", { within_ms: withinMs, ...logged(unfinished(this.#hub)) });
     }
-    this.review(hub, ctx);
+    this.review(ctx);
     if (this.#departed) return answered(this.#departed, 202);
     const leavesBy = new Date(this.#deadline).toISOString();
-    return answered({ hub_id: hub.self.hubId, state: "finishing", leaves_by: leavesBy, ...unfinished(hub) }, 202);
+    return answered(
+      { hub_id: this.#hub.self.hubId, state: "finishing", leaves_by: leavesBy, ...unfinished(this.#hub) },
+      202,
+    );
   }
 
   nextDeadline(): Millis {
@@ -86,19 +99,19 @@ export class Departure {
   }
 
   /** After everything else in a step: goes once nothing keeps it, or its time is up. */
-  review(hub: Hub, ctx: StepContext): void {
+  review(ctx: StepContext): void {
     if (this.#state !== "finishing") return;
-    const rest = unfinished(hub);
-    const isDone = rest.requests === 0 && hasHandedOver(hub);
+    const rest = unfinished(this.#hub);
+    const isDone = rest.requests === 0 && hasHandedOver(this.#hub);
     if (!isDone && ctx.now < this.#deadline) return;
     this.#state = "leaving";
-    for (const { membership } of hub.groups) membership.leave(ctx);
+    for (const { membership } of this.#hub.groups) membership.leave(ctx);
     this.#departed = {
-      hub_id: hub.self.hubId,
+      hub_id: this.#hub.self.hubId,
       state: "left",
-      incarnation: hub.incarnation,
+      incarnation: this.#hub.incarnation,
       left_at: new Date(ctx.now).toISOString(),
-      told: hub.links.greeted().map(({ peer }) => peer),
+      told: this.#hub.links.greeted().map(({ peer }) => peer),
       ...rest,
     };
     const { incarnation, told } = this.#departed;
@@ -108,42 +121,42 @@ export class Departure {
   }
 
   /** The last of the protocols in this run: what the links report now concerns nobody any more. */
-  complete(hub: Hub, ctx: StepContext): void {
+  complete(ctx: StepContext): void {
     // Who had it leave is told as well.
-    for (const { gossip } of hub.groups) gossip.tick(ctx);
-    hub.links.closeAll([], ctx);
+    for (const { gossip } of this.#hub.groups) gossip.tick(ctx);
+    this.#hub.links.closeAll([], ctx);
     this.#state = "left";
   }
 
   /** While it finishes: what would be new work is another hub's. */
-  refusal(hub: Hub, request: Request): Reply | null {
+  refusal(request: Request): Reply | null {
     if (this.#state === "running" || !isWork(request)) return null;
-    return refusedBy(hub, "is leaving the federation, and takes no new work");
+    return refusedBy(this.#hub, "is leaving the federation, and takes no new work");
   }
 
   /** Everything that comes after the leave. */
-  after(hub: Hub, event: HubEvent, ctx: StepContext): StepContext {
+  after(event: HubEvent, answer: (request: ImmediateRequest) => Reply, ctx: StepContext): StepContext {
     if (event.kind === "link-opened") ctx.closeLink(event.link, GOING_AWAY, "this hub has left");
     if (event.kind !== "requests") return ctx;
-    for (const { id, request } of event.asked) ctx.reply(id, this.#answer(hub, request, ctx));
+    for (const { id, request } of event.asked) ctx.reply(id, this.#answer(request, answer));
     return ctx;
   }
 
-  #answer(hub: Hub, request: Request, ctx: StepContext): Reply {
+  #answer(request: Request, answer: (request: ImmediateRequest) => Reply): Reply {
     switch (request.kind) {
       case "health":
       case "status":
       case "metrics":
       case "locate":
       case "shutdown":
-        return answerNow(hub, request, ctx);
+        return answer(request);
       default:
-        return refusedBy(hub, "has left the federation and answers for nothing until it is started again");
+        return refusedBy(this.#hub, "has left the federation and answers for nothing until it is started again");
     }
   }
 }
 
-function unfinished(hub: Hub): Unfinished {
+function unfinished(hub: Pick<Hub, "agreement" | "registry">): Unfinished {
   const requests = hub.agreement.all().reduce((sum, { inFlight }) => sum + inFlight, 0);
   return { requests, clusters: hub.registry.clustersOwned, groups: missedBy(hub) };
 }
@@ -160,6 +173,6 @@ function isWork(request: Request): boolean {
   );
 }
 
-function refusedBy({ self }: Hub, why: string): Reply<never> {
+function refusedBy({ self }: Pick<Hub, "self">, why: string): Reply<never> {
   return refused(503, "hub_left", `${self.hubId} ${why}`, { hub_id: self.hubId });
 }

@@ -21,7 +21,11 @@ export interface DrainAnswer {
 }
 
 /** Asked again, it says how far it has come. */
-export function setDraining(hub: Hub, draining: boolean, ctx: StepContext): Reply<DrainAnswer> {
+export function setDraining(
+  hub: Pick<Hub, "agreement" | "coordination" | "registry" | "self">,
+  draining: boolean,
+  ctx: StepContext,
+): Reply<DrainAnswer> {
   if (hub.registry.draining !== draining) {
     hub.registry.setDraining(draining, ctx);
     ctx.notify({ kind: "draining-changed", draining });
@@ -37,11 +41,11 @@ export function setDraining(hub: Hub, draining: boolean, ctx: StepContext): Repl
   });
 }
 
-export function missedBy({ agreement }: Hub): GroupId[] {
+export function missedBy({ agreement }: Pick<Hub, "agreement">): GroupId[] {
   return agreement.all().flatMap(({ isMissed, group }) => (isMissed ? [group] : []));
 }
 
 /** Clusters that nobody else has room for stay. */
-export function hasHandedOver(hub: Hub): boolean {
+export function hasHandedOver(hub: Pick<Hub, "agreement" | "registry">): boolean {
   return missedBy(hub).length === 0 && !hub.registry.evacuates;
 }

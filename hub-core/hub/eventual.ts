@@ -8,7 +8,11 @@ import type { Hub } from "./hub.ts";
 export type { EventualState };
 
 /** Before the registry, which tells it of every record: what it needs of that is looked up when it is needed. */
-export function openEventual(hub: Hub, replica: number, expected: readonly HubIdentity[]): EventualState {
+export function openEventual(
+  hub: Pick<Hub, "config" | "metrics" | "registry" | "self">,
+  replica: number,
+  expected: readonly HubIdentity[],
+): EventualState {
   const { config, metrics, self } = hub;
   return new EventualState({
     self: self.hubId,
@@ -23,7 +27,11 @@ export function openEventual(hub: Hub, replica: number, expected: readonly HubId
   });
 }
 
-export function answerState(hub: Hub, request: StateRequest, ctx: Context): Reply {
+export function answerState(
+  hub: Pick<Hub, "decisions" | "eventual" | "registry">,
+  request: StateRequest,
+  ctx: Context,
+): Reply {
   switch (request.kind) {
     case "state-eventual-put":
     case "state-eventual-delete":

@@ -38,7 +38,7 @@ import { introduce } from "./introduce.ts";
 import { KeptCounts } from "./kept-counts.ts";
 import { LinkMonitor } from "./link-monitor.ts";
 import { openLinks } from "./link-setup.ts";
-import { answer } from "./requests/answer.ts";
+import { answer, answerNow } from "./requests/answer.ts";
 import { WriteRate } from "./requests/write-rate.ts";
 import { StorageStanding } from "./storage-standing.ts";
 import { Wake } from "./wake.ts";
@@ -69,7 +69,7 @@ export class Hub {
   readonly audit: AuditTrail;
   readonly links: Links;
   readonly catchUp: CatchUp;
-  readonly departure = new Departure();
+  readonly departure: Departure = new Departure(this);
   readonly writeRate: WriteRate;
   readonly keptCounts: KeptCounts;
   readonly storage: StorageStanding;
@@ -81,7 +81,7 @@ export class Hub {
 
   readonly #instance: number;
   readonly #linkMonitor: LinkMonitor;
-  readonly #cleanup = new Cleanup();
+  readonly #cleanup: Cleanup = new Cleanup(this);
   readonly #directory: Directory;
   readonly #identity: Identity;
   readonly #wake = new Wake();
@@ -101,14 +101,14 @@ export class Hub {
     this.softwareVersion = options.softwareVersion;
     this.build = options.build ?? null;
     this.startedAt = now;
-    this.catchUp = new CatchUp(stored.identity === null);
+    this.catchUp = new CatchUp(this, stored.identity === null);
     this.crashed = options.crashed ?? null;
     this.storage = new StorageStanding(stored.isLost ?? false);
     this.keptCounts = new KeptCounts(this.metrics, stored.counts ?? null, now);
     this.#now = now;
     this.#instance = random.uint32();
     this.#identity = new Identity(stored.identity, random, now);
-    this.#linkMonitor = new LinkMonitor(config, now);
+    this.#linkMonitor = new LinkMonitor(this, now);
     this.#directory = new Directory(this.self.hubId, [...config.seeds, ...config.above, ...stored.peers]);
     this.groupLookup = new GroupLookup({
       directory: this.#directory,
@@ -153,7 +153,7 @@ export class Hub {
       metrics: this.metrics,
     };
     this.groupLookup.groups = openGroups(parts);
-    this.actingCoordinator = new ActingCoordinator(parts);
+    this.actingCoordinator = new ActingCoordinator(this, parts);
     const { catalog } = this.registry;
     this.mirror = new MirrorSource(this.self.hubId, catalog);
     this.waits = new MirrorWaits(catalog, this.mirror);
@@ -172,7 +172,7 @@ export class Hub {
       refuse: (key) => this.decisions.unknown(key),
       exclusion: () => this.decisions.exclusion(),
       isRemoved: (region) => this.decisions.removed.has(region),
-      isSynced: () => this.catchUp.done(this, this.#now),
+      isSynced: () => this.catchUp.done(this.#now),
       isNew: () => this.#now - this.startedAt < PATIENCE_MS,
       config,
       stored,
@@ -203,16 +203,17 @@ export class Hub {
     this.#now = Math.max(this.#now, now);
     if (event.kind === "timer" && !this.#wake.accept(event.token)) return [];
     const ctx = new StepContext(this.links, this.metrics, this.#now, this.audit);
-    if (this.departure.state === "left") return this.departure.after(this, event, ctx).finish();
+    if (this.departure.state === "left")
+      return this.departure.after(event, (request) => answerNow(this, request, ctx), ctx).finish();
     this.#identity.attach(ctx);
     this.#handle(event, ctx);
     this.#settle(ctx);
     if (this.departure.state !== "leaving") this.#runDue(ctx);
-    this.departure.review(this, ctx);
+    this.departure.review(ctx);
     if (this.departure.state === "leaving") {
       this.audit.tick(ctx);
       this.#settle(ctx);
-      this.departure.complete(this, ctx);
+      this.departure.complete(ctx);
     } else {
       this.links.flush(ctx);
       this.keptCounts.tick(ctx);
@@ -318,10 +319,10 @@ export class Hub {
       if (gossip.nextDeadline() <= now) gossip.tick(ctx);
     }
     for (const machine of this.#machines()) if (machine.nextDeadline() <= now) machine.tick(ctx);
-    if (this.#linkMonitor.nextDeadline() <= now) this.#linkMonitor.tick(this, ctx);
-    if (this.catchUp.nextDeadline() <= now) this.catchUp.tick(this, ctx);
-    this.#cleanup.tick(this, ctx);
-    this.actingCoordinator.tick(this, ctx);
+    if (this.#linkMonitor.nextDeadline() <= now) this.#linkMonitor.tick(ctx);
+    if (this.catchUp.nextDeadline() <= now) this.catchUp.tick(ctx);
+    this.#cleanup.tick(ctx);
+    this.actingCoordinator.tick(ctx);
     followDecisions(this, ctx);
     this.#settle(ctx);
     if (this.links.nextDeadline() <= now) this.links.tick(this.#linkEvents, ctx);
@@ -366,7 +367,7 @@ export class Hub {
           this.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", ctx);
         return this.registry.memberChanged(notice, ctx);
       case "coordinator-changed":
-        return this.actingCoordinator.review(this, ctx);
+        return this.actingCoordinator.review(ctx);
       case "draining-changed":
         return this.agreement.setDraining(notice.draining, ctx);
       case "clone-detected":
@@ -392,7 +393,7 @@ export class Hub {
   #arm(ctx: StepContext): void {
     let next = Math.min(
       this.links.nextDeadline(),
-      this.actingCoordinator.nextDeadline(this, this.#now),
+      this.actingCoordinator.nextDeadline(this.#now),
       this.#linkMonitor.nextDeadline(),
       this.catchUp.nextDeadline(),
       this.departure.nextDeadline(),

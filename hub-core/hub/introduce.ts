@@ -3,7 +3,11 @@ import type { HubIdentity } from "../common/types.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
-export function introduce(hub: Hub, others: readonly HubIdentity[], ctx: StepContext): void {
+export function introduce(
+  hub: Pick<Hub, "groupFor" | "otherGlobal" | "remember" | "self">,
+  others: readonly HubIdentity[],
+  ctx: StepContext,
+): void {
   for (const other of others) {
     if (other.hubId === hub.self.hubId) continue;
     if (other.tier === "global" && hub.self.tier === "global") hub.otherGlobal = { hubId: other.hubId, at: ctx.now };

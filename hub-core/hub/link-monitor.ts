@@ -1,21 +1,25 @@
 /** A look at all links every so often: how long their ways are, how used, and whether anyone of the others is still heard. */
 import { Beat } from "../common/beat.ts";
 import type { Millis } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
 import { LinkLoad, measureEvery } from "../links/index.ts";
 import { cutOffSince } from "./cut-off.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 
+type LinkMonitorParts = Pick<Hub, "config" | "find" | "groupFor" | "groupLookup" | "groups" | "links" | "registry">;
+
 /** Past its time by this much, it is the look of a hub that was paused. */
 const LATE_MS = 1_000;
 
 export class LinkMonitor {
+  readonly #hub: LinkMonitorParts;
   readonly #load = new LinkLoad();
   readonly #beat: Beat;
   #nextAt: Millis;
 
-  constructor({ membership, network }: HubConfig, now: Millis) {
+  constructor(hub: LinkMonitorParts, now: Millis) {
+    const { membership, network } = hub.config;
+    this.#hub = hub;
     this.#beat = new Beat(network.restMs);
     this.#nextAt = this.#beat.from(now + measureEvery(membership));
   }
@@ -24,27 +28,27 @@ export class LinkMonitor {
     return this.#nextAt;
   }
 
-  tick(hub: Hub, ctx: StepContext): void {
+  tick(ctx: StepContext): void {
     const { now } = ctx;
-    const { membership, gossip } = hub.config;
-    const since = cutOffSince(hub.groups, membership, now);
+    const { membership, gossip } = this.#hub.config;
+    const since = cutOffSince(this.#hub.groups, membership, now);
     // Late, this hub was not listening: what has come meanwhile is still to be read.
-    if (now - this.#nextAt <= LATE_MS) hub.registry.selfRecords.setCutOff(since, ctx);
+    if (now - this.#nextAt <= LATE_MS) this.#hub.registry.selfRecords.setCutOff(since, ctx);
     // That it hears again is news at once.
     this.#nextAt = this.#beat.from(now + (since === null ? measureEvery(membership) : membership.probeIntervalMs));
-    const quality = (peer: string) => hub.groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer);
-    const measured = this.#load.measure(hub.links.greeted(), gossip.maxInFlightBytes, quality, now);
+    const quality = (peer: string) => this.#hub.groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer);
+    const measured = this.#load.measure(this.#hub.links.greeted(), gossip.maxInFlightBytes, quality, now);
     for (const { peer, rttMs } of measured) {
-      const other = hub.find(peer);
-      if (other) hub.groupFor(other)?.gossip.peerUpdated({ hubId: peer, region: other.region, rttMs });
+      const other = this.#hub.find(peer);
+      if (other) this.#hub.groupFor(other)?.gossip.peerUpdated({ hubId: peer, region: other.region, rttMs });
     }
-    hub.registry.selfRecords.setLinks(measured, ctx);
-    excuseFormer(hub, ctx);
+    this.#hub.registry.selfRecords.setLinks(measured, ctx);
+    excuseFormer(this.#hub, ctx);
   }
 }
 
 /** Those who failed while they stood in for another, and say now that they do no more, are not looked for in that group. */
-function excuseFormer({ groups, registry }: Hub, ctx: StepContext): void {
+function excuseFormer({ groups, registry }: Pick<Hub, "groups" | "registry">, ctx: StepContext): void {
   for (const { membership } of groups) {
     for (const { identity, state, standsIn } of membership.members()) {
       if (state !== "failed" || !standsIn) continue;

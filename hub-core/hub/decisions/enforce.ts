@@ -5,8 +5,10 @@ import { GLOBAL_GROUP } from "../../wire/log.ts";
 import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 
+type EnforceParts = Pick<Hub, "agreement" | "decisions" | "groups" | "partFrom" | "registry" | "self">;
+
 /** In every step: a hub of a removed region may speak up until the last of its peers has heard of the removal. */
-export function followDecisions(hub: Hub, ctx: StepContext): void {
+export function followDecisions(hub: EnforceParts, ctx: StepContext): void {
   const changed = hub.decisions.review(hub.agreement.all(), ctx.now);
   if (hub.decisions.removed.size > 0) expelRemoved(hub, ctx);
   if (!changed) return;
@@ -15,7 +17,7 @@ export function followDecisions(hub: Hub, ctx: StepContext): void {
   hub.registry.selfRecords.counted(ctx.now);
 }
 
-function expelRemoved(hub: Hub, ctx: StepContext): void {
+function expelRemoved(hub: Pick<Hub, "decisions" | "groups" | "partFrom" | "self">, ctx: StepContext): void {
   const { removed } = hub.decisions;
   const isRemoved = ({ region }: HubIdentity): boolean => region !== hub.self.region && removed.has(region);
   for (const { membership } of hub.groups) {
@@ -32,16 +34,19 @@ function expelRemoved(hub: Hub, ctx: StepContext): void {
  * A peer says that it shares no group with this hub, which knows better: unless its own region was removed meanwhile, or the hub is
  * there for a parent that is back.
  */
-export function notePeerRejection(hub: Hub, peer: HubId): void {
+export function notePeerRejection(
+  hub: Pick<Hub, "actingCoordinator" | "decisions" | "find" | "groupFor" | "self">,
+  peer: HubId,
+): void {
   if (!hub.actingCoordinator.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
 }
 
 /** Who wants nothing to do with this hub says nothing on a link but who it is. */
-export function clearPeerRejection(hub: Hub, peer: HubId): void {
+export function clearPeerRejection(hub: Pick<Hub, "decisions" | "find" | "groupFor" | "self">, peer: HubId): void {
   if (hub.decisions.isRejectedByPeer && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = false;
 }
 
-function isGlobalElsewhere(hub: Hub, peer: HubId): boolean {
+function isGlobalElsewhere(hub: Pick<Hub, "find" | "groupFor" | "self">, peer: HubId): boolean {
   const found = hub.find(peer);
   return found !== undefined && found.region !== hub.self.region && hub.groupFor(found)?.id === GLOBAL_GROUP;
 }

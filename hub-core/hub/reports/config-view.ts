@@ -10,7 +10,7 @@ export interface ConfigAnswer {
   readonly agreed: unknown;
 }
 
-export function configOf(hub: Hub): ConfigAnswer {
+export function configOf(hub: Pick<Hub, "config" | "decisions" | "self">): ConfigAnswer {
   return { hub_id: hub.self.hubId, effective: describeConfig(hub.config), agreed: hub.decisions.agreed };
 }
 

@@ -6,6 +6,25 @@ import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../common/typ
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 
+export type HealthParts = Pick<
+  Hub,
+  | "agreement"
+  | "build"
+  | "catchUp"
+  | "clonedAt"
+  | "crashed"
+  | "decisions"
+  | "departure"
+  | "groups"
+  | "links"
+  | "otherGlobal"
+  | "registry"
+  | "self"
+  | "softwareVersion"
+  | "startedAt"
+  | "storage"
+>;
+
 export type CheckStatus = "healthy" | "degraded" | "unhealthy";
 
 export interface HealthCheck {
@@ -42,7 +61,7 @@ interface Fault {
   readonly says: string;
 }
 
-export function healthOf(hub: Hub, now: Millis): Health {
+export function healthOf(hub: HealthParts, now: Millis): Health {
   const checks = hub.departure.state === "left" ? GONE : checksOf(hub, now);
   return {
     status: worst(Object.values(checks)),
@@ -53,7 +72,7 @@ export function healthOf(hub: Hub, now: Millis): Health {
     build: hub.build,
     uptime_ms: now - hub.startedAt,
     draining: hub.registry.draining || hub.departure.state !== "running",
-    synced: hub.catchUp.done(hub, now),
+    synced: hub.catchUp.done(now),
     checks,
   };
 }
@@ -61,7 +80,7 @@ export function healthOf(hub: Hub, now: Millis): Health {
 const LEFT: HealthCheck = { status: "unhealthy", details: "left, until it is started again" };
 const GONE: Health["checks"] = { gossip_protocol: LEFT, membership_protocol: LEFT, consensus_manager: LEFT };
 
-function checksOf(hub: Hub, now: Millis): Health["checks"] {
+function checksOf(hub: HealthParts, now: Millis): Health["checks"] {
   return {
     gossip_protocol: verdict([...unreadableFaults(hub, now), ...gossipFaults(hub)], hub.groups.map(gossipNote)),
     membership_protocol: verdict(membershipFaults(hub, now), hub.groups.map(membershipNote)),
@@ -83,13 +102,13 @@ const secondsSince = (at: Millis, now: Millis): string => `${Math.round((now - a
 // ── Gossip ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 /** Both ends are alive and linked, and yet one does not hear what the other says: no other check would notice. */
-function unreadableFaults({ links: { unreadable } }: Hub, now: Millis): Fault[] {
+function unreadableFaults({ links: { unreadable } }: Pick<Hub, "links">, now: Millis): Fault[] {
   if (unreadable === null || now - unreadable.at >= TOLD_MS) return [];
   const says = `what ${unreadable.peer} said ${secondsSince(unreadable.at, now)} cannot be read: are its build and this one compatible?`;
   return [{ status: "degraded", says }];
 }
 
-function gossipFaults(hub: Hub): Fault[] {
+function gossipFaults(hub: Pick<Hub, "groups" | "links" | "self">): Fault[] {
   return hub.groups.flatMap((group): Fault[] => {
     const { id, gossip } = group;
     const { overdue } = gossip.stats();
@@ -110,7 +129,7 @@ function gossipNote({ id, gossip }: Group): string {
 
 // ── Membership ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
-function membershipFaults(hub: Hub, now: Millis): Fault[] {
+function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
   const faults = [...refusalFaults(hub), ...otherGlobalFaults(hub, now)];
   const { clonedAt, groups } = hub;
   if (clonedAt !== null && now - clonedAt < TOLD_MS) {
@@ -132,7 +151,7 @@ function membershipFaults(hub: Hub, now: Millis): Fault[] {
 }
 
 /** A hub that was refused receives no catalog, so no client should be sent to it. */
-function refusalFaults({ groups }: Hub): Fault[] {
+function refusalFaults({ groups }: Pick<Hub, "groups">): Fault[] {
   return groups.flatMap(({ id, role, parent, membership }): Fault[] => {
     const refusal = role === "up" ? membership.status().refusal : null;
     if (refusal === null) return [];
@@ -142,7 +161,7 @@ function refusalFaults({ groups }: Hub): Fault[] {
   });
 }
 
-function otherGlobalFaults({ otherGlobal }: Hub, now: Millis): Fault[] {
+function otherGlobalFaults({ otherGlobal }: Pick<Hub, "otherGlobal">, now: Millis): Fault[] {
   if (otherGlobal === null || now - otherGlobal.at >= TOLD_MS) return [];
   const { hubId } = otherGlobal;
   const says = `${hubId} is a global hub too, and a federation has only one. To join it, delete this hub's state and start it with --hub-tier regional --parent-hub ${hubId}`;
@@ -155,7 +174,7 @@ function membershipNote({ id, membership }: Group): string {
 }
 
 /** Others are known, and none that lives is linked: a link may be there on which nothing is heard. */
-function isCutOff(hub: Hub, { membership, role }: Group): boolean {
+function isCutOff(hub: Pick<Hub, "links" | "self">, { membership, role }: Group): boolean {
   const others = membership.members().filter(({ identity }) => identity.hubId !== hub.self.hubId);
   const expected = role === "up" ? hub.self.parent !== null : others.some(({ state }) => state !== "left");
   return (
@@ -169,7 +188,7 @@ function isCutOff(hub: Hub, { membership, role }: Group): boolean {
 const LOST = "this hub has lost its data, and no other hub has given it back yet";
 
 /** Never worse than degraded: what was known is read all the same, and writes say themselves that they were not applied. */
-function consensusFaults(hub: Hub, now: Millis): Fault[] {
+function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "storage">, now: Millis): Fault[] {
   const faults = hub.agreement.all().flatMap((consensus): Fault[] => {
     const { role, leader, quorum } = consensus.status(now);
     const says = (what: string): Fault => ({ status: "degraded", says: `${consensus.group}: ${what}` });
@@ -188,7 +207,7 @@ function consensusFaults(hub: Hub, now: Millis): Fault[] {
   return faults;
 }
 
-function consensusNotes(hub: Hub, now: Millis): string[] {
+function consensusNotes(hub: Pick<Hub, "agreement">, now: Millis): string[] {
   return hub.agreement.all().flatMap((consensus) => {
     const { role, leader, term, quorum } = consensus.status(now);
     if (role === "none") return [];

@@ -3,6 +3,11 @@ import type { HubId, Millis } from "../../common/types.ts";
 import type { Hub } from "../hub.ts";
 import { estimateMemory, type MemoryEstimate } from "./memory.ts";
 
+type LimitsParts = Pick<
+  Hub,
+  "agreement" | "config" | "eventual" | "groups" | "links" | "metrics" | "registry" | "router" | "self" | "writeRate"
+>;
+
 export interface Usage {
   readonly used: number;
   readonly max: number;
@@ -11,7 +16,7 @@ export interface Usage {
 /** Of an object on the platform. */
 const MEMORY_BYTES = 128 * 1_048_576;
 
-export function limitsOf(hub: Hub, now: Millis): Record<string, Usage> {
+export function limitsOf(hub: LimitsParts, now: Millis): Record<string, Usage> {
   const { limits, network } = hub.config;
   const children = childrenOf(hub).length;
   const queued = hub.groups.reduce((sum, { gossip }) => sum + gossip.stats().queue_depth, 0);
@@ -34,11 +39,11 @@ export function limitsOf(hub: Hub, now: Millis): Record<string, Usage> {
   };
 }
 
-export function memoryOf(hub: Hub): MemoryEstimate {
+export function memoryOf(hub: Pick<Hub, "agreement" | "eventual" | "registry">): MemoryEstimate {
   return estimateMemory({ ...hub.registry.status().limits, ...hub.eventual.limits(), ...agreedOf(hub) });
 }
 
-export function childrenOf(hub: Hub): HubId[] {
+export function childrenOf(hub: Pick<Hub, "groups" | "self">): HubId[] {
   return hub.groups
     .filter(({ role }) => role === "down")
     .flatMap(({ membership }) => membership.members())
@@ -48,7 +53,7 @@ export function childrenOf(hub: Hub): HubId[] {
 }
 
 /** Of what groups agree on: where this hub is in two, the fuller one. */
-function agreedOf(hub: Hub): Record<string, Usage> {
+function agreedOf(hub: Pick<Hub, "agreement">): Record<string, Usage> {
   const fullest: Record<string, Usage> = {};
   for (const { state } of hub.agreement.all()) {
     for (const [limit, usage] of Object.entries(state.usage())) {

@@ -1,4 +1,5 @@
 /** `GET /metrics`: what was counted, and how things stand. */
+
 import type { Labelled, MetricName } from "../../common/metric-catalog/index.ts";
 import type { HistogramSample, Sample } from "../../common/metrics.ts";
 import type { Millis } from "../../common/types.ts";
@@ -6,9 +7,13 @@ import type { Consensus } from "../../consensus/index.ts";
 import { MEMBER_STATES } from "../../wire/catalog.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
+import type { HealthParts } from "./health.ts";
 import { type CheckStatus, healthOf } from "./health.ts";
 import { limitsOf, memoryOf } from "./limits.ts";
 import { costOf } from "./status.ts";
+
+export type MetricsParts = HealthParts &
+  Pick<Hub, "config" | "eventual" | "incarnation" | "metrics" | "router" | "writeRate">;
 
 export interface MetricsSnapshot {
   readonly counters: readonly Sample[];
@@ -18,7 +23,7 @@ export interface MetricsSnapshot {
 
 const HEALTH: Readonly<Record<CheckStatus, number>> = { healthy: 0, degraded: 1, unhealthy: 2 };
 
-export function metricsOf(hub: Hub, now: Millis): MetricsSnapshot {
+export function metricsOf(hub: MetricsParts, now: Millis): MetricsSnapshot {
   return {
     counters: hub.metrics.counters(),
     gauges: [
@@ -35,7 +40,7 @@ function gauge<N extends MetricName<"gauge">>(name: N, value: number, ...[labels
   return { name, labels: labels ?? {}, value };
 }
 
-function gaugesOfHub(hub: Hub, now: Millis): Sample[] {
+function gaugesOfHub(hub: MetricsParts, now: Millis): Sample[] {
   const { checks, draining } = healthOf(hub, now);
   return [
     gauge("federation_build_info", 1, { version: hub.softwareVersion, build: hub.build ?? "" }),
@@ -56,7 +61,7 @@ function gaugesOfHub(hub: Hub, now: Millis): Sample[] {
   ];
 }
 
-function gaugesOfCatalog({ registry: { catalog } }: Hub): Sample[] {
+function gaugesOfCatalog({ registry: { catalog } }: Pick<Hub, "registry">): Sample[] {
   const hubs = [...catalog.hubs()].filter(({ state }) => state !== "left");
   const clusters = new Map<string, number>();
   for (const { record } of catalog.clusters()) clusters.set(record.state, (clusters.get(record.state) ?? 0) + 1);

@@ -1,4 +1,5 @@
 /** What a hub says of itself: `GET /health`, `GET /api/status`, `GET /metrics`. */
+
 import type { HubId, Millis } from "../../common/types.ts";
 import type { GroupStatus } from "../../consensus/index.ts";
 import { MEMBER_STATES, type MemberState } from "../../wire/catalog.ts";
@@ -6,11 +7,15 @@ import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 import { describeConfig } from "./config-view.ts";
 import { type CostEstimate, estimateCost } from "./cost.ts";
+import type { HealthParts } from "./health.ts";
 import { healthOf } from "./health.ts";
 import { childrenOf, limitsOf } from "./limits.ts";
 import { type GroupSurvives, survives } from "./survives.ts";
 
-export function statusOf(hub: Hub, now: Millis): Record<string, unknown> {
+type StatusParts = HealthParts &
+  Pick<Hub, "config" | "coordination" | "eventual" | "incarnation" | "metrics" | "router" | "writeRate">;
+
+export function statusOf(hub: StatusParts, now: Millis): Record<string, unknown> {
   const byGroup = <T>(view: (group: Group) => T): Record<string, T> =>
     Object.fromEntries(hub.groups.map((group) => [group.id, view(group)]));
   return {
@@ -41,7 +46,7 @@ export function statusOf(hub: Hub, now: Millis): Record<string, unknown> {
 
 // ── Parts of the status ──────────────────────────────────────────────────────────────────────────────────────────────
 
-function memberCounts(hub: Hub): Record<MemberState, number> {
+function memberCounts(hub: Pick<Hub, "groups">): Record<MemberState, number> {
   const total = Object.fromEntries(MEMBER_STATES.map((state) => [state, 0])) as Record<MemberState, number>;
   for (const { membership } of hub.groups) {
     const counts = membership.counts();
@@ -50,7 +55,7 @@ function memberCounts(hub: Hub): Record<MemberState, number> {
   return total;
 }
 
-export function costOf(hub: Hub, now: Millis): CostEstimate {
+export function costOf(hub: Pick<Hub, "metrics" | "startedAt">, now: Millis): CostEstimate {
   return estimateCost(now - hub.startedAt, {
     awakeMs: 1_000 * hub.metrics.value("federation_awake_seconds_total"),
     requests: hub.metrics.value("federation_requests_total") + hub.metrics.value("federation_peer_requests_total"),
@@ -65,7 +70,10 @@ export function costOf(hub: Hub, now: Millis): CostEstimate {
 
 // What the hub says of its groups' consensus: in `/api/status`.
 
-export function consensusOf(hub: Hub, now: Millis): Record<string, GroupStatus & { survives: GroupSurvives }> {
+export function consensusOf(
+  hub: Pick<Hub, "agreement" | "groups">,
+  now: Millis,
+): Record<string, GroupStatus & { survives: GroupSurvives }> {
   return Object.fromEntries(
     hub.agreement.all().map((consensus) => {
       const group = hub.groups.find(({ id }) => id === consensus.group);
@@ -92,7 +100,9 @@ export interface CoordinationStatus {
   readonly parent: HubId | null;
 }
 
-export function coordinationOf(hub: Hub): Record<string, CoordinationStatus> {
+export function coordinationOf(
+  hub: Pick<Hub, "coordination" | "groups" | "registry" | "self">,
+): Record<string, CoordinationStatus> {
   const entries = hub.groups.map((group): [string, CoordinationStatus] => [
     group.id,
     coordinatorOf(hub, group.parent, group.id),
@@ -101,7 +111,11 @@ export function coordinationOf(hub: Hub): Record<string, CoordinationStatus> {
 }
 
 /** As the group's own election says, where this hub takes part in it; else as the catalog says. */
-function coordinatorOf({ coordination, registry, self }: Hub, parent: HubId | null, group: string): CoordinationStatus {
+function coordinatorOf(
+  { coordination, registry, self }: Pick<Hub, "coordination" | "registry" | "self">,
+  parent: HubId | null,
+  group: string,
+): CoordinationStatus {
   const elected = coordination.standing(group);
   if (elected) {
     const { leader, term, since, leaderlessSince } = elected;

@@ -1,4 +1,5 @@
 /** Which machine answers which request, and the few that take more than one machine. */
+
 import type { LogFields } from "../../common/log-events.ts";
 import type { Context } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
@@ -19,7 +20,7 @@ import { answerState } from "../eventual.ts";
 import type { Hub } from "../hub.ts";
 import { configOf } from "../reports/config-view.ts";
 import { healthOf } from "../reports/health.ts";
-import { metricsOf } from "../reports/metrics.ts";
+import { type MetricsParts, metricsOf } from "../reports/metrics.ts";
 import { statusOf } from "../reports/status.ts";
 import { refusalFor } from "./authority.ts";
 import type { Caller, HubLocation, Request } from "./requests.ts";
@@ -30,7 +31,7 @@ type TestStart = Extract<Request, { kind: "test-message-start" }>;
 /** Consensus may take its time, and who waits for news; all else answers at once. */
 export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
   const { now } = ctx;
-  const isSynced = hub.catchUp.done(hub, now);
+  const isSynced = hub.catchUp.done(now);
   for (const asked of all) {
     const { id, request, caller } = asked;
     ctx.actFor(caller ?? null);
@@ -38,7 +39,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     hub.metrics.count("federation_requests_total");
     const refusal =
       unknownYet(hub, request) ??
-      hub.departure.refusal(hub, request) ??
+      hub.departure.refusal(request) ??
       refusalFor(hub, asked, now) ??
       hub.storage.refusal(request) ??
       (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??
@@ -72,13 +73,18 @@ function withinNamespaces(request: Request, caller: Caller | undefined): Request
 }
 
 /** An edge may be of a later build. */
-function unknownYet({ self, softwareVersion }: Hub, request: Request): Reply | null {
+function unknownYet({ self, softwareVersion }: Pick<Hub, "self" | "softwareVersion">, request: Request): Reply | null {
   if (isKnown(request)) return null;
   const detail = `${self.hubId} runs ${softwareVersion}, which does not know this request yet: update it`;
   return refused(503, "hub_outdated", detail, { hub_id: self.hubId });
 }
 
-function tooFast(hub: Hub, request: Request, caller: Caller | undefined, now: Millis): Reply | null {
+function tooFast(
+  hub: Pick<Hub, "metrics" | "writeRate">,
+  request: Request,
+  caller: Caller | undefined,
+  now: Millis,
+): Reply | null {
   const refusal = hub.writeRate.refusal(request, caller, now);
   if (refusal) hub.metrics.count("federation_requests_limited_total");
   return refusal;
@@ -105,7 +111,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
       hub.decided.mark();
       return answered({
         ...hub.mirror.since(request),
-        synced: hub.catchUp.done(hub, now),
+        synced: hub.catchUp.done(now),
         splits: hub.config.routing.splits,
       });
     case "decisions-made":
@@ -126,7 +132,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "undrain":
       return hub.registry.once(request, () => setDraining(hub, request.kind === "drain", ctx), ctx);
     case "shutdown": {
-      const begin = () => hub.departure.begin(hub, request, ctx);
+      const begin = () => hub.departure.begin(request, ctx);
       return hub.registry.once(request, begin, ctx);
     }
     case "gossip-stats":
@@ -157,23 +163,33 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
   }
 }
 
-function awaitNews(hub: Hub, id: string, request: MirrorRequest, waitMs: DurationMs, ctx: StepContext) {
+function awaitNews(
+  hub: Pick<Hub, "catchUp" | "waits">,
+  id: string,
+  request: MirrorRequest,
+  waitMs: DurationMs,
+  ctx: StepContext,
+) {
   hub.waits.submit(request, waitMs, ctx, (answer, later) => {
-    later.reply(id, answered({ ...answer, synced: hub.catchUp.done(hub, later.now) }));
+    later.reply(id, answered({ ...answer, synced: hub.catchUp.done(later.now) }));
   });
 }
 
 /** Taken before it is stored: the row that this costs is told the next time. */
-function tellMetrics(hub: Hub, ctx: Context): Reply {
+function tellMetrics(hub: MetricsParts & Pick<Hub, "keptCounts">, ctx: Context): Reply {
   const told = metricsOf(hub, ctx.now);
   hub.keptCounts.keep(ctx);
   return answered(told);
 }
 
 /** With whether this hub knows yet what the others know. */
-function route(hub: Hub, request: Extract<Request, { kind: "route" }>, now: Millis): Reply {
+function route(
+  hub: Pick<Hub, "catchUp" | "config" | "decided" | "registry" | "router">,
+  request: Extract<Request, { kind: "route" }>,
+  now: Millis,
+): Reply {
   const question = onItsSide(request.question, hub.config.routing.splits);
-  const synced = hub.catchUp.done(hub, now);
+  const synced = hub.catchUp.done(now);
   const reply = hub.router.route(question, now);
   const { decisionId } = question;
   if (decisionId !== null) {
@@ -186,13 +202,17 @@ function route(hub: Hub, request: Extract<Request, { kind: "route" }>, now: Mill
   return refused(status, code, detail, { ...extra, synced });
 }
 
-function locate(hub: Hub, hubId: HubId): Reply<HubLocation> {
+function locate(hub: Pick<Hub, "find" | "self">, hubId: HubId): Reply<HubLocation> {
   const found = hubId === hub.self.hubId ? hub.self : hub.find(hubId);
   if (!found) return refused(404, "hub_unknown", `${hub.self.hubId} has heard of no hub named ${hubId}`);
   return answered({ hub_id: hubId, region: found.region, address: found.address });
 }
 
-function startTest(hub: Hub, { payload, idempotencyKey: key }: TestStart, ctx: Context): Reply {
+function startTest(
+  hub: Pick<Hub, "registry" | "self" | "tests">,
+  { payload, idempotencyKey: key }: TestStart,
+  ctx: Context,
+): Reply {
   const earlier = key === undefined ? undefined : hub.tests.startedWith(key);
   if (earlier) {
     if (earlier.payload === JSON.stringify(payload)) return answered(earlier.started, 202);
@@ -206,21 +226,21 @@ function startTest(hub: Hub, { payload, idempotencyKey: key }: TestStart, ctx: C
 }
 
 /** Every hub that should get a rumor now, this one included. */
-function reachable(hub: Hub): HubId[] {
+function reachable(hub: Pick<Hub, "registry" | "self">): HubId[] {
   const others = [...hub.registry.catalog.hubs()]
     .filter(({ hubId, state }) => hubId !== hub.self.hubId && (state === "alive" || state === "suspect"))
     .map(({ hubId }) => hubId);
   return [...others, hub.self.hubId].sort();
 }
 
-function reportTest(hub: Hub, messageId: string, now: Millis): Reply {
+function reportTest(hub: Pick<Hub, "self" | "tests">, messageId: string, now: Millis): Reply {
   const report = hub.tests.report(messageId, now);
   return report
     ? answered(report)
     : refused(404, "message_unknown", `${hub.self.hubId} started no test message ${messageId}, or has forgotten it`);
 }
 
-function reportLatency(hub: Hub, observations: readonly LatencyObservation[], ctx: Context): Reply {
+function reportLatency(hub: Pick<Hub, "registry">, observations: readonly LatencyObservation[], ctx: Context): Reply {
   const report = latencyRecords(observations, hub.registry.catalog, ctx.now);
   if (!report.ok) return report;
   const { publications, ignored } = report.value;

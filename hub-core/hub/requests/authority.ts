@@ -9,7 +9,11 @@ import type { Hub } from "../hub.ts";
 import type { Caller, Request } from "./requests.ts";
 
 /** Null: it may be answered. */
-export function refusalFor(hub: Hub, { request, caller }: Asked, now: Millis): Reply | null {
+export function refusalFor(
+  hub: Pick<Hub, "agreement" | "decisions" | "registry">,
+  { request, caller }: Asked,
+  now: Millis,
+): Reply | null {
   // By which an edge finds the way for a request, whoever it is from.
   if (request.kind === "locate") return null;
   const revoked = caller ? hub.decisions.revocations.refusal(caller, now) : null;
@@ -22,7 +26,7 @@ export function refusalFor(hub: Hub, { request, caller }: Asked, now: Millis): R
 }
 
 /** An edge of an older build does not say who asks: then nobody does who may. */
-function misusedRevocation(hub: Hub, request: Request, caller: Caller | undefined): Reply | null {
+function misusedRevocation(hub: Pick<Hub, "decisions">, request: Request, caller: Caller | undefined): Reply | null {
   if ((request.kind !== "state-put" && request.kind !== "state-delete") || !isRevocation(request.key)) return null;
   if (caller?.role !== "admin")
     return refused(403, "key_reserved", "Tokens are revoked by an admin: POST /admin/revocations");
@@ -36,7 +40,7 @@ function misusedRevocation(hub: Hub, request: Request, caller: Caller | undefine
 }
 
 /** Whoever may not write a key has no say in a ballot about it. */
-function votedOutside(hub: Hub, request: Request, caller: Caller | undefined): Reply | null {
+function votedOutside(hub: Pick<Hub, "agreement">, request: Request, caller: Caller | undefined): Reply | null {
   if (request.kind !== "proposal-vote" || !caller) return null;
   const proposals = hub.agreement.all().map(({ state }) => state.proposals.get(request.proposalId));
   const key = proposals.find((proposal) => proposal !== undefined)?.key;
@@ -47,7 +51,7 @@ function votedOutside(hub: Hub, request: Request, caller: Caller | undefined): R
   return coversKey(limit, key) ? null : outside(`the proposal is about ${key}`, limit);
 }
 
-function outsideNamespaces(hub: Hub, request: Request, limit: Namespaces): Reply | null {
+function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: Namespaces): Reply | null {
   if (limit === null) return null;
   switch (request.kind) {
     case "cluster-register": {
@@ -69,7 +73,7 @@ function outsideNamespaces(hub: Hub, request: Request, limit: Namespaces): Reply
   }
 }
 
-function heldOutside(hub: Hub, id: ClusterId, limit: Namespaces): Reply | null {
+function heldOutside(hub: Pick<Hub, "registry">, id: ClusterId, limit: Namespaces): Reply | null {
   const held = hub.registry.catalog.cluster(id)?.record.namespace;
   return held === undefined || covers(limit, held) ? null : outside(`cluster ${id} is another namespace's`, limit);
 }

@@ -15,8 +15,8 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   {
     name: "stands in for its parent for good",
     file: "hub-core/hub/acting-coordinator.ts",
-    find: "if (isOver) this.#leave(hub, place, ctx);",
-    replace: "if (isOver && now < 0) this.#leave(hub, place, ctx);",
+    find: "if (isOver) this.#leave(place, ctx);",
+    replace: "if (isOver && now < 0) this.#leave(place, ctx);",
     scenario: lost(),
     withinSeeds: 4,
   },
