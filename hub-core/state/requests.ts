@@ -1,4 +1,4 @@
-/** What an edge may ask of eventual state, and the answers. Strong keys have requests of their own. */
+/** Requests and replies for eventual keys. Requests for strong keys are in `consensus/requests.ts`. */
 import { z } from "zod";
 import { plainNumber } from "../common/exact-json.ts";
 import { isJsonValue } from "../common/is-json.ts";
@@ -8,10 +8,10 @@ import { MAX_FIELD_BYTES } from "../wire/state-records.ts";
 import { MAX_VALUES_PER_WRITE } from "./eventual/limits.ts";
 import type { KeyType } from "./types/key-type.ts";
 
-/** Whole numbers, so that sums are exact. */
+/** Counters change by integers only, so that sums are exact. */
 const by = z.preprocess(plainNumber, z.int().min(1).max(1_000_000_000_000).optional());
 const field = z.string().min(1).max(MAX_FIELD_BYTES);
-/** As it is, and not made anew from its names and values as zod would, which forgets a `__proto__`. */
+/** Validates the value without copying it. A zod copy would drop a property named `__proto__`. */
 const value = z.custom<Json>(isJsonValue, {
   error: ({ input }) => (input === undefined ? "is missing: any JSON" : "is no JSON, which has finite numbers only"),
 });
@@ -40,7 +40,10 @@ export const eventualOpSchema = z.discriminatedUnion("type", [
     type: z.literal("mv"),
     op: z.literal("set"),
     value,
-    /** As a GET gave it: the write takes the place of what that GET saw, and of nothing else. Without it, of all that is here. */
+    /**
+     * The token from an earlier GET. The write replaces only the versions that this GET returned. Without it, the write
+     * replaces all versions on this hub.
+     */
     context: z.string().max(8_192).optional(),
   }),
   counterOp,
@@ -52,7 +55,7 @@ export type EventualOp = z.infer<typeof eventualOpSchema>;
 export interface EventualPut {
   readonly kind: "state-eventual-put";
   readonly key: string;
-  /** Checked again here: a 400 `invalid_op` says what is wrong. */
+  /** The hub validates the operation again, and answers 400 `invalid_op` if it is malformed. */
   readonly op: EventualOp;
   readonly idempotencyKey?: string | undefined;
 }
@@ -67,16 +70,16 @@ export type EventualWrite = EventualPut | EventualDelete;
 
 export type StateRequest =
   | EventualWrite
-  /** `EventualValue`, or 404 `key_unknown`. */
+  /** Returns an `EventualValue`, or 404 `key_unknown`. */
   | { readonly kind: "state-eventual-get"; readonly key: string }
-  /** `EventualPage`, by key. */
+  /** Returns a page of values, sorted by key. */
   | {
       readonly kind: "state-eventual-list";
       readonly prefix: string;
       readonly cursor?: string | undefined;
       readonly limit?: number | undefined;
     }
-  /** `ConflictPage`, the latest first. */
+  /** Returns a page of conflicts, newest first. */
   | {
       readonly kind: "state-conflicts";
       readonly prefix?: string | undefined;
@@ -88,23 +91,23 @@ export interface EventualValue {
   readonly key: string;
   readonly type: KeyType;
   readonly value: Json;
-  /** Equal for equal states, wherever they are read. */
+  /** Hash of the key's state, identical on all hubs that have the same state. */
   readonly version: string;
-  /** Goes up with every write that is known here; equal for equal states. */
+  /** Timestamp of the newest write to the key that this hub has seen. */
   readonly revision: number;
   readonly consistency: "eventual";
-  /** All values side by side, the latest first, when there are several and nothing settles between them. */
+  /** All concurrent values, newest first. Present only if there are several and the strategy is `multi_value`. */
   readonly siblings?: readonly Json[];
-  /** Of an `mv`: to be given back with the write that is to replace what was read. */
+  /** For a multi-value register, the token to send with a write that replaces the values just read. */
   readonly context?: string;
 }
 
 export interface ConflictVersion {
-  /** Null when it is too long to keep, see `value_bytes`. */
+  /** The value, or null if it was too large to record. `value_bytes` always has its size. */
   readonly value: Json;
   readonly value_bytes: number;
   readonly hub_id: string;
-  /** By the hybrid logical clock of its hub. */
+  /** Time of the write, by the writing hub's hybrid logical clock. */
   readonly written_at: string;
   readonly clock: string;
 }
@@ -115,26 +118,26 @@ export interface Conflict {
   readonly type: KeyType;
   readonly field?: string;
   readonly strategy: ConflictStrategy;
-  /** The latest first. */
+  /** The concurrent versions, newest first. */
   readonly versions: readonly ConflictVersion[];
-  /** The clock of the version that a reader gets; null when it gets all, or a merger of all. */
+  /** The `clock` of the winning version, or null if readers get all versions or a merge of them. */
   readonly settled_by: string | null;
   readonly noticed_at: string;
-  /** When a later write had seen all versions; null while they stand side by side. */
+  /** When a later write replaced the concurrent versions, or null while the conflict is open. */
   readonly resolved_at: string | null;
 }
 
-/** For `GET /api/status`. */
+/** The section on eventual keys in `GET /api/status`. */
 export interface EventualStatus {
   readonly keys: number;
-  /** Removed, and not forgotten by everyone yet. */
+  /** Number of deleted keys whose tombstones have not been collected yet. */
   readonly removed_keys: number;
   readonly conflicts_open: number;
   readonly clock: {
-    /** Of this hub's hybrid clock over its own wall clock. */
+    /** How far this hub's hybrid logical clock is ahead of its wall clock. */
     readonly ahead_ms: number;
     readonly max_skew_ms: number;
-    /** Words of others that were refused because their clock ran ahead. */
+    /** Number of updates from other hubs that were rejected because their timestamps were too far ahead. */
     readonly refused: number;
     readonly last_refused: { readonly hub_id: string; readonly ahead_ms: number; readonly at: string } | null;
   };

@@ -1,6 +1,6 @@
 /**
- * The dots that a state has seen, live or not (Almeida 2018 §7.2): of each actor all up to a stamp, and single ones beyond.
- * An actor alone says "all up to": it knows what it wrote.
+ * The set of writes (dots) that a state has seen, including removed ones (Almeida 2018 §7.2). It is a version vector
+ * plus individual dots beyond it. Only an actor itself advances its vector entry, because only it knows all its writes.
  */
 import { type Actor, compareDots, type Dot, dotKey } from "./dot.ts";
 import type { Stamp } from "./hybrid-logical-clock.ts";
@@ -25,14 +25,14 @@ export class CausalContext {
     return new CausalContext(vector, [...this.#cloud.values(), ...other.#cloud.values()]);
   }
 
-  /** Whether all of `other` is in this one. */
+  /** True if this context contains every dot of `other`. */
   covers(other: CausalContext): boolean {
     for (const [actor, stamp] of other.#vector) if ((this.#vector.get(actor) ?? 0) < stamp) return false;
     for (const dot of other.#cloud.values()) if (!this.has(dot)) return false;
     return true;
   }
 
-  /** The highest stamp. */
+  /** The highest timestamp in this context. */
   get newest(): Stamp {
     let newest = 0;
     for (const stamp of this.#vector.values()) newest = Math.max(newest, stamp);
@@ -40,12 +40,12 @@ export class CausalContext {
     return newest;
   }
 
-  /** By actor. */
+  /** Returns the version vector, sorted by actor. */
   vector(): (readonly [Actor, Stamp])[] {
     return [...this.#vector].sort(([a], [b]) => (a < b ? -1 : 1));
   }
 
-  /** Those beyond the vector, in order. */
+  /** Returns the individual dots beyond the version vector, sorted. */
   cloud(): Dot[] {
     return [...this.#cloud.values()].sort(compareDots);
   }

@@ -1,8 +1,11 @@
-/** One write: who made it, and when by its hybrid logical clock. No two writes have the same dot. */
+/** A dot uniquely identifies one write by its actor and its hybrid logical clock timestamp. */
 import type { HubId } from "../../common/types.ts";
 import type { Stamp } from "./hybrid-logical-clock.ts";
 
-/** A hub in one life of its storage. A hub that lost its storage has forgotten its stamps, so it is another actor. */
+/**
+ * A hub id plus a replica id. A hub that loses its storage becomes a new actor, because it has forgotten which
+ * timestamps it used.
+ */
 export type Actor = string;
 
 export interface Dot {
@@ -10,7 +13,7 @@ export interface Dot {
   readonly stamp: Stamp;
 }
 
-/** `replica`: drawn when the storage was made. */
+/** `replica` is the random id that was generated when the hub's storage was created. */
 export function actorOf(hubId: HubId, replica: number): Actor {
   return `${hubId}~${replica.toString(36)}`;
 }
@@ -23,7 +26,7 @@ export function dotKey({ actor, stamp }: Dot): string {
   return `${stamp}@${actor}`;
 }
 
-/** Null for what is not the text of a dot. */
+/** Parses the output of `dotKey`. Returns null for malformed text. */
 export function readDot(text: string): Dot | null {
   const found = /^(\d{1,16})@([\w.-]+~[0-9a-z]+)$/.exec(text);
   const stamp = Number(found?.[1]);

@@ -1,10 +1,10 @@
 /**
- * Hybrid logical clock (Kulkarni 2014): close to the wall clock, above every stamp issued or seen.
- * A stamp is one whole number, milliseconds times 1,024 plus a count, so that stamps compare as numbers; good until 2248.
+ * Hybrid logical clock (Kulkarni 2014). Its timestamps stay close to the wall clock and exceed every timestamp issued
+ * or seen. A timestamp is one integer (milliseconds × 1,024 + counter), which stays exact until the year 2248.
  */
 import type { DurationMs, Millis } from "../../common/types.ts";
 
-/** Stamps of one millisecond; past them the clock runs into the next. */
+/** Timestamps per millisecond. If they run out, the counter carries into the next millisecond. */
 const PER_MS = 1_024;
 
 export type Stamp = number;
@@ -25,13 +25,13 @@ export class HybridLogicalClock {
     return this.#last;
   }
 
-  /** Above every stamp before, and no less than the wall clock. */
+  /** Issues a timestamp that exceeds all earlier ones and is not behind the wall clock. */
   tick(wall: Millis): Stamp {
     this.#last = Math.max(this.#last + 1, stampAt(wall));
     return this.#last;
   }
 
-  /** The caller has refused what is too far ahead. */
+  /** Advances the clock to a received timestamp. The caller must first reject timestamps that are too far ahead. */
   observe(stamp: Stamp): void {
     this.#last = Math.max(this.#last, stamp);
   }

@@ -1,4 +1,6 @@
-/** Concurrent writes of one register, as this hub met them: what they were, and what settles between them. */
+/**
+ * A bounded history of the concurrent register writes that this hub has observed, and how each conflict was resolved.
+ */
 import { parseExactly } from "../../common/exact-json.ts";
 import type { Metrics } from "../../common/metrics.ts";
 import type { Millis } from "../../common/types.ts";
@@ -27,9 +29,9 @@ interface Kept {
 export class Conflicts {
   readonly #config: StateConfig;
   readonly #metrics: Metrics;
-  /** By number, the oldest first. */
+  /** Conflicts by id, oldest first. */
   readonly #kept = new Map<number, Kept>();
-  /** Those whose versions still stand side by side, by register. */
+  /** Unresolved conflicts, keyed by register. */
   readonly #open = new Map<string, Kept>();
   #lastId = 0;
   #bytes = 0;
@@ -47,7 +49,7 @@ export class Conflicts {
     return this.#open.size;
   }
 
-  /** After `state` has taken in `touched`: new versions side by side, or an end of that. */
+  /** Opens or resolves conflicts after the `touched` entries were merged into `state`. */
   review(key: string, state: KeyState, touched: Iterable<Pick<Entry, "slot" | "field">>, now: Millis): void {
     for (const { slot, field } of touched) {
       if (slot === "set" || slot === "field-set") continue;
@@ -59,7 +61,7 @@ export class Conflicts {
     }
   }
 
-  /** The latest first, before `cursor`. */
+  /** Lists the conflicts with an id below `cursor`, newest first. */
   *list(prefix: string, cursor: number): IterableIterator<readonly [id: number, conflict: Conflict]> {
     for (const each of [...this.#kept.values()].reverse()) {
       if (each.id < cursor && each.key.startsWith(prefix)) yield [each.id, told(each)];

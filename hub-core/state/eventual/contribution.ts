@@ -1,4 +1,4 @@
-/** A state as it travels, and back. Equal states have one form, so equal bytes are equal states. */
+/** Converts a key's CRDT state to and from its wire form. The form is canonical, so equal states have equal bytes. */
 import { hash32 } from "../../common/random.ts";
 import type { StateRecord } from "../../wire/catalog.ts";
 import { recordBody } from "../../wire/catalog.ts";
@@ -53,7 +53,7 @@ export function fromContribution({ actors, vector, cloud, entries, tallies }: Co
     field,
     value,
   }));
-  // Whoever holds an entry has seen it, whatever a careless writer says.
+  // Add each entry's dot to the context, in case a faulty sender omitted it.
   const dots = [...cloud.map(({ actor, stamp }) => ({ actor: name(actor), stamp })), ...made.map(({ dot }) => dot)];
   return stateOf(
     new CausalContext(seen, dots),
@@ -62,7 +62,7 @@ export function fromContribution({ actors, vector, cloud, entries, tallies }: Co
   );
 }
 
-/** The highest stamp in it: what its writer's clock had reached. */
+/** Returns the highest timestamp in a contribution. */
 export function newestStamp({ vector, cloud, entries }: Contribution): Stamp {
   let newest = 0;
   for (const stamp of vector) newest = Math.max(newest, stamp);
@@ -70,7 +70,7 @@ export function newestStamp({ vector, cloud, entries }: Contribution): Stamp {
   return newest;
 }
 
-/** Undefined when there is more of it than any record holds. */
+/** Returns the encoded size, or undefined if the contribution exceeds the codec's limits. */
 export function sizeOf(contribution: Contribution): number | undefined {
   const body: StateRecord = { kind: "state", contribution, saidIn: 0 };
   try {
@@ -81,7 +81,7 @@ export function sizeOf(contribution: Contribution): number | undefined {
   }
 }
 
-/** 53 bits over a key and its state: equal for equal ones. */
+/** A 53-bit hash of a key and its state, identical on all hubs that have the same state. */
 export function fingerprint(key: string, state: KeyState): number {
   const text = `${key}\n${JSON.stringify(toContribution(state))}`;
   return (hash32(text, 1) & 0x1f_ffff) * 0x1_0000_0000 + hash32(text, 2);

@@ -1,23 +1,23 @@
-/** One key as this hub knows it: what each hub says of it, and all of that joined. */
+/** One eventual key on this hub: the contribution that each hub has published, and their merged state. */
 import type { HubId, Millis } from "../../common/types.ts";
 import type { Contribution } from "../../wire/state-records.ts";
 import { covers, EMPTY, isDead, join, type KeyState } from "../types/key-state.ts";
 import { fingerprint, fromContribution } from "./contribution.ts";
 
-/** One hub's word of a key. */
+/** One hub's published contribution to a key. */
 export interface Source {
   readonly origin: HubId;
   readonly recordKey: string;
-  /** The life of storage in which it was first said. */
+  /** Replica id of the hub that originally wrote the contribution. */
   readonly replica: string;
   readonly contribution: Contribution;
-  /** The life in which its origin says it. */
+  /** Replica id of the origin when it last published this contribution. */
   readonly saidIn: string;
-  /** When it came here. */
+  /** When this hub received the contribution. */
   readonly since: Millis;
 }
 
-/** Said for another hub, or for an earlier life of this one. */
+/** True if the origin republished the contribution for another hub, or for its own lost storage. */
 export function isOnBehalf({ replica, saidIn }: Source): boolean {
   return replica !== saidIn;
 }
@@ -35,12 +35,14 @@ export class EventualKey {
     this.key = key;
   }
 
-  /** All that was ever heard of it in this run: what a hub says later never takes it back. */
+  /**
+   * The merge of all contributions received since this hub started. Retiring a contribution does not undo its merge.
+   */
   get state(): KeyState {
     return this.#state;
   }
 
-  /** Nothing to read here. */
+  /** True if the key has no value, because it was deleted or emptied. */
   get isDead(): boolean {
     return this.#isDead;
   }
@@ -58,12 +60,12 @@ export class EventualKey {
     return this.#sources.values();
   }
 
-  /** Nobody says anything of it, and there is nothing to read. */
+  /** True if the key has neither a value nor contributions, so it can be dropped. */
   get isForgotten(): boolean {
     return this.#sources.size === 0 && this.#isDead;
   }
 
-  /** When the last word of it came, or went. */
+  /** When a contribution to this key was last received or retired. */
   get heardAt(): Millis {
     return this.#heardAt;
   }
@@ -72,7 +74,10 @@ export class EventualKey {
     return this.#sources.get(`${origin}|${recordKey}`);
   }
 
-  /** @returns whether it says less than that hub said before: a hub that lost its storage hears its own words from whoever is first. */
+  /**
+   * Merges a contribution, and reports whether it lacks data from the one that it replaces. That happens when a hub
+   * lost its storage and recovered an old version from a peer.
+   */
   hear(source: Source): { readonly saysLess: boolean } {
     const before = this.source(source.origin, source.recordKey);
     this.#sources.set(`${source.origin}|${source.recordKey}`, source);
@@ -86,7 +91,7 @@ export class EventualKey {
     this.#heardAt = now;
   }
 
-  /** Only what others say now counts: this hub's own memory is too old. */
+  /** Rebuilds the state from the current contributions, discarding what this hub remembers beyond them. */
   reset(now: Millis): void {
     this.#become(said(this.#sources.values()), now);
   }
@@ -100,7 +105,7 @@ export class EventualKey {
   }
 }
 
-/** What these say together. */
+/** Merges the contributions into one state. */
 export function said(sources: Iterable<Source>): KeyState {
   let state = EMPTY;
   for (const { contribution } of sources) state = join(state, fromContribution(contribution));

@@ -1,6 +1,7 @@
 /**
- * Eventual state: keys that every hub writes at once and all merge without conflict. Each hub says what it has to say of a key in
- * one record of its log; a key is all of these joined. README.md tells how that outlives hubs and is forgotten again.
+ * Eventually consistent keys (CRDTs) that any hub can write without a quorum. Each hub publishes its contribution to a
+ * key as one catalog record, and the key's value is the merge of all contributions. README.md covers hub failures and
+ * garbage collection.
  */
 import type { Context } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
@@ -62,7 +63,7 @@ export class EventualState {
     }
   }
 
-  /** Undefined for a key that has nothing to read. */
+  /** Returns undefined if the key does not exist or was deleted. */
   read(key: string): EventualValue | undefined {
     const found = this.#table.get(key);
     return found && !found.isDead ? read(key, found.state, this.#around.config.state) : undefined;
@@ -93,7 +94,10 @@ export class EventualState {
     this.#orphanKeeper.lookAt(named.key, now);
   }
 
-  /** What was removed while this hub was away may have been forgotten, so that its own words would bring it back. */
+  /**
+   * Discards this hub's contributions after a long absence. They could resurrect keys whose tombstones were collected
+   * in the meantime.
+   */
   awayTooLong(ctx: Context): void {
     const { self, config } = this.#around;
     const body: StateRecord = { kind: "state", contribution: null, saidIn: this.#around.replica };
@@ -145,7 +149,7 @@ export class EventualState {
     };
   }
 
-  /** Of every key, removed ones included, what tells its state from another. */
+  /** Returns the state hash of every key, including deleted keys. */
   fingerprints(): ReadonlyMap<string, number> {
     return new Map([...this.#table.all()].map((key) => [key.key, key.fingerprint]));
   }

@@ -5,7 +5,7 @@ export class KeyTable {
   readonly #keys = new Map<string, EventualKey>();
   #sorted: readonly string[] | null = null;
 
-  /** Removed ones included, until they are forgotten. */
+  /** Number of keys, including deleted keys whose tombstones have not been collected. */
   get size(): number {
     return this.#keys.size;
   }

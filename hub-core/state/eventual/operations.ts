@@ -1,4 +1,4 @@
-/** What a write asks for, as a delta of the state it found; or why not. */
+/** Validates a write to an eventual key and turns it into a CRDT delta. */
 import { plainestSpelling } from "../../common/exact-json.ts";
 import { type Refusal, refused } from "../../common/problem.ts";
 import { type Json, unreachable } from "../../common/types.ts";
@@ -23,7 +23,7 @@ type CounterOp = Extract<EventualOp, { type: "counter" }>;
 const utf8 = new TextEncoder();
 export const bytesOf = (text: string): number => utf8.encode(text).length;
 
-/** Null for a key that may be written. */
+/** Returns the error for a key that cannot be written, or null if the key is valid. */
 export function keyMistake(key: string, config: StateConfig): Refusal | null {
   const bytes = bytesOf(key);
   if (bytes === 0 || bytes > MAX_KEY_BYTES || !key.isWellFormed())
@@ -49,11 +49,11 @@ export interface Write {
   readonly key: string;
   readonly state: KeyState;
   readonly config: StateConfig;
-  /** A dot of its own for each call. */
+  /** Returns a new, unique dot on each call. */
   readonly dot: () => Dot;
 }
 
-/** Checks all before it takes a dot, so that a refusal leaves nothing behind. */
+/** Returns the delta for a write, or an error. A rejected write leaves the key unchanged. */
 export function deltaOf(write: Write, op: EventualOp): KeyState | Refusal {
   const { key, state } = write;
   const type = typesIn(state)[0];
@@ -123,7 +123,7 @@ function counted({ state, dot }: Write, field: string, { op, by = 1 }: CounterOp
 function changedSet({ state, dot }: Write, slot: SetSlot, field: string, op: SetOp): KeyState | Refusal {
   const given = [...(op.values ?? []), ...(op.value === undefined ? [] : [op.value])];
   if (given.length === 0) return refused(400, "invalid_op", "A set is changed by its value, or values.");
-  // 1.0 and 1 are one element, in the spelling in which it came first.
+  // 1.0 and 1 are the same element. The set keeps the spelling that was added first.
   const asked = new Map(given.map(canonical).map((text) => [plainestSpelling(text), text]));
   const mistake = valueMistake([...asked.values()]);
   if (mistake) return mistake;
@@ -154,7 +154,7 @@ function tooMany(what: "elements" | "fields"): Refusal {
   return refused(507, "capacity_exhausted", detail, { limits: { [`max_${what}`]: MAX_ELEMENTS } });
 }
 
-/** By hand, and before anything that goes down by itself. */
+/** Checks the nesting depth iteratively. It must run before any recursive code, which could overflow the stack. */
 function isDeeperThan(value: unknown, most: number): boolean {
   let level: unknown[] = [value];
   for (let depth = 0; level.length > 0; depth++) {

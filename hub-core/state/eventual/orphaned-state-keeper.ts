@@ -1,6 +1,6 @@
 /**
- * Sees to it that what a hub says of a key outlives the hub, and that nothing is said for longer than it is needed.
- * Looks at a key when something about it has changed, a few keys at a time.
+ * Keeps a hub's writes to eventual keys alive after that hub is gone, by republishing its contributions. Also retires
+ * contributions that are no longer needed. Changed keys are reviewed in small batches.
  */
 import type { Context } from "../../common/outbox.ts";
 import { hash32 } from "../../common/random.ts";
@@ -16,16 +16,22 @@ import type { Presence } from "./presence.ts";
 import type { Surroundings } from "./surroundings.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
 
-/** A hub that fails may be back soon, and what it said is still with everyone. */
+/**
+ * Delay before a failed hub's contributions are republished. The hub may return soon, and all hubs still hold its
+ * records.
+ */
 const TAKE_OVER_AFTER_MS: DurationMs = 30_000;
-/** A hub that is back without its storage hears its own words within moments, or not at all. */
+/** Time allowed for a hub that lost its storage to recover and republish its own contributions. */
 const LOST_AFTER_MS: DurationMs = 2_000;
-/** Between the first to take over and the next: by then that one's word has come. */
+/** Stagger between successive takeover candidates. It gives the previous candidate's record time to arrive. */
 const RANK_MS: DurationMs = 3_000;
 const MAX_RANK = 40;
-/** In which life a hub is back is heard a moment after that it is back. */
+/**
+ * How long a hub must be back before copies of its contributions are retired. Its replica id may have changed, and that
+ * update arrives later.
+ */
 const SETTLED_AFTER_MS: DurationMs = 10_000;
-/** A removed key may be written again at once, and most are not. */
+/** Delay before a deleted key is garbage-collected, in case it is written again soon. */
 const BURY_AFTER_MS: DurationMs = 20_000;
 
 export class OrphanedStateKeeper {
@@ -33,7 +39,7 @@ export class OrphanedStateKeeper {
   readonly #table: KeyTable;
   readonly #tombstones: TombstoneCollector;
   readonly #presence: Presence;
-  /** Keys to look at, and when. */
+  /** The time at which each key is due for review. */
   readonly #due = new Map<string, Millis>();
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #nextRoundAt: Millis = 0;
@@ -73,7 +79,7 @@ export class OrphanedStateKeeper {
     this.#nextAt = Math.min(...this.#due.values(), Number.POSITIVE_INFINITY);
   }
 
-  /** What only a hub that is gone says of the key is said by this one, unless one before it in line does so first. */
+  /** Republishes contributions that only departed hubs provide, unless a higher-ranked hub does so first. */
   #keepWords(key: EventualKey, ctx: Context): void {
     const { self } = this.#around;
     const sources = [...key.sources].map((source) => ({ source, gone: this.#presence.goneSince(source) }));
@@ -94,7 +100,7 @@ export class OrphanedStateKeeper {
     this.#keepMemory(key, ctx);
   }
 
-  /** What nobody says any more, and this hub still remembers. */
+  /** Republishes state that this hub still has in memory but no published contribution contains any more. */
   #keepMemory(key: EventualKey, ctx: Context): void {
     if (key.isForgotten || covers(said(key.sources), key.state)) return;
     const { replica } = this.#around;
@@ -104,7 +110,10 @@ export class OrphanedStateKeeper {
     this.#say(recordKey, key.state, ctx);
   }
 
-  /** All that this hub says of a dead key becomes the whole of it, without what was removed; once all agree, nothing. */
+  /**
+   * Replaces this hub's contributions to a deleted key with the full tombstone, and retires them once all hubs report
+   * that tombstone.
+   */
   #bury(key: EventualKey, ctx: Context): void {
     const { now } = ctx;
     const { self, config } = this.#around;
@@ -119,7 +128,10 @@ export class OrphanedStateKeeper {
     this.#around.metrics.count("state_keys_forgotten_total");
   }
 
-  /** Words of others are given back once those who have a better right to them say as much. */
+  /**
+   * Retires contributions published on behalf of another hub once their writer, or a hub with a lower id, publishes the
+   * same data.
+   */
   #retireCopies(key: EventualKey, ctx: Context): void {
     const { now } = ctx;
     const { self, config } = this.#around;
@@ -154,14 +166,14 @@ export class OrphanedStateKeeper {
     this.#around.publish(recordKey, body, "normal", expiresAt, ctx);
   }
 
-  /** How long its hub may still come and say it itself. */
+  /** Returns how long to wait for the original hub to publish the contribution itself. */
   #grace({ origin }: Source): DurationMs {
     const state = this.#around.catalog.hub(origin)?.state;
     if (state === "left") return 0;
     return state === undefined || isGone(state) ? TAKE_OVER_AFTER_MS : LOST_AFTER_MS;
   }
 
-  /** This hub's place in the line of those who are here, another line for each key. */
+  /** This hub's position in the takeover order of the live hubs. The order is hashed per key to spread the work. */
   #rank(key: string): number {
     const { self, catalog } = this.#around;
     const own = hash32(`${self}/${key}`);

@@ -1,14 +1,14 @@
-/** Which hubs answer for what they said: those that are here, in the life of storage in which they said it. */
+/** Tracks whether the publisher of each contribution is still alive and still has the same storage (replica id). */
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { isGone } from "../../wire/catalog.ts";
 import type { Source } from "./eventual-key.ts";
 import type { Surroundings } from "./surroundings.ts";
 
 interface Life {
-  /** "0": the hub has not said yet. */
+  /** The hub's replica id in base 36, or "0" if it is not known yet. */
   readonly replica: string;
   readonly isHere: boolean;
-  /** As far as this hub saw it. */
+  /** When this hub observed the last change of the fields above. */
   readonly since: Millis;
 }
 
@@ -16,7 +16,7 @@ export class Presence {
   readonly #around: Surroundings;
   #seenVersion = -1;
   #lives: ReadonlyMap<HubId, Life> = new Map();
-  /** Since when nobody else is here, though somebody was; null while somebody is. */
+  /** When this hub lost its last live peer. Null if it has a live peer or never had one. */
   #aloneSince: Millis | null = null;
 
   constructor(around: Surroundings) {
@@ -27,24 +27,30 @@ export class Presence {
     return this.#around.catalog.networkVersion !== this.#seenVersion;
   }
 
-  /** Since when nobody answers for a word; null while its hub does. A hub that nobody knows counts from when its word came. */
+  /**
+   * Returns when a contribution was orphaned, or null if its publisher is alive. For an unknown publisher, this is the
+   * time of receipt.
+   */
   goneSince({ origin, saidIn, since }: Source): Millis | null {
     const { self, catalog } = this.#around;
     if (origin === self) return null;
     const life = this.#lives.get(origin);
     const view = catalog.hub(origin);
     if (!view || isGone(view.state)) return Math.max(since, catalog.hubSince(origin));
-    // A hub that lost its storage does not say it any more, unless it says so again.
+    // A hub that lost its storage no longer holds the contribution until it republishes it under its new replica id.
     const isOfThisLife = !life || life.replica === "0" || life.replica === saidIn;
     return isOfThisLife ? null : Math.max(since, life.since);
   }
 
-  /** As far as this hub saw it; of itself, and of those that have been here all the time, since ever. */
+  /** Returns when this hub observed the arrival of `hub`, or -Infinity for this hub itself and for untracked hubs. */
   hereSince(hub: HubId): Millis {
     return this.#lives.get(hub)?.since ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** @returns those that came, went or began anew; and for how long this hub was alone, if that has just ended. */
+  /**
+   * Returns the hubs that joined, departed or changed their replica id, and the duration of this hub's isolation if
+   * that has just ended.
+   */
   review(now: Millis): { readonly changed: ReadonlySet<HubId>; readonly wasAloneFor: DurationMs | null } {
     const { self, catalog } = this.#around;
     this.#seenVersion = catalog.networkVersion;

@@ -1,4 +1,4 @@
-/** What a key reads as. */
+/** Converts a key's CRDT state into the value that the API returns. */
 import { parseExactly } from "../../common/exact-json.ts";
 import { invariant, type Json, unreachable } from "../../common/types.ts";
 import type { StateConfig } from "../../config/hub-config.ts";
@@ -13,7 +13,7 @@ import { type RegisterSlot, versions } from "../types/register.ts";
 import { fingerprint } from "./contribution.ts";
 import { type Settlement, settle, strategyFor } from "./strategies.ts";
 
-/** Undefined for a key that has nothing to read. */
+/** Returns undefined if the key does not exist or was deleted. */
 export function read(key: string, state: KeyState, config: StateConfig): EventualValue | undefined {
   const type = typesIn(state)[0];
   if (type === undefined) return undefined;
@@ -28,7 +28,7 @@ export function read(key: string, state: KeyState, config: StateConfig): Eventua
   };
 }
 
-/** Of equal states the same at every hub. */
+/** Returns the key's version and revision, which are identical on all hubs that have the same state. */
 export function stamped(key: string, state: KeyState): Pick<EventualValue, "version" | "revision" | "consistency"> {
   return { version: fingerprint(key, state).toString(36), revision: state.context.newest, consistency: "eventual" };
 }
@@ -74,12 +74,12 @@ function register(key: string, state: KeyState, config: StateConfig, slot: Regis
   return settle([first, ...others], strategyFor(config, key, slot));
 }
 
-/** What a reader saw, to be handed back. Opaque to users. */
+/** Encodes the versions that a read returned as an opaque token, which the client sends with its next write. */
 export function contextOf(seen: readonly Entry[]): string {
   return seen.map(({ dot }) => dotKey(dot)).join(",");
 }
 
-/** The dots of a context; null for what no GET gave. */
+/** Parses a context token into its dots. Returns null if the token is malformed. */
 export function readContext(context: string): ReadonlySet<string> | null {
   const dots = context === "" ? [] : context.split(",").map(readDot);
   return dots.some((dot) => dot === null) ? null : new Set(dots.flatMap((dot) => (dot ? [dotKey(dot)] : [])));

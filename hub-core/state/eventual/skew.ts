@@ -1,4 +1,7 @@
-/** Words of hubs whose clocks run too far ahead: refused, counted, and taken once our own clock has come near. */
+/**
+ * Rejects and counts contributions whose timestamps are too far in the future. They are accepted later, once the local
+ * clock has caught up.
+ */
 import type { Metrics } from "../../common/metrics.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { StateConfig } from "../../config/hub-config.ts";
@@ -12,7 +15,7 @@ export class Skew {
   readonly #metrics: Metrics;
   #refused = 0;
   #last: { readonly hub: HubId; readonly aheadMs: number; readonly at: Millis } | null = null;
-  /** Not told in the log yet. */
+  /** True if the last rejection still has to be logged. */
   #isNews = false;
 
   constructor(config: StateConfig, metrics: Metrics) {
@@ -27,13 +30,13 @@ export class Skew {
     if (aheadMs <= this.#config.maxClockSkewMs) return true;
     this.#refused += 1;
     this.#metrics.count("state_clock_skew_refused_total");
-    // The same word comes again and again: one line for each hub, until another is met.
+    // Anti-entropy redelivers a rejected record repeatedly, so log only when the offending hub changes.
     if (this.#last?.hub !== origin) this.#isNews = true;
     this.#last = { hub: origin, aheadMs, at: now };
     return false;
   }
 
-  /** What is to be logged, once. */
+  /** Returns the rejection that still has to be logged, if any, and marks it as logged. */
   takeNews(): { readonly hub: HubId; readonly aheadMs: number } | null {
     const news = this.#isNews ? this.#last : null;
     this.#isNews = false;

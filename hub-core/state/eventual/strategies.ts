@@ -1,4 +1,7 @@
-/** How concurrent versions of a register are settled: when they are read, so that no hub's choice is another hub's loss. */
+/**
+ * Conflict resolution for concurrent versions of a register. It happens at read time, so merging never discards a
+ * version.
+ */
 import { parseExactly } from "../../common/exact-json.ts";
 import { type Json, unreachable } from "../../common/types.ts";
 import type { ConflictStrategy, StateConfig } from "../../config/hub-config.ts";
@@ -9,20 +12,20 @@ export function configuredStrategy(config: StateConfig, key: string): ConflictSt
   return config.strategies.find(({ prefix }) => key.startsWith(prefix))?.strategy ?? null;
 }
 
-/** What the configuration says of the key; else what the type is there for. */
+/** Returns the strategy configured for the key's prefix, or the default for the register type. */
 export function strategyFor(config: StateConfig, key: string, slot: RegisterSlot): ConflictStrategy {
   return configuredStrategy(config, key) ?? (slot === "mv" ? "multi_value" : "last_write_wins");
 }
 
 export interface Settlement {
   readonly value: Json;
-  /** The version that won alone; null when all count. */
+  /** The winning version, or null if the versions are merged or all returned. */
   readonly winner: Entry | null;
-  /** The latest first, when a reader gets several. */
+  /** All concurrent values, newest first, if the reader gets more than one. */
   readonly siblings: readonly Json[] | null;
 }
 
-/** `versions`: one or more, in the order of their dots. */
+/** Resolves concurrent versions, which must be sorted by dot (oldest first). */
 export function settle(versions: readonly [Entry, ...Entry[]], strategy: ConflictStrategy): Settlement {
   const first = versions[0];
   const last = versions.at(-1) ?? first;
@@ -48,7 +51,7 @@ export function settle(versions: readonly [Entry, ...Entry[]], strategy: Conflic
   }
 }
 
-/** Objects field by field; of anything else the later. */
+/** Merges objects recursively by field. For any other type, the later value wins. */
 function merged(earlier: Json, later: Json): Json {
   if (!isObject(earlier) || !isObject(later)) return later;
   const whole = new Map<string, Json>(Object.entries(earlier));

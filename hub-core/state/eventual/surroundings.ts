@@ -1,4 +1,4 @@
-/** What eventual state needs of its hub. */
+/** The dependencies that the hub provides to `EventualState`. */
 import type { CatalogView } from "../../common/catalog-view.ts";
 import type { Metrics } from "../../common/metrics.ts";
 import type { Context } from "../../common/outbox.ts";
@@ -8,13 +8,13 @@ import type { Priority, RecordBody } from "../../wire/catalog.ts";
 
 export interface Surroundings {
   readonly self: HubId;
-  /** Of this life of the hub's storage. */
+  /** The replica id, which changes when the hub loses its storage. */
   readonly replica: number;
   readonly config: HubConfig;
   readonly metrics: Metrics;
   readonly catalog: CatalogView;
-  /** Hubs of its groups that it knew when it started. */
+  /** The members of its groups that this hub knew at startup. */
   readonly expected: readonly HubId[];
-  /** One change of the hub's own log. @returns false when the log has no room for it. */
+  /** Publishes a record in this hub's origin log. Returns false if the log is full. */
   publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean;
 }

@@ -1,8 +1,10 @@
 /**
- * When a removed key may be forgotten. Every hub tells of which dead keys it holds all that was ever said, and holds nothing else; a key of
- * which all hubs tell the same has no live word left anywhere that could bring it back. Who all hubs are each must know as well: a hub
- * that has just started may know few. So they tell whom they know, too, and each waits for those that it knew before it started. A hub that is away
- * holds up the forgetting until the federation forgets the hub, and such a hub discards its own words when it comes back (STATE-21).
+ * Decides when a deleted key's tombstone can be collected. Each hub reports the deleted keys for which it holds only
+ * the tombstone. Once all hubs report the same tombstone, no contribution is left that could resurrect the key.
+ *
+ * A hub that just started may not know all hubs yet. Reports therefore include a hash of the known hubs, and each hub
+ * waits for the peers that it knew before its start. An absent hub blocks collection until the federation forgets it.
+ * It discards its own contributions when it returns (STATE-21).
  */
 import type { Context } from "../../common/outbox.ts";
 import { hash32 } from "../../common/random.ts";
@@ -14,7 +16,7 @@ import { type EventualKey, said } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-/** One word for all that died meanwhile. */
+/** Minimum interval between tombstone reports. Deletions in between are batched. */
 const TELLING_SPACING_MS: DurationMs = 10_000;
 
 interface Told {
@@ -48,19 +50,19 @@ export class TombstoneCollector {
     else this.#told.set(origin, told);
   }
 
-  /** Something may have to be told, or not any more. */
+  /** Schedules a report, because the set of tombstones or of known hubs may have changed. */
   changed(now: Millis): void {
     this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELLING_SPACING_MS));
   }
 
-  /** Nothing but this very death is said of it here. */
+  /** True if the key is deleted and every contribution held here contains the full tombstone. */
   isSettled(key: EventualKey): boolean {
     if (!key.isDead) return false;
     for (const source of key.sources) if (!covers(said([source]), key.state)) return false;
     return true;
   }
 
-  /** All that could still hold a live word of it tell of its death. */
+  /** True if every hub that has not left reports this tombstone and the same set of known hubs. */
   isKnownToAll(key: EventualKey): boolean {
     const { self, catalog, expected } = this.#around;
     if (expected.some((hub) => catalog.hub(hub) === undefined)) return false;

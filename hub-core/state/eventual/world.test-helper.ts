@@ -1,4 +1,4 @@
-/** Eventual states of several hubs, and logs that carry their words: in order or not, twice, late, or never. */
+/** Several `EventualState` instances whose records a test can deliver out of order, twice, late or never. */
 
 import type { CatalogView, HubView } from "../../common/catalog-view.ts";
 import { contextAt } from "../../common/context.test-helper.ts";
@@ -20,12 +20,12 @@ export interface Node {
   readonly metrics: Metrics;
   readonly logs: string[];
   replica: number;
-  /** Its clock less the world's. */
+  /** Offset of this hub's clock from the world's time. */
   skewMs: number;
   state: EventualState;
-  /** Newest word of each key by `origin|key`: its own are stored, the others not. */
+  /** The newest records by `origin|key`. Only the hub's own records survive a restart. */
   records: Map<string, Rumor>;
-  /** What others take it for, and since when. */
+  /** This hub's membership state as the others see it. */
   standing: MemberState | "unknown";
   since: Millis;
 }
@@ -33,9 +33,9 @@ export interface Node {
 export class StateWorld {
   now: Millis = 1_000_000_000;
   readonly nodes = new Map<HubId, Node>();
-  /** Words do not cross between these and the others. */
+  /** Hubs that are partitioned from the rest. */
   island = new Set<HubId>();
-  /** False: nobody passes on what another said, as between logs that seem equal. */
+  /** If false, hubs deliver only their own records and relay none. */
   relays = true;
   #seq = 0;
   #version = 0;
@@ -85,7 +85,7 @@ export class StateWorld {
     return reply.ok ? (reply.value as { conflicts: Conflict[] }).conflicts : [];
   }
 
-  /** Everyone hears everything it may, in an order drawn by `shuffle`. */
+  /** Delivers all records to all reachable hubs, in the order that `shuffle` returns. */
   spread(shuffle: (rumors: Rumor[]) => Rumor[] = (rumors) => rumors): void {
     const all = [...this.nodes.values()].flatMap(({ id, records }) =>
       [...records.values()].filter(({ origin }) => this.relays || origin === id),
@@ -95,7 +95,7 @@ export class StateWorld {
     }
   }
 
-  /** One word, by way of its bytes. */
+  /** Delivers one record through the wire codec. */
   deliver(to: HubId, rumor: Rumor): "applied" | "stale" | "refused" {
     const node = this.node(to);
     const known = node.records.get(`${rumor.origin}|${rumor.key}`);
@@ -109,7 +109,7 @@ export class StateWorld {
     return "applied";
   }
 
-  /** Time passes in steps; everyone ticks and hears. */
+  /** Advances time in steps. Each step ticks the hubs and delivers all records. */
   run(forMs: number, stepMs = 1_000): void {
     for (let left = forMs; left > 0; left -= stepMs) {
       this.now += Math.min(stepMs, left);
@@ -126,7 +126,7 @@ export class StateWorld {
     this.#version += 1;
   }
 
-  /** A new run: with its own words alone, or with nothing. */
+  /** Restarts a hub with only its own records, or with none if its storage is lost. */
   restart(id: HubId, storage: "kept" | "lost", awayTooLong = false): void {
     const { records, replica } = this.node(id);
     const own = [...records.values()].filter(({ origin }) => origin === id && storage === "kept");
@@ -139,7 +139,7 @@ export class StateWorld {
     this.#version += 1;
   }
 
-  /** What others still have of the hub's log comes back to it, and it says it again (REG-12). */
+  /** Lets a hub recover its records from its peers and republish them (REG-12). */
   echo(id: HubId): void {
     const own = this.node(id).records;
     for (const { records } of [...this.nodes.values()]) {
@@ -154,7 +154,7 @@ export class StateWorld {
     this.#publish(id, { key, body: { ...body, saidIn: this.node(id).replica }, priority, expiresAt }, this.now);
   }
 
-  /** The hub's log is gone from everyone else's store. */
+  /** Removes a hub's records from all other hubs. */
   collect(origin: HubId): void {
     for (const node of this.nodes.values()) {
       if (node.id === origin) continue;
@@ -166,7 +166,7 @@ export class StateWorld {
     }
   }
 
-  /** Words that are still said, by whom. */
+  /** Returns the publishers of the key's current contributions. */
   words(key: string): { readonly origin: HubId; readonly onBehalf: boolean }[] {
     return [...this.nodes.values()].flatMap(({ id, records }) =>
       [...records.values()].flatMap(({ origin, key: recordKey, body }) =>

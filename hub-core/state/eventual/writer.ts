@@ -1,4 +1,4 @@
-/** This hub's own words of a key: what it says next, and whether there is room for it. */
+/** Handles client writes to eventual keys: checks the limits and publishes this hub's updated contribution. */
 import type { Context } from "../../common/outbox.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import type { Json, Millis } from "../../common/types.ts";
@@ -61,8 +61,8 @@ export class Writer {
   }
 
   /**
-   * What this hub says of the key covers all that it said before. Of the two words that do, the shorter: what it said before
-   * and this change, or all that it knows.
+   * Publishes a contribution, which must include this hub's previous one. Both the previous contribution plus `delta`
+   * and the full merged state qualify, so the smaller of them is used.
    */
   #say(key: string, delta: KeyState, ctx: Context): Refusal | null {
     const { self, replica } = this.#around;
@@ -107,7 +107,7 @@ export function keyUnknown(key: string): Refusal {
   return refused(404, "key_unknown", `There is no eventual key ${JSON.stringify(key)}.`);
 }
 
-/** Of what can be read: names and values. */
+/** Approximate size of a key's readable field names and values. */
 function readBytes({ entries }: KeyState): number {
   let bytes = 0;
   for (const { field, value } of entries.values()) bytes += field.length + value.length;
@@ -116,7 +116,7 @@ function readBytes({ entries }: KeyState): number {
 
 const EMPTIES: Readonly<Record<KeyType, Json>> = { map: {}, set: [], counter: 0, mv: null, lww: null };
 
-/** After the last element was removed: the key is gone with it. */
+/** The reply to a write that removed the last element, which also deletes the key. */
 function nothingLeft(key: string, { type }: EventualOp, state: EventualKey["state"]): EventualValue {
   return { key, type, value: EMPTIES[type], ...stamped(key, state) };
 }

@@ -1,4 +1,4 @@
-/** What a reader is told, with the field names of docs/API.md. */
+/** Formats keys, changes and leases for the API, with the field names of docs/API.md. */
 import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { coversKey } from "../../common/namespaces.ts";
@@ -20,7 +20,7 @@ export interface KeyAnswer {
   readonly lease: string | null;
 }
 
-/** All but the value. */
+/** Returns a key's metadata without its value. */
 export function standingOf(key: StoredKey): Omit<KeyAnswer, "value"> {
   return {
     key: key.key,
@@ -52,7 +52,7 @@ export function listKeys(space: KeySpace, group: GroupId, { prefix, cursor, limi
   return answered({ keys, next_cursor: next, revision: space.revision, group });
 }
 
-/** A page ends between two revisions, never inside one. */
+/** Returns a page of changes after revision `since`. The changes of one revision are never split across pages. */
 export function changesSince(
   space: KeySpace,
   group: GroupId,
@@ -101,7 +101,8 @@ export function listLeases(
   let bytes = 0;
   for (const lease of sorted.filter((each) => each.lease > cursor)) {
     const keys = [...lease.keys].sort();
-    // A lease without keys may belong to any namespace, and its id is enough to revoke it.
+    // Hide leases without keys from restricted callers. Such a lease may belong to any namespace, and its id is enough
+    // to revoke it.
     const isVisible = within === null || (keys.length > 0 && keys.every((key) => coversKey(within, key)));
     if (!isVisible) continue;
     if (leases.length === pageSize(limit) || bytes > MAX_PAGE_BYTES)

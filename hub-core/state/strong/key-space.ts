@@ -1,4 +1,4 @@
-/** The keys of a group, their revision, and what changed: every step of it is one revision. */
+/** The strong keys of a group, with its revision counter and change history. Each mutation creates one revision. */
 import { invariant } from "../../common/types.ts";
 import type { Leases } from "./leases.ts";
 import { SortedKeys } from "./sorted-keys.ts";
@@ -13,7 +13,7 @@ export class KeySpace {
   #revision: number;
   #bytes = 0;
 
-  /** `keys`: sorted; their leases are in `leases`. */
+  /** `keys` must be sorted, and `leases` must contain every lease that they refer to. */
   constructor(leases: Leases, revision = 0, keys: readonly StoredKey[] = [], history = new WatchHistory()) {
     this.#leases = leases;
     this.#revision = revision;
@@ -42,7 +42,7 @@ export class KeySpace {
     const before = this.#keys.get(key);
     this.#revision += 1;
     const put = storedKey({
-      // The map of keys goes on holding the text that it has.
+      // Reuse the string that the map already holds, so that the key is stored only once.
       key: before?.key ?? key,
       value,
       version: this.#revision,
@@ -57,7 +57,7 @@ export class KeySpace {
     return put;
   }
 
-  /** All in one revision; none is no change. */
+  /** Deletes the keys in a single revision. An empty list creates no revision. */
   delete(keys: readonly string[]): void {
     if (keys.length === 0) return;
     this.#revision += 1;
@@ -71,7 +71,7 @@ export class KeySpace {
     }
   }
 
-  /** Versions and fencing tokens go on above it; who watches from before is told of a gap. */
+  /** Raises the revision and clears the history. Watchers at an earlier revision get 410 `compacted`. */
   advance(revision: number): void {
     if (revision <= this.#revision) return;
     this.#revision = revision;

@@ -1,6 +1,6 @@
 /**
- * Strong keys: a group-wide revision, compare-and-set, fencing tokens, leases and watches, after etcd's data model.
- * Every operation is checked whole before it changes anything.
+ * Strongly consistent keys with etcd's data model: a group-wide revision, compare-and-set, fencing tokens, leases and
+ * watches. Every operation is fully validated before it changes anything.
  */
 import { isJson } from "../../common/is-json.ts";
 import { answered, type Reply } from "../../common/problem.ts";
@@ -87,7 +87,7 @@ export class StrongKeyValues implements KeyValues {
     const refusal = this.#precondition(key, expect, fence);
     if (refusal) return refusal;
     if (lease !== null && !this.#leases.get(lease)) return leaseUnknown(lease);
-    // Every answer holds the value as JSON, so one that is none never enters.
+    // Reject invalid JSON now, because every later read parses the value.
     if (!isJson(value)) return notJson(key);
     if (!before && this.#space.size >= MAX_KEYS) return noRoom("key", this.usage());
     const grows = utf8Bytes(key) + utf8Bytes(value) - (before?.bytes ?? 0);
@@ -105,7 +105,7 @@ export class StrongKeyValues implements KeyValues {
     return answered({ key, deleted: true, version: before.version, revision: this.revision, group: this.#group });
   }
 
-  /** The fence first: who has lost a lock is told so, whatever else is wrong. */
+  /** Checks the fencing token before the version, so that a client that lost its lock always gets `fenced_off`. */
   #precondition(key: string, expect: Expectation, fence: Fence | null): Reply<never> | null {
     if (fence !== null) {
       const held = this.#space.get(fence.key);

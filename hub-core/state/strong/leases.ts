@@ -1,4 +1,4 @@
-/** Leases in log time, and the keys that go with them. */
+/** Leases and their attached keys. Expiry uses the timestamps of log entries, so all replicas agree on it. */
 import type { DurationMs, Millis } from "../../common/types.ts";
 
 export interface Lease {
@@ -11,7 +11,7 @@ export interface Lease {
 
 export class Leases {
   readonly #leases = new Map<string, Lease>();
-  /** Null: to be found again. */
+  /** Cached earliest expiry time, or null if it must be recomputed. */
   #next: Millis | null = Number.POSITIVE_INFINITY;
 
   get size(): number {
@@ -32,7 +32,7 @@ export class Leases {
     lease.expiresAt = at + lease.ttlMs;
   }
 
-  /** Extends every one. */
+  /** Resets every lease to its full TTL. */
   refill(at: Millis): void {
     for (const lease of this.#leases.values()) this.extend(lease, at);
   }
@@ -42,7 +42,7 @@ export class Leases {
     this.#leases.delete(lease);
   }
 
-  /** Past their time, the longest past first. */
+  /** Returns the expired leases, earliest expiry first. */
   due(at: Millis): readonly Lease[] {
     if (this.nextExpiry() > at) return [];
     return this.sorted()
@@ -58,7 +58,7 @@ export class Leases {
     return next;
   }
 
-  /** By id. */
+  /** Returns all leases, sorted by id. */
   sorted(): Lease[] {
     return [...this.#leases.values()].sort((a, b) => (a.lease < b.lease ? -1 : 1));
   }

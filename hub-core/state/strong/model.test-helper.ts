@@ -1,4 +1,4 @@
-/** What strong keys are, in the plainest way: to compare with, on whatever is done to both. */
+/** A minimal reference model of strong keys, for model-based tests. */
 import fc from "fast-check";
 import type { KeyValueOperation } from "../../wire/key-values.ts";
 import { MAX_LEASE_MS, MIN_LEASE_MS } from "./limits.ts";
@@ -16,7 +16,7 @@ export class Model {
   readonly keys = new Map<string, Held>();
   readonly leases = new Map<string, { ttl: number; until: number }>();
 
-  /** Status of the answer. */
+  /** Applies an operation and returns the expected HTTP status. */
   apply(operation: KeyValueOperation, at: number): number {
     switch (operation.kind) {
       case "put":
@@ -60,7 +60,7 @@ export class Model {
     for (const lease of this.leases.values()) lease.until = at + lease.ttl;
   }
 
-  /** As `list` tells it. */
+  /** Returns the keys in the format of `list`. */
   listed() {
     return [...this.keys]
       .sort(([a], [b]) => (a < b ? -1 : 1))
@@ -90,7 +90,7 @@ export class Model {
 
 const key = fc.constantFrom("a", "a/1", "a/2", "b", "é", "mpreg/x");
 const lease = fc.constantFrom("l1", "l2", "l3");
-/** Often right: revisions are small in a short log. */
+/** Small numbers often match a real version, because the generated logs are short. */
 const version = fc.nat(12);
 const expect = fc.oneof(fc.constant(null), fc.record({ version }));
 const fence = fc.oneof(

@@ -1,4 +1,4 @@
-/** Operations on strong keys, said in short. */
+/** Shorthand constructors for operations on strong keys. */
 import type { Reply } from "../../common/problem.ts";
 import type { OperationOf } from "../../wire/log.ts";
 
@@ -18,7 +18,7 @@ export function grant(lease: string, ttlMs: number): OperationOf<"lease-grant"> 
   return { kind: "lease-grant", lease, ttlMs };
 }
 
-/** The value of an answer, to look into. */
+/** Returns the value of a successful reply. Throws for an error. */
 // biome-ignore lint/suspicious/noExplicitAny: what is inside is what the test is about
 export function inside(reply: Reply | undefined): any {
   if (!reply?.ok) throw new Error(`refused: ${JSON.stringify(reply)}`);

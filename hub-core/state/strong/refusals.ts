@@ -1,4 +1,4 @@
-/** Why a write was not applied. */
+/** Error replies for strong keys and leases. */
 import { type Reply, refused } from "../../common/problem.ts";
 import type { Fence, KeyValueUsage } from "../../wire/key-values.ts";
 import { MAX_LEASE_MS, MIN_LEASE_MS } from "./limits.ts";

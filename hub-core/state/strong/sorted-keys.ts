@@ -1,8 +1,11 @@
-/** Keys in the order of their UTF-16 units, which is the same everywhere: for prefixes and cursors. */
+/**
+ * A sorted index for prefix scans and cursors. Keys are ordered by UTF-16 code unit, which does not depend on the
+ * locale.
+ */
 export class SortedKeys {
   readonly #keys: string[];
 
-  /** `keys` are sorted already. */
+  /** `keys` must already be sorted. */
   constructor(keys: string[] = []) {
     this.#keys = keys;
   }
@@ -24,7 +27,7 @@ export class SortedKeys {
     return this.#keys.values();
   }
 
-  /** Those that begin with `prefix` and come after `after`. */
+  /** Yields the keys that start with `prefix` and sort after `after`. */
   *under(prefix: string, after: string | undefined): Generator<string> {
     let at = this.#firstFrom(after !== undefined && after > prefix ? after : prefix);
     if (this.#keys[at] === after) at += 1;

@@ -1,4 +1,4 @@
-/** Strong keys as bytes: equal state is equal bytes, whatever log or snapshot it came from. */
+/** The snapshot encoding of strong keys. It is canonical, so equal states produce equal bytes on every replica. */
 import { DecodeError, type Reader, type Writer } from "../../wire/bytes.ts";
 import { id } from "../../wire/catalog.ts";
 import { type Decoded, list, nullable, struct, text, uint, union, variant } from "../../wire/codec.ts";
@@ -19,7 +19,7 @@ const contents = struct({
   forgotten: uint,
   changes: list(
     union({
-      /** As the key is now. */
+      /** A put that is still the key's current version. Its value is not stored a second time. */
       latest: variant(1, { key, revision: uint }),
       replaced: variant(2, { key, revision: uint, ...standing }),
       deleted: variant(3, { key, revision: uint }),

@@ -2,31 +2,25 @@ import { hash32 } from "../../common/random.ts";
 import { SharedValues } from "../../common/shared-values.ts";
 import { MAX_BYTES, MAX_KEYS } from "./limits.ts";
 
-/** A key as it is held. Never changed: a put makes another. */
+/** An immutable version of a key. A put creates a new object. */
 export interface StoredKey {
   readonly key: string;
-  /** JSON. */
+  /** The value, encoded as JSON. */
   readonly value: string;
-  /**
-   * The revision of the last change, so no version of a key comes twice, not even when it was deleted and created again
-   * in between.
-   */
+  /** The revision of the last change. Versions therefore never repeat, even if the key is deleted and recreated. */
   readonly version: number;
   readonly createdAt: number;
-  /**
-   * The fencing token: the revision at which the present holder came by the key. It was created then, or passed to another
-   * lease, or to none.
-   */
+  /** The fencing token: the revision at which the key was created or its lease last changed. */
   readonly heldSince: number;
   readonly lease: string | null;
-  /** Of key and value in UTF-8. */
+  /** Combined UTF-8 size of the key and the value. */
   readonly bytes: number;
 }
 
-/** As many as one group holds. */
+/** Pool of keys shared by the replicas in one isolate, sized for one full group. */
 const shared = new SharedValues<StoredKey>({ maxValues: MAX_KEYS, maxBytes: MAX_BYTES, sizeOf: ({ bytes }) => bytes });
 
-/** All replicas of a group hold the same keys: those in one isolate hold one copy of each. */
+/** Creates a key, or reuses an identical one from another replica in this isolate to save memory. */
 export function storedKey(fields: Omit<StoredKey, "bytes">): StoredKey {
   const { key, value, version, createdAt, heldSince, lease } = fields;
   const hash = hash32(key);
@@ -49,7 +43,7 @@ export function utf8Bytes(text: string): number {
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
     if (code < 0x80) continue;
-    // Each half of a surrogate pair is two of its four bytes; one that stands alone is written as U+FFFD, three.
+    // A surrogate pair takes four bytes, two per half. A lone surrogate is encoded as U+FFFD, which takes three.
     bytes += code < 0x800 || isPaired(text, i, code) ? 1 : 2;
   }
   return bytes;

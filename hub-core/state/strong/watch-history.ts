@@ -1,4 +1,6 @@
-/** The last changes, for watchers that go on from a revision: in order, each once, and a revision is there whole or not at all. */
+/**
+ * The recent changes in order, so that watchers can resume from a revision. A revision is kept or evicted as a whole.
+ */
 import { invariant } from "../../common/types.ts";
 import { MAX_CHANGE_BYTES, MAX_CHANGES } from "./limits.ts";
 import { type StoredKey, utf8Bytes } from "./stored-key.ts";
@@ -6,23 +8,23 @@ import { type StoredKey, utf8Bytes } from "./stored-key.ts";
 export interface Change {
   readonly revision: number;
   readonly key: string;
-  /** What was put; null: the key was deleted. */
+  /** The new version of the key, or null for a deletion. */
   readonly put: StoredKey | null;
 }
 
-/** What a change takes beside the bytes of its key and value. */
+/** Estimated memory per change, in addition to its key and value. */
 const CHANGE_OVERHEAD = 64;
-/** In the place of one that is forgotten, so that its value is not kept. */
+/** Placeholder for an evicted change, so that its value can be garbage-collected. */
 const FORGOTTEN: Change = { revision: 0, key: "", put: null };
 
 export class WatchHistory {
-  /** Those before `#first` are forgotten. */
+  /** Entries before index `#first` have been evicted. */
   #changes: Change[];
   #first = 0;
   #bytes: number;
   #forgotten: number;
 
-  /** `forgotten`: the revision up to which changes may be missing. */
+  /** `forgotten` is the highest revision whose changes are no longer available. */
   constructor(forgotten = 0, changes: readonly Change[] = []) {
     this.#forgotten = forgotten;
     this.#changes = [...changes];
@@ -49,7 +51,7 @@ export class WatchHistory {
     while (this.size > MAX_CHANGES || this.#bytes > MAX_CHANGE_BYTES) this.#forgetOldest();
   }
 
-  /** Changes after `revision`; null when some of them are forgotten. */
+  /** Returns the changes after `revision`, or null if some of them have been evicted. */
   since(revision: number): Iterable<Change> | null {
     if (revision < this.#forgotten) return null;
     return this.#from(this.#firstAfter(revision));
@@ -59,7 +61,10 @@ export class WatchHistory {
     return this.#from(this.#first);
   }
 
-  /** A revision that is more than the whole history, as of a lease with very many keys, is forgotten as it comes. */
+  /**
+   * Evicts the oldest revision. This can be the revision being added if it alone exceeds the limits, as when a lease
+   * with many keys expires.
+   */
   #forgetOldest(): void {
     const revision = this.#changes[this.#first]?.revision as number;
     while (this.#changes[this.#first]?.revision === revision) {

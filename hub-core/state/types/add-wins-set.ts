@@ -1,10 +1,13 @@
-/** A set without tombstones (Bieniusa 2012, ORSWOT): a removal takes away the adds that it saw, so a concurrent add stays. */
+/**
+ * An add-wins set without tombstones (ORSWOT, Bieniusa 2012). A removal deletes only the adds that it has observed, so
+ * a concurrent add survives.
+ */
 import type { Dot } from "../clocks/dot.ts";
 import { entriesIn, type KeyState, replacing, type Slot } from "./key-state.ts";
 
 export type SetSlot = Extract<Slot, "set" | "field-set">;
 
-/** One dot for each value. @returns the delta. */
+/** Returns the delta that adds `values`. `dots` has one dot per value. */
 export function add(
   state: KeyState,
   slot: SetSlot,
@@ -28,7 +31,7 @@ export function remove(state: KeyState, slot: SetSlot, field: string, values: re
   );
 }
 
-/** Sorted, each once however many added it. */
+/** Returns the distinct elements, sorted. */
 export function elements(state: KeyState, slot: SetSlot, field = ""): string[] {
   return [...new Set(entriesIn(state, slot, field).map(({ value }) => value))].sort();
 }

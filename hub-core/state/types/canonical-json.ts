@@ -1,4 +1,4 @@
-/** One text for each JSON value: objects by key, so that equal values are equal texts whoever wrote them. */
+/** Canonical JSON: object keys are sorted, so that equal values have equal text. */
 import type { Json } from "../../common/types.ts";
 
 export function canonical(value: Json): string {

@@ -1,6 +1,6 @@
 /**
- * A map (Riak DT): fields are registers, or nested counters and sets. A field that is removed loses what its removal saw; what was
- * written meanwhile stays. Where hubs made one field of several types at once, the first of FIELD_TYPES shows.
+ * A CRDT map, as in Riak DT. Its fields are registers, counters or sets. Removing a field deletes only observed writes,
+ * so concurrent writes survive. If concurrent writes give a field several types, the first in `FIELD_TYPES` wins.
  */
 import type { Dot } from "../clocks/dot.ts";
 import { elements } from "./add-wins-set.ts";
@@ -11,7 +11,7 @@ import { versions } from "./register.ts";
 export const FIELD_TYPES = ["set", "counter", "register"] as const;
 export type FieldType = (typeof FIELD_TYPES)[number];
 
-/** Sorted. */
+/** Returns the names of the map's fields, sorted. */
 export function fields(state: KeyState): string[] {
   const found = new Set<string>();
   for (const { slot, field } of state.entries.values()) if (slot === "field" || slot === "field-set") found.add(field);

@@ -1,27 +1,32 @@
 /**
- * The state of one key: a join-semilattice that every type lives in (Almeida 2018, "Delta state replicated data types", §7).
- * Entries are a dot store with a causal context; tallies of counters are maxima. A delta is a state too, and a state joined
- * with the deltas of others, in any order, in part or twice, is what it would be with their whole states.
+ * The CRDT state of one key, a join-semilattice shared by all key types (Almeida 2018, "Delta state replicated data
+ * types", §7). Entries form a dot store with a causal context, and counter tallies merge by maximum. A delta is also a
+ * state, so deltas can be joined in any order and more than once.
  */
 import { CausalContext } from "../clocks/causal-context.ts";
 import { type Actor, compareDots, type Dot, dotKey } from "../clocks/dot.ts";
 
-/** What an entry is part of. `field` and `field-set` are a map's: a value, or an element of a nested set. */
+/**
+ * The data type that an entry belongs to. `field` is a register in a map, and `field-set` is an element of a set in a
+ * map.
+ */
 export const SLOTS = ["lww", "mv", "set", "field", "field-set"] as const;
 export type Slot = (typeof SLOTS)[number];
 
 export interface Entry {
   readonly dot: Dot;
   readonly slot: Slot;
-  /** Of a map; "" elsewhere. */
+  /** The name of the map field, or "" if the key is not a map. */
   readonly field: string;
   /** Canonical JSON, so that equal values are equal texts. */
   readonly value: string;
 }
 
-/** What one actor added and took away, and how much of either is forgotten by a removal that saw it. */
+/**
+ * One actor's total increments (`added`) and decrements (`taken`), and the part of each that a deletion has cancelled.
+ */
 export interface Tally {
-  /** Of a map; "" for a key that is a counter itself. */
+  /** The name of the map field, or "" if the key itself is a counter. */
   readonly field: string;
   readonly actor: Actor;
   readonly added: number;
@@ -32,9 +37,9 @@ export interface Tally {
 
 export interface KeyState {
   readonly context: CausalContext;
-  /** By dot. */
+  /** Live entries, keyed by `dotKey`. */
   readonly entries: ReadonlyMap<string, Entry>;
-  /** By `tallyKey`. */
+  /** Counter totals, keyed by `tallyKey`. */
   readonly tallies: ReadonlyMap<string, Tally>;
 }
 
@@ -54,7 +59,7 @@ export function stateOf(context: CausalContext, entries: Iterable<Entry>, tallie
 
 export function join(a: KeyState, b: KeyState): KeyState {
   const entries = new Map<string, Entry>();
-  // An entry that the other has seen and does not hold was removed there.
+  // If the other state has seen an entry but no longer holds it, the entry was removed.
   for (const [key, entry] of a.entries) if (b.entries.has(key) || !b.context.has(entry.dot)) entries.set(key, entry);
   for (const [key, entry] of b.entries) if (a.entries.has(key) || !a.context.has(entry.dot)) entries.set(key, entry);
   const tallies = new Map(a.tallies);
@@ -62,7 +67,7 @@ export function join(a: KeyState, b: KeyState): KeyState {
   return { context: a.context.join(b.context), entries, tallies };
 }
 
-/** Whether `b` brings nothing to `a`: their join is `a`. */
+/** True if `a` already includes `b`, so that joining them gives `a`. */
 export function covers(a: KeyState, b: KeyState): boolean {
   if (!a.context.covers(b.context)) return false;
   for (const [key, entry] of a.entries) if (!b.entries.has(key) && b.context.has(entry.dot)) return false;
@@ -77,25 +82,27 @@ export function isLiveTally({ added, taken, addedGone, takenGone }: Tally): bool
   return added > addedGone || taken > takenGone;
 }
 
-/** Nothing is left but the memory of what was there. */
+/** True if the state is a tombstone, with causal history but no value. */
 export function isDead(state: KeyState): boolean {
   return state.entries.size === 0 && ![...state.tallies.values()].some(isLiveTally);
 }
 
-/** In the order of their dots. */
+/** Returns the entries of one slot and field, oldest first. */
 export function entriesIn(state: KeyState, slot: Slot, field = ""): Entry[] {
   return [...state.entries.values()]
     .filter((entry) => entry.slot === slot && entry.field === field)
     .sort((a, b) => compareDots(a.dot, b.dot));
 }
 
-/** A delta that removes these entries and makes `made`; `dot` stands for the write itself. */
+/** Returns a delta that replaces the `removed` entries with `made`. `dot` identifies the write. */
 export function replacing(removed: readonly Entry[], made: readonly Entry[], dot: Dot): KeyState {
   const dots = [...removed, ...made].map((entry) => entry.dot);
   return stateOf(new CausalContext([], [...dots, dot]), made);
 }
 
-/** The same, said by an actor that holds all that it wrote up to the stamp. */
+/**
+ * Marks all of `actor`'s writes up to `stamp` as seen. Only that actor may do this, on a state that includes them all.
+ */
 export function vouchedBy(state: KeyState, actor: Actor, stamp: number): KeyState {
   return { ...state, context: state.context.join(new CausalContext([[actor, stamp]])) };
 }

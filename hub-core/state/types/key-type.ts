@@ -1,4 +1,6 @@
-/** Which type a key is: what was written there. Where hubs made one key of several types at once, the first of KEY_TYPES shows. */
+/**
+ * A key's type follows from its contents. If concurrent writes give it several types, the first in `KEY_TYPES` wins.
+ */
 import type { Dot } from "../clocks/dot.ts";
 import { fields } from "./field-map.ts";
 import { join, type KeyState, replacing } from "./key-state.ts";
@@ -7,7 +9,7 @@ import { clear, total } from "./pn-counter.ts";
 export const KEY_TYPES = ["map", "set", "counter", "mv", "lww"] as const;
 export type KeyType = (typeof KEY_TYPES)[number];
 
-/** In the order of KEY_TYPES; more than one only after concurrent first writes. */
+/** Returns the key's types in order of precedence. There are several only after concurrent first writes. */
 export function typesIn(state: KeyState): KeyType[] {
   const slots = new Set([...state.entries.values()].map(({ slot }) => slot));
   return KEY_TYPES.filter((type) => {
@@ -17,7 +19,7 @@ export function typesIn(state: KeyState): KeyType[] {
   });
 }
 
-/** Removes all that is here. @returns the delta. */
+/** Returns the delta that removes everything observed in `state`. */
 export function removeAll(state: KeyState, dot: Dot): KeyState {
   return join(replacing([...state.entries.values()], [], dot), clear(state, null, dot));
 }

@@ -1,12 +1,15 @@
 /**
- * A counter (Shapiro 2011 §3.1.3): each actor keeps a sum of what it added and one of what it took, and the higher of two sums
- * of one actor is the later. A removal raises the part that is gone to what it saw; what is counted meanwhile stays.
+ * A PN-counter (Shapiro 2011 §3.1.3). Each actor has one total of increments and one of decrements, which merge by
+ * maximum. A deletion cancels the totals that it has observed, so concurrent changes survive.
  */
 import { CausalContext } from "../clocks/causal-context.ts";
 import type { Actor, Dot } from "../clocks/dot.ts";
 import { isLiveTally, type KeyState, stateOf, type Tally, tallyKey } from "./key-state.ts";
 
-/** `by` below zero takes away. @returns the delta; null when the actor's sum would no longer be exact. */
+/**
+ * Returns the delta that adds `by`, which may be negative. Returns null if the actor's total would exceed the safe
+ * integer range.
+ */
 export function count(state: KeyState, field: string, by: number, dot: Dot): KeyState | null {
   const before = state.tallies.get(tallyKey({ field, actor: dot.actor })) ?? nothing(field, dot.actor);
   const added = before.added + Math.max(0, by);
@@ -22,7 +25,7 @@ export function clear(state: KeyState, field: string | null, dot: Dot): KeyState
   return stateOf(new CausalContext([], [dot]), [], gone);
 }
 
-/** Null when nothing was counted since it was last removed. */
+/** Returns the counter's value, or null if it was never changed or has been deleted. */
 export function total(state: KeyState, field = ""): number | null {
   const tallies = talliesOf(state, field);
   if (!tallies.some(isLiveTally)) return null;

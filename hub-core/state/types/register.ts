@@ -1,10 +1,13 @@
-/** A register: a write takes the place of those that it saw. What is concurrent stays side by side until a write has seen it. */
+/**
+ * A CRDT register. A write replaces the versions that it has observed. Concurrent versions are all kept until a later
+ * write replaces them.
+ */
 import type { Dot } from "../clocks/dot.ts";
 import { type Entry, entriesIn, type KeyState, replacing, type Slot } from "./key-state.ts";
 
 export type RegisterSlot = Extract<Slot, "lww" | "mv" | "field">;
 
-/** `seen`: what the writer had seen; by default all that is here. @returns the delta. */
+/** Returns the delta for a write. `seen` selects the versions to replace, by default all of them. */
 export function assign(
   state: KeyState,
   slot: RegisterSlot,
@@ -16,7 +19,7 @@ export function assign(
   return replacing(entriesIn(state, slot, field).filter(seen), [{ dot, slot, field, value }], dot);
 }
 
-/** The versions side by side, oldest first. The last is what the last writer wrote: dots are totally ordered. */
+/** Returns the concurrent versions, oldest first. Dots are totally ordered, so all hubs agree on the last writer. */
 export function versions(state: KeyState, slot: RegisterSlot, field = ""): Entry[] {
   return entriesIn(state, slot, field);
 }

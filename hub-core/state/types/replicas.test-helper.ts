@@ -1,4 +1,4 @@
-/** Replicas that write every type and hear of each other in odd ways: the states that the laws are held against. */
+/** Generates random histories of writes and merges on three replicas, for testing the CRDT laws. */
 import fc from "fast-check";
 import type { Actor, Dot } from "../clocks/dot.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
@@ -45,11 +45,11 @@ export function steps(operations: readonly Operation[] = OPERATIONS): fc.Arbitra
 }
 
 export interface History {
-  /** The whole state of each replica, vouched for by it. */
+  /** The final state of each replica. */
   readonly states: readonly KeyState[];
-  /** One for each write. */
+  /** The delta of each write. */
   readonly deltas: readonly KeyState[];
-  /** After each write, all that its replica had written, and nothing of what it heard: as one writer's record says it. */
+  /** The writer's contribution after each write: all its own deltas, without anything that it received. */
   readonly contributions: readonly { readonly replica: number; readonly state: KeyState }[];
 }
 
@@ -113,12 +113,12 @@ export function joined(states: readonly KeyState[]): KeyState {
   return states.reduce(join, EMPTY);
 }
 
-/** Everything that tells one state from another, in one order. */
+/** A canonical form of a state, for equality assertions. */
 export function portrait({ context, entries, tallies }: KeyState): unknown {
   return { vector: context.vector(), cloud: context.cloud(), ...content({ context, entries, tallies }) };
 }
 
-/** Without how the context is put. */
+/** Like `portrait`, but without the causal context. */
 export function content({ entries, tallies }: KeyState): { entries: unknown; tallies: unknown } {
   return { entries: [...entries].sort(byKey), tallies: [...tallies].sort(byKey) };
 }
