@@ -1,9 +1,15 @@
-/** What one hub has to say of a change that someone asked it for. It holds names and numbers, never a value. */
+/**
+ * The audit record that a hub publishes for a requested change. It contains names and numbers, but never a user's
+ * value.
+ */
 import { nullable, oneOf, type StructOf, text, uint, variant } from "./codec.ts";
 
-/** Hub records since version 3: an older hub is told that the key is free, and keeps its count of the log. */
+/**
+ * First protocol version with audit records. Older peers get a withdrawal instead, so that their version vectors still
+ * advance.
+ */
 export const AUDIT_SINCE = 3;
-/** Of one hub; the next takes the place of the oldest. */
+/** Number of audit records kept per hub. A new record overwrites the oldest. */
 export const MAX_AUDITED = 128;
 
 export const NAME_BYTES = 128;
@@ -11,22 +17,22 @@ export const TARGET_BYTES = 512;
 const ROLES = ["viewer", "operator", "admin"] as const;
 
 export const auditRecord = variant(12, {
-  /** This hub's own count of them; its place is what remains of it after `MAX_AUDITED`. */
+  /** The record's sequence number on its hub. Its slot is this number modulo `MAX_AUDITED`. */
   number: uint,
   action: text(NAME_BYTES),
-  /** What was changed. Of several changes the last. */
+  /** The changed object. If the record covers several changes, this is the last one's. */
   target: text(TARGET_BYTES),
-  /** Who; empty: nobody said. */
+  /** The caller's identity, or empty if it is unknown. */
   subject: text(NAME_BYTES),
   role: nullable(oneOf(ROLES)),
   tokenId: nullable(text(NAME_BYTES)),
   requestId: text(NAME_BYTES),
-  /** Of the first and of the last change. */
+  /** Times of the first (`at`) and last (`until`) change that this record covers. */
   at: uint,
   until: uint,
-  /** How often it was done. */
+  /** Number of changes that this record covers. */
   count: uint,
-  /** Asked for, and how it ended this hub does not know: it ended itself meanwhile. */
+  /** Number of requests whose outcome is unknown, because the hub stopped before they completed. */
   unsettled: uint,
 });
 export type AuditRecord = StructOf<typeof auditRecord.fields>;

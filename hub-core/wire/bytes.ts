@@ -1,4 +1,7 @@
-/** Bytes in and out: little-endian, integers as LEB128 varints, text as UTF-8. Reading past the end is a `DecodeError`. */
+/**
+ * Binary reader and writer: little-endian, integers as LEB128 varints, text as UTF-8. Reading past the end throws a
+ * `DecodeError`.
+ */
 
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
@@ -7,10 +10,10 @@ export class DecodeError extends Error {
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Writers waiting to be used again: a frame a step would cost a buffer a step. */
+/** Pool of reusable writers, which avoids allocating a buffer for every frame. */
 const idle: Writer[] = [];
 const MAX_IDLE = 4;
-/** A buffer that grew past this is not kept. */
+/** A writer whose buffer has grown beyond this size is not returned to the pool. */
 const MAX_IDLE_BYTES = 262_144;
 
 export class Writer {
@@ -24,7 +27,7 @@ export class Writer {
     this.#bytes = new Uint8Array(initialCapacity);
   }
 
-  /** An empty writer, to be given back once what was written has been copied out. */
+  /** Takes an empty writer from the pool. Call `giveBack` after copying its output. */
   static borrow(version: number): Writer {
     const writer = idle.pop() ?? new Writer(version, 4_096);
     writer.#version = version;
@@ -72,10 +75,10 @@ export class Writer {
     this.#length += value.length;
   }
 
-  /** Behind its length in bytes. */
+  /** Writes a UTF-8 string, prefixed with its length in bytes. */
   text(value: string, maxBytes: number): void {
     const start = this.#length;
-    // ASCII, as ids and addresses mostly are, is its own UTF-8.
+    // Fast path: most ids and addresses are ASCII, which needs no encoding.
     if (value.length <= maxBytes && this.#ascii(value)) return;
     this.#length = start;
     const utf8 = textEncoder.encode(value);
@@ -84,12 +87,12 @@ export class Writer {
     this.raw(utf8);
   }
 
-  /** Takes back what was written from `length` on. */
+  /** Truncates the output to `length` bytes. */
   cut(length: number): void {
     this.#length = Math.min(this.#length, length);
   }
 
-  /** What was written from `start` on, as a copy, so that the writer can be reused. */
+  /** Returns a copy of the output from offset `start`, so that the writer can be reused. */
   finish(start = 0): Uint8Array<ArrayBuffer> {
     return this.#bytes.slice(start, this.#length) as Uint8Array<ArrayBuffer>;
   }
@@ -118,7 +121,7 @@ export class Writer {
   }
 }
 
-/** Texts read lately, by a hash of their bytes: ids come again and again, and one copy of each is enough. */
+/** Size of the string interning cache. The same ids are decoded repeatedly, and interning keeps one copy of each. */
 const TEXT_SLOTS = 8_192;
 const LONGEST_SHARED_TEXT = 128;
 const texts: (string | undefined)[] = new Array(TEXT_SLOTS).fill(undefined);
@@ -157,7 +160,7 @@ export class Reader {
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
         if (value > Number.MAX_SAFE_INTEGER) throw new DecodeError("integer past 2^53");
-        // One value has one encoding, so that equal frames are equal bytes.
+        // Reject non-minimal varints, so that each value has exactly one encoding.
         if (byte === 0 && i > 0) throw new DecodeError("integer with trailing zeros");
         return value;
       }
@@ -198,12 +201,12 @@ export class Reader {
     return hashBytes(this.#bytes, this.#at, length);
   }
 
-  /** The next byte, left unread; 0 at the end. */
+  /** Peeks at the next byte. Returns 0 at the end of the input. */
   get next(): number {
     return this.#bytes[this.#at] ?? 0;
   }
 
-  /** Reads past `expected` when that is what comes next. */
+  /** Consumes the next bytes if they equal `expected`, and returns whether they did. */
   skip(expected: Uint8Array): boolean {
     const { length } = expected;
     if (length > this.remaining) return false;
@@ -214,7 +217,7 @@ export class Reader {
     return true;
   }
 
-  /** What was read from `start` on, as a copy. */
+  /** Returns a copy of the bytes read since offset `start`. */
   since(start: number): Uint8Array<ArrayBuffer> {
     return this.#bytes.slice(start, this.#at) as Uint8Array<ArrayBuffer>;
   }

@@ -1,4 +1,4 @@
-/** The records of the catalog, as they travel and as every machine sees them. Each has one writer: its `origin` hub. */
+/** Types and wire format of the catalog's records. Each record has a single writer, its `origin` hub. */
 import { parseExactly } from "../common/exact-json.ts";
 import {
   type ClusterId,
@@ -38,10 +38,10 @@ export const id = text(ID_BYTES);
 const url = text(URL_BYTES);
 const LOAD_STEPS = 100;
 export const load = scaled(LOAD_STEPS);
-/** Tenths of a millisecond. */
+/** A round-trip time, encoded in tenths of a millisecond. */
 export const rtt = scaled(10);
 
-/** To a millionth, a tenth of a metre: what a user wrote with so many digits comes back as written. */
+/** Coordinates are encoded in millionths of a degree (about 0.1 m), so six decimal places survive unchanged. */
 const DEGREE_STEPS = 1_000_000;
 
 function degrees(most: number): Codec<number> {
@@ -58,17 +58,17 @@ function degrees(most: number): Codec<number> {
 
 export const coordinates: Codec<Coordinates> = struct({ latitude: degrees(90), longitude: degrees(180) });
 
-/** As the others read what is sent. */
+/** Rounds coordinates to wire precision, so that the sender and the receivers use the same value. */
 export function asCarried({ latitude, longitude }: Coordinates): Coordinates {
   return { latitude: inSteps(latitude, DEGREE_STEPS), longitude: inSteps(longitude, DEGREE_STEPS) };
 }
 
-/** So that its own hub decides by the load that the others read. */
+/** Rounds a load to wire precision, so that the owner routes by the same value as the other hubs. */
 export function loadAsCarried(value: number): number {
   return inSteps(value, LOAD_STEPS);
 }
 
-/** JSON within a size, for what users attach and MPREG does not interpret. */
+/** Codec for size-limited, opaque JSON supplied by users. */
 export function json(maxBytes: number): Codec<Json> {
   const inner = text(maxBytes);
   return {
@@ -84,12 +84,12 @@ export function json(maxBytes: number): Codec<Json> {
   };
 }
 
-/** How membership judges a hub; `joining` until its first state exchange is done. */
+/** Membership states of a hub. A hub is `joining` until it has exchanged member lists with a peer. */
 export const MEMBER_STATES = ["joining", "alive", "suspect", "failed", "left"] as const;
 export type MemberState = (typeof MEMBER_STATES)[number];
 export const memberState = oneOf(MEMBER_STATES);
 
-/** A suspect is not given up: it counts until it has failed. */
+/** True if the hub has failed or left. A suspect still counts as present. */
 export function isGone(state: MemberState): boolean {
   return state === "failed" || state === "left";
 }
@@ -104,12 +104,12 @@ export const offeredService = struct({
   version: nullable(id),
   tags: list(id, 32),
   weight: uint,
-  /** Requests in flight that the cluster says it can carry; null: unlimited. */
+  /** Maximum number of concurrent requests, as declared by the cluster. Null means unlimited. */
   capacity: nullable(uint),
-  /** 0…1 of capacity. */
+  /** Fraction of the capacity in use, from 0 to 1. */
   load,
   healthy: bool,
-  /** What clients ask of it, in parts of its capacity, with what it passed on; 0: not told. */
+  /** Client demand as a fraction of the capacity, including traffic spilled to other clusters. 0 means unknown. */
   demand: since(4, load, 0),
 });
 export type OfferedService = Decoded<typeof offeredService>;
@@ -120,16 +120,16 @@ export const MAX_ENDPOINTS = 32;
 export const MAX_SERVICES = 128;
 
 /**
- * Who coordinates a group in this term of its election: `parent` itself, which the configuration names, or the child that
- * stands in for it. Of two claims the higher term counts.
+ * A hub's claim to coordinate a group in a Raft term. The hub is the configured `parent` or a child that acts for it.
+ * The claim with the highest term wins.
  */
 export const leadership = struct({
   group: id,
   parent: id,
-  /** The parent's own parent, whose group a stand-in enters; null when there is none above. */
+  /** The parent's own parent, whose group an acting coordinator joins. Null for the top group. */
   above: nullable(id),
   term: uint,
-  /** By the coordinator's clock. */
+  /** When the coordinator took over, by its own clock. */
   since: uint,
 });
 export type Leadership = Decoded<typeof leadership>;
@@ -144,30 +144,30 @@ const hubRecord = variant(1, {
   parent: nullable(id),
   address: url,
   incarnation: uint,
-  /** Clusters owned, and the most it takes. */
+  /** Number of clusters that the hub owns. `capacity` is the maximum. */
   clusters: uint,
   capacity: uint,
   load,
   draining: bool,
   softwareVersion: text(64),
   startedAt: uint,
-  /** Of a hub in the global group: when it last heard from anyone there, once that is too long ago; null while it hears. */
+  /** If the hub is cut off from the rest of the global group, the time of its last contact. Otherwise null. */
   cutOffSince: since(2, nullable(uint), null),
-  /** Its storage: see `StoredIdentity.replica`; 0: not told. */
+  /** The hub's replica id (see `StoredIdentity.replica`), or 0 if unknown. */
   replica: since(2, uint, 0),
-  /** The logs of its groups that it has a copy of. */
+  /** The Raft logs that the hub replicates. */
   logs: since(2, list(struct({ group: id, lineage: uint }), 4), []),
-  /** The newest protocol version that it knows. */
+  /** The newest protocol version that the hub supports. */
   protocol: since(3, uint, 2),
-  /** The groups that it coordinates, as it says itself. */
+  /** The groups that the hub claims to coordinate. */
   leads: since(2, list(leadership, MAX_LEADERSHIPS), []),
 });
 
 const clusterRecord = variant(2, {
   clusterId: id,
-  /** Goes up with every change of owner and every return from a tombstone; the highest wins. */
+  /** Increases when the cluster changes owner or is registered again after a deletion. The highest incarnation wins. */
   incarnation: uint,
-  /** The hub that it registered with; an adopter hands it back there. */
+  /** The hub with which the cluster registered. An adopted cluster is handed back to this hub. */
   homeHub: id,
   region: id,
   coordinates,
@@ -179,28 +179,34 @@ const clusterRecord = variant(2, {
   jurisdiction: nullable(id),
   metadata: nullable(json(METADATA_BYTES)),
   state: oneOf(CLUSTER_STATES),
-  /** Why it is in that state, for people. */
+  /** Human-readable reason for the current state. */
   reason: text(256),
   stateSince: uint,
-  /** End of the ramp-up after a return; null when it carries its full share. */
+  /** End of the traffic ramp-up after a recovery, or null if the cluster gets its full share. */
   rampUntil: nullable(uint),
   load,
   inFlight: uint,
-  /** From the owner hub to the cluster, as its health checks measure it. */
+  /** Round-trip time from the owner hub to the cluster, measured by health checks. */
   checkRttMs: nullable(rtt),
   maintenance: nullable(struct({ startsAt: uint, endsAt: uint })),
-  /** Asked for, even while maintenance hides it. */
+  /** True if draining was requested, even while `state` shows `maintenance`. */
   draining: since(2, bool, false),
-  /** When its registration, draining or maintenance was last asked for: later than any such word known then. */
+  /**
+   * Time of the last registration, drain or maintenance request. It always exceeds earlier known values, so that the
+   * latest request wins.
+   */
   directedAt: since(2, uint, 0),
   updatedAt: uint,
-  /** False from when an adopter took it over until it has checked, or heard, the cluster itself. */
+  /** False after an adoption, until the new owner has checked the cluster or received its heartbeat. */
   verified: since(2, bool, true),
 });
 
 const tombstone = variant(3, { clusterId: id, incarnation: uint, deletedAt: uint });
 
-/** What a coordinator (or the sponsor of an orphaned region) says of a hub to those outside its group. */
+/**
+ * A hub's membership state, published for hubs outside its group. The writer is the group's coordinator, or the hub
+ * that probes a region without one.
+ */
 const hubStateRecord = variant(4, { hubId: id, incarnation: uint, state: memberState, since: uint });
 
 /** Round trips measured by the origin over its own links. */
@@ -209,7 +215,7 @@ const linksRecord = variant(5, {
   updatedAt: uint,
 });
 
-/** Round trips told through the API: from a place, region, hub or cluster to a hub or cluster. */
+/** A round-trip time reported through the API, from a place, region, hub or cluster to a hub or cluster. */
 const latencyRecord = variant(6, {
   from: id,
   /** Where `from` is, when that is known. */
@@ -228,26 +234,35 @@ const summaryRecord = variant(7, {
   updatedAt: uint,
 });
 
-/** Proof of propagation: receivers send a receipt back the way it came. */
+/** A test message that measures propagation. Each receiver returns a receipt along the reverse path. */
 const testRecord = variant(8, { messageId: id, payload: json(METADATA_BYTES), startedAt: uint });
 
-/** The key is free again: what stood there is withdrawn by its writer. */
+/** Marks that the origin has withdrawn its record under this key. */
 const withdrawn = variant(9, {
-  /** Of a cluster: where the lifetime of the claim that it yields to began, so that no earlier one counts meanwhile; else 0. */
+  /**
+   * For a cluster record, the first incarnation of the claim that supersedes it, so that older claims are ignored until
+   * that one arrives. Otherwise 0.
+   */
   incarnation: since(2, uint, 0),
 });
 
-/** What its origin has to say of an eventual key; null: nothing any more, others say it all. */
+/** The origin's contribution to an eventual key. A null contribution means that the origin has retired it. */
 const stateRecord = variant(10, {
   contribution: nullable(contribution),
-  /** The life of storage in which the origin says it: another than its key names when it says it for another. */
+  /**
+   * The publisher's replica id. It differs from the one in the record key if the record is republished for another
+   * replica.
+   */
   saidIn: uint,
 });
 
-/** Dead eventual keys of which the origin has all that was ever said, each as a hash over the key and its clocks. */
+/**
+ * Reports the deleted eventual keys for which the origin holds only the full tombstone. Each is a hash of the key and
+ * its state.
+ */
 const stateGraves = variant(11, {
   graves: list(uint, MAX_TOMBSTONES_PUBLISHED),
-  /** A hash over the hubs that it knows of, those that left aside. */
+  /** Hash of the ids of all hubs that the origin knows, except those that have left. */
   census: uint,
 });
 
@@ -268,7 +283,10 @@ const newestBody = union({
 
 export type RecordBody = Decoded<typeof newestBody>;
 
-/** A kind that an old hub does not know would cost it the whole frame, so it is told that the key is free. */
+/**
+ * Sends a withdrawal in place of a record kind that the peer's version lacks. An unknown kind would make the peer
+ * reject the whole frame.
+ */
 export const recordBody: Codec<RecordBody> = {
   write: (w, body) => newestBody.write(w, w.version < sinceOf(body) ? FREE : body),
   read: newestBody.read,
@@ -292,27 +310,30 @@ export type SummaryRecord = Extract<RecordBody, { kind: "summary" }>;
 export type TestRecord = Extract<RecordBody, { kind: "test" }>;
 export type StateRecord = Extract<RecordBody, { kind: "state" }>;
 
-/** `urgent`: withdrawals and state changes; `bulk`: loads and measurements, the first to wait under pressure. */
+/**
+ * Gossip priorities. Withdrawals and state changes are `urgent`. Loads and measurements are `bulk`, which is delayed
+ * first under backpressure.
+ */
 export const PRIORITIES = ["urgent", "normal", "bulk"] as const;
 export type Priority = (typeof PRIORITIES)[number];
 
 /**
- * One update as gossip spreads it: the newest value of `key` in the log of `origin`.
- * `seq` is the origin's own count and only goes up; a rumor with a lower one than seen for its key is old.
+ * One gossiped update: the newest value of `key` in the log of `origin`. The origin increases `seq` with every update,
+ * so the highest `seq` for a key wins.
  */
 const wholeRumor = struct({
   origin: id,
   seq: uint,
   key: text(300),
   priority: oneOf(PRIORITIES),
-  /** Dropped by everyone after this; null: kept until superseded. */
+  /** All hubs drop the record after this time. If null, it is kept until it is superseded. */
   expiresAt: nullable(uint),
   body: recordBody,
 });
 
-/** Records of the last minutes, as they come over several links and go on over others. */
+/** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
 const RUMORS_REMEMBERED = 1_024;
-/** The origin's id behind its length, and the number behind that. */
+/** The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. */
 export const rumor = remembered(wholeRumor, RUMORS_REMEMBERED, (idBytes) => 1 + idBytes + 8);
 
 export type Rumor = Decoded<typeof rumor>;
@@ -325,13 +346,15 @@ export const recordKeys = {
   hubState: (hubId: HubId): string => `hub-state/${hubId}`,
   latency: (from: string, to: string): string => `latency/${from}/${to}`,
   test: (messageId: string): string => `test/${messageId}`,
-  /** `replica`: whose life of storage wrote it, so that a new life does not overwrite what it has forgotten. */
+  /**
+   * The key includes the writer's replica id, so that a hub that lost its storage cannot overwrite its earlier writes.
+   */
   state: (replica: string, key: string): string => `state/${replica}/${key}`,
   stateGraves: "state-graves",
   audit: (number: number): string => `audit/${number % MAX_AUDITED}`,
 } as const;
 
-/** Keys of what hubs say of eventual state. */
+/** True for the keys of records that carry eventual state. */
 export function isStateKey(key: string): boolean {
   return key.startsWith("state/") || key === recordKeys.stateGraves;
 }
@@ -340,45 +363,54 @@ export function isAuditKey(key: string): boolean {
   return key.startsWith("audit/");
 }
 
-/** Never withdrawn, so that a withdrawal is the work of a hub that cannot carry what stands there. */
+/**
+ * True for records that their origin never withdraws. A withdrawal under such a key is only a placeholder for an older
+ * protocol version.
+ */
 export function isLasting(key: string): boolean {
   return isStateKey(key) || isAuditKey(key);
 }
 
-/** In place of a record that passed a hub of before there was its kind. */
+/** True if the rumor is a placeholder for a record that passed through a hub too old to decode it. */
 export function isUncarried({ key, body }: Rumor): boolean {
   return body.kind === "withdrawn" && isLasting(key);
 }
 
-/** Undefined for a key of another kind. */
+/** Parses a key built by `recordKeys.state`. Returns undefined for any other key. */
 export function readStateKey(recordKey: string): { readonly replica: string; readonly key: string } | undefined {
   const [kind, replica, ...key] = recordKey.split("/");
   return kind === "state" && replica && key.length > 0 ? { replica, key: key.join("/") } : undefined;
 }
 
-/** `completeUpTo`: every change of the origin up to that seq that still matters is here. */
+/** For each origin, the sequence number up to which this hub has every record that is not superseded. */
 export type VersionVector = ReadonlyMap<HubId, number>;
 
-/** The replicated store as gossip of one group may see it. `registry/` implements it, a scope for each group. */
+/** The record store that gossip replicates. `registry/` implements one view of it for each group. */
 export interface RumorStore {
   vector(): VersionVector;
-  /** This origin's entry of the vector; 0: none. */
+  /** Returns the origin's version vector entry, or 0 if there is none. */
   completeTo(origin: HubId): number;
-  /** 64 bits over the vector, equal exactly when the vectors are (with overwhelming odds). Two uint32. */
+  /** Returns a 64-bit hash of the version vector, as two uint32 values. */
   digest(): readonly [number, number];
-  /** True when this very update, or a later one of the same key, is here. */
+  /** True if the store has this update or a later one for the same key. */
   covers(origin: HubId, seq: number, key: string): boolean;
-  /** The rumor, if it is still the newest of its key. */
+  /** Returns the rumor unless a newer one for its key has replaced it. */
   get(origin: HubId, seq: number): Rumor | undefined;
-  /** Newest values of `origin` with seq > `after`, in seq order, at most `maxBytes` encoded; `upTo` is what they complete. */
+  /**
+   * Returns the origin's current records with seq > `after`, in order and up to `maxBytes`. A receiver may then advance
+   * its version vector to `upTo`.
+   */
   changesSince(
     origin: HubId,
     after: number,
     maxBytes: number,
   ): { rumors: readonly Rumor[]; upTo: number; more: boolean };
-  /** `stale`: seen or superseded. `rejected`: could not be applied, and so is not seen. */
+  /**
+   * Returns `stale` for a known or superseded rumor. A `rejected` rumor could not be applied and does not count as
+   * seen.
+   */
   apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected";
-  /** A peer sent every change of `origin` up to `upTo`. */
+  /** Advances the version vector after a peer has sent every change of `origin` up to `upTo`. */
   completeUpTo(origin: HubId, upTo: number): void;
 }
 

@@ -1,7 +1,7 @@
 /**
- * A schema is written once and gives the type, the encoder, the decoder and the checks.
- * Decoders accept any bytes: they answer with a value or a `DecodeError`, within the sizes that the schema states.
- * Little-endian; integers are LEB128 varints; text is UTF-8.
+ * Codec combinators. One schema defines the type, the encoder, the decoder and the validation. Decoding arbitrary bytes
+ * yields a value within the schema's size limits, or a `DecodeError`. The format is little-endian, with LEB128 varints
+ * and UTF-8 text.
  */
 import { DecodeError, Reader, Writer } from "./bytes.ts";
 
@@ -36,13 +36,13 @@ export function decode<T>(codec: Codec<T>, bytes: Uint8Array, version: number): 
 
 // ── Scalars ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Whole, 0 … 2⁵³−1. */
+/** An integer from 0 to 2⁵³−1. */
 export const uint: Codec<number> = {
   write: (w, value) => w.varint(Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Math.round(value)))),
   read: (r) => r.varint(),
 };
 
-/** Whole, ±2⁵². Zigzag, so that small negatives stay small. */
+/** An integer within ±2⁵². Zigzag encoding keeps small negative numbers short. */
 export const int: Codec<number> = {
   write: (w, value) => {
     const whole = Math.round(value);
@@ -63,13 +63,13 @@ export const bool: Codec<boolean> = {
   },
 };
 
-/** Finite, double precision. */
+/** A finite double-precision number. */
 export const f64: Codec<number> = {
   write: (w, value) => w.f64(value),
   read: (r) => finite(r.f64()),
 };
 
-/** A number kept to 1/`steps`, within ±2⁵²/`steps`: milliseconds to a tenth, loads to a hundredth. */
+/** A fixed-point number with a precision of 1/`steps`, within ±2⁵²/`steps`. */
 export function scaled(steps: number): Codec<number> {
   return {
     write: (w, value) => int.write(w, value * steps),
@@ -77,7 +77,7 @@ export function scaled(steps: number): Codec<number> {
   };
 }
 
-/** What `scaled(steps)` keeps of a number. */
+/** Rounds a number to the precision of `scaled(steps)`. */
 export function inSteps(value: number, steps: number): number {
   return Math.round(value * steps) / steps;
 }
@@ -100,7 +100,7 @@ export function bytes(maxBytes: number): Codec<Uint8Array> {
   };
 }
 
-/** One of a fixed list; the index travels, so the order is part of the protocol. */
+/** An enumeration, encoded by index. The order of `values` is therefore part of the protocol. */
 export function oneOf<const T extends string>(values: readonly T[]): Codec<T> {
   const indexOf = new Map(values.map((value, index) => [value, index]));
   return {
@@ -134,7 +134,8 @@ export function list<T>(codec: Codec<T>, maxItems: number): Codec<readonly T[]> 
     },
     read: (r) => {
       const length = boundedLength(r, maxItems);
-      // An array that grows has room for 16 more items, which is most of the memory of a short list. An item takes a byte or more.
+      // Preallocate, because a growing array reserves 16 spare slots. Each item takes at least one byte, so the
+      // remaining input bounds the allocation.
       const items = new Array<T>(Math.min(length, r.remaining));
       for (let i = 0; i < length; i++) items[i] = codec.read(r);
       return items;
@@ -147,8 +148,8 @@ export type StructOf<F> = { readonly [K in keyof F]: Decoded<F[K]> };
 
 export function struct<F extends Fields>(fields: F): Codec<StructOf<F>> {
   const entries = Object.entries(fields) as [string, Codec<unknown>][];
-  // V8 makes a dictionary of an object that gets more than a dozen computed names, which is slow and takes three times the memory. One
-  // that was parsed is none, nor are its copies.
+  // V8 switches an object to dictionary mode after about a dozen computed property additions, which is slow and triples
+  // its memory. Copies of a template from `JSON.parse` stay in fast mode.
   const blank = JSON.parse(JSON.stringify(fields, (name, value) => (name === "" ? value : null))) as object;
   return {
     write: (w, value) => {
@@ -162,7 +163,7 @@ export function struct<F extends Fields>(fields: F): Codec<StructOf<F>> {
   };
 }
 
-/** A field that older protocol versions do not carry: they read `absent`. */
+/** A field added in protocol `version`. Older versions omit it, and it then decodes as `absent`. */
 export function since<T>(version: number, codec: Codec<T>, absent: T): Codec<T> {
   return {
     write: (w, value) => {
@@ -186,7 +187,7 @@ type UnionOf<V> = {
   [K in keyof V]: V[K] extends Variant<infer F> ? { readonly kind: K } & StructOf<F> : never;
 }[keyof V];
 
-/** Known from the tag. */
+/** A field that takes no bytes, because the union's tag implies its value. */
 function constant(value: string): Codec<unknown> {
   return { write: () => undefined, read: () => value };
 }

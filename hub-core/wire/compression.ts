@@ -1,18 +1,21 @@
-/** Deflate (RFC 1951) for frame bodies, behind the length that it unfolds to. Synchronous, and bounded in what it unfolds. */
+/**
+ * Synchronous deflate (RFC 1951) for frame bodies. The uncompressed length comes first, so that decompression can be
+ * bounded.
+ */
 import { deflateSync, inflateSync } from "fflate";
 import { DecodeError } from "./codec.ts";
 
-/** Below this a frame rides in one packet anyway, and the dictionary has nothing to work with. */
+/** Smaller bodies are not compressed, because they fit into one packet and have little redundancy. */
 export const MIN_COMPRESSED_BYTES = 1_200;
-/** Sent compressed only when this much smaller: less is not worth the other end's work. */
+/** Minimum fraction that compression must save to justify the receiver's work. */
 export const MIN_SAVING = 0.1;
 
 /** Level 1 gets most of the saving on repeated ids and field values for a third of the time of level 6. */
 const LEVEL = 1;
-/** A little-endian uint32. */
+/** The length prefix is a little-endian uint32. */
 const LENGTH_BYTES = 4;
 
-/** The deflated body, or null when sending it as it is costs no more than the trouble. */
+/** Returns the compressed body, or null if compression is not worthwhile. */
 export function compress(body: Uint8Array): Uint8Array<ArrayBuffer> | null {
   if (body.length < MIN_COMPRESSED_BYTES) return null;
   const deflated = deflateSync(body, { level: LEVEL });
@@ -23,12 +26,12 @@ export function compress(body: Uint8Array): Uint8Array<ArrayBuffer> | null {
   return packed;
 }
 
-/** Unfolds what `compress` made; an error for anything else, and for more than `maxBytes`. */
+/** Reverses `compress`. Returns an error for malformed input, or if the output would exceed `maxBytes`. */
 export function decompress(packed: Uint8Array, maxBytes: number): Uint8Array<ArrayBuffer> | DecodeError {
   if (packed.length <= LENGTH_BYTES) return new DecodeError("a compressed body without content");
   const length = new DataView(packed.buffer, packed.byteOffset).getUint32(0, true);
   if (length > maxBytes) return new DecodeError(`unfolds past the limit of ${maxBytes} bytes`);
-  // One byte of room more than announced, so that a body that goes on is noticed. The buffer never grows.
+  // The buffer never grows. One spare byte reveals a body that is longer than declared.
   const room = new Uint8Array(length + 1);
   try {
     const body = inflateSync(packed.subarray(LENGTH_BYTES), { out: room });
@@ -40,7 +43,7 @@ export function decompress(packed: Uint8Array, maxBytes: number): Uint8Array<Arr
   }
 }
 
-/** fflate's own errors are told from programming errors by their numeric code. */
+/** fflate's errors have a numeric `code`, which distinguishes them from programming errors. */
 function isFlateError(error: unknown): error is Error & { readonly code: number } {
   return error instanceof Error && "code" in error && typeof error.code === "number";
 }

@@ -1,6 +1,6 @@
 /**
- * Raft between the replicas of one group (Ongaro 2014). `from` and `to` are replica numbers: what was meant for a replica that
- * has lost its storage since is not for the one that has its name. Every message that is not of the group's `lineage` is dropped.
+ * Raft messages between the replicas of one group (Ongaro 2014). `from` and `to` are replica ids, so a hub that lost
+ * its storage ignores messages for its former replica. Messages with a different `lineage` (log id) are dropped.
  */
 import { TRACEPARENT_BYTES } from "../common/trace.ts";
 import { id } from "./catalog.ts";
@@ -15,12 +15,12 @@ export const SNAPSHOT_PART_BYTES = 16_384;
 const envelope = { group: id, lineage: uint, from: uint, to: uint, term: uint } as const;
 
 export const consensusMessages = {
-  /** RequestVote; `pre`: would you vote for me (§9.6)? `transfer`: the leader asked for this election (§3.10). */
+  /** RequestVote. `pre` marks a pre-vote (§9.6), and `transfer` an election that the leader requested (§3.10). */
   "raft-vote": variant(70, { ...envelope, pre: bool, transfer: bool, lastIndex: uint, lastTerm: uint }),
   "raft-voted": variant(71, { ...envelope, pre: bool, granted: bool }),
   /**
-   * AppendEntries. `round` numbers what a leader sends, so that an answer proves the leader was one when that round began.
-   * `proposers` are to be told of the acknowledgement too.
+   * AppendEntries. The response echoes `round`, which confirms the leadership for pending reads. The follower also
+   * sends its acknowledgement to the `proposers`.
    */
   "raft-append": variant(72, {
     ...envelope,
@@ -28,17 +28,20 @@ export const consensusMessages = {
     prevTerm: uint,
     commit: uint,
     round: uint,
-    /** Encoded `Entry`s: they are stored as they came. */
+    /** Encoded `Entry` values, which the follower stores unchanged. */
     entries: list(bytes(ENTRY_BYTES), MAX_ENTRIES),
     proposers: list(id, 8),
-    /** No more will come until something happens: watch membership instead of the clock. */
+    /** The leader stops its heartbeats after this message. Followers then rely on membership to detect its failure. */
     quiesce: bool,
   }),
-  /** `match`: the follower's log equals the leader's up to here. */
+  /** Acknowledges an append. The follower's log equals the leader's up to index `match`. */
   "raft-appended": variant(73, { ...envelope, match: uint, round: uint }),
-  /** Its entry at `prevIndex` is of another term: it has at most `index`, of `conflictTerm` (§5.3, fast back-up). */
+  /**
+   * Rejects an append that does not match at `prevIndex`. `index` and `conflictTerm` name the last entry that may match
+   * (Raft §5.3).
+   */
   "raft-append-refused": variant(74, { ...envelope, prevIndex: uint, index: uint, conflictTerm: uint, round: uint }),
-  /** InstallSnapshot, in parts of the encoded `Snapshot`. */
+  /** InstallSnapshot. Each message carries one part of the encoded `Snapshot`. */
   "raft-snapshot": variant(75, {
     ...envelope,
     index: uint,
@@ -48,13 +51,16 @@ export const consensusMessages = {
     part: bytes(SNAPSHOT_PART_BYTES),
     round: uint,
   }),
-  /** All up to `offset` has arrived. */
+  /** Acknowledges the snapshot's bytes up to `offset`. */
   "raft-snapshot-ack": variant(76, { ...envelope, index: uint, offset: uint }),
-  /** TimeoutNow (§3.10). */
+  /** TimeoutNow (§3.10): the leader asks a voter to start an election immediately. */
   "raft-timeout-now": variant(77, { ...envelope }),
-  /** A follower's readers ask for a read index; `ids` tell the answers apart. */
+  /** A follower requests a read index for the reads with these `ids`. */
   "raft-read": variant(78, { ...envelope, ids: list(uint, MAX_READS) }),
-  /** `index` null: this hub cannot say. With `need` over `have` it leads, but nothing can be committed. */
+  /**
+   * The response to `raft-read`. `index` is null if the reads were not confirmed. `have` < `need` means that the leader
+   * lacks a quorum.
+   */
   "raft-read-index": variant(79, {
     ...envelope,
     ids: list(uint, MAX_READS),
@@ -62,9 +68,9 @@ export const consensusMessages = {
     have: uint,
     need: uint,
   }),
-  /** Commands for the leader's log. */
+  /** Commands that a follower forwards to the leader. */
   "raft-forward": variant(80, { ...envelope, commands: list(command, MAX_FORWARDED) }),
-  /** What became of them: not taken, and by whom they may be; those that were taken show in the log. */
+  /** Rejects forwarded commands. Accepted commands get no response, because they appear in the log. */
   "raft-forward-refused": variant(81, {
     ...envelope,
     sessions: list(struct({ incarnation: uint, seq: uint }), MAX_FORWARDED),
@@ -74,12 +80,12 @@ export const consensusMessages = {
   }),
 } as const;
 
-/** Which traced requests the commands come from that were forwarded just before: for the leader's log, and nothing else. */
+/** Trace ids of the commands that were forwarded just before. The leader only uses them for logging. */
 export const traceMessages = {
   "raft-traced": variant(82, { ...envelope, traces: list(text(TRACEPARENT_BYTES), MAX_FORWARDED) }),
 } as const;
 
-/** A message for a hub of the group that the sender has no link to, handed on by one that has. */
+/** Wraps a message that other hubs relay, because the sender has no link to the recipient. */
 export const relayMessages = {
   "group-relay": variant(90, { group: id, from: id, to: id, hops: uint, message: bytes(1_048_576) }),
 } as const;

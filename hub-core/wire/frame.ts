@@ -1,6 +1,6 @@
 /**
- * A frame is one WebSocket message: magic, version, flags, then messages back to back until its end.
- * A frame is decoded whole or refused whole.
+ * A frame is one WebSocket message: a magic byte, the version, flags, and then consecutive messages. If any part is
+ * malformed, the whole frame is rejected.
  */
 import { DecodeError, Reader, Writer } from "./codec.ts";
 import { compress, decompress } from "./compression.ts";
@@ -11,28 +11,28 @@ import { COMPRESSION_SINCE, NEWEST_VERSION, OLDEST_VERSION } from "./versions.ts
 const MAGIC = 0x4d;
 const HEADER_BYTES = 3;
 const FLAG_COMPRESSED = 1;
-/** Messages in one frame: bounds what a small compressed frame can unfold into. */
+/** Maximum number of messages per frame. It bounds the work that a small compressed frame can cause. */
 const MAX_MESSAGES = 4_096;
 
 export interface FrameOptions {
   readonly version: number;
   readonly maxBytes: number;
   readonly compression: boolean;
-  /** Of the first message that goes in parts; each further one takes the next. */
+  /** The id for the first message that is split into parts. Further split messages count up from it. */
   readonly firstPartedId?: number;
 }
 
 export interface EncodedFrames {
   readonly frames: readonly Uint8Array<ArrayBuffer>[];
-  /** Messages that went in parts, as no frame could hold them. */
+  /** Messages that were split into parts because they exceed the frame size. */
   readonly parted: readonly Message[];
-  /** Those that may not go in parts either: the sender's mistake, to be counted. */
+  /** Messages that were dropped because they exceed the frame size and cannot be split. The caller counts them. */
   readonly oversized: readonly Message[];
-  /** What the frames would weigh without compression. */
+  /** Total size of the frames before compression. */
   readonly uncompressedBytes: number;
 }
 
-/** Packs messages, in order, into as few frames of at most `maxBytes` as they fit. */
+/** Packs the messages, in order, into as few frames of at most `maxBytes` as possible. */
 export function encodeFrames(messages: readonly Message[], options: FrameOptions): EncodedFrames {
   const frames: Uint8Array<ArrayBuffer>[] = [];
   const parted: Message[] = [];
@@ -83,7 +83,7 @@ export function encodeFrames(messages: readonly Message[], options: FrameOptions
   return { frames, parted, oversized, uncompressedBytes };
 }
 
-/** Any bytes are allowed in; what is not a frame of a version that we know comes back as an error. */
+/** Decodes untrusted bytes. Returns an error for anything but a valid frame of a supported version. */
 export function decodeFrame(bytes: Uint8Array, maxBytes: number): readonly Message[] | DecodeError {
   if (bytes.length > maxBytes) return new DecodeError(`frame of ${bytes.length} bytes, limit ${maxBytes}`);
   if (bytes.length < HEADER_BYTES || bytes[0] !== MAGIC) return new DecodeError("not a frame");

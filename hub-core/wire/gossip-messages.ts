@@ -6,12 +6,15 @@ const MAX_IDS = 1_024;
 const MAX_VECTOR_ENTRIES = 512;
 const MAX_RECEIPTS = 256;
 
-/** Numbers of the messages that arrived: bit i of `mask` stands for `upTo` − i. `upTo` 0: none yet. */
+/**
+ * Selective acknowledgement: bit i of `mask` is set if message `upTo` − i arrived. `upTo` is 0 before the first
+ * message.
+ */
 const ack = struct({ upTo: uint, mask: uint });
 
 /**
- * A rumor on its way. `hops`: links travelled when it arrives. `gap`: nothing of its origin between `seq` − `gap` and
- * `seq` matters any more, so a hub that is complete up to there is complete up to here; 0 claims nothing.
+ * A pushed rumor. `hops` is its hop count on arrival. `seq` − `gap` is the origin's preceding relevant update, so a
+ * receiver that has everything up to there can advance its version vector to `seq`. A `gap` of 0 means unknown.
  */
 const spread = struct({ rumor, hops: uint, gap: uint });
 
@@ -20,32 +23,32 @@ const idsOfOrigin = struct({ origin: id, seqs: list(uint, MAX_IDS) });
 const vectorEntry = struct({ origin: id, upTo: uint });
 const vectorEntries = list(vectorEntry, MAX_VECTOR_ENTRIES);
 
-/** `number` counts the acknowledged messages of one hub to one peer. */
+/** Header of messages that need an acknowledgement. `number` is a sequence number per peer. */
 const numbered = { number: uint, ack };
 
 export const gossipMessages = {
   /** Plumtree GOSSIP: whole rumors along the tree, or in answer to a graft. */
   "gossip-push": variant(30, { ...numbered, rumors: list(spread, MAX_RUMORS) }),
-  /** Plumtree IHAVE: ids only, to those outside the tree and those that confirmed nothing. */
+  /** Plumtree IHAVE: announces rumor ids to lazy peers, and to peers that have not confirmed them. */
   "gossip-have": variant(31, { ...numbered, origins: list(idsOfOrigin, MAX_IDS) }),
-  /** Plumtree GRAFT: send me these, and push me what follows of their origins. */
+  /** Plumtree GRAFT: requests these rumors, and makes the link eager for their origins. */
   "gossip-graft": variant(32, { ids: list(struct({ origin: id, seq: uint }), MAX_IDS) }),
-  /** Plumtree PRUNE: what you push of these origins, I have from others. */
+  /** Plumtree PRUNE: makes the link lazy for these origins, because it delivered duplicates. */
   "gossip-prune": variant(33, { origins: list(id, MAX_IDS) }),
   "gossip-ack": variant(34, { ack }),
-  /** All numbers up to this were sent: acknowledge what came, and the rest is known to be lost. */
+  /** Requests an acknowledgement of all messages up to `number`. Those that it does not cover are lost. */
   "gossip-sent": variant(35, { number: uint }),
-  /** Are we equal? Answered only when not. */
+  /** Hash of the sender's version vector. The receiver responds only if its own hash differs. */
   "gossip-digest": variant(36, { first: uint, second: uint }),
-  /** What the sender is complete to, for every origin in (after, through] by id; null: no bound. */
+  /** One page of the sender's version vector, for the origin ids in (after, through]. Null means unbounded. */
   "gossip-vector": variant(37, { after: nullable(id), through: nullable(id), entries: vectorEntries }),
-  /** The next page of the vector, past this origin. */
+  /** Requests the page of the version vector that follows origin `after`. */
   "gossip-vector-next": variant(38, { after: id }),
-  /** What the sender is complete to, for these origins alone. */
+  /** The sender's version vector entries for selected origins. */
   "gossip-advance": variant(39, { entries: vectorEntries }),
-  /** Send what follows, for these origins. */
+  /** Requests each origin's records after the given sequence number. */
   "gossip-want": variant(40, { entries: vectorEntries }),
-  /** Every change of `origin` in (after, upTo] that still matters. `hops` stands beside each rumor. */
+  /** All current records of `origin` with a sequence number in (after, upTo], each with its hop count. */
   "gossip-range": variant(41, {
     ...numbered,
     origin: id,
@@ -55,10 +58,10 @@ export const gossipMessages = {
   }),
 } as const;
 
-/** `afterMs`: from the start of the test to its arrival, by the receiver's clock, never negative. */
+/** `afterMs` is the test message's delivery time, measured by the receiver's clock and never negative. */
 const receipt = struct({ messageId: text(64), origin: id, hubId: id, afterMs: uint, hops: uint, handOvers: uint });
 
-/** Receipts of test messages: handed from hub to hub, each hand-over acknowledged. */
+/** Receipts of test messages. They are relayed hop by hop, and each hop is acknowledged. */
 export const receiptMessages = {
   "test-receipts": variant(45, { number: uint, receipts: list(receipt, MAX_RECEIPTS) }),
   "test-receipts-ack": variant(46, { number: uint }),

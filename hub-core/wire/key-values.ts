@@ -1,4 +1,4 @@
-/** The strong keys of a group, as consensus writes and reads them. */
+/** The interface through which consensus reads and writes a group's strong keys. */
 import type { Namespaces } from "../common/namespaces.ts";
 import type { Reply } from "../common/problem.ts";
 import type { Millis } from "../common/types.ts";
@@ -9,36 +9,42 @@ export type KeyValueOperation = OperationOf<
   "put" | "delete" | "advance" | "lease-grant" | "lease-renew" | "lease-revoke"
 >;
 
-/** Written only where the key has this version; 0: only where it is absent; null: in any case. */
+/** Precondition of a write: the key must have this version, where 0 means absent. Null means unconditional. */
 export type Expectation = { readonly version: number } | null;
 
-/** Written only while the key `key` is held with this fencing token. */
+/** Precondition of a write: the lock `key` must still have this fencing token. */
 export type Fence = { readonly key: string; readonly token: number };
 
-/** A function of the operations alone, so that it is the same on every replica. Times are log time. */
+/** A deterministic key-value store, so that all replicas agree. All times are timestamps of log entries. */
 export interface KeyValues {
-  /** Goes up by one with each change; all that changes in one step, as the keys of a lease that ends, has one revision. */
+  /**
+   * Increases by one with each change. Keys that change together, such as those of an expired lease, share one
+   * revision.
+   */
   readonly revision: number;
   apply(operation: KeyValueOperation, at: Millis): Reply;
   meets(key: string, expect: Expectation): boolean;
-  /** Ends the leases that are past their time, and their keys. */
+  /** Removes the expired leases and their keys. */
   lapse(at: Millis): void;
-  /** Every lease has its full time again: the clock of a new leader may be ahead. */
+  /** Resets every lease to its full TTL. Called for each new leader, whose clock may be ahead. */
   refill(at: Millis): void;
-  /** When `lapse` next ends a lease; Infinity: never. */
+  /** Returns when the next lease expires, or Infinity if there is none. */
   nextLapse(): Millis;
   write(writer: Writer): void;
-  /** Reads what `write` wrote. @returns what puts it in the place of everything here. Throws `DecodeError`. */
+  /** Decodes the output of `write`, and returns a function that installs it as the new state. Throws `DecodeError`. */
   read(reader: Reader): () => void;
 
   // ── Answers, with the field names of docs/API.md ───────────────────────────────────────────────────────────────────
 
-  /** 404 `key_unknown` */
+  /** Returns the key, or 404 `key_unknown`. */
   get(key: string): Reply;
   list(asked: KeyPage): Reply;
-  /** 410 `compacted` when it is too long ago. No changes: `changes` is empty; also of a revision to come. */
+  /**
+   * Returns the changes after `since`, which are none for a future revision. Fails with 410 `compacted` if they are no
+   * longer retained.
+   */
   changes(asked: ChangesPage): Reply<ChangesAnswer>;
-  /** 404 `lease_unknown` */
+  /** Returns the lease, or 404 `lease_unknown`. */
   lease(lease: string): Reply;
   leases(asked: LeasePage): Reply;
   usage(): KeyValueUsage;
@@ -61,13 +67,13 @@ export interface ChangesPage {
   readonly prefix: string;
   readonly since: number;
   readonly limit?: number | undefined;
-  /** Of keys and values: the answer ends with the revision that passes it. */
+  /** Soft limit on the size of keys and values. The revision that exceeds it is the last of the page. */
   readonly maxBytes?: number | undefined;
 }
 
 export interface ChangesAnswer {
   readonly changes: readonly ChangeAnswer[];
-  /** Everything up to here has been told: the next `since`. */
+  /** The revision up to which this page is complete. Pass it as the next `since`. */
   readonly revision: number;
 }
 
@@ -77,7 +83,7 @@ export interface ChangeAnswer {
   readonly revision: number;
 }
 
-/** Used and limit. */
+/** Current usage and limit of each bounded resource. */
 export type KeyValueUsage = Readonly<
   Record<"keys" | "bytes" | "leases" | "changes" | "change_bytes", { readonly used: number; readonly max: number }>
 >;

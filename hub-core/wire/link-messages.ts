@@ -4,7 +4,10 @@ import type { Leadership } from "./catalog.ts";
 import { coordinates, id, leadership } from "./catalog.ts";
 import { bytes, nullable, oneOf, struct, text, uint, variant } from "./codec.ts";
 
-/** Of one part: two fit a frame of the least size that may be configured, four one of the usual size. */
+/**
+ * Maximum size of one part of a split message. Two parts fit into the smallest configurable frame, and four into the
+ * default frame.
+ */
 export const PART_BYTES = 16_000;
 
 const identity = struct({
@@ -19,28 +22,33 @@ const identity = struct({
 export const hubIdentity = identity;
 
 export const linkMessages = {
-  /** First on every link, from both ends, in the oldest version that both may know. */
+  /**
+   * The handshake that both ends send first. It is encoded in the oldest protocol version, so that any peer can read
+   * it.
+   */
   hello: variant(1, {
     oldestVersion: uint,
     newestVersion: uint,
     hub: identity,
     incarnation: uint,
-    /** Drawn at every start: tells a restart from a clone. */
+    /** Random id generated at each start. It distinguishes a restart from a clone. */
     instance: uint,
   }),
-  /** Said before closing, so that the other end need not guess. */
+  /** Sent before a deliberate close, so that the peer does not suspect a failure. */
   goodbye: variant(2, {
     reason: oneOf(["renewed", "duplicate", "over-limit", "leaving", "unwanted", "not-in-group", "protocol"]),
   }),
 } as const;
 
-/** A message that fits no frame: the bytes of it in parts, one right after the other. `id` tells it from others on that link. */
+/**
+ * One part of a message that exceeds the frame size. The parts of a message are sent consecutively and share an `id`.
+ */
 export const partMessages = {
   "message-part": variant(4, { id: uint, index: uint, count: uint, bytes: bytes(PART_BYTES) }),
 } as const;
 
 export const standInMessages = {
-  /** Behind the hello of a hub that stands in for its parent: why it belongs to the other end's group. */
+  /** Sent after the hello by an acting coordinator, to show that it replaces its parent in the receiver's group. */
   "stand-in": variant(3, { leadership }),
 } as const;
 

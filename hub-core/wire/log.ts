@@ -1,4 +1,4 @@
-/** What a group agrees on: the entries of its log, the commands in them, and the state they build. */
+/** The format of a group's Raft log (commands, entries and snapshots), and the interface of its state machine. */
 import type { Reply } from "../common/problem.ts";
 import type { GroupId, HubId, Millis } from "../common/types.ts";
 import { id } from "./catalog.ts";
@@ -23,21 +23,21 @@ import {
 export const GLOBAL_GROUP: GroupId = "global";
 
 export const KEY_BYTES = 512;
-/** Of JSON as `JSON.stringify` writes it, in UTF-8. */
+/** Maximum size of a value, measured as the UTF-8 output of `JSON.stringify`. */
 export const VALUE_BYTES = 65_536;
 export const MAX_VOTERS = 7;
-/** A parent and its children, with room for replicas on their way out. */
+/** Maximum number of learners. It covers the largest group, plus replicas that are being replaced. */
 const MAX_MEMBERS = 512;
 export const MAX_COMMANDS = 512;
 export const REASON_BYTES = 1_024;
 
-/** A hub with the storage that it has had since its first start: one that lost its storage is another replica. */
+/** Identifies a Raft member by hub id and replica id. A hub that loses its storage becomes a different member. */
 export const replica = struct({ hubId: id, replica: uint });
 export type Replica = Decoded<typeof replica>;
 
 /**
- * Who votes (Raft §4.3). `outgoing`: the voters before, while the change is joint; null when it is not.
- * `threshold`: in millionths of the voters.
+ * A Raft configuration (thesis §4.3). `outgoing` holds the old voters during a joint configuration, and is otherwise
+ * null. `threshold` is the share of voters that a commit needs, in millionths.
  */
 export const configuration = struct({
   voters: list(replica, MAX_VOTERS),
@@ -49,33 +49,35 @@ export type Configuration = Decoded<typeof configuration>;
 
 // ── Commands ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Written only where the key has this version; 0: only where it is absent. */
+/** Precondition of a write: the key must have this version, where 0 means absent. */
 const expectation = nullable(struct({ version: uint }));
-/** Written only while the key `key` is held with this fencing token. */
+/** Precondition of a write: the lock `key` must still have this fencing token. */
 const fence = nullable(struct({ key: text(KEY_BYTES), token: uint }));
 
 export const PROPOSAL_KINDS = ["write", "ballot"] as const;
 export const VOTES = ["yes", "no"] as const;
 export type Vote = (typeof VOTES)[number];
 
-/** What says nothing else came with version 2 of the protocol, in which logs travel: a hub that speaks an earlier one has no part in a group's log. */
+/**
+ * Operations on a group's state. Unless noted otherwise they exist since protocol version 2, the first with consensus.
+ */
 export const operation = union({
   put: variant(1, {
     key: text(KEY_BYTES),
-    /** JSON. */
+    /** The value, encoded as JSON. */
     value: text(VALUE_BYTES),
     expect: expectation,
     fence,
-    /** The key goes when this lease does. */
+    /** If set, the key is deleted when this lease ends. */
     lease: nullable(id),
   }),
   delete: variant(2, { key: text(KEY_BYTES), expect: expectation, fence }),
   "lease-grant": variant(3, { lease: id, ttlMs: uint }),
   "lease-renew": variant(4, { lease: id }),
   "lease-revoke": variant(5, { lease: id }),
-  /** The revision goes up to at least this. Since version 3 of the protocol: a hub of before cannot read the entry. */
+  /** Raises the revision to at least this value. It needs protocol version 3, because older hubs cannot decode it. */
   advance: variant(7, { revision: uint }),
-  /** Nothing but time: leases and proposals that are past theirs end. */
+  /** Only advances the log's time, which expires overdue leases and proposals. */
   lapse: variant(6, {}),
   propose: variant(10, {
     proposalId: id,
@@ -83,10 +85,12 @@ export const operation = union({
     key: text(KEY_BYTES),
     value: text(VALUE_BYTES),
     expect: expectation,
-    /** In millionths; 0: the group's. Never less than the group's. */
+    /** Required share of yes votes, in millionths. Lower values, including 0, are raised to the group's threshold. */
     threshold: uint,
     timeoutMs: uint,
-    /** Refused when as many are pending: the proposer's `max_consensus_proposals`, for all replicas must count to the same. */
+    /**
+     * The proposer's `max_consensus_proposals`. It is part of the command, so that all replicas apply the same limit.
+     */
     maxPending: uint,
   }),
   vote: variant(11, {
@@ -94,7 +98,7 @@ export const operation = union({
     voter: id,
     vote: oneOf(VOTES),
     reason: nullable(text(REASON_BYTES)),
-    /** Given by an operator for the hub. */
+    /** True if an operator cast the vote on the hub's behalf. */
     byOperator: bool,
   }),
   withdraw: variant(12, { proposalId: id }),
@@ -103,18 +107,18 @@ export type Operation = Decoded<typeof operation>;
 export type OperationOf<K extends Operation["kind"]> = Extract<Operation, { kind: K }>;
 
 /**
- * A client session (Raft thesis §6.3): `seq` goes up by one with each command of a hub's run, and all below `floor` are
- * settled. A command that is appended twice is applied once. A hub that lost its storage counts its incarnations anew, so its
- * runs are told apart by `replica` too.
+ * A client session (Raft thesis §6.3), used to apply a duplicated command only once. `seq` numbers the commands of one
+ * incarnation of a hub, and all commands below `floor` are finished. `replica` is needed because incarnations restart
+ * after a storage loss.
  */
 export const session = struct({ hubId: id, replica: uint, incarnation: uint, seq: uint, floor: uint });
 export type Session = Decoded<typeof session>;
-/** What tells a command from all others. */
+/** The unique id of a command. */
 export type SessionName = Omit<Session, "floor">;
 
 export const command = struct({
   session,
-  /** A user's Idempotency-Key, and what tells its request from another. */
+  /** The client's Idempotency-Key and a fingerprint of its request. */
   idempotency: nullable(struct({ key: text(255), request: text(128) })),
   operation,
 });
@@ -122,12 +126,12 @@ export type Command = Decoded<typeof command>;
 
 // ── Entries ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** `at`: leader-stamped log time, never less than that of the entry before. */
+/** A log entry. `at` is the leader's timestamp, which never decreases along the log. */
 export const entry = struct({
   term: uint,
   at: uint,
   body: union({
-    /** The first of each term: commits what came before (Raft §8). */
+    /** The first entry of each term. It commits the entries of earlier terms (Raft §8). */
     noop: variant(1, {}),
     configuration: variant(2, { configuration }),
     commands: variant(3, { commands: list(command, MAX_COMMANDS) }),
@@ -136,7 +140,10 @@ export const entry = struct({
 export type Entry = Decoded<typeof entry>;
 export const ENTRY_BYTES = 1_048_576;
 
-/** Logs outlive versions of the software: what is stored, and sent as it is stored, stays in this version of the codec. */
+/**
+ * Entries and snapshots always use this codec version, because stored logs outlive builds and are replicated byte for
+ * byte.
+ */
 const LOG_VERSION = 2;
 
 export function encodeEntry(value: Entry): Uint8Array<ArrayBuffer> {
@@ -148,8 +155,8 @@ export function decodeEntry(encoded: Uint8Array): Entry | DecodeError {
 }
 
 /**
- * As every other replica will read it, for the hub that made it must apply the same: half a surrogate pair and a part of a
- * millisecond do not travel. A `RangeError` when a text is longer than its field.
+ * Encodes and decodes a command, so that its proposer applies exactly what the other replicas will. Encoding changes
+ * lone surrogates and rounds fractions. Returns a `RangeError` if a string exceeds its field's limit.
  */
 export function asCarried(made: Command): Command | RangeError {
   try {
@@ -160,7 +167,7 @@ export function asCarried(made: Command): Command | RangeError {
   }
 }
 
-/** `data`: the state as `ReplicatedState.encode` gives it. */
+/** A Raft snapshot. `data` is the output of `ReplicatedState.encode`. */
 export const snapshot = struct({ index: uint, term: uint, at: uint, configuration, data: bytes(64 * 1_024 * 1_024) });
 export type Snapshot = Decoded<typeof snapshot>;
 
@@ -178,7 +185,7 @@ export interface ApplyContext {
   readonly index: number;
   readonly term: number;
   readonly at: Millis;
-  /** In force at this entry. */
+  /** The Raft configuration in effect at this entry. */
   readonly configuration: Configuration;
 }
 
@@ -189,24 +196,24 @@ export interface Applied {
 
 /** Deterministic: the same entries give the same bytes and the same replies on every hub. */
 export interface ReplicatedState {
-  /** @returns how each command ended, in order. A repeated one gets its first reply, and changes nothing. */
+  /** Returns the result of each command, in order. A duplicate changes nothing and gets the original reply. */
   apply(entry: Entry, context: ApplyContext): readonly Applied[];
-  /** The reply to a command that was applied, also before a snapshot that was restored; undefined when it was not. */
+  /** Returns the cached reply of an applied command, even if it came with a snapshot. Otherwise returns undefined. */
   outcome(session: SessionName): Reply | undefined;
-  /** The open ballots in which `voter` has a vote and has not given it. */
+  /** Returns the automatic vote for each open proposal on which `voter` may still vote. */
   verdicts(voter: HubId): readonly Verdict[];
-  /** Proposals that are not decided. */
+  /** Number of undecided proposals. */
   readonly pending: number;
-  /** Log time at which a `lapse` changes something; Infinity: never. */
+  /** Returns the log time at which the next lease or proposal expires, or Infinity. */
   nextLapse(): Millis;
   encode(): Uint8Array<ArrayBuffer>;
-  /** Replaces everything. Throws on bytes that `encode` did not write. */
+  /** Replaces the whole state with a snapshot. Throws if `data` is not the output of `encode`. */
   restore(data: Uint8Array): void;
-  /** Chained over every entry applied: equal at equal index, or a replica has diverged. */
+  /** Running hash of all applied entries. Different hashes at the same index mean that replicas have diverged. */
   readonly hash: number;
 }
 
-/** How a hub judges an open ballot, and the log time from which it says so: operators may speak for it before. */
+/** A hub's automatic vote on a proposal. It is cast at log time `from`, unless an operator votes for the hub first. */
 export interface Verdict {
   readonly proposalId: string;
   readonly vote: Vote;

@@ -1,4 +1,4 @@
-/** What membership says on a link. Numbers are small on purpose: an idle probe is five bytes each way. */
+/** Membership (SWIM) messages. The encoding is compact, so that an idle probe takes five bytes each way. */
 import { id, leadership } from "./catalog.ts";
 import {
   bool,
@@ -34,7 +34,7 @@ const position: Codec<readonly number[]> = {
   read: (r) => Array.from({ length: COORDINATE_DIMENSIONS }, () => tenths.read(r)),
 };
 
-/** A Vivaldi coordinate, in milliseconds; `error` is relative, 0 (sure) … 1.5 (new). */
+/** A Vivaldi coordinate in milliseconds. `error` is the relative error, from 0 (exact) to 1.5 (initial value). */
 export const networkCoordinate = struct({
   position,
   height: tenths,
@@ -44,13 +44,13 @@ export const networkCoordinate = struct({
 export type Coordinate = Decoded<typeof networkCoordinate>;
 
 /**
- * Why a hub is suspected: `silence`, it answers neither this hub nor those who were asked to try; `closed`, its socket
- * closed without a goodbye and it cannot be dialled.
+ * The reason for a suspicion. `silence`: direct and indirect probes failed. `closed`: the hub's socket closed
+ * unexpectedly and redialling failed.
  */
 export const EVIDENCE = ["silence", "closed"] as const;
 export type Evidence = (typeof EVIDENCE)[number];
 
-/** One piece of news about one member. */
+/** An update to the state of one member. */
 export const memberUpdate = union({
   alive: variant(1, {
     hub: hubIdentity,
@@ -58,7 +58,7 @@ export const memberUpdate = union({
     instance: uint,
     joining: bool,
     coordinate: nullable(networkCoordinate),
-    /** Why a hub that stands in for its parent is a member of the parent's group; null for those who belong there anyway. */
+    /** Set if the hub is an acting coordinator that replaces its parent in this group. Null for regular members. */
     standsIn: since(2, nullable(leadership), null),
   }),
   suspect: variant(2, {
@@ -66,17 +66,17 @@ export const memberUpdate = union({
     incarnation: uint,
     from: id,
     evidence: oneOf(EVIDENCE),
-    /** How long the accuser had gone unanswered when this was sent: clocks are not compared. */
+    /** How long the suspect had been silent when this was sent. A duration avoids comparing clocks. */
     silentMs: uint,
   }),
   failed: variant(3, { hubId: id, incarnation: uint }),
   left: variant(4, { hubId: id, incarnation: uint }),
-  /** The parent has no room: to the others as good as `left`. */
+  /** The parent refused the hub because the group is full. Other members treat this like `left`. */
   refused: variant(5, { hubId: id, incarnation: uint, limit: uint }),
 });
 export type MemberUpdate = Decoded<typeof memberUpdate>;
 
-/** Two uint32 over the live members. */
+/** A 64-bit hash of the live members, as two uint32 values. */
 const viewDigest: Codec<readonly [number, number]> = {
   write: (w, [high, low]) => {
     writeUint32(w, high);
@@ -90,12 +90,15 @@ const piggyback = list(memberUpdate, MAX_PIGGYBACK);
 export const membershipMessages = {
   ping: variant(10, { seq: uint, coordinate: nullable(networkCoordinate), updates: piggyback }),
   ack: variant(11, { seq: uint, coordinate: nullable(networkCoordinate), updates: piggyback }),
-  /** Try `target` for me. */
+  /** Asks the receiver to probe `target` (SWIM's indirect probe). */
   "ping-request": variant(12, { seq: uint, target: id }),
-  /** The outcome: `heard` false is Lifeguard's nack, which at least proves that the helper is well. */
+  /**
+   * The result of an indirect probe. A false `heard` is Lifeguard's nack, which shows that at least the intermediary is
+   * reachable.
+   */
   relayed: variant(13, { seq: uint, heard: bool }),
   news: variant(14, { updates: list(memberUpdate, MAX_NEWS) }),
-  /** `answer`: sent because yours differs; it is not answered by another digest. */
+  /** Starts a push/pull. `answer` marks the response to a differing digest, which must not trigger another digest. */
   "view-digest": variant(15, { digest: viewDigest, answer: bool }),
   view: variant(16, { members: list(memberUpdate, MAX_NEWS), last: bool }),
   "join-refused": variant(17, { code: oneOf(["capacity_exhausted"]), limit: uint }),

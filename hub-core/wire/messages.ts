@@ -6,8 +6,9 @@ import { membershipMessages } from "./membership-messages.ts";
 import { registryMessages } from "./registry-messages.ts";
 
 /**
- * All messages, by the protocol version that they came with: a peer of an earlier one refuses the whole frame that has one.
- * Tags: link 1–9, membership 10–29, gossip 30–49, registry 50–69, consensus 70–99, state 100–119. Never reused.
+ * All messages, by the protocol version that introduced them. An older peer rejects any frame that contains a newer
+ * message.
+ * Tags are never reused: link 1–9, membership 10–29, gossip 30–49, registry 50–69, consensus 70–99, state 100–119.
  */
 const BY_VERSION = {
   1: { ...linkMessages, ...membershipMessages, ...gossipMessages, ...receiptMessages, ...registryMessages },
@@ -26,7 +27,7 @@ const versions = new Map(
   ),
 );
 
-/** The first protocol version whose speakers can read it. */
+/** Returns the protocol version that introduced a message kind. */
 export function messageSince(kind: Message["kind"]): number {
   return versions.get(kind) as number;
 }

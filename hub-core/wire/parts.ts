@@ -1,26 +1,26 @@
-/** Messages that fit no frame: cut into parts here, put together there. */
+/** Splits messages that exceed the frame size into parts, and reassembles them. */
 import { DecodeError, decode, Writer } from "./codec.ts";
 import { linkMessages, PART_BYTES, partMessages, standInMessages } from "./link-messages.ts";
 import { type Message, type MessageOf, message, messageSince } from "./messages.ts";
 
 export const MAX_PARTED_BYTES = 1_048_576;
 
-/** Tag, id, index, count and length at their longest. */
+/** Maximum size of a part's header: tag, id, index, count and length. */
 const ENVELOPE_BYTES = 1 + 4 * 8;
 
 type Part = MessageOf<"message-part">;
 
-/** What links say to each other is read before it is known who speaks, so it never comes in parts. */
+/** True for link-level messages. They are never split, because they may be read before the peer is identified. */
 function belongsToLink({ kind }: Message): boolean {
   return kind in linkMessages || kind in standInMessages || kind in partMessages;
 }
 
-/** Whether a message of so many bytes, which fits no frame, may go to a peer of that version in parts. */
+/** True if an oversized message of `length` bytes can be sent in parts to a peer with this protocol version. */
 export function mayBeParted(whole: Message, length: number, version: number): boolean {
   return version >= messageSince("message-part") && length <= MAX_PARTED_BYTES && !belongsToLink(whole);
 }
 
-/** `encoded`: the message as it travels in that version. `room`: what a frame has for messages. */
+/** Splits an encoded message into parts. `room` is the payload capacity of one frame. */
 export function partsOf(encoded: Uint8Array, id: number, room: number): Part[] {
   const size = Math.min(PART_BYTES, room - ENVELOPE_BYTES);
   const count = Math.ceil(encoded.length / size);
@@ -29,13 +29,16 @@ export function partsOf(encoded: Uint8Array, id: number, room: number): Part[] {
   });
 }
 
-/** `order`: a part was lost, came twice or late. `size`: more than a message may have. `link`: the link ended or began anew. */
+/**
+ * `order`: a part was lost, duplicated or reordered. `size`: the message is too large. `link`: the link closed or the
+ * peer restarted.
+ */
 export type DropReason = "order" | "size" | "link";
 
 interface Unfinished {
   readonly id: number;
   readonly count: number;
-  /** Of the part that comes next. */
+  /** Index of the next expected part. */
   next: number;
   readonly bytes: Writer;
 }
@@ -44,22 +47,22 @@ function continues(part: Part, { id, count, next }: Unfinished): boolean {
   return part.id === id && part.count === count && part.index === next && part.index < count;
 }
 
-/** One end of a link: holds one message in the making, and drops it whole when anything but its next part comes. */
+/** Reassembles one message at a time on a link. An unexpected part discards the incomplete message. */
 export class PartAssembly {
   readonly #dropped: (reason: DropReason) => void;
   #unfinished: Unfinished | null = null;
 
-  /** Told of each message that is dropped, and of each part that belongs to none. */
+  /** `dropped` is called for each discarded message and each stray part. */
   constructor(dropped: (reason: DropReason) => void) {
     this.#dropped = dropped;
   }
 
-  /** Bytes that are held. */
+  /** Number of buffered bytes. */
   get held(): number {
     return this.#unfinished?.bytes.length ?? 0;
   }
 
-  /** The message that this part completes, in that version; null when it completes none. Never throws on what a peer says. */
+  /** Adds a part. Returns the message once it is complete, and otherwise null. Malformed input never throws. */
   take(part: Part, version: number): Message | DecodeError | null {
     if (part.index === 0) this.#begin(part, version);
     const unfinished = this.#unfinished;
@@ -78,7 +81,7 @@ export class PartAssembly {
     return wholeOf(unfinished.bytes.finish(), version);
   }
 
-  /** Another speaker behind the same link, or none any more. */
+  /** Discards the incomplete message when the link closes or the peer restarts. */
   reset(): void {
     if (this.#unfinished) this.#drop("link");
   }

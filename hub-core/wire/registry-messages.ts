@@ -1,12 +1,14 @@
 import { id, recordBody } from "./catalog.ts";
 import { list, oneOf, uint, variant } from "./codec.ts";
 
-/** Clusters in one assignment. */
+/** Maximum number of clusters in one `assign` message. */
 export const MAX_ASSIGNED = 20;
 
-/** Both are relayed: from a local hub through its regional hub to another region, `hops` counting the relays. */
+/**
+ * Messages that transfer clusters between hubs. Regional hubs relay them between regions, and `hops` counts the relays.
+ */
 export const registryMessages = {
-  /** Whole cluster records for `to` to own from now on. Repeated until answered. */
+  /** Asks hub `to` to become the owner of these clusters. It is resent until `assigned` arrives. */
   assign: variant(50, {
     assignment: uint,
     from: id,
@@ -21,7 +23,7 @@ export const registryMessages = {
     to: id,
     hops: uint,
     taken: list(id, MAX_ASSIGNED),
-    /** No room, draining, or overtaken by a newer record. */
+    /** Clusters that the hub declined, because it is full, is draining or has a newer record. */
     refused: list(id, MAX_ASSIGNED),
   }),
 } as const;

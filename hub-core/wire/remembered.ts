@@ -1,6 +1,6 @@
 /**
- * A codec that keeps the bytes of what it read or wrote last: a record is passed on as it came, and one that comes again is
- * not decoded again. The value is shared by all who read it, so nobody may change it. Bounded by its slots.
+ * A codec wrapper with a fixed-size cache of recent values and their bytes. Forwarded records are not encoded again,
+ * and duplicates are not decoded again. Decoded values are shared and must not be mutated.
  */
 import { hashBytes, Writer } from "./bytes.ts";
 import type { Codec, Reader } from "./codec.ts";
@@ -12,7 +12,7 @@ interface Memory<T> {
   readonly value: T;
 }
 
-/** Where a value's bytes are kept unless another has taken the slot, and how many there are. */
+/** A value's cache slot and encoded length. Another value may have taken the slot since. */
 interface Place {
   readonly slot: number;
   readonly version: number;
@@ -25,8 +25,8 @@ export interface RememberedCodec<T> extends Codec<T> {
 }
 
 /**
- * `slots`: how many values are kept; where two fall on one slot the newer stays. `telling`: how many bytes, by the first of
- * them, tell one value from another in most cases. The whole is compared in any case.
+ * `slots` is the cache size, and on a collision the newer value wins. `telling` maps a value's first byte to the length
+ * of the prefix to hash. A cache hit still compares all bytes.
  */
 export function remembered<T extends object>(
   codec: Codec<T>,
@@ -47,7 +47,7 @@ export function remembered<T extends object>(
     return { slot: -1, version: w.version, length: w.length - start };
   };
   const write = (w: Writer, value: T): Place => {
-    // An older version carries less than the value: whoever reads its bytes must not get the whole.
+    // Do not cache older versions. They omit fields, so decoding their bytes must not return the full value.
     if (w.version !== NEWEST_VERSION) return writeAnew(w, value);
     const place = places.get(value);
     const memory = place && kept[place.slot];

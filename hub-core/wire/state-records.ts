@@ -1,20 +1,23 @@
 /**
- * What one hub has to say of an eventual key: a delta state (`hub-core/state/types`). Actors stand in a table, and all else
- * names them by their place in it.
+ * Wire format of one hub's contribution to an eventual key, a delta state (`hub-core/state/types`). Actors are listed
+ * once and referenced by index.
  */
 import { type Codec, type Decoded, DecodeError, list, oneOf, struct, text, uint } from "./codec.ts";
 
-/** Hub records since version 2: an older hub is told that the key is free, and keeps its count of the log. */
+/**
+ * First protocol version with state records. Older peers get a withdrawal instead, so that their version vectors still
+ * advance.
+ */
 export const STATE_SINCE = 2;
-/** Of one record, encoded: with its header it fits the least message that a hub may be configured for. */
+/** Maximum encoded size of a contribution. With its header, it fits into the smallest configurable message. */
 export const MAX_CONTRIBUTION_BYTES = 24_576;
 const ACTOR_BYTES = 144;
 const MAX_ACTORS = 1_024;
 const MAX_PARTS = 8_192;
 export const MAX_FIELD_BYTES = 256;
-/** Of a key as users name it. */
+/** Maximum size of an eventual key's name. */
 export const MAX_KEY_BYTES = 256;
-/** Dead keys that one hub tells of at a time. */
+/** Maximum number of tombstones in one report. */
 export const MAX_TOMBSTONES_PUBLISHED = 1_024;
 
 const SLOTS = ["lww", "mv", "set", "field", "field-set"] as const;
@@ -22,7 +25,7 @@ const field = text(MAX_FIELD_BYTES);
 
 const unchecked = struct({
   actors: list(text(ACTOR_BYTES), MAX_ACTORS),
-  /** For each actor all its dots up to this stamp; 0: none. */
+  /** The version vector: for each actor, the timestamp up to which all its writes were seen, or 0. */
   vector: list(uint, MAX_ACTORS),
   cloud: list(struct({ actor: uint, stamp: uint }), MAX_PARTS),
   entries: list(

@@ -1,14 +1,13 @@
 /**
- * Protocol versions. A hub speaks with its neighbour in the newest version that both know, and always knows the one before.
- *   1: the first.
- *   2: frames may be compressed; link records carry utilisation, cluster records the time of what was asked of them,
- *      withdrawals what they yield to, hub records what the hub coordinates; a stand-in says in whose place it comes; groups
- *      agree on things, and messages may come in parts.
- *      There are records of eventual state, which version 1 carries as withdrawals.
- *   3: there are audit records, which earlier versions carry as withdrawals; a leader is told which
- *      traced requests it acts for.
- *   4: services carry what clients ask of them, which changes more slowly than their load.
- * Which message came with which version is in `messages.ts`.
+ * Protocol versions. A link uses the newest version that both ends support, and every build supports the previous one.
+ *
+ * 1: The initial version.
+ * 2: Adds compression, split messages, consensus, acting coordinators and eventual state. Records gain link
+ *    utilisation, a cluster's `directedAt`, a withdrawal's `incarnation` and a hub's `leads`.
+ * 3: Adds audit records, and trace ids for forwarded commands.
+ * 4: Adds a service's `demand`, which changes more slowly than its load.
+ *
+ * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
 export const OLDEST_VERSION = 1;
 export const NEWEST_VERSION = 4;
