@@ -1,28 +1,29 @@
 /**
- * Hubs that may rest do their upkeep on a beat: probes, comparisons and looks that come due between two beats wait for the next, and
- * checks of clusters come with the one before, so that a hub wakes once for all of them, and a group together: what one asks, the others are awake to answer.
+ * Aligns periodic work to a shared interval, the beat, so that hubs can hibernate in between. Probes and anti-entropy
+ * move to the next beat, and health checks to the previous one. A hub then wakes once for all of them, at the same time
+ * as its peers.
  */
 import type { DurationMs, Millis } from "./types.ts";
 
 export class Beat {
   readonly #everyMs: DurationMs;
 
-  /** 0: upkeep takes place when it is due. */
+  /** An interval of 0 disables the alignment. */
   constructor(everyMs: DurationMs) {
     this.#everyMs = everyMs;
   }
 
-  /** Whether hubs rest between beats. */
+  /** True if hubs may hibernate between beats. */
   get rests(): boolean {
     return this.#everyMs > 0;
   }
 
-  /** The first beat that is no earlier. By the clock, which hubs have in common but for its skew. */
+  /** Rounds `at` up to the next beat. Beats follow the wall clock, so all hubs share them apart from clock skew. */
   from(at: Millis): Millis {
     return this.#everyMs === 0 ? at : Math.ceil(at / this.#everyMs) * this.#everyMs;
   }
 
-  /** The last beat that is no later, for what may come early; `at` itself when there is none after `since`. */
+  /** Rounds `at` down to the previous beat, unless that beat is not after `since`. */
   upTo(at: Millis, since: Millis): Millis {
     const last = this.#everyMs === 0 ? at : Math.floor(at / this.#everyMs) * this.#everyMs;
     return last > since ? last : at;

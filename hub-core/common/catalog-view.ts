@@ -1,4 +1,4 @@
-/** The merged catalog, read-only: what routing and the API see of it. Implemented by `registry/`. */
+/** A read-only view of the merged catalog, for routing and the API. `registry/` implements it. */
 import type {
   ClusterRecord,
   HubRecord,
@@ -10,76 +10,82 @@ import type {
 import type { ClusterId, GroupId, HubId, HubIdentity, Millis, RegionId } from "./types.ts";
 
 export interface HubView extends HubIdentity {
-  /** From this hub's own groups when it is in them, else as the hub's coordinator says. */
+  /** The state from local membership if we share a group with the hub, and otherwise as its coordinator reports it. */
   readonly state: MemberState;
   readonly incarnation: number;
   /** Null until the hub's own record has arrived. */
   readonly record: HubRecord | null;
 }
 
-/** Who acts for a group: its configured parent, or the child that stands in for it. */
+/** The hub that coordinates a group: its configured parent, or a child that acts for the parent. */
 export interface Coordinator {
   readonly hubId: HubId;
   readonly group: GroupId | null;
-  /** Of its election; 0: by configuration alone. */
+  /** The Raft term of the coordinator's election, or 0 if it is only the configured default. */
   readonly term: number;
-  /** Null when it never was elected. */
+  /** When the coordinator was elected, or null if it is only the configured default. */
   readonly since: Millis | null;
 }
 
 export interface ClusterView {
-  /** The origin of the winning record. */
+  /** The hub that published the cluster's current record. */
   readonly owner: HubId;
   readonly record: ClusterRecord;
   /**
-   * False while the owner is failed or left, and after an adoption until the new owner has checked or heard the cluster:
-   * its state is the last one known.
+   * False if the cluster's state may be stale: its owner is gone, or a new owner has had no check result or heartbeat
+   * yet.
    */
   readonly vouched: boolean;
 }
 
-/** How far off its owner measures a cluster. */
+/** The round-trip time from a cluster's owner to the cluster, measured by health checks. */
 export interface Check extends Pick<ClusterRecord, "clusterId" | "coordinates" | "checkRttMs"> {
   readonly owner: HubId;
 }
 
 export interface CatalogView {
   /**
-   * Goes up with every change that could alter an answer. Equal only for equal views of this run of this hub:
-   * use it as a cache key and show it as `catalog_version`.
+   * Increases with every change that can affect a reply. It is comparable only within one run of one hub. It serves as
+   * a cache key and appears as `catalog_version`.
    */
   readonly version: number;
   /**
-   * Goes up with every change that could alter the graph of hubs or a predicted round trip: hubs that come, go, fail or move,
-   * links, reported round trips, and where clusters stand, who owns them and how far off the owner measures them. Loads do not count.
+   * Increases with every change that can affect the hub graph or a latency prediction: hub states and positions, links,
+   * reported round trips, and a cluster's position, owner or measured round trip. Load changes do not count.
    */
   readonly networkVersion: number;
   /** When the newest applied change was made, by its origin's clock. */
   readonly changedAt: Millis;
 
-  /** Clusters that changed, came or went after `version`, each once; null when that is too long ago to tell. */
+  /**
+   * Returns the clusters that were added, changed or removed after `version`, or null if that history is no longer
+   * retained.
+   */
   changedSince(version: number): readonly ClusterId[] | null;
 
   hubs(): Iterable<HubView>;
   hub(id: HubId): HubView | undefined;
-  /** Since when the hub is in its state: as this hub saw it, or earlier when somebody says so. 0 for one that is unknown. */
+  /**
+   * Returns when the hub entered its current state, by the earliest observation or report. Returns 0 for an unknown
+   * hub.
+   */
   hubSince(id: HubId): Millis;
-  /** Of the children of `parent`; null when nobody acts for them. */
+  /** Returns the coordinator of the group of `parent`, or null if it has none. */
   coordinatorOf(parent: HubId): Coordinator | null;
   clusters(): Iterable<ClusterView>;
   cluster(id: ClusterId): ClusterView | undefined;
-  /** Of all clusters. */
+  /** Returns the health check latency of every cluster. */
   checks(): Iterable<Check>;
   services(): Iterable<string>;
   clustersOffering(service: string): Iterable<ClusterView>;
-  /** Measured edges by the hub that measured them. */
+  /** Returns the link measurements that each hub has published. */
   links(): Iterable<{ readonly origin: HubId; readonly record: LinksRecord }>;
   latencies(): Iterable<{ readonly origin: HubId; readonly record: LatencyRecord }>;
   summaries(): Iterable<SummaryRecord>;
   regions(): Iterable<RegionId>;
 }
 
-/** As `clusters()` has them. */
+/** Derives the result of `checks()` from a list of clusters. */
 export function* checksOf(clusters: Iterable<ClusterView>): Iterable<Check> {
   for (const { owner, record } of clusters) {
     const { clusterId, coordinates, checkRttMs } = record;

@@ -1,20 +1,20 @@
-/** Which ids changed at which version, as far back as the journal reaches: for readers that follow a view by what changed. */
+/** A bounded journal of which ids changed at which version, so that readers can update incrementally. */
 export class ChangeJournal<Id> {
   readonly #limit: number;
-  /** A ring: entry n stands at n modulo the limit, so versions rise from the oldest entry to the newest. */
+  /** A ring buffer. Entry n is at index n modulo the limit. */
   readonly #ids: Id[] = [];
   readonly #versions: number[] = [];
   #written = 0;
-  /** Changes up to this version may be forgotten. */
+  /** Changes up to this version may have been evicted. */
   #forgotten: number;
 
-  /** `since`: the version at which the journal begins. At the limit the oldest entry goes. */
+  /** `since` is the version at which the journal starts. Beyond `limit` entries, the oldest is evicted. */
   constructor(limit: number, since: number) {
     this.#limit = Math.max(1, limit);
     this.#forgotten = since;
   }
 
-  /** `version` is no lower than any before. */
+  /** Records a change. Versions must not decrease between calls. */
   add(version: number, id: Id): void {
     const slot = this.#written % this.#limit;
     if (this.#written >= this.#limit) this.#forgotten = this.#versions[slot] as number;
@@ -23,7 +23,10 @@ export class ChangeJournal<Id> {
     this.#written += 1;
   }
 
-  /** Ids that changed after `version`, the latest first, each once; null when the journal does not reach so far back. */
+  /**
+   * Returns the distinct ids that changed after `version`, newest first, or null if the journal does not reach back
+   * that far.
+   */
   since(version: number): readonly Id[] | null {
     if (version < this.#forgotten) return null;
     const found = new Set<Id>();

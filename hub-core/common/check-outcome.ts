@@ -17,28 +17,31 @@ const FAULTS = {
   certificate_of_other: (address: string) => `the certificate of ${address} is for another name`,
 } as const;
 
-/** Why a connection was of no use. The Workers runtime hides what is wrong with a certificate, so only agents report `certificate_…`. */
+/**
+ * The reason why a connection failed. The Workers runtime hides certificate errors, so only agents report
+ * `certificate_…`.
+ */
 export type CheckFault = keyof typeof FAULTS;
 
-/** The fault in the body of an answer. */
+/** The reason why a response body could not be read completely. */
 export type BodyFault = "unfinished" | "broken_off" | "too_long";
 
 export type CheckOutcome =
   | {
       readonly kind: "answered";
       readonly status: number;
-      /** Until the headers came. */
+      /** Time until the response headers arrived. */
       readonly latencyMs: DurationMs;
       readonly body?: BodyFault;
     }
-  /** The attempt failed before its time was up. Without a `fault` nothing listens there. */
+  /** The connection failed before the timeout. `fault` defaults to `not_listening`. */
   | { readonly kind: "refused"; readonly fault?: CheckFault }
   | { readonly kind: "timeout" };
 
-/** How much of an answer a check reads. A longer one is taken for complete only if it states its length. */
+/** Maximum number of response bytes that a check reads. A longer response passes only if it declares its length. */
 export const MAX_CHECK_BYTES = 1_048_576;
 
-/** Cloudflare answers with these when it could not get an answer from the service itself. */
+/** Status codes that Cloudflare generates when it gets no response from the service. */
 const PLATFORM_STATUSES: Readonly<Record<number, string>> = {
   521: "the service refused the connection",
   522: "no connection in time",
@@ -54,7 +57,7 @@ const BODY_FAULTS: Readonly<Record<BodyFault, (address: string, timeoutMs: Durat
   too_long: (address) => `the answer of ${address} had not ended after ${MAX_CHECK_BYTES >> 20} MiB`,
 };
 
-/** Null when all is well. At most 240 bytes, whatever the address is. */
+/** Describes a failed check in at most 240 bytes. Returns null if the check passed. */
 export function checkProblem(outcome: CheckOutcome, url: string, timeoutMs: DurationMs): string | null {
   const address = shortened(url);
   switch (outcome.kind) {
@@ -71,14 +74,14 @@ export function checkProblem(outcome: CheckOutcome, url: string, timeoutMs: Dura
   }
 }
 
-/** The cluster seemed too slow, which may be the delay of whoever checked. */
+/** True if the check timed out, which a slow checker can cause as well as a slow cluster. */
 export function ranOutOfTime(outcome: CheckOutcome): boolean {
   return outcome.kind === "timeout" || (outcome.kind === "answered" && outcome.body === "unfinished");
 }
 
 const MAX_ADDRESS_BYTES = 120;
 
-/** Cut between characters: half a character would not be UTF-8. */
+/** Truncates a long URL at a character boundary, so that it stays valid UTF-8. */
 function shortened(url: string): string {
   const bytes = new TextEncoder().encode(url);
   if (bytes.length <= MAX_ADDRESS_BYTES) return url;

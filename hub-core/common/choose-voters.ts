@@ -1,4 +1,4 @@
-/** Who of a group votes, when not all may: the same answer on every hub. */
+/** Chooses a group's Raft voters deterministically when it has more members than voter seats. */
 import { MAX_VOTERS } from "../wire/log.ts";
 import type { HubId, RegionId } from "./types.ts";
 
@@ -9,13 +9,13 @@ export interface Electable {
 }
 
 interface Ranked extends Electable {
-  /** How many of its region come before it. */
+  /** The member's position within its region, starting at 0. */
   readonly rank: number;
 }
 
 /**
- * The parent, then one hub of each region before a second of any, then by id: the loss of a region takes as few votes as can be.
- * The order of `members` says nothing. The voters come out in the order in which they were chosen.
+ * Picks the parent first and then one hub per region in turn, breaking ties by id, so that losing a region costs as few
+ * votes as possible. The result is in order of selection and does not depend on the order of `members`.
  */
 export function chooseVoters(members: readonly Electable[], max = MAX_VOTERS): HubId[] {
   return ranked(members)

@@ -1,4 +1,7 @@
-/** Text as editors and shells save it: UTF-8, or the UTF-16 that Windows writes. No byte is ever replaced by U+FFFD. */
+/**
+ * Decodes text files in UTF-8, or in the UTF-16 that Windows tools write. Invalid bytes are reported, never replaced
+ * with U+FFFD.
+ */
 
 export type DecodedText =
   | { readonly ok: true; readonly text: string }
@@ -6,17 +9,20 @@ export type DecodedText =
 
 type Utf16 = "utf-16le" | "utf-16be";
 
-/** What UTF-8 writes for U+FFFD, which a decoder puts in the place of a byte that it cannot read. */
+/** The UTF-8 encoding of U+FFFD, which a lenient decoder substitutes for an invalid byte. */
 const REPLACEMENT: readonly number[] = [0xef, 0xbf, 0xbd];
 const LINE_FEED = 0x0a;
 
-/** The text without its byte order mark. `reason` follows the name of what was read: "notes.yaml: byte 0xE9 in line 3 is not UTF-8 …". */
+/**
+ * Decodes text and strips its byte order mark. `reason` is worded to follow a file name: "notes.yaml: byte 0xE9 in line
+ * 3 is not UTF-8 …".
+ */
 export function decodeText(bytes: Uint8Array): DecodedText {
   if (startsWith(bytes, [0xff, 0xfe, 0, 0]) || startsWith(bytes, [0, 0, 0xfe, 0xff]))
     return { ok: false, reason: "the text is UTF-32: save it as UTF-8", line: 1 };
   if (startsWith(bytes, [0xff, 0xfe])) return utf16(bytes, "utf-16le");
   if (startsWith(bytes, [0xfe, 0xff])) return utf16(bytes, "utf-16be");
-  // UTF-8 has a zero byte for U+0000 alone, which no text contains. In UTF-16 at least the line feeds have one.
+  // A zero byte suggests UTF-16, where every line feed has one. UTF-8 text contains none.
   const zero = bytes.indexOf(0);
   if (zero >= 0) return withoutMark(bytes, zero);
   const text = decoded(bytes, "utf-8");
@@ -27,10 +33,10 @@ function startsWith(bytes: Uint8Array, start: readonly number[]): boolean {
   return start.every((byte, i) => bytes[i] === byte);
 }
 
-/** Null when a part of the bytes is not in that encoding. */
+/** Returns null if the bytes are not valid in that encoding. */
 function decoded(bytes: Uint8Array, encoding: "utf-8" | Utf16): string | null {
   try {
-    // Text that was saved twice has two byte order marks.
+    // A file that was converted twice can start with two byte order marks.
     return new TextDecoder(encoding, { fatal: true, ignoreBOM: false }).decode(bytes).replace(/^\uFEFF+/, "");
   } catch (error) {
     if (error instanceof TypeError) return null;
@@ -46,14 +52,18 @@ function utf16(bytes: Uint8Array, encoding: Utf16): DecodedText {
   return { ok: false, reason: `the text is UTF-16 and damaged in line ${line}: save it as UTF-8`, line };
 }
 
-/** In UTF-16 the zero bytes of Latin letters, digits and line feeds are the second of each pair (little endian) or the first. */
+/**
+ * Decodes UTF-16 without a byte order mark. ASCII characters have their zero byte second in little-endian, and first in
+ * big-endian.
+ */
 function withoutMark(bytes: Uint8Array, zero: number): DecodedText {
   const zeros = [0, 0];
   bytes.forEach((byte, i) => {
     if (byte === 0) zeros[i % 2] = (zeros[i % 2] ?? 0) + 1;
   });
   const [first = 0, second = 0] = zeros;
-  // UTF-8 with a few zero bytes, as after a crash, would be read as Chinese.
+  // Do not mistake UTF-8 with a few stray zero bytes (after a crash, say) for UTF-16. It would decode as CJK
+  // characters.
   const isUtf16 = (first + second) * 4 >= bytes.length || decoded(bytes, "utf-8") === null;
   const text = isUtf16 ? decoded(bytes, second > first ? "utf-16le" : "utf-16be") : null;
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they tell binary data from text.
@@ -71,8 +81,8 @@ function notUtf8(bytes: Uint8Array): DecodedText {
 }
 
 /**
- * Decoded with replacements and encoded again, the bytes differ first at the replacement. 0xEF and 0xBF begin a replacement
- * themselves, so the difference can be up to two bytes after the unreadable one.
+ * Finds the first invalid byte by decoding leniently, encoding again and comparing. The input can share up to two bytes
+ * with the replacement character, so the offset is corrected for that.
  */
 function firstUnreadable(bytes: Uint8Array): number {
   const again = new TextEncoder().encode(new TextDecoder("utf-8", { fatal: false, ignoreBOM: true }).decode(bytes));
@@ -84,7 +94,7 @@ function lineOf(bytes: Uint8Array, offset: number): number {
   return bytes.subarray(0, offset).reduce((line, byte) => (byte === LINE_FEED ? line + 1 : line), 1);
 }
 
-/** A single letter with an accent between plain ones is how Western European text looks in Windows-1252. */
+/** Returns a hint if the invalid byte stands alone between ASCII bytes, which is typical of Windows-1252. */
 function likely(bytes: Uint8Array, offset: number): string {
   const isAlone = (bytes[offset - 1] ?? 0) < 0x80 && (bytes[offset + 1] ?? 0) < 0x80;
   const letter = new TextDecoder("windows-1252").decode(bytes.subarray(offset, offset + 1));

@@ -1,11 +1,11 @@
 /**
- * JSON with the digits that its sender typed. `JSON.parse` turns 1234567890123456789 into 1234567890123456800, and 2.10 into 2.1. Here
- * a number that JavaScript would write with other digits is the object that `JSON.rawJSON` makes of its text, and `JSON.stringify`
- * writes that text again. All other numbers are usual ones.
+ * Parses JSON without changing the digits of numbers. `JSON.parse` turns 1234567890123456789 into 1234567890123456800,
+ * and 2.10 into 2.1. Such numbers become `JSON.rawJSON` objects here, which `JSON.stringify` writes back unchanged. All
+ * other numbers stay ordinary numbers.
  */
 import type { Json } from "./types.ts";
 
-/** The standard's own names (ECMAScript, "JSON.parse source text access"), which the compiler's libraries do not have yet. */
+/** Types for ECMAScript's "JSON.parse source text access", which TypeScript's libraries do not include yet. */
 declare global {
   interface RawJson {
     readonly rawJSON: string;
@@ -20,9 +20,9 @@ declare global {
   }
 }
 
-/** What `JSON.parse` does not tell of a text. */
+/** Properties of a JSON text that are lost in `JSON.parse`. */
 export interface JsonFacts {
-  /** How many names its objects have together, counting one that is repeated each time. */
+  /** Total number of property names in all objects, including duplicates. */
   readonly names: number;
   /** Whether there is a number that JavaScript would write differently, such as 2.10. */
   readonly losesDigits: boolean;
@@ -37,12 +37,15 @@ const NINE = 57;
 const COLON = 58;
 const BACKSLASH = 92;
 const E = 101;
-/** Turns the code of E into that of e. */
+/** The bit that converts an ASCII letter to lower case. */
 const LOWER_CASE = 32;
-/** A JavaScript number holds so many digits exactly. */
+/** Number of decimal digits that a JavaScript number always preserves. */
 const SAFE_DIGITS = 15;
 
-/** `text` is JSON. Character by character, because that takes less than half the time of parsing; a reviver takes several times as long. */
+/**
+ * Scans valid JSON character by character. That takes less than half the time of parsing, whereas a reviver takes
+ * several times as long.
+ */
 export function jsonFacts(text: string): JsonFacts {
   let names = 0;
   let losesDigits = false;
@@ -83,7 +86,7 @@ function isPartOfNumber(code: number): boolean {
   return isDigit(code) || code === POINT || code === MINUS || code === PLUS || (code | LOWER_CASE) === E;
 }
 
-/** Whether JavaScript certainly writes the number as it is. Most are so short and plain that they need not be converted to find out. */
+/** Fast path: true if the number is short and simple enough that JavaScript certainly prints it unchanged. */
 function isPlain(text: string, start: number, end: number): boolean {
   const first = text.charCodeAt(start) === MINUS ? start + 1 : start;
   if (end - first > SAFE_DIGITS) return false;
@@ -100,7 +103,10 @@ function isPlain(text: string, start: number, end: number): boolean {
 
 const isWrittenAgain = (number: string): boolean => String(Number(number)) === number;
 
-/** Throws as `JSON.parse` does, and a `RangeError` for thousands of arrays or objects in each other. */
+/**
+ * Parses JSON and preserves the digits of numbers. Throws like `JSON.parse`, or a `RangeError` for extremely deep
+ * nesting.
+ */
 export function parseExactly(text: string): Json {
   const value = JSON.parse(text) as Json;
   return jsonFacts(text).losesDigits ? (JSON.parse(text, keepDigits) as Json) : value;
@@ -110,7 +116,7 @@ function keepDigits(_name: string, value: unknown, { source }: { readonly source
   return typeof value === "number" && String(value) !== source ? JSON.rawJSON(source) : value;
 }
 
-/** One text for all spellings of equal numbers: 1 for 1.0 and 1e0. All else stays as it is. */
+/** Normalises the numbers in a JSON text, so that 1.0 and 1e0 both become 1. */
 export function plainestSpelling(text: string): string {
   return jsonFacts(text).losesDigits ? JSON.stringify(JSON.parse(text, plainest)) : text;
 }
@@ -121,7 +127,7 @@ function plainest(_name: string, value: unknown, { source }: { readonly source: 
   return decimalOf(String(value)) === decimal ? value : JSON.rawJSON(decimal);
 }
 
-/** Digits without zeros at either end, and the power of ten that belongs to the last of them. */
+/** Normalises a number to its significant digits and an exponent. For example, 2.10 becomes 21e-1. */
 function decimalOf(number: string): string {
   const [, sign = "", whole = "", fraction = "", exponent = "0"] =
     /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(number) ?? [];
@@ -130,7 +136,10 @@ function decimalOf(number: string): string {
   return short === "" ? "0" : `${sign}${short}e${Number(exponent) - fraction.length + digits.length - short.length}`;
 }
 
-/** Whether there is a number in it that only its text can say. With loops: `Object.values` would take several times as long. */
+/**
+ * True if the value contains a `JSON.rawJSON` number. It uses plain loops, because `Object.values` is several times
+ * slower.
+ */
 export function hasExactNumber(value: unknown): boolean {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return false;
   if (Array.isArray(value)) {
@@ -143,7 +152,7 @@ export function hasExactNumber(value: unknown): boolean {
   return false;
 }
 
-/** For fields of MPREG's own, where 5.0 is 5. */
+/** Converts a `JSON.rawJSON` number to an ordinary one, for fields in which 5.0 and 5 are equivalent. */
 export function plainNumber(value: unknown): unknown {
   return JSON.isRawJSON(value) ? Number(value.rawJSON) : value;
 }

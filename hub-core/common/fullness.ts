@@ -1,16 +1,16 @@
 /**
- * How full a cluster may get. Its own clients are those who have none nearer; strangers come because theirs is lost or nearly full, and go
- * first. Whoever decides and whoever measures must mean the same by it.
+ * Load thresholds shared by routing and load measurement. A cluster's own clients are those for which it is nearest.
+ * Overflow clients come from a failed or nearly full cluster, and are the first to be sent elsewhere.
  */
 
-/** Past this part of its capacity, a cluster passes clients of its own on. */
+/** Above this fraction of its capacity, a cluster spills its own clients to other clusters. */
 export const OWN_UP_TO = 0.92;
-/** Up to this part it has room for strangers. */
+/** A cluster accepts overflow from other clusters up to this fraction of its capacity. */
 export const OVERFLOW_UP_TO = 0.9;
-/** Of a cluster that has none but strangers: 0 would say that nobody knows. */
+/** The demand reported for a cluster that serves only overflow traffic, because 0 means unknown. */
 export const LEAST_DEMAND = 0.01;
 
-/** Of its own clients, the part that stays. `demand`: what they ask for, in parts of its capacity. */
+/** Returns the fraction of its own clients that a cluster keeps. `demand` is their traffic divided by its capacity. */
 export function partKept(demand: number): number {
   return demand <= OWN_UP_TO ? 1 : OWN_UP_TO / demand;
 }

@@ -1,4 +1,4 @@
-/** Distance on the globe, and the time that light in glass needs for it. */
+/** Great-circle distances, and the time that light needs to cover them in optical fibre. */
 import type { Coordinates, DurationMs } from "./types.ts";
 
 /** Mean radius (IUGG). */

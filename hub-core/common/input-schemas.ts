@@ -1,7 +1,7 @@
-/** What users may say, wherever they say it: over HTTP, or over the socket of a cluster's agent. */
+/** Input schemas shared by the HTTP API and the agents' WebSocket protocol. */
 import { z } from "zod";
 
-/** Ids as the wire carries them: at most 128 bytes, nothing that needs quoting in a path, a label or a log line. */
+/** An id has at most 128 bytes, and no characters that need quoting in a path, a metric label or a log line. */
 export const idSchema = z
   .string()
   .min(1)
@@ -15,7 +15,7 @@ export const tagSchema = z
   .max(128)
   .regex(/^[!-~]([ -~]*[!-~])?$/, "printable ASCII characters only, with no space at either end");
 
-/** As a range can be matched against it: ROUTE-7. */
+/** A service version, in a form that can be matched against semver ranges (ROUTE-7). */
 export const versionSchema = z
   .string()
   .min(1)
@@ -29,7 +29,7 @@ export const coordinatesSchema = z
   .object({ latitude: z.number().min(-90).max(90), longitude: z.number().min(-180).max(180) })
   .meta({ id: "Coordinates" });
 
-/** An address that a hub or a client will fetch. It is shown to whoever asks for a route, so it holds no secret. */
+/** A URL that a hub or a client will fetch. It must not contain credentials, because routing responses expose it. */
 export const httpUrlSchema = publicUrl(z.url({ protocol: /^https?$/ }));
 
 /** Where a cluster is reached. Hubs and the proxy use only the HTTP schemes. */

@@ -10,7 +10,7 @@ export function isJson(text: string): boolean {
   }
 }
 
-/** Recursive, so only for values whose depth was checked. */
+/** True if JSON can represent the value. This function recurses, so check the nesting depth first. */
 export function isJsonValue(value: unknown): value is Json {
   if (JSON.isRawJSON(value)) return Number.isFinite(plainNumber(value));
   switch (typeof value) {

@@ -1,6 +1,6 @@
 import type { Millis } from "./types.ts";
 
-/** The latest time that ISO 8601 can write here; a peer's clock may claim a later one. */
+/** The latest time that a `Date` can represent. A faulty peer may send a later one. */
 const LATEST_MS = 8_640_000_000_000_000;
 
 export function isoTime(at: Millis): string {

@@ -1,4 +1,4 @@
-/** Why a text is not JSON, in words for the person who typed it. */
+/** Explains JSON syntax errors in readable terms, with line and column. */
 import { characterName } from "./typed-value.ts";
 
 export interface JsonMistake {
@@ -9,13 +9,13 @@ export interface JsonMistake {
 
 const QUOTES = /[\u201C\u201D\u201E\u201F«»\u2018\u2019\u201A\u201B'`´]/;
 
-/** `error`: what `JSON.parse` threw for the text. */
+/** Locates and explains the `error` that `JSON.parse` threw for `text`. */
 export function jsonMistake(text: string, error: SyntaxError): JsonMistake {
   const at = /^Unterminated string/.test(error.message) ? openQuote(text) : positionOf(text, error);
   return { ...placeOf(text, at), reason: reasonAt(text, at, error) };
 }
 
-/** The first name that one object has twice, with different values or not; null: there is none. `text` is JSON. */
+/** Finds the first duplicate property name within an object of a valid JSON text. Returns null if there is none. */
 export function repeatedName(text: string): JsonMistake | null {
   const names: Set<string>[] = [];
   for (const { 0: token, 1: name = "", 2: colon, index } of text.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g)) {
@@ -37,8 +37,8 @@ function placeOf(text: string, at: number): { readonly line: number; readonly co
 }
 
 /**
- * V8 names the position of every mistake but an unexpected token. That one is found by halving: a beginning of the text fails with the
- * same message only if it contains the token.
+ * V8 reports the position of every error except an unexpected token. That position is found by binary search, because a
+ * prefix of the text fails with the same message only if it contains the token.
  */
 function positionOf(text: string, { message }: SyntaxError): number {
   const told = /at position (\d+)/.exec(message);
@@ -50,7 +50,7 @@ function positionOf(text: string, { message }: SyntaxError): number {
     if (hasUnexpectedToken(text.slice(0, middle))) bad = middle;
     else good = middle;
   }
-  // In `tru,` the comma is unexpected, but the word is the mistake.
+  // Point to the start of the word. In `tru,` V8 blames the comma, but the error is `tru`.
   return good - (/[A-Za-z]*$/.exec(text.slice(Math.max(0, good - 40), good))?.[0].length ?? 0);
 }
 
@@ -63,7 +63,7 @@ function hasUnexpectedToken(text: string): boolean {
   }
 }
 
-/** Position of the string that never ends. It is the last one that begins. */
+/** Returns the position of the opening quote of the unterminated string. */
 function openQuote(text: string): number {
   return text.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/gs, (string) => " ".repeat(string.length)).indexOf('"');
 }

@@ -1,15 +1,17 @@
-/** JSON that users attach and MPREG does not interpret: bounded in size, and in depth, because what reads it recurses. */
+/**
+ * Validates opaque JSON from users. Its size is limited, and so is its depth, because the code that reads it recurses.
+ */
 import { z } from "zod";
 import { plainNumber } from "./exact-json.ts";
 
-/** Of arrays and objects in each other. */
+/** Maximum nesting depth of arrays and objects. */
 export const MAX_DEPTH = 32;
 
 const TOO_LARGE = "has a number beyond ±1.8e308, which most programs cannot read";
 
 /**
- * The fault of the value, or null. A body was JSON to begin with, so its parts are too, but `JSON.parse` makes
- * Infinity of a number that is too large.
+ * Returns why a parsed JSON value is unacceptable, or null. It may be too large or too deep, or contain a number that
+ * overflowed to Infinity.
  */
 export function jsonFault(value: unknown, maxBytes: number): string | null {
   const fault = faultWithin(value, MAX_DEPTH);
@@ -18,7 +20,7 @@ export function jsonFault(value: unknown, maxBytes: number): string | null {
   return bytes > maxBytes ? `${bytes} bytes of JSON, at most ${maxBytes} fit` : null;
 }
 
-/** As `JSON.stringify` writes it, in UTF-8; of a value that is not nested too deep. */
+/** Returns the UTF-8 size of the value as JSON. Check the nesting depth first. */
 export function jsonBytes(value: unknown): number {
   return new TextEncoder().encode(JSON.stringify(value ?? null)).length;
 }
@@ -32,7 +34,7 @@ export function boundedJson<S extends z.ZodType>(schema: S, maxBytes: number) {
 
 export const anyJson = z.unknown().meta({ description: "Any JSON" });
 
-/** Level by level, without recursion. */
+/** Checks depth and number range breadth-first, so that deep nesting cannot overflow the stack. */
 function faultWithin(value: unknown, limit: number): string | null {
   let level = [value].map(plainNumber);
   for (let depth = 0; level.length > 0; depth++) {

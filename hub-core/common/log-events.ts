@@ -1,4 +1,4 @@
-/** Every event that a log line can name, with its one level. What is not here cannot be logged. */
+/** All log events, each with its fixed level and its meaning. Logging an unlisted event is a type error. */
 
 export const LOG_LEVELS = ["debug", "info", "warn", "error"] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
@@ -90,7 +90,7 @@ const REGISTRY = {
   state_clock_skew: warn("The clock of a hub is too far ahead: its writes are refused"),
 } as const;
 
-/** Of requests whose `traceparent` is sampled: one line at each place that acted on them. */
+/** Events for requests with a sampled `traceparent`. Each component that handles such a request logs one line. */
 const TRACED = {
   request_answered: info("An edge has answered a traced request"),
   question_asked: info("A hub takes up a traced question"),

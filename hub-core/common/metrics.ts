@@ -1,4 +1,4 @@
-/** Counters and histograms, of one hub or of one edge. What is counted is decided where it happens; others only render it. */
+/** In-memory counters and histograms of one hub or edge. Rendering them is left to the caller. */
 import { type Counting, definitionOf, LATENCY_BOUNDS, type Labelled, type MetricName } from "./metric-catalog/index.ts";
 
 export type Labels = Readonly<Record<string, string>>;
@@ -19,13 +19,13 @@ export interface HistogramSample {
   readonly count: number;
 }
 
-/** All that was counted, to be kept or to be handed to another `Metrics`. */
+/** A snapshot of all series, for storage or for merging into another `Metrics`. */
 export interface Counts {
   readonly counters: readonly (readonly [name: string, labels: Labels, value: number])[];
   readonly histograms: readonly (readonly [name: string, labels: Labels, buckets: readonly number[], sum: number])[];
 }
 
-/** Label values come from closed sets or configured ids; past this many series, new ones are folded away. */
+/** Maximum number of series. Further series are dropped and counted in `federation_metric_series_folded_total`. */
 const MAX_SERIES = 2_000;
 
 const NO_LABELS: Labels = {};
@@ -34,7 +34,7 @@ interface Counter {
   readonly name: MetricName<"counter">;
   readonly labels: Labels;
   value: number;
-  /** Of `value`, what was counted before this run, or by others. */
+  /** The part of `value` that was merged in from an earlier run or from an edge. */
   inherited: number;
 }
 
@@ -55,7 +55,10 @@ export class Metrics {
     if (counter) counter.value += by;
   }
 
-  /** Counts one series, for those who do so at every step: its key is put together once. It is there from its first count on. */
+  /**
+   * Returns an increment function for hot paths, which looks up the series only once. The series is created on the
+   * first increment.
+   */
   counter<N extends MetricName<"counter">>(name: N, ...[labels = NO_LABELS]: Labelled<N>): (by?: number) => void {
     let counter: Counter | undefined;
     return (by = 1) => {
@@ -64,7 +67,7 @@ export class Metrics {
     };
   }
 
-  /** `seconds` goes into the first bucket that holds it. */
+  /** Records a duration in a histogram. */
   observe<N extends MetricName<"histogram">>(name: N, seconds: number, ...[labels = NO_LABELS]: Labelled<N>): void {
     const histogram = this.#histogram(name, labels);
     if (!histogram) return;
@@ -74,12 +77,12 @@ export class Metrics {
     histogram.sum += seconds;
   }
 
-  /** The histogram is there before its first observation: nothing yet is not the same as nothing measured. */
+  /** Creates an empty histogram, so that scrapes show zero observations instead of a missing series. */
   declare<N extends MetricName<"histogram">>(name: N, ...[labels = NO_LABELS]: Labelled<N>): void {
     this.#histogram(name, labels);
   }
 
-  /** What was counted here since the start. */
+  /** Returns the count since this instance started, excluding counts merged in by `absorb`. */
   value<N extends MetricName<"counter">>(name: N, ...[labels = NO_LABELS]: Labelled<N>): number {
     const counter = this.#counters.get(seriesKey(name, labels));
     return counter ? counter.value - counter.inherited : 0;
@@ -112,7 +115,7 @@ export class Metrics {
     };
   }
 
-  /** What was counted since the last time, for another `Metrics` to absorb. */
+  /** Returns the non-zero series and resets them, so that another `Metrics` can `absorb` the increments. */
   take(): Counts {
     const { counters, histograms } = this.counts();
     for (const counter of this.#counters.values()) counter.value = counter.inherited = 0;
@@ -126,7 +129,7 @@ export class Metrics {
     };
   }
 
-  /** Adds what an earlier run counted, or an edge. What this version does not know, another one wrote: it is left out. */
+  /** Merges in counts from an earlier run or from an edge. Metrics that this build does not know are skipped. */
   absorb({ counters, histograms }: Counts): void {
     for (const [name, labels, value] of counters) {
       const counter = isOfType(name, "counter") ? this.#counter(name, labels) : undefined;

@@ -1,4 +1,4 @@
-/** Namespaces that a caller is limited to: names, of which one that ends in `*` stands for all that begin so. Null: no limit. */
+/** The namespaces that a caller may access. A trailing `*` matches any suffix, and null means unrestricted. */
 export type Namespaces = readonly string[] | null;
 
 export function covers(limit: Namespaces, namespace: string): boolean {
@@ -11,7 +11,7 @@ export function coversKey(limit: Namespaces, key: string): boolean {
   return covers(limit, key.split("/", 1)[0] as string);
 }
 
-/** Whether it covers every key that begins with `prefix`. */
+/** True if `limit` allows every key that starts with `prefix`. */
 export function coversKeysUnder(limit: Namespaces, prefix: string): boolean {
   if (limit === null) return true;
   if (prefix.includes("/")) return coversKey(limit, prefix);

@@ -1,4 +1,7 @@
-/** What a machine may do to the world. The Hub turns it into effects and keeps the order: persist before send. */
+/**
+ * The side effects that a state machine may request. The hub turns them into effects, and always persists before it
+ * sends.
+ */
 
 import type { MemberState, Rumor } from "../wire/catalog.ts";
 import type { Replica } from "../wire/log.ts";
@@ -9,32 +12,35 @@ import type { Reply } from "./problem.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "./types.ts";
 
 export interface StoredIdentity {
-  /** Goes up on every start. */
+  /** Increases each time the hub starts. */
   readonly incarnation: number;
-  /** Sequence numbers below this may have been used: a restart begins here, so none is used twice. */
+  /** Sequence numbers below this may have been used. A restarted hub continues from here, so that it reuses none. */
   readonly seqCeiling: number;
   readonly firstStartedAt: Millis;
-  /** Drawn at the first start, 48 bits: a hub that lost its storage is another replica. */
+  /** A random 48-bit id generated at the first start. A hub that loses its storage gets a new one. */
   readonly replica: number;
 }
 
-/** What Raft must find again (Raft figure 2): with the entries after the snapshot. */
+/** Raft's persistent state apart from the log itself (Raft figure 2). */
 export interface StoredVote {
-  /** Drawn when the group was founded: tells its log from that of a group that was founded again. */
+  /**
+   * Random id of the group's log, generated when the group is created. It keeps logs of separately created groups
+   * apart.
+   */
   readonly lineage: number;
   readonly term: number;
-  /** Its `replica` is 0 in rows of before votes named one: to which it went is not known. */
+  /** The vote in this term. Its `replica` is 0 (unknown) in rows from builds that stored only the hub id. */
   readonly votedFor: Replica | null;
 }
 
-/** Of one group's consensus. */
+/** The stored Raft state of one group. */
 export interface StoredLog {
   readonly vote: StoredVote;
-  /** An encoded `Snapshot`; null before the first. */
+  /** The encoded `Snapshot`, or null if none has been taken. */
   readonly snapshot: Uint8Array | null;
-  /** Encoded `Entry`s by index, without a gap from the snapshot on, or from 1. */
+  /** Encoded entries with consecutive indexes, starting after the snapshot or at 1. */
   readonly entries: readonly { readonly index: number; readonly bytes: Uint8Array }[];
-  /** The latest `commit` that these entries were written with; 0: none of them says. */
+  /** The highest commit index stored with these entries, or 0 if none was stored. */
   readonly commit: number;
 }
 
@@ -43,13 +49,13 @@ export type StoredWrite =
   /** An encoded `Rumor` of the hub's own log; null deletes it. */
   | { readonly table: "record"; readonly key: string; readonly bytes: Uint8Array<ArrayBuffer> | null }
   | { readonly table: "peer"; readonly hubId: HubId; readonly value: HubIdentity | null }
-  /** In place of those before. */
+  /** Replaces the stored metrics. */
   | { readonly table: "counts"; readonly value: StoredCounts }
-  /** By Idempotency-Key; null deletes it. */
+  /** Stores the reply for an Idempotency-Key. Null deletes it. */
   | { readonly table: "outcome"; readonly key: string; readonly value: StoredOutcome | null }
-  /** Null: this hub is no replica of that group any more, and forgets vote, snapshot and entries. */
+  /** Stores term and vote. Null deletes the group's whole Raft state, including snapshot and entries. */
   | { readonly table: "raft-vote"; readonly group: GroupId; readonly value: StoredVote | null }
-  /** An encoded `Entry`; `commit`: up to where the log was known to be committed when it was written. */
+  /** Stores an encoded `Entry`, together with the commit index at the time of writing. */
   | {
       readonly table: "raft-entry";
       readonly group: GroupId;
@@ -57,9 +63,9 @@ export type StoredWrite =
       readonly bytes: Uint8Array<ArrayBuffer>;
       readonly commit: number;
     }
-  /** Entries from `from` on are no more: another leader wrote others. */
+  /** Deletes the entries at and after index `from`, which conflict with the leader's log. */
   | { readonly table: "raft-truncate"; readonly group: GroupId; readonly from: number }
-  /** An encoded `Snapshot`, in place of the one before, and of the entries up to `upTo`. */
+  /** Stores an encoded `Snapshot`, replacing the previous one and the entries up to `upTo`. */
   | {
       readonly table: "raft-snapshot";
       readonly group: GroupId;
@@ -67,18 +73,21 @@ export type StoredWrite =
       readonly bytes: Uint8Array<ArrayBuffer>;
     };
 
-/** What a hub had counted by then, in all its runs. */
+/** A hub's metrics at time `at`, accumulated across restarts. */
 export interface StoredCounts {
   readonly at: Millis;
   readonly counts: Counts;
 }
 
-/** What an eviction may cost of what nobody has asked for. Each time is a billed row. */
+/**
+ * Interval for persisting metrics that nobody scrapes. An eviction loses at most this much, and each save is a billed
+ * row write.
+ */
 export const KEEP_COUNTS_EVERY_MS: DurationMs = 600_000;
 
 /** How a write with an Idempotency-Key was answered the first time. */
 export interface StoredOutcome {
-  /** Tells its request from another with the same key. */
+  /** Fingerprint of the request, used to detect reuse of the key for a different request. */
   readonly request: string;
   readonly reply: Reply;
   readonly at: Millis;
@@ -97,13 +106,15 @@ export interface Check {
 }
 
 /**
- * As many as a hub asks for of its own clusters, and as its runner does at once: a check that waited for its turn would look
- * as if the hub were late, and a time-out would be excused. The platform lets six connections wait for headers at once; the
- * other two are for dials.
+ * Maximum number of concurrent health checks. The core and the runner share this limit, because a queued check would
+ * look like a paused hub and its timeout would be ignored. The platform allows six pending connections, of which two
+ * are reserved for dials.
  */
 export const MAX_CHECKS_AT_ONCE = 4;
 
-/** What one machine tells its siblings. The Hub hands each to those concerned, after the step that raised it. */
+/**
+ * A notification from one state machine to the others. The hub delivers it after the call that raised it has returned.
+ */
 export type Notice =
   | {
       readonly kind: "member-changed";
@@ -113,22 +124,22 @@ export type Notice =
       readonly from: MemberState | null;
       readonly to: MemberState;
     }
-  /** Another hub coordinates the group, or the same one in another term, or nobody is known to. */
+  /** The group's coordinator or term changed, or the group lost its leader. */
   | { readonly kind: "coordinator-changed"; readonly group: GroupId }
-  /** This hub wants to lead no group any more, or may again. */
+  /** This hub started or stopped draining. A draining hub should not lead any group. */
   | { readonly kind: "draining-changed"; readonly draining: boolean }
-  /** Another run of this very hub is alive somewhere: same id, other instance. */
+  /** Another running instance uses this hub's id. */
   | { readonly kind: "clone-detected"; readonly group: GroupId; readonly address: string }
   /** A rumor was applied to the store, from a peer or (`from` null) by this hub itself. */
   | { readonly kind: "rumor-applied"; readonly rumor: Rumor; readonly from: HubId | null; readonly hops: number };
 
 export interface Outbox {
-  /** Queued for the link to `to`; false, and counted, when none is open. */
+  /** Queues a message for `to`. If no link is open, counts the message as unsent and returns false. */
   send(to: HubId, message: Message): boolean;
   connected(to: HubId): boolean;
   /**
-   * Ask for a link now, whatever the overlay wants: a probe, a redial of a failed member, a repair. False when nothing is
-   * under way for it: this hub dials as many as it may already, or does not know where that hub is.
+   * Requests a link now, even to a hub that is not an overlay neighbour. Returns false if no dial is in progress,
+   * because the dial limit is reached or the address is unknown.
    */
   dial(to: HubId): boolean;
   persist(write: StoredWrite): void;

@@ -1,14 +1,14 @@
-/** Why a hub will not have a peer: a closed set, counted and logged by the same words wherever it is found out. */
+/** The reasons for which a hub refuses a peer. Metrics and logs use the same values. */
 import type { Log, LogFields } from "./log-events.ts";
 import type { Metrics } from "./metrics.ts";
 
 export const PEER_REFUSALS = [
-  /** No token, or none that the federation's key has signed. */
+  /** The token is missing or is not signed with the federation's key. */
   "unauthenticated",
   "expired",
   "replayed",
   "wrong_federation",
-  /** The token is for another hub, or the peer says that it is another than its token does. */
+  /** The token is addressed to another hub, or the peer's hello does not match the identity in its token. */
   "wrong_hub",
   "wrong_region",
   "wrong_tier",

@@ -1,11 +1,11 @@
-/** The refusal of a request: RFC 9457 `application/problem+json`, less what the edge adds (`type`, `title`). */
+/** An error reply in the form of RFC 9457 (`application/problem+json`). The edge adds `type` and `title`. */
 export interface Problem {
   readonly status: number;
-  /** Stable machine word, as docs/API.md lists them. */
+  /** Stable, machine-readable error code, as listed in docs/API.md. */
   readonly code: string;
-  /** What is wrong and what to do about it. */
+  /** Human-readable description of the error and its remedy. */
   readonly detail: string;
-  /** Members beside the standard ones: limits, the explanation of a decision, the hub to ask instead. */
+  /** Extension members, such as limits, a routing explanation or the hub to ask instead. */
   readonly extra?: Readonly<Record<string, unknown>>;
 }
 

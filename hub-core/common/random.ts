@@ -12,7 +12,7 @@ export class Random {
     for (let i = 0; i < 12; i++) this.uint32();
   }
 
-  /** 0 ≤ x < 2³². */
+  /** Returns an integer in [0, 2³²). */
   uint32(): number {
     const t = (((this.#a + this.#b) | 0) + this.#counter) | 0;
     this.#counter = (this.#counter + 1) | 0;
@@ -22,22 +22,22 @@ export class Random {
     return t >>> 0;
   }
 
-  /** 1 ≤ x < 2⁴⁸: a name that nothing else has. */
+  /** Returns an integer in [1, 2⁴⁸), for use as a unique id. */
   uint48(): number {
     return (this.uint32() & 0xffff) * 0x1_0000_0000 + this.uint32() || 1;
   }
 
-  /** 0 ≤ x < 1, 32 bits of it. */
+  /** Returns a number in [0, 1) with 32 bits of precision. */
   float(): number {
     return this.uint32() / 0x1_0000_0000;
   }
 
-  /** 0 ≤ x < bound. */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.float() * bound);
   }
 
-  /** `value` ± `fraction` of it. */
+  /** Returns `value`, randomly varied by up to ±`fraction` of it. */
   jitter(value: number, fraction: number): number {
     return value * (1 + fraction * (2 * this.float() - 1));
   }
@@ -57,13 +57,13 @@ export class Random {
     return items;
   }
 
-  /** Up to `count` distinct items; the input is left as it was. */
+  /** Picks up to `count` distinct items without modifying the input. */
   sample<T>(items: readonly T[], count: number): T[] {
     return this.shuffle([...items]).slice(0, count);
   }
 }
 
-/** FNV-1a with a murmur finish: spreads short ids evenly over 2³². */
+/** FNV-1a with MurmurHash3's finaliser, which spreads short ids evenly over 32 bits. */
 export function hash32(text: string, salt = 0): number {
   let h = (0x811c9dc5 ^ salt) >>> 0;
   for (let i = 0; i < text.length; i++) h = Math.imul(h ^ text.charCodeAt(i), 0x01000193);

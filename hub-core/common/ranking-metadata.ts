@@ -1,6 +1,9 @@
 import type { Json } from "./types.ts";
 
-/** Of a cluster's metadata, what ranks: equal questions get equal scores wherever they are asked. */
+/**
+ * Extracts the part of a cluster's metadata that affects routing scores. Every hub and edge needs it to compute the
+ * same scores.
+ */
 export function rankingMetadata(metadata: Json): Json {
   if (metadata === null || typeof metadata !== "object" || Array.isArray(metadata)) return null;
   const routing = (metadata as Readonly<Record<string, Json>>).routing;

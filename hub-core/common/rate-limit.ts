@@ -1,29 +1,32 @@
 /**
- * A token bucket for each caller, as the generic cell rate algorithm has it (ITU-T I.371): of a caller only one time is kept, at
- * which its bucket will be full again. The clock comes from outside.
+ * A token bucket per caller, implemented as the generic cell rate algorithm (ITU-T I.371). The only state per caller is
+ * the time at which its bucket will be full again.
  */
 import type { DurationMs, Millis } from "./types.ts";
 
-/** Who called least lately gives way; who is refused and calls on does not. */
+/**
+ * Maximum number of tracked callers. The least recently seen is evicted. Rejected calls count as seen, so a throttled
+ * caller stays tracked.
+ */
 export const MAX_CALLERS = 1_024;
 
 export interface RateLimitOptions {
-  /** Asked each time, as it may change. */
+  /** The refill rate. It is a function because the limit can change at runtime. */
   readonly perSecond: () => number;
-  /** A full bucket holds what so much time brings. */
+  /** Bucket size, expressed as the time that an empty bucket takes to refill. */
   readonly burstMs: DurationMs;
 }
 
 export class RateLimit {
   readonly #o: RateLimitOptions;
-  /** Least lately seen first. */
+  /** When each caller's bucket will be full, least recently seen caller first. */
   readonly #fullAt = new Map<string, Millis>();
 
   constructor(options: RateLimitOptions) {
     this.#o = options;
   }
 
-  /** Null: taken. Else nothing was, and this is when there will be something. */
+  /** Returns null if a token was taken, otherwise the time at which the next one is available. */
   take(caller: string, now: Millis): Millis | null {
     const { burstMs } = this.#o;
     const before = Math.max(now, this.#fullAt.get(caller) ?? now);
@@ -35,14 +38,14 @@ export class RateLimit {
     return isTaken ? null : after - burstMs;
   }
 
-  /** A full bucket says as much as none. @returns how many there were. */
+  /** Removes full buckets, which are equivalent to absent ones. Returns the number removed. */
   cleanUp(now: Millis): number {
     const before = this.#fullAt.size;
     for (const [caller, fullAt] of this.#fullAt) if (fullAt <= now) this.#fullAt.delete(caller);
     return before - this.#fullAt.size;
   }
 
-  /** How empty the emptiest bucket is, 0 … 1. */
+  /** Returns the largest used fraction of any caller's bucket, from 0 to 1. */
   used(now: Millis): number {
     let latest = now;
     for (const fullAt of this.#fullAt.values()) latest = Math.max(latest, fullAt);

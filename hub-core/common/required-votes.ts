@@ -1,20 +1,20 @@
-/** How many of a group's voters a commit needs. In integers: 0.55 × 100 in floats rounds up to 56. */
+/** Computes the size of a commit quorum. It uses integers, because in floating point ⌈0.55 × 100⌉ is 56. */
 
 export const MILLION = 1_000_000;
 
-/** A threshold as files and the API write it, 0…1, as it travels: in millionths. */
+/** Converts a threshold from a fraction (configuration, API) to millionths (wire format). */
 export function inMillionths(threshold: number): number {
   return Math.round(threshold * MILLION);
 }
 
-/** As the API writes what travelled in millionths. */
+/** Converts a threshold from millionths back to a fraction. */
 export function asThreshold(millionths: number): number {
   return millionths / MILLION;
 }
 
 /**
- * max(⌊n/2⌋ + 1, ⌈threshold × n⌉): never less than a majority, so that any two quorums meet (Raft §5.4).
- * `threshold` in millionths, at most a million. No voters need one vote, which nobody can give.
+ * Returns max(⌊n/2⌋ + 1, ⌈threshold × n⌉), with `threshold` in millionths. It is at least a majority, so any two
+ * quorums intersect (Raft §5.4). For zero voters it is 1, so an empty group never has a quorum.
  */
 export function requiredVotes(voters: number, threshold: number): number {
   return Math.max(Math.floor(voters / 2) + 1, Math.floor((threshold * voters + MILLION - 1) / MILLION));

@@ -1,9 +1,9 @@
-/** The package has no types of its own. This is what is used of it. */
+/** The semver package ships no types. These declarations cover the part that we use. */
 declare module "semver/classes/range.js" {
   export default class Range {
-    /** Throws when the text is no range. */
+    /** Throws if the range is invalid. */
     constructor(range: string);
-    /** False also for what is no version. */
+    /** True if the version is valid and within the range. */
     test(version: string): boolean;
   }
 }

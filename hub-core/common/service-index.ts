@@ -1,4 +1,7 @@
-/** Service name → clusters that offer it, kept as records change: looking one service up costs nothing for the others. */
+/**
+ * An index from service name to the clusters that offer the service. It is updated incrementally, so a lookup needs no
+ * scan.
+ */
 import type { ClusterRecord } from "../wire/catalog.ts";
 import type { ClusterId } from "./types.ts";
 

@@ -1,26 +1,29 @@
 /**
- * A key that both sides know (HS256), as it is saved in a file or a variable. The first release took a line break at its end for a part
- * of the key, and the sides of a federation are updated at different times. So tokens are signed as that release signs them, and a
- * key counts with a line break and without.
+ * Normalises shared HS256 keys from files and variables. The first release treated a trailing line break as part of the
+ * key, and regions are updated at different times. Tokens are therefore signed as in that release, and verified with
+ * and without the line break.
  */
 import { typedValue } from "./typed-value.ts";
 
 const LINE_BREAK = /^\r?\n$/;
 
-/** The key alone; as it is written when a character is in it that no key should have. */
+/** Strips surrounding white space and quotes from a key. A key with invalid characters is returned unchanged. */
 export function bareKey(written: string): string {
   const read = typedValue(written, "secret");
   return read.ok ? read.value : written;
 }
 
-/** The key that signs. `earlier`: other readings of keys, as a configuration keeps them. */
+/**
+ * Returns the key to sign with. It keeps a trailing line break if `written`, or a form of the same key in `earlier`,
+ * has one.
+ */
 export function signingKey(written: string, earlier: readonly string[] = []): string {
   const bare = bareKey(written);
   const isBroken = (key: string): boolean => key.startsWith(bare) && LINE_BREAK.test(key.slice(bare.length));
   return [written, ...earlier].find(isBroken) ?? bare;
 }
 
-/** All forms of a key that a signature may be made with, the key alone first. None for an empty text. */
+/** Returns every form of the key that is accepted for verification, the stripped form first. An empty key has none. */
 export function acceptedKeys(written: string): readonly string[] {
   const bare = bareKey(written);
   return bare === "" ? [] : [...new Set([bare, `${bare}\n`, `${bare}\r\n`, written])];

@@ -12,12 +12,12 @@ export interface SharedValuesOptions<T> {
   readonly sizeOf: (value: T) => number;
 }
 
-/** V8 stores integers up to this without an object of their own. */
+/** The largest integer that V8 stores without a heap allocation. */
 const SMALL_INTEGER = 0x3fff_ffff;
 
 export class SharedValues<T extends object> {
   readonly #o: SharedValuesOptions<T>;
-  /** By hash, oldest first. A value replaces another one with the same hash. */
+  /** Values by hash, oldest first. On a hash collision, the newer value wins. */
   readonly #held = new Map<number, T>();
   #bytes = 0;
 

@@ -1,4 +1,4 @@
-/** W3C Trace Context: `version-trace-parent-flags`, as one request carries it from hop to hop. */
+/** Parses the W3C Trace Context header `traceparent` (`version-trace-parent-flags`). */
 
 /** Version 00 (§3.2.2): lower-case hex, ids that are not all zero. */
 const TRACEPARENT = /^00-(?!0{32})([0-9a-f]{32})-(?!0{16})[0-9a-f]{16}-([0-9a-f]{2})$/;
@@ -6,7 +6,7 @@ export const TRACEPARENT_BYTES = 55;
 
 export interface Trace {
   readonly traceId: string;
-  /** Whoever began the trace records it: it is worth a line of the log at every place that acts on the request. */
+  /** True if the caller records this trace. Each component that handles the request then logs a line. */
   readonly sampled: boolean;
 }
 

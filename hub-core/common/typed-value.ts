@@ -1,6 +1,6 @@
 /**
- * Short values that people type or paste: what a clipboard, an editor or a shell added round them is removed, and what cannot be in
- * them is reported by its name. Equal values are equal then, wherever they were typed.
+ * Cleans up short values that people type or paste. White space and quotes added by a clipboard, editor or shell are
+ * removed, and an invalid character is reported by name.
  */
 
 /**
@@ -15,11 +15,14 @@ export type TypedKind = "token" | "secret" | "url" | "identifier" | "name" | "he
 
 export type TypedValue =
   | { readonly ok: true; readonly value: string }
-  /** `reason` follows the name of the value: "--token contains a right double quotation mark (U+201D) at character 9 …". */
+  /**
+   * `reason` is worded to follow the value's name: "--token contains a right double quotation mark (U+201D) at
+   * character 9 …".
+   */
   | { readonly ok: false; readonly reason: string };
 
 interface Rule {
-  /** With its article, for messages. */
+  /** The name of this kind of value in error messages, such as "a token". */
   readonly called: string;
   readonly impossible: RegExp;
 }
@@ -36,7 +39,7 @@ const RULES: Readonly<Record<TypedKind, Rule>> = {
   header: { called: "a header", impossible: /[^\t -~\u00A1-\u00FF]/u },
 };
 
-/** Word processors turn one quote of a pair, or both, into those of any language. */
+/** Word processors may replace either quote of a pair with a typographic quote of any language. */
 const DOUBLE_QUOTES = '"“”„‟«»＂';
 const SINGLE_QUOTES = "'‘’‚‛‹›`´";
 
@@ -73,7 +76,7 @@ const NAMES: Readonly<Record<string, string>> = {
   "\uFFFD": "a replacement character, which stands for one that was lost",
 };
 
-/** The value alone, which may be empty, or the first character in it that no such value has. */
+/** Returns the cleaned value, which may be empty, or an error that names the first invalid character. */
 export function typedValue(text: string, kind: TypedKind): TypedValue {
   const characters = [...text];
   const { start, end } = kind === "token" ? withoutScheme(characters) : bare(characters, kind);
@@ -89,7 +92,7 @@ export function typedValue(text: string, kind: TypedKind): TypedValue {
   };
 }
 
-/** "a right double quotation mark (U+201D)". */
+/** Describes a character for an error message, for example "a right double quotation mark (U+201D)". */
 export function characterName(character: string): string {
   const code = `U+${(character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, "0")}`;
   const name = NAMES[character];
@@ -102,7 +105,7 @@ interface Part {
   readonly end: number;
 }
 
-/** Without the white space, the invisible characters and the pairs of quotes round the whole. */
+/** Returns the range that remains after stripping surrounding white space, invisible characters and pairs of quotes. */
 function bare(characters: readonly string[], kind: TypedKind, from = 0): Part {
   let start = from;
   let end = characters.length;
@@ -115,7 +118,7 @@ function bare(characters: readonly string[], kind: TypedKind, from = 0): Part {
   }
 }
 
-/** As it stands in a header: `Authorization: Bearer eyJ…`. */
+/** Also strips the prefix of a token that was copied from a header (`Authorization: Bearer eyJ…`). */
 function withoutScheme(characters: readonly string[]): Part {
   const { start, end } = bare(characters, "token");
   const [scheme = ""] = /^(authorization\s*:\s*)?bearer\s+/i.exec(characters.slice(start, end).join("")) ?? [];

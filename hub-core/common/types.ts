@@ -1,15 +1,18 @@
-/** The words every machine shares. Times are milliseconds; `Millis` is a point in time, `DurationMs` a span. */
+/**
+ * Basic types shared by all state machines. Times are in milliseconds: `Millis` is a point in time, and `DurationMs` a
+ * duration.
+ */
 
 export type Millis = number;
 export type DurationMs = number;
 
 export type HubId = string;
-/** A group is named by its parent: `global`, or the region of the regional hub. */
+/** A group's id is `global`, or the id of a region. */
 export type GroupId = string;
 export type RegionId = string;
 export type ClusterId = string;
 
-/** Clusters that name no namespace, and questions that name none, meet here. */
+/** The namespace of clusters and requests that do not specify one. */
 export const DEFAULT_NAMESPACE = "default";
 
 export type Tier = "global" | "regional" | "local";
@@ -21,10 +24,9 @@ export interface Coordinates {
   readonly longitude: number;
 }
 
-/** JSON as users gave it. */
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
-/** What never changes about a hub while it lives, and what others need to find it. */
+/** A hub's id, place in the hierarchy and address. These do not change while the hub runs. */
 export interface HubIdentity {
   readonly hubId: HubId;
   readonly tier: Tier;
@@ -36,7 +38,7 @@ export interface HubIdentity {
   readonly address: string;
 }
 
-/** The group a hub leads as parent: every hub but a local one has it. */
+/** Returns the group of which the hub is the parent, or null for a local hub. */
 export function downGroupOf(hub: Pick<HubIdentity, "tier" | "region">): GroupId | null {
   switch (hub.tier) {
     case "global":
@@ -50,7 +52,7 @@ export function downGroupOf(hub: Pick<HubIdentity, "tier" | "region">): GroupId 
   }
 }
 
-/** The group a hub is a child in: every hub but the global one has it. */
+/** Returns the group in which the hub is a child, or null for the global hub. */
 export function upGroupOf(hub: Pick<HubIdentity, "tier" | "region">): GroupId | null {
   switch (hub.tier) {
     case "global":
@@ -64,17 +66,17 @@ export function upGroupOf(hub: Pick<HubIdentity, "tier" | "region">): GroupId | 
   }
 }
 
-/** Whether the hub is in the group by its own place. */
+/** True if the hub is a regular member of the group, as its parent or a child. */
 export function belongsTo(group: GroupId, hub: Pick<HubIdentity, "tier" | "region">): boolean {
   return group === upGroupOf(hub) || group === downGroupOf(hub);
 }
 
-/** Closes a `switch` over a union: a new member becomes a type error here. */
+/** Makes a `switch` exhaustive: an unhandled union member is a type error at the call. */
 export function unreachable(value: never): never {
   throw new Error(`unreachable: ${String(value)}`);
 }
 
-/** A broken invariant names itself. Never for bad input: that is a value. */
+/** Asserts an internal invariant. Do not use it for invalid input, which is returned as an error value. */
 export function invariant(condition: boolean, name: string): asserts condition {
   if (!condition) throw new Error(`invariant broken: ${name}`);
 }

@@ -1,19 +1,19 @@
 /**
- * Which versions a question accepts: npm's ranges, matched by npm's own code. A pre-release is matched only by a range that names a
- * pre-release of the same version.
+ * Matches service versions against npm-style ranges, using the semver package. A pre-release matches only a range that
+ * names a pre-release of the same version.
  */
 import Range from "semver/classes/range.js";
 
 export type VersionMatcher = (version: string | null) => boolean;
 
-/** `2` and `1.2` are versions here, too. */
+/** Unlike strict semver, partial versions such as `2` and `1.2` are accepted. */
 const VERSION = /^v?(\d+)(?:\.(\d+))?(?:\.(\d+))?(?=[-+]|$)/;
-/** npm refuses them, and versions that are dates have them: `2024.01.5`. */
+/** Leading zeros are stripped, because semver rejects them and date versions such as `2024.01.5` have them. */
 const LEADING_ZEROS = /(?<![0-9A-Za-z])(v?)0+(?=\d)/g;
-/** A range without a number accepts also what has no version. */
+/** A pure wildcard range also matches services that have no version. */
 const ANY = /^[\s*xX]*$/;
 
-/** Null when the text is no range. */
+/** Returns a matcher for the range, or null if the range is invalid. */
 export function versionRange(text: string): VersionMatcher | null {
   const range = parsed(text);
   if (range === null) return null;

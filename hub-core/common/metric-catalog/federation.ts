@@ -1,4 +1,4 @@
-/** The hub as a whole, its links, its storage, and what it costs. */
+/** Metrics for the hub as a whole, its links, its storage and its cost. */
 import { counter, gauge } from "./definition.ts";
 
 export const HUB_METRICS = {

@@ -1,4 +1,4 @@
-/** Every metric there is. The types of `Metrics` are made from it: what is not here cannot be counted. */
+/** The catalog of all metrics. The types of `Metrics` derive from it, so using an unlisted metric is a type error. */
 import type { Definition, MetricType } from "./definition.ts";
 import { HUB_METRICS, LINK_METRICS } from "./federation.ts";
 import { CONSENSUS_METRICS, GOSSIP_METRICS, MEMBERSHIP_METRICS } from "./protocols.ts";
@@ -26,7 +26,7 @@ export type MetricName<T extends MetricType = MetricType> = {
 type LabelName<N extends MetricName> = Catalog[N]["labels"][number];
 export type LabelsOf<N extends MetricName> = Readonly<Record<LabelName<N>, string>>;
 
-/** Last arguments of a call: a metric with labels is never named without them. */
+/** The trailing arguments of a metric call. Labels are required exactly if the metric defines some. */
 export type Labelled<N extends MetricName> = [LabelName<N>] extends [never] ? [] : [labels: LabelsOf<N>];
 export type Counting<N extends MetricName> = [LabelName<N>] extends [never]
   ? [by?: number]

@@ -1,4 +1,4 @@
-/** Membership, gossip and consensus, by group. */
+/** Metrics for membership, gossip and consensus, labelled by group. */
 import { counter, gauge, histogram } from "./definition.ts";
 
 export const MEMBERSHIP_METRICS = {

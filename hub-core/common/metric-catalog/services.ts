@@ -1,4 +1,4 @@
-/** The registry of clusters, the state that is merged, routing, and the edges' requests. */
+/** Metrics for the cluster registry, eventual keys, routing and edge requests. */
 import { counter, histogram } from "./definition.ts";
 
 export const REGISTRY_METRICS = {
@@ -40,7 +40,7 @@ export const ROUTING_METRICS = {
   routing_soundings_total: counter("Measurements of the way to a cluster, by outcome", ["outcome"]),
 } as const;
 
-/** Counted at the edge and gathered by the hubs of its region. */
+/** Metrics that an edge counts and the hubs of its region aggregate. */
 export const EDGE_METRICS = {
   edge_requests_total: counter("Requests by route: a path's template, `forwarded` to another region, or `none`", [
     "route",
