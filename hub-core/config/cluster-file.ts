@@ -1,4 +1,4 @@
-/** The cluster file: what an agent says of the services beside it, and to whom. */
+/** The cluster file, which tells an agent which services to register and at which edges. */
 import { z } from "zod";
 import {
   coordinatesSchema,
@@ -52,9 +52,9 @@ type Input = z.infer<typeof clusterFileSchema>;
 export interface OfferedService {
   readonly name: string;
   readonly capacity: number | null;
-  /** Asked from beside it; null: nobody asks, and it counts as healthy. */
+  /** Health URL that the agent polls. If null, the service always counts as healthy. */
   readonly health: string | null;
-  /** Where it says how busy it is: in the answer about its health, unless the file names another address. */
+  /** URL from which the agent reads the service's load. Defaults to the health URL. */
   readonly load: string | null;
 }
 
@@ -62,14 +62,14 @@ export interface ClusterFile {
   readonly clusterId: string;
   /** The body of `POST /api/clusters`. */
   readonly registration: Readonly<Record<string, unknown>>;
-  /** The place that was taken for the name in the file; null when the file gives none. */
+  /** The place that `cluster.place` resolved to, or null if it is not set. */
   readonly place: Place | null;
   readonly services: readonly OfferedService[];
-  /** The preferred first; empty: the file does not say. */
+  /** Edge URLs in order of preference; empty if the file lists none. */
   readonly edges: readonly string[];
   readonly token: string | null;
   readonly tokenFile: string | null;
-  /** Between two looks at the services. */
+  /** Interval at which the agent polls the services. */
   readonly intervalMs: DurationMs;
   readonly drainTimeoutMs: DurationMs;
   readonly ttlMs: DurationMs | null;
@@ -77,7 +77,7 @@ export interface ClusterFile {
 
 const INTERVAL_S = 2;
 const DRAIN_TIMEOUT_S = 25;
-/** Where no hub asks the cluster itself, its agent's word is all there is. */
+/** Default TTL for a cluster without a hub-side check, whose failure only missing heartbeats can reveal. */
 const TTL_UNCHECKED_S = 15;
 
 export function parseClusterFile(text: string, env: Environment): Parsed<ClusterFile> {

@@ -1,11 +1,11 @@
-/** One thing wrong with a configuration, said so that it can be put right without reading the schema. */
+/** One configuration error, with enough detail to fix it without reading the schema. */
 import type { Path } from "./schema-walk.ts";
 
 export interface ConfigError {
   /** 1-based position in the file; null when the value came from the environment or a flag. */
   readonly line: number | null;
   readonly column: number | null;
-  /** Dotted, as in `hubs[2].region`; empty for the whole file. */
+  /** Path of the value, such as `hubs[2].region`; empty for the whole file. */
   readonly path: string;
   /** The offending value as written; secrets are shown as `<redacted>`. */
   readonly value: string;
@@ -37,7 +37,7 @@ export function isSecret(path: Path): boolean {
   return path.some((step) => typeof step === "string" && SECRET_KEY.test(step));
 }
 
-/** A value in a few words: never a secret, never more than a line. */
+/** Formats a value for an error message. Redacts secrets and truncates long values. */
 export function shown(value: unknown, path: Path): string {
   if (value === undefined) return "nothing";
   if (isSecret(path)) return REDACTED;
@@ -48,13 +48,13 @@ export function shown(value: unknown, path: Path): string {
   return text.length <= LONGEST_VALUE ? text : `${text.slice(0, LONGEST_VALUE - 1)}…`;
 }
 
-/** As YAML writes it; JSON has no word for it. */
+/** Formats NaN and Infinity in YAML notation, because JSON has none. */
 function notFinite(value: number): string {
   if (Number.isNaN(value)) return ".nan";
   return value > 0 ? ".inf" : "-.inf";
 }
 
-/** `file.yaml:3:9: membership.probe_interval is "fast", expected a number` and so on, one error a line. */
+/** Formats an error as one line, such as `file.yaml:3:9: membership.probe_interval is "fast", expected a number`. */
 export function formatError(error: ConfigError, fileName: string): string {
   const where = error.line === null ? fileName : `${fileName}:${error.line}:${error.column ?? 1}`;
   const hint = error.nearest === undefined ? "" : ` (did you mean ${error.nearest}?)`;

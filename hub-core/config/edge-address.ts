@@ -1,11 +1,11 @@
-/** On the platform a region is one script, and its name is part of the address that the platform gives it. */
+/** On Cloudflare each region is one Worker script, whose name is part of its workers.dev URL. */
 import type { RegionId } from "../common/types.ts";
 
 export function scriptOf(region: RegionId): string {
   return `mpreg-${region}`;
 }
 
-/** `subdomain`: the account's. */
+/** `subdomain` is the account's workers.dev subdomain. */
 export function platformUrl(region: RegionId, subdomain: string): string {
   return `https://${scriptOf(region)}.${subdomain}.workers.dev`;
 }

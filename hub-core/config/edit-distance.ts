@@ -20,7 +20,10 @@ export function editDistance(a: string, b: string): number {
 
 const LONGEST = 128;
 
-/** The known word closest to `word`, when close enough to be a slip: within a third of its length, at least 2, and with a letter in common. */
+/**
+ * Returns the known word closest to `word` if the difference could be a typo. The edit distance may be up to a third of
+ * the length (at least 2), but must be less than the length.
+ */
 export function nearestOf(word: string, known: readonly string[]): string | undefined {
   const asked = word.slice(0, LONGEST).toLowerCase();
   const within = Math.min(asked.length - 1, Math.max(2, Math.floor(asked.length / 3)));

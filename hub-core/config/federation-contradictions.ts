@@ -1,4 +1,4 @@
-/** What a federation's parts must be to each other: the tree of hubs, the regions they name, the limits they keep. */
+/** Cross-checks of a federation file: the hub hierarchy, references to regions, and limits. */
 import { nearestOf } from "./edit-distance.ts";
 import type { FederationFileInput, Jurisdiction, LocationHint } from "./federation-file.ts";
 import { MAX_HUBS } from "./hub-config.ts";
@@ -66,7 +66,7 @@ function offeredOnce({ clusters = [] }: FederationFileInput): Contradiction[] {
 
 function knownRegions(input: FederationFileInput): Contradiction[] {
   const known = input.regions.map((region) => region.id);
-  // Any of them may be the one that cannot be read.
+  // Skip this check if a region id is invalid, because any reference could mean that region.
   if (known.some(isUnknown)) return [];
   const check = (list: "hubs" | "clusters", entries: readonly { id: string; region: string }[]): Contradiction[] =>
     entries.flatMap(({ id, region }, index) =>
@@ -84,7 +84,7 @@ function knownRegions(input: FederationFileInput): Contradiction[] {
   return [...check("hubs", input.hubs), ...check("clusters", input.clusters ?? [])];
 }
 
-/** Where a jurisdiction lets an object live. */
+/** Location hints that lie within each jurisdiction. */
 const HINTS_WITHIN: Readonly<Record<Jurisdiction, readonly LocationHint[]>> = {
   eu: ["weur", "eeur"],
   us: ["wnam", "enam"],

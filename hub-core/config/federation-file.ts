@@ -1,4 +1,4 @@
-/** The federation file: the regions, hubs and clusters of a whole planet, and what every hub shares. */
+/** The federation file, which lists all regions, hubs and clusters, and their common settings. */
 import { z } from "zod";
 import { type Coordinates, type HubId, invariant, type RegionId, TIERS, type Tier } from "../common/types.ts";
 import type { Parsed } from "./config-error.ts";
@@ -14,11 +14,11 @@ import { counted } from "./units.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
 
-/** Where a Durable Object is asked to live. */
+/** Cloudflare's location hints for placing a Durable Object. */
 export const LOCATION_HINTS = ["wnam", "enam", "sam", "weur", "eeur", "apac", "oc", "afr", "me"] as const;
 export type LocationHint = (typeof LOCATION_HINTS)[number];
 
-/** What a Durable Object, and all that it keeps, can be bound to. */
+/** Cloudflare's jurisdictions, which restrict where a Durable Object runs and stores data. */
 const JURISDICTIONS = ["eu", "us", "fedramp", "fedramp-high"] as const;
 export type Jurisdiction = (typeof JURISDICTIONS)[number];
 
@@ -27,7 +27,7 @@ const region = z.strictObject({
   coordinates,
   location_hint: z.enum(LOCATION_HINTS).optional(),
   jurisdiction: z.enum(JURISDICTIONS).optional(),
-  /** Base URL of the region's edge; the local planet fills in its own. */
+  /** Base URL of the region's edge. `mpreg start` uses its own local URLs instead. */
   url: z.url({ protocol: /^https?$/ }).optional(),
 });
 
@@ -36,7 +36,7 @@ const hub = z.strictObject({
   region: identifier,
   hub_tier: z.enum(TIERS),
   parent_hub: identifier.optional(),
-  /** The region's, when not given. */
+  /** Defaults to the region's coordinates. */
   coordinates: coordinates.optional(),
   /** Base URL of the hub, when it is not behind its region's edge. */
   url: z.url({ protocol: /^https?$/ }).optional(),
@@ -68,7 +68,7 @@ export const federationFileSchema = z.strictObject({
   federation: z.strictObject({
     name: identifier,
     profile: z.enum(PROFILES).optional(),
-    /** Of the account: edges of regions without a `url` are at mpreg-{region}.{this}.workers.dev. */
+    /** The account's workers.dev subdomain. A region without a `url` is at mpreg-{region}.{subdomain}.workers.dev. */
     workers_subdomain: z
       .string()
       .regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, "a part of a host name")
@@ -98,7 +98,7 @@ export interface FederationHub {
   readonly tier: Tier;
   readonly parent: HubId | null;
   readonly coordinates: Coordinates;
-  /** Null: behind its region's edge. */
+  /** Null if the hub is reached through its region's edge. */
   readonly url: string | null;
 }
 
@@ -119,7 +119,7 @@ export interface FederationCluster {
   readonly jurisdiction: string | null;
 }
 
-/** Plain JSON: it travels to the edges as it is. */
+/** A resolved federation file. It must be plain JSON, because it is passed to the edges serialized. */
 export interface Federation {
   readonly name: string;
   readonly regions: readonly FederationRegion[];
@@ -128,7 +128,7 @@ export interface Federation {
   /** Round trips between regions, each pair once. */
   readonly latency: readonly { readonly between: readonly [RegionId, RegionId]; readonly rttMs: number }[];
   readonly settings: Settings;
-  /** About keys of the file that have no effect. Absent when there are none. */
+  /** Warnings about keys that have no effect. Absent if there are none. */
   readonly warnings?: readonly string[];
 }
 
@@ -139,7 +139,7 @@ export function parseFederationFile(text: string, env: Environment): Parsed<Fede
   return read.ok ? { ok: true, value: resolveFederation(read.value) } : read;
 }
 
-/** The file as plain JSON, with its variables still in it. Undefined where it cannot be read, which parsing it explains. */
+/** Returns the file as JSON without substituting variables, or undefined if it is not valid YAML. */
 export function writtenFederation(text: string): unknown {
   return readYaml(text, null, federationFileSchema).value;
 }

@@ -1,4 +1,4 @@
-/** What a file is for: told by the sections that only files of that kind have. */
+/** Detects the kind of a configuration file from its top-level keys. */
 import type { ConfigError } from "./config-error.ts";
 import { topLevelKeys, type YamlSource } from "./yaml-source.ts";
 
@@ -16,13 +16,13 @@ const USED_BY: Readonly<Record<FileKind, string>> = {
   cluster: "mpreg agent --config takes cluster files",
 };
 
-/** Null: none, or a bit of several, which is for the schema to tell. */
+/** Returns null if the keys match no kind or several kinds. Schema validation then reports the error. */
 export function kindOfKeys(keys: readonly string[]): FileKind | null {
   const [kind, ...others] = KINDS.filter((each) => OWN[each].some((key) => keys.includes(key)));
   return others.length > 0 ? null : (kind ?? null);
 }
 
-/** What a file means to be, even when it is not valid; one that does not say is taken for a node file. */
+/** Detects the kind of a possibly invalid file. Defaults to "node". */
 export function fileKind(text: string): FileKind {
   return kindOfKeys(topLevelKeys(text)) ?? "node";
 }

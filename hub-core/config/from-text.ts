@@ -1,4 +1,4 @@
-/** Text as the type that its key wants: numbers in quotes, `yes` for true, `INFO` for info, `30s` for 30. */
+/** Converts text to the type that its key expects: quoted numbers, `yes` to true, `INFO` to info, `30s` to 30. */
 import { z } from "zod";
 import { type TypedKind, typedValue } from "../common/typed-value.ts";
 import { bareSchema, type Path } from "./schema-walk.ts";
@@ -7,14 +7,14 @@ import { factorOf, type Unit, unitOf } from "./units.ts";
 export interface Read {
   /** A text that cannot be read as the type is returned unchanged, so that the schema refuses it. */
   readonly value: unknown;
-  /** A character that no such value has; follows the name of the value. */
+  /** Describes an invalid character. The error message puts this after the key's name. */
   readonly fault?: string;
 }
 
-/** `isOutside`: from a variable or a flag, which has no other notation for a list or a mapping. */
+/** `isOutside` means that the text comes from a variable or flag, and may therefore encode a list or mapping. */
 export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: string, isOutside: boolean): Read {
   if (schema === undefined) return { value: text };
-  // Keyboards for Chinese and Japanese have wide letters and digits too.
+  // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.
   const typed = text.normalize("NFKC").trim();
   if (schema instanceof z.ZodNumber) return { value: numberIn(typed, unitOf(schema)) ?? text };
   if (schema instanceof z.ZodBoolean) return { value: SWITCHES[typed.toLowerCase()] ?? text };
@@ -74,12 +74,12 @@ const SWITCHES: Readonly<Record<string, boolean>> = {
   "0": false,
 };
 
-/** In any letter case and with either separator: `INFO`, `topology-aware`. */
+/** Finds an enum value, ignoring case and separators (`INFO`, `topology-aware`). */
 export function optionNamed<T>(typed: string, options: readonly T[]): T | undefined {
   return options.find((option) => unified(String(option)) === unified(typed));
 }
 
-/** Names that differ only in letter case and separators are the same to people. */
+/** Normalizes a name by removing case and separators. */
 export function unified(name: string): string {
   return name.toLowerCase().replace(/[-_ ]/g, "");
 }

@@ -1,6 +1,6 @@
 /**
- * What may change while hubs run, in the words of the configuration file. The rest (identities, ports, sizes of messages, how
- * fast deaths are noticed) is fixed at a hub's start, because its peers rely on it.
+ * Settings that can change while hubs run. All others (identities, ports, message sizes, failure detection) are fixed
+ * at startup, because peers rely on them.
  */
 import { z } from "zod";
 import type { HubConfig } from "./hub-config.ts";
@@ -32,7 +32,7 @@ export type HotSettings = z.infer<typeof hotSettings>;
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 const ms = (seconds: number): number => Math.round(seconds * 1_000);
 
-/** A configuration of a hub's own: its sections may be changed in place, and every machine that holds one sees it. */
+/** Copies the sections that `reload` mutates. The hub's state machines share this copy, so they all see changes. */
 export function ownConfig(config: HubConfig): HubConfig {
   const { gossip, consensus, registry, routing, limits } = config;
   return {
@@ -45,7 +45,7 @@ export function ownConfig(config: HubConfig): HubConfig {
   };
 }
 
-/** In place: what is agreed over what the file says; what is not agreed on is as in the file again. */
+/** Updates `own` in place with the settings in `hot`. Settings missing from `hot` revert to the file's values. */
 export function reload(own: HubConfig, file: HubConfig, hot: HotSettings): void {
   const { gossip = {}, consensus = {}, registry = {}, limits = {} } = hot;
   set(own.gossip, {

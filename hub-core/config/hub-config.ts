@@ -1,4 +1,4 @@
-/** One hub's configuration as the machines use it: every value present, spans in milliseconds, sizes in bytes. */
+/** One hub's resolved configuration. All defaults are applied, durations are in milliseconds and sizes in bytes. */
 import type { DurationMs, HubId, HubIdentity } from "../common/types.ts";
 
 export const GOSSIP_STRATEGIES = ["random", "proximity", "topology_aware", "hybrid"] as const;
@@ -7,19 +7,19 @@ export type GossipStrategy = (typeof GOSSIP_STRATEGIES)[number];
 export const GOSSIP_MODES = ["push", "pull", "push_pull"] as const;
 export type GossipMode = (typeof GOSSIP_MODES)[number];
 
-/** Of a federation: hubs that are known at once, and whose records are kept. */
+/** Maximum number of hubs in a federation. */
 export const MAX_HUBS = 512;
 
-/** The least that `max_message_size` may be: what every hub takes, whatever its own limit. */
+/** Lower bound of `max_message_size`, so every hub accepts a frame of this size. */
 export const LEAST_MESSAGE_BYTES = 32_768;
-/** Of a key that signs tokens: a shorter one is found by trying. */
+/** Minimum length of a token signing key. Shorter keys can be brute-forced. */
 export const LEAST_KEY_LENGTH = 16;
 
 export interface HubConfig {
   readonly hub: HubIdentity;
-  /** Hubs to look for at the start: the parent, siblings and children that are known beforehand. */
+  /** Hubs to contact at startup: the configured parent, siblings and children. */
   readonly seeds: readonly HubIdentity[];
-  /** Members of the group above its own, which it enters when it stands in for its parent. */
+  /** Members of the group above the parent, which this hub joins if it becomes the acting coordinator. */
   readonly above: readonly HubIdentity[];
   /** Every hub that the federation file names, this one included. */
   readonly named: readonly HubId[];
@@ -33,7 +33,7 @@ export interface HubConfig {
   readonly limits: LimitsConfig;
 }
 
-/** How concurrent writes of a register are settled; `consensus_required` refuses eventual writes instead. */
+/** Strategies for resolving concurrent writes to a register. `consensus_required` rejects eventual writes instead. */
 export const CONFLICT_STRATEGIES = [
   "last_write_wins",
   "first_write_wins",
@@ -44,11 +44,11 @@ export const CONFLICT_STRATEGIES = [
 export type ConflictStrategy = (typeof CONFLICT_STRATEGIES)[number];
 
 export interface StateConfig {
-  /** For keys that begin so; no prefix begins with another. */
+  /** Conflict strategies by key prefix. Prefixes do not overlap. */
   readonly strategies: readonly { readonly prefix: string; readonly strategy: ConflictStrategy }[];
-  /** What another hub's clock may be ahead of ours before its writes wait. */
+  /** Writes from other hubs are deferred while their timestamp is more than this ahead of our clock. */
   readonly maxClockSkewMs: DurationMs;
-  /** Eventual keys of a hub, removed ones included until they are forgotten. */
+  /** Maximum eventual keys per hub, including tombstones. */
   readonly maxKeys: number;
 }
 
@@ -56,103 +56,105 @@ export interface RoutingConfig {
   readonly splits: Splits;
 }
 
-/** By service. */
+/** Traffic splits by service name. */
 export type Splits = Readonly<Record<string, readonly Arm[]>>;
 
-/** A part of a service's clients, and the clusters for them: those of a version, with these tags. */
+/** One arm of a traffic split. It sends a share of the clients to the clusters with this version and these tags. */
 export interface Arm {
   readonly version: string | null;
   readonly tags: readonly string[];
-  /** 0…1 of the clients. */
+  /** Fraction of the clients, from 0 to 1. */
   readonly share: number;
 }
 
 export interface NetworkConfig {
-  /** Links of this hub at once, all groups together. */
+  /** Maximum concurrent links of this hub across all its groups. */
   readonly maxConnections: number;
   readonly connectionTimeoutMs: DurationMs;
-  /** A link is replaced before this age: the platform may evict an object that dialled, after 15 minutes. */
+  /** Links are renewed before this age, because an outgoing socket prevents eviction for only 15 minutes. */
   readonly leaseMs: DurationMs;
-  /** A hub may rest, and so sleep, for as long between its duties; 0: it stays awake. */
+  /** Interval at which an idle hub wakes for periodic work. With 0 it stays awake. */
   readonly restMs: DurationMs;
 }
 
 export interface GossipConfig {
-  /** The repair tick. Rumors do not wait for it. */
+  /** Interval of gossip repair. New rumors are pushed without waiting for it. */
   readonly intervalMs: DurationMs;
   readonly fanout: number;
   readonly strategy: GossipStrategy;
   readonly mode: GossipMode;
-  /** Of one frame. */
+  /** Maximum size of one frame. */
   readonly maxMessageBytes: number;
   readonly compression: boolean;
-  /** Rumors in one message. */
+  /** Maximum rumors per message. */
   readonly batchSize: number;
   readonly hopLimit: number;
-  /** How long a rumor may wait for company before it is pushed. */
+  /** How long a rumor may be delayed so that it can be batched with others. */
   readonly coalesceMs: DurationMs;
   readonly antiEntropyIntervalMs: DurationMs;
-  /** Unacknowledged bytes to one peer before bulk rumors wait, then normal ones. */
+  /** Flow control window per peer. As it fills, bulk rumors are held back first, then normal ones. */
   readonly maxInFlightBytes: number;
 }
 
 export interface MembershipConfig {
   readonly probeIntervalMs: DurationMs;
   readonly probeTimeoutMs: DurationMs;
-  /** Longest that a suspicion may last unconfirmed (Lifeguard's maximum). */
+  /** Duration of a suspicion that no other member confirms (Lifeguard's maximum timeout). */
   readonly suspicionTimeoutMs: DurationMs;
-  /** A hub that is silent for no longer than this is never failed, unless others saw its sockets close and cannot redial it. */
+  /**
+   * A hub may be silent for this long without being declared failed, unless its sockets closed and redialling fails.
+   */
   readonly pauseToleranceMs: DurationMs;
   readonly indirectProbes: number;
   /** λ of the retransmit limit λ·log₁₀(n+1). */
   readonly retransmitMultiplier: number;
-  /** How long failed and left members are remembered, and failed ones redialled. */
+  /** How long failed and departed members are remembered. Failed members are redialled during this time. */
   readonly reclaimAfterMs: DurationMs;
-  /** Between redials of failed members: bounds the time to reconnect after a heal. */
+  /** Interval for redialling failed members. It bounds the time to reconnect after a partition heals. */
   readonly redialIntervalMs: DurationMs;
 }
 
 export interface ConsensusConfig {
-  /** 0…1 of the voters; never less than a majority is required, whatever this says. */
+  /** Fraction of the voters required to commit. At least a majority is always required. */
   readonly threshold: number;
   readonly proposalTimeoutMs: DurationMs;
 }
 
 export interface RegistryConfig {
-  /** Used when a cluster names none. */
+  /** Default for clusters whose registration sets no interval. */
   readonly healthCheckIntervalMs: DurationMs;
   readonly healthCheckTimeoutMs: DurationMs;
-  /** Answers in a row before a state changes. */
+  /** Consecutive check results required to change a cluster's health state. */
   readonly unhealthyThreshold: number;
   readonly healthyThreshold: number;
   readonly tombstoneTtlMs: DurationMs;
-  /** A critical cluster that nobody renews is removed after this. */
+  /** A cluster is deregistered after it has been critical and silent for this long. */
   readonly deregisterAfterMs: DurationMs;
   /** How long a hub must be failed before its clusters are adopted. */
   readonly adoptAfterMs: DurationMs;
   /** Clusters handed back to a returned hub, per second. */
   readonly handBackPerSecond: number;
-  /** A returned or undrained cluster takes this long to reach its full share. */
+  /** Time that a recovered or undrained cluster takes to reach its full share of traffic. */
   readonly rampUpMs: DurationMs;
-  /** At most one published state change per cluster in this time, past the first few (flap damping, at the origin only). */
+  /** Flap damping: after an initial burst, a cluster's owner publishes at most one state change per window. */
   readonly flapWindowMs: DurationMs;
 }
 
 export interface LimitsConfig {
-  /** Children of the global hub. */
+  /** Maximum children of the global hub. */
   readonly maxRegionalHubs: number;
-  /** Children of a regional hub. */
+  /** Maximum children of a regional hub. */
   readonly maxChildHubs: number;
-  /** Clusters of one hub. */
+  /** Maximum clusters per hub. */
   readonly maxClusters: number;
-  /** Cached graphs, tables and decisions of the router. */
+  /** Maximum entries in the router's cache. */
   readonly maxGraphCacheSize: number;
-  /** Rumors queued or remembered for repair, all peers together. */
+  /** Maximum rumors queued or retained for repair, across all peers. */
   readonly maxGossipMessages: number;
   readonly maxConsensusProposals: number;
-  /** Of one client, at one edge, in ten seconds. */
+  /** Maximum requests per client and edge in ten seconds. */
   readonly maxRequestsPerClient: number;
-  /** Of one caller, at one hub. */
+  /** Maximum write rate per caller and hub. */
   readonly maxWritesPerSecond: number;
   readonly cleanupIntervalMs: DurationMs;
 }

@@ -1,9 +1,9 @@
-/** A federation, seen by each of its hubs: who it is, whom it looks for at the start, and the settings it shares. */
+/** Derives each hub's identity, seeds and settings from the federation file. */
 import type { HubId, HubIdentity, RegionId } from "../common/types.ts";
 import type { Federation, FederationHub } from "./federation-file.ts";
 import type { HubConfig } from "./hub-config.ts";
 
-/** Base URL of a region's edge; as seen from another place it may differ. */
+/** Returns the base URL of a region's edge, which can depend on the caller's location. */
 export type AddressOf = (region: RegionId) => string;
 
 export function hubIdentity(hub: FederationHub, addressOf: AddressOf): HubIdentity {
@@ -21,7 +21,7 @@ export function hubConfigs(federation: Federation, addressOf: AddressOf): HubCon
   return federation.hubs.map((hub) => configOf(federation, hub, addressOf));
 }
 
-/** Null for an id that the federation does not name. */
+/** Returns null if the hub is not in the federation file. */
 export function hubConfigOf(federation: Federation, id: HubId, addressOf: AddressOf): HubConfig | null {
   const hub = federation.hubs.find((candidate) => candidate.id === id);
   return hub === undefined ? null : configOf(federation, hub, addressOf);
@@ -42,7 +42,7 @@ function configOf(federation: Federation, hub: FederationHub, addressOf: Address
   return { hub: hubIdentity(hub, addressOf), seeds, above, named, ...sections };
 }
 
-/** Parent, siblings and children. */
+/** True if `other` is the hub's parent, sibling or child. */
 function sharesGroup(hub: FederationHub, other: FederationHub): boolean {
   return other.id === hub.parent || other.parent === hub.id || (hub.parent !== null && other.parent === hub.parent);
 }

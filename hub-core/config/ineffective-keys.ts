@@ -1,4 +1,4 @@
-/** Warnings about keys that a file may have, but that change nothing. */
+/** Warnings about configuration keys that are accepted but have no effect. */
 import type { Sections } from "./sections.ts";
 
 const ALWAYS_ON = ["tcp_nodelay", "tcp_keepalive", "connection_pooling"] as const;

@@ -1,4 +1,4 @@
-/** The files as JSON Schema, for editors that complete and check them while they are written. */
+/** JSON Schemas of the configuration files, for completion and validation in editors. */
 import { z } from "zod";
 import { clusterFileSchema } from "./cluster-file.ts";
 import { federationFileSchema } from "./federation-file.ts";
@@ -13,7 +13,7 @@ const SCHEMAS: Readonly<Record<FileKind, z.ZodType>> = {
 
 export const FILE_KINDS = Object.keys(SCHEMAS) as FileKind[];
 
-/** Where a rule is beyond JSON Schema, it allows more than the file's own check does. */
+/** The result is more permissive than the parser, because JSON Schema cannot express every rule. */
 export function jsonSchemaOf(kind: FileKind): object {
   return z.toJSONSchema(SCHEMAS[kind], { io: "input", unrepresentable: "any" });
 }

@@ -1,4 +1,4 @@
-/** Public keys that sign users' tokens: a JSON Web Key Set (RFC 7517), of the kinds that tokens may be signed with. */
+/** Schema of a JSON Web Key Set (RFC 7517) with the public key types that can verify user tokens. */
 import { z } from "zod";
 
 const base64url = z.string().regex(/^[A-Za-z0-9_-]+$/, "base64url, as RFC 7517 has it");
@@ -34,12 +34,12 @@ const elliptic = z.object({
   y: base64url.length(43),
 });
 
-/** Issuers publish keys for encryption beside those that sign. */
+/** Issuers often publish encryption keys in the same set as signing keys. */
 function isForEncryption({ use, alg }: Readonly<Record<string, unknown>>): boolean {
   return use === "enc" || (use === undefined && /^(RSA-OAEP|RSA1_5|ECDH-ES)/.test(String(alg)));
 }
 
-/** Of each key only its public members are kept. One that is secret or private has no place in a file that is deployed. */
+/** Keeps only a key's public fields. Private and symmetric keys are rejected, because the file gets deployed. */
 const key = z
   .looseObject({ kid: z.string().optional(), use: z.string().optional(), alg: z.string().optional() })
   .refine(

@@ -1,4 +1,4 @@
-/** From what hubs and edges do to what it costs. */
+/** Converts the usage of hubs and edges to a monthly Cloudflare bill. */
 import type { DurationMs } from "../common/types.ts";
 import {
   GB_PER_HUB,
@@ -11,22 +11,22 @@ import {
   type Price,
 } from "./prices.ts";
 
-/** What a hub does in some span of time, as the platform counts it. */
+/** A hub's billable usage over some period. */
 export interface HubWork {
-  /** In memory and not hibernating. */
+  /** Time during which the hub could not hibernate. */
   readonly awakeMs: DurationMs;
-  /** Calls of the edge, and sockets that were opened to it. */
+  /** Calls from the edge and incoming connections. */
   readonly requests: number;
   readonly messagesReceived: number;
   readonly alarmsRung: number;
-  /** Each is billed as a row written. */
+  /** Setting an alarm is billed as one written row. */
   readonly alarmsSet: number;
-  /** Those of indexes included. */
+  /** Includes index rows. */
   readonly rowsWritten: number;
   readonly rowsRead: number;
 }
 
-/** In 30 days. What is left out is not used. */
+/** Usage per meter over 30 days. A missing meter means zero. */
 export type Usage = Readonly<Partial<Record<Meter, number>>>;
 
 export function hubUsage(work: HubWork, during: DurationMs): Usage {
@@ -50,7 +50,7 @@ export function summedUsage(usages: readonly Usage[]): Usage {
 export interface BillLine {
   readonly item: string;
   readonly per_month: number;
-  /** Of these, so many are free. */
+  /** The plan's free monthly allowance. */
   readonly included: number;
   readonly usd: number;
 }
@@ -62,7 +62,7 @@ export interface Bill {
   readonly lines: readonly BillLine[];
 }
 
-/** Of a whole account on which nothing else runs. */
+/** Computes the bill of an account that runs nothing else, so that the full free allowances apply. */
 export function monthlyBill(usage: Usage): Bill {
   const lines = METERS.map((meter): BillLine => {
     const { item, included }: Price = PRICES[meter];
@@ -74,7 +74,7 @@ export function monthlyBill(usage: Usage): Bill {
   return { currency: "USD", prices_as_of: PRICES_AS_OF, monthly, lines: all };
 }
 
-/** List price, nothing free. */
+/** Returns the list price, ignoring free allowances. */
 export function usdOf(meter: Meter, amount: number): number {
   const { usd, per }: Price = PRICES[meter];
   return (amount / per) * usd;
@@ -84,7 +84,7 @@ export function cents(usd: number): number {
   return Math.round(usd * 100) / 100;
 }
 
-/** Small amounts are told to three digits, as gigabytes are; counts are whole. */
+/** Rounds small amounts, such as gigabytes, to three digits and large ones to integers. */
 function rounded(amount: number): number {
   return amount < 100 ? Number(amount.toPrecision(3)) : Math.round(amount);
 }

@@ -1,4 +1,4 @@
-/** The node file: one hub as its own process. */
+/** The node file, which configures one hub that runs as its own process. */
 import { z } from "zod";
 import { type HubIdentity, TIERS } from "../common/types.ts";
 import type { Parsed } from "./config-error.ts";
@@ -28,7 +28,7 @@ type NodeFileInput = z.infer<typeof nodeFileSchema>;
 
 export interface NodePorts {
   readonly listen: number;
-  /** The peer WebSocket is accepted on these as well. */
+  /** Additional ports on which the node accepts peer WebSockets. */
   readonly gossip: number | null;
   readonly membership: number | null;
   readonly consensus: number | null;
@@ -49,14 +49,14 @@ export interface NodeFile {
   readonly seeds: readonly Seed[];
   readonly tls: TlsFiles;
   readonly settings: Settings;
-  /** About keys of the file that have no effect. */
+  /** Warnings about keys that have no effect. */
   readonly warnings: readonly string[];
 }
 
 const DEFAULT_PORT = 8_080;
 const DEFAULT_HOST = "127.0.0.1";
 
-/** `env` fills `${NAME}` and the `MPREG_*` overrides; `flags` stand over both. */
+/** `env` provides `${NAME}` variables and `MPREG_*` overrides. `flags` take precedence over both. */
 export function parseNodeFile(text: string, env: Environment, flags: NodeOverrides = {}): Parsed<NodeFile> {
   const read = readFile(text, env, "node", nodeFileSchema, nodeOverrides(env, flags), nodeContradictions);
   return read.ok ? { ok: true, value: resolveNode(read.value) } : read;
@@ -103,7 +103,7 @@ export function schemeOf({ keyPair }: TlsFiles): Scheme {
   return keyPair === null ? "http" : "https";
 }
 
-/** With brackets around an IPv6 address. */
+/** Joins host and port, with brackets around an IPv6 address. */
 export function hostAndPort(host: string, port: number): string {
   return host.includes(":") && !host.startsWith("[") ? `[${host}]:${port}` : `${host}:${port}`;
 }
@@ -171,7 +171,7 @@ function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
   return found;
 }
 
-/** Listening on every interface says nothing about where others find it. */
+/** A wildcard listen address requires `advertise_url`, because other hubs cannot dial it. */
 function wildcard(input: NodeFileInput): Contradiction[] {
   const host = input.network?.listen_host;
   if (host === undefined || !isWildcard(host) || input.network?.advertise_url) return [];

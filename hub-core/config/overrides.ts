@@ -1,4 +1,4 @@
-/** What stands over the file: `MPREG_*` variables, and flags over both. */
+/** Overrides of file values. `MPREG_*` variables override the file, and flags override both. */
 import type { z } from "zod";
 import { fromText } from "./from-text.ts";
 import { type Path, schemaAt } from "./schema-walk.ts";
@@ -7,7 +7,7 @@ import type { Environment } from "./variables.ts";
 export interface Override {
   readonly path: Path;
   readonly text: string;
-  /** The variable or flag, for errors. */
+  /** Name of the variable or flag, for error messages. */
   readonly origin: string;
 }
 
@@ -47,7 +47,7 @@ export function federationOverrides(env: Environment): Override[] {
   return fromEnvironment(SHARED, env);
 }
 
-/** In rising precedence. */
+/** Returns the overrides in order of increasing precedence. */
 export function nodeOverrides(env: Environment, flags: NodeOverrides): Override[] {
   const overrides = fromEnvironment({ ...SHARED, ...NODE_ONLY }, env);
   for (const [name, { flag, path }] of Object.entries(NODE_FLAGS)) {
@@ -66,7 +66,10 @@ function fromEnvironment(table: Readonly<Record<string, Path>>, env: Environment
   return overrides;
 }
 
-/** A copy of `input` with the overrides in it. What is not a mapping stays, for the schema to refuse. */
+/**
+ * Returns a copy of `input` with the overrides applied. Sections that are not mappings are left for the schema to
+ * reject.
+ */
 export function withOverrides(input: unknown, overrides: readonly Override[], schema: z.core.$ZodType): unknown {
   let value: unknown = input === null ? undefined : input;
   for (const { path, text } of overrides)

@@ -1,4 +1,4 @@
-/** Where on Earth a text is that people write instead of coordinates: a city, an airport, a cloud region, or written coordinates. */
+/** Resolves a city, airport code, cloud region or coordinate string to a position. */
 import type { Coordinates } from "../common/types.ts";
 import { nearestOf } from "./edit-distance.ts";
 import { type Candidate, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
@@ -11,9 +11,9 @@ export interface Place {
   /** ISO 3166-1 alpha-2. Empty for coordinates. */
   readonly country: string;
   readonly coordinates: Coordinates;
-  /** The kind of name that the query was. */
+  /** How the query was interpreted. */
   readonly matched: "city" | "airport" | "cloud-region" | "coordinates";
-  /** The place with its country, and with its state where that is usual: `Portland, OR, US`. `findPlace` understands it. */
+  /** Full name, such as `Portland, OR, US`, which `findPlace` also accepts. */
   readonly label: string;
   /** Labels of other places that the query could mean, the most likely first. */
   readonly others: readonly string[];
@@ -21,10 +21,13 @@ export interface Place {
 
 const LONGEST_QUERY = 128;
 const MOST_OTHERS = 3;
-/** Less likely places are not worth a mention. */
+/** Alternatives with less than this weight, relative to the best match, are not listed. */
 const LEAST_LIKELY = 1 / 200;
 
-/** "Nairobi", "NBO", "af-south-1", "Portland, OR", "40.7,-74"; undefined when nothing of that name is known. */
+/**
+ * Resolves a query such as "Nairobi", "NBO", "af-south-1", "Portland, OR" or "40.7,-74". Returns undefined if it is
+ * unknown.
+ */
 export function findPlace(query: string): Place | undefined {
   if (query.length > LONGEST_QUERY) return undefined;
   const coordinates = writtenCoordinates(query);
@@ -35,7 +38,7 @@ export function findPlace(query: string): Place | undefined {
   return regionPlace(placesOfRegion(query)) ?? placeOf(citiesMeant(query)) ?? placeInRegionId(query);
 }
 
-/** A text near to a query that found nothing, which `findPlace` understands. */
+/** Suggests a similar, valid query for one that `findPlace` could not resolve. */
 export function suggestPlace(query: string): string | undefined {
   const asked = query.slice(0, LONGEST_QUERY).trim();
   if (/\d/.test(asked)) return nearestOf(asked, regionIds()) ?? findPlace(withoutPostcode(asked))?.label;
@@ -47,7 +50,7 @@ export function suggestPlace(query: string): string | undefined {
   return largeCityLike(name)?.name ?? nearestOf(asked, regionIds());
 }
 
-/** `Berlin` of `10115 Berlin`. */
+/** Turns `10115 Berlin` into `Berlin`. */
 function withoutPostcode(address: string): string {
   return address.replace(/\S*\d\S*/g, " ").trim();
 }

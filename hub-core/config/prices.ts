@@ -1,21 +1,21 @@
-/** What the platform asks: list prices of its Workers Paid plan, in USD for 30 days. All that tells a cost takes it from here. */
+/** List prices of Cloudflare's Workers Paid plan in USD per 30 days. All cost estimates use them. */
 
 export const PRICES_AS_OF = "2026-11";
 export const MONTH_MS = 30 * 24 * 3_600_000;
-/** The plan itself, whatever is used. */
+/** Monthly base fee of the plan. */
 export const PLAN_USD = 5;
 
-/** An object in memory is billed for 128 MB, whatever it uses. */
+/** An active Durable Object is billed for 128 MB, regardless of its actual memory use. */
 export const GB_PER_HUB = 0.128;
-/** Messages that come in over WebSockets count as a twentieth of a request each; what goes out is free. */
+/** Twenty incoming WebSocket messages are billed as one request. Outgoing messages are free. */
 export const MESSAGES_PER_REQUEST = 20;
 
 export interface Price {
   readonly item: string;
   readonly usd: number;
-  /** So many of them for that price. */
+  /** Number of units that `usd` buys. */
   readonly per: number;
-  /** Free in each month, for the whole account. */
+  /** Free units per month and account. */
   readonly included: number;
 }
 

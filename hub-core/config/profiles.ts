@@ -1,11 +1,12 @@
 /**
- * Two sets of spans that fit together, over the defaults. Keys in the file override either.
+ * Presets of timers that work together. Keys in the file override them.
  *
- * `responsive`, a silent death: noticed by a probe (0.5 s) that times out (0.5 s), asked about indirectly (0.5 s), and
- * suspected for at most 2 s: 3.5 s, and never before the 3 s of silence that a paused hub is allowed.
- * `economy`: a hub rests between beats, 9 s apart since it would lose its memory after 10, and holds no socket open, so that an idle
- * one costs next to nothing. Probes fall on every beat. A process that ends is noticed at the next one, a silent death after 30 s
- * of silence: within 40 s.
+ * `responsive` detects a silent failure in 3.5 s: up to 0.5 s until the next probe, 0.5 s for its timeout, 0.5 s for
+ * indirect probes and up to 2 s of suspicion. It always tolerates a pause of 3 s.
+ *
+ * `economy` keeps no sockets open and wakes a hub every 9 s, just before the platform would unload it, so an idle hub
+ * costs very little. Each wake-up sends a probe. A crashed process is detected by the next probe, and a silent failure
+ * after 30 to 40 s.
  */
 import type { GossipConfig, MembershipConfig, NetworkConfig, RegistryConfig } from "./hub-config.ts";
 import type { Profile } from "./settings.ts";

@@ -1,6 +1,6 @@
 /**
- * The way every file takes: YAML → environment → overrides → schema → contradictions. What is not YAML ends it at once; after
- * anything else the rest is looked at all the same, so that all that can be told is told together.
+ * Reads a configuration file in stages: YAML, variables, overrides, schema and cross-checks. Only a YAML syntax error
+ * stops it early. All other errors are collected and reported together.
  */
 import { z } from "zod";
 import { type ConfigError, dotted, type Parsed, shown } from "./config-error.ts";
@@ -13,7 +13,7 @@ import type { Environment } from "./variables.ts";
 import { withKeysAsMeant } from "./written-keys.ts";
 import { readYaml } from "./yaml-source.ts";
 
-/** A rule between values that a schema of single values cannot hold. */
+/** A conflict between values that are each valid on their own. */
 export interface Contradiction {
   readonly path: Path;
   readonly expected: string;
@@ -21,7 +21,7 @@ export interface Contradiction {
   readonly nearest?: string | undefined;
 }
 
-/** Enough to work through; a file with more wrong than this has one cause. */
+/** Maximum errors reported. More than this usually have a common cause. */
 const MAX_ERRORS = 50;
 
 export function readFile<S extends z.ZodType>(
@@ -72,7 +72,7 @@ function holesOf(issue: z.core.$ZodIssue): Path[] {
   return issue.code === "unrecognized_keys" ? issue.keys.map((key) => [...path, key]) : [path];
 }
 
-/** The contradictions that there are whatever stands in the holes; none, when the file is beyond filling. */
+/** Returns the contradictions that remain however the invalid values (`holes`) are corrected. */
 function certain<S extends z.ZodType>(
   schema: S,
   input: unknown,

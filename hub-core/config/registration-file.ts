@@ -12,7 +12,7 @@ import type { Parsed } from "./config-error.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
 
-/** Gives values their types. What is missing or wrong is for the edge to say, which may be of another release. */
+/** Used only to convert values to their types. The edge validates them, because it may run a different release. */
 const types = z.looseObject({
   cluster_id: idSchema,
   region: idSchema,

@@ -1,4 +1,4 @@
-/** Sections as written → settings as used: defaults, then the profile, then what the file says. */
+/** Resolves a file's sections to settings. File values override the profile, which overrides the defaults. */
 import { profileValues } from "./profiles.ts";
 import type { Sections } from "./sections.ts";
 import { OPEN_PATHS, type Profile, type SecurityConfig, type Settings } from "./settings.ts";
@@ -42,7 +42,7 @@ export function resolveSettings(sections: Sections, profile: Profile | null): Se
       timeoutMs: ms(proxy.timeout, 30_000),
       maxAttempts: proxy.max_attempts ?? 3,
       hedgeAfter: proxy.hedge_after === "p95" ? "p95" : hedgeMs(proxy.hedge_after),
-      // What the platform lets through on most plans.
+      // The default is Cloudflare's request body limit on most plans.
       maxRequestBytes: proxy.max_request_size ?? 104_857_600,
       retryPart: proxy.retry_budget ?? 0.1,
       privateEndpoints: proxy.private_endpoints ?? null,
@@ -132,7 +132,7 @@ export function resolveRouting({ splits = {} }: Sections["routing"] & object = {
   return { splits: Object.fromEntries(resolved) };
 }
 
-/** In lower case, without the scheme's own port and without a slash at the end. */
+/** Normalizes an origin as browsers do: lower case, no default port and no trailing slash. */
 function asBrowsersSend(origin: string): string {
   return origin === "*" ? origin : new URL(origin).origin;
 }

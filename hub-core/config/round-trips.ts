@@ -1,11 +1,11 @@
-/** How far apart in time two regions of a federation file are. */
+/** Round-trip times between the regions of a federation file. */
 import { fibreRttMs } from "../common/great-circle.ts";
 import { type DurationMs, invariant, type RegionId } from "../common/types.ts";
 import type { Federation } from "./federation-file.ts";
 
-/** Traffic does not follow the great circle. This is the median for the round trips of `infra/topologies/planet.yaml`. */
+/** Ratio of actual to great-circle distance. It is the median for `infra/topologies/planet.yaml`. */
 const DETOUR = 1.7;
-/** Access and switching. */
+/** Fixed part of a round trip, for the access network and switching. */
 const LEAST_MS = 3;
 
 /** The `rtt_ms` that the file gives for the two regions. Without one, an estimate from their places. Both regions must be in the file. */

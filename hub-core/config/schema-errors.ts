@@ -1,4 +1,4 @@
-/** What zod found, retold with the line, the value, what was expected, and the nearest known key. */
+/** Converts zod issues to errors with the line, the value, the expectation and a spelling suggestion. */
 import type { z } from "zod";
 import { type ConfigError, dotted, shown } from "./config-error.ts";
 import { nearestOf } from "./edit-distance.ts";
@@ -33,7 +33,7 @@ export function schemaErrors(
   input: unknown,
   origin: Origin,
 ): ConfigError[] {
-  // The length or range of a value says nothing when its type is wrong.
+  // Omit length and range errors for values that have the wrong type.
   const mistyped = issues.filter(({ code }) => code === "invalid_type").map(({ path }) => path.join("."));
   const telling = issues.filter(({ code, path }) => code === "invalid_type" || !mistyped.includes(path.join(".")));
   return telling.flatMap((issue) => {
@@ -115,7 +115,7 @@ function typeName(expected: string): string {
   }
 }
 
-/** For a quantity whose unit is not understood, as `64KB`. */
+/** Names the expected unit when a value has an unknown one, such as `64KB`. */
 function unitHint(root: z.core.$ZodType, path: Path, actual: unknown): string {
   const schema = typeof actual === "string" && /^\d/.test(actual) ? schemaAt(root, path) : undefined;
   const unit = schema && unitOf(schema);
@@ -126,7 +126,7 @@ function sizeOf(origin: string): string {
   return origin === "string" ? "a text whose length is " : origin === "array" ? "a list whose length is " : "";
 }
 
-/** The whole range, when both ends are known: one look tells what would do. */
+/** Describes the valid range if the schema has both bounds. */
 function rangeHint(root: z.core.$ZodType, path: Path): string {
   const schema = schemaAt(root, path);
   const bounds = schema && "minValue" in schema && "maxValue" in schema ? [schema.minValue, schema.maxValue] : [];

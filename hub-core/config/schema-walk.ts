@@ -1,9 +1,9 @@
-/** Looks into a zod schema by path: which schema judges a value there, and which keys are known. */
+/** Looks up subschemas and known keys in a zod schema by path. */
 import { z } from "zod";
 
 export type Path = readonly (string | number)[];
 
-/** Without its optionality, as what a file may say: a pipe changes it afterwards. */
+/** Unwraps optional, nullable and default schemas, and returns the input side of a pipe. */
 export function bareSchema(schema: z.core.$ZodType): z.core.$ZodType {
   let inner = schema;
   for (;;) {
@@ -14,7 +14,7 @@ export function bareSchema(schema: z.core.$ZodType): z.core.$ZodType {
   }
 }
 
-/** The schema of one key or element; undefined where nothing is known of it. */
+/** Returns the schema of one key or element, or undefined if there is none. */
 export function schemaBelow(schema: z.core.$ZodType | undefined, step: string | number): z.core.$ZodType | undefined {
   let below: z.core.$ZodType | undefined;
   if (schema instanceof z.ZodObject) {
@@ -26,7 +26,7 @@ export function schemaBelow(schema: z.core.$ZodType | undefined, step: string | 
   return below && bareSchema(below);
 }
 
-/** The schema that judges `path`, without its optionality; undefined for a path that is not known. */
+/** Returns the unwrapped schema at `path`, or undefined for an unknown path. */
 export function schemaAt(root: z.core.$ZodType, path: Path): z.core.$ZodType | undefined {
   return path.reduce<z.core.$ZodType | undefined>(schemaBelow, bareSchema(root));
 }

@@ -1,9 +1,9 @@
-/** Values that are each in range and together make no sense. */
+/** Finds settings that are valid individually but contradict each other. */
 import type { Contradiction } from "./read-file.ts";
 import type { Sections } from "./sections.ts";
 import type { Settings } from "./settings.ts";
 
-/** `urls`: where the file says that its hubs are reached, beside what the sections say. */
+/** `urls` are the file's region and hub URLs, which are not part of the sections. */
 export function sectionContradictions(
   written: Sections,
   settings: Settings,
@@ -92,7 +92,7 @@ function authentication(
   return open === undefined ? [] : [openToAll(open)];
 }
 
-/** Without tokens whoever reaches a hub may do all that an admin may. */
+/** Without authentication, anyone who can reach a hub has admin rights. */
 function openToAll(host: string): Contradiction {
   return {
     path: ["security", "authentication", "method"],
@@ -135,7 +135,7 @@ function roles({ security }: Settings): Contradiction[] {
   ];
 }
 
-/** Any page that a user opens could then act in that user's name. */
+/** Rejects credentials with a wildcard origin, which would let any web page act as the user. */
 function anyOrigin({ security: { cors } }: Settings): Contradiction[] {
   if (!cors?.allowCredentials || !cors.allowedOrigins.includes("*")) return [];
   return [
@@ -147,7 +147,7 @@ function anyOrigin({ security: { cors } }: Settings): Contradiction[] {
   ];
 }
 
-/** Which of two strategies a key has must not be a matter of order. */
+/** Rejects overlapping prefixes, because a key's strategy would depend on their order. */
 function strategies({ state }: Settings): Contradiction[] {
   return state.strategies.flatMap(({ prefix }, i) => {
     const earlier = state.strategies

@@ -1,4 +1,4 @@
-/** The sections that node and federation files share, as operators write them: snake_case, spans in seconds. */
+/** Schemas of the sections that node and federation files share. Keys are snake_case, and durations are in seconds. */
 import { z } from "zod";
 import { LOG_LEVELS } from "../common/log-events.ts";
 import { versionRange } from "../common/version-range.ts";
@@ -47,11 +47,11 @@ const networkSection = z.strictObject({
   advertise_url: z.url({ protocol: /^https?$/ }).optional(),
   /** Hubs on other machines, through which this node joins. */
   seeds: z.array(seed).max(64).optional(),
-  /** With one link a hub meets nobody but its parent, and the parent one child. */
+  /** At least 2, because with one link a parent could reach only one child. */
   max_connections_per_node: count(2, 1_000).optional(),
   connection_timeout: seconds(0.1, 300).optional(),
   link_lease: seconds(30, 900).optional(),
-  /** Always on: see `ineffective-keys.ts`. */
+  /** Accepted for compatibility, but always on. See `ineffective-keys.ts`. */
   tcp_nodelay: z.boolean().optional(),
   tcp_keepalive: z.boolean().optional(),
   connection_pooling: z.boolean().optional(),
@@ -100,7 +100,7 @@ const registrySection = z.strictObject({
 });
 
 const stateSection = z.strictObject({
-  /** How concurrent writes are settled, by the beginning of their keys. */
+  /** Conflict resolution strategies by key prefix. */
   strategies: z
     .array(z.strictObject({ prefix: z.string().min(1).max(256), strategy: z.enum(CONFLICT_STRATEGIES) }))
     .max(256)
@@ -117,7 +117,7 @@ const arm = z
       .refine((text) => versionRange(text) !== null, "a version or a range, as ^2 or 2.x")
       .optional(),
     tags: z.array(z.string().min(1).max(64)).min(1).max(16).optional(),
-    /** 0.05 is one client in twenty. */
+    /** Fraction of the clients. 0.05 means one in twenty. */
     share: z.number().min(0).max(1),
   })
   .refine(
@@ -126,7 +126,7 @@ const arm = z
   );
 
 const routingSection = z.strictObject({
-  /** By service: which part of its clients goes where. The others go to the clusters that none of the parts means. */
+  /** Traffic splits by service. The remaining clients go to the clusters that match no arm. */
   splits: z
     .record(
       z.string().min(1).max(128),
@@ -151,17 +151,17 @@ const monitoringSection = z.strictObject({
 });
 
 const proxySection = z.strictObject({
-  /** Until a cluster's answer begins. */
+  /** Maximum wait for a cluster's response headers. */
   timeout: seconds(0.1, 600).optional(),
   max_attempts: count(1, 5).optional(),
-  /** A second cluster is asked to read as well when the first has not answered by then; `p95`: of that service's answers. */
+  /** Delay after which a read is also sent to a second cluster. `p95` uses the service's 95th percentile latency. */
   hedge_after: z.union([z.literal("p95"), seconds(0.001, 600)]).optional(),
   max_request_size: bytes(1_024, 5_368_709_120).optional(),
-  /** What retries may add to the load: 0.1 is a tenth. */
+  /** Maximum retries as a fraction of requests. */
   retry_budget: z.number().min(0).max(1).optional(),
-  /** Clusters under private addresses are asked too; by default only where the edge itself is on loopback. */
+  /** Allows proxying to private addresses. By default this is allowed only if the edge listens on loopback. */
   private_endpoints: z.boolean().optional(),
-  /** Pages of services run in an origin of their own, without cookies: all services and the console share this one. */
+  /** Sandboxes proxied pages, because all services and the console would otherwise share one origin and its cookies. */
   sandbox_pages: z.boolean().optional(),
 });
 
@@ -172,15 +172,15 @@ const limitsSection = z.strictObject({
   max_graph_cache_size: count(1, 100_000).optional(),
   max_gossip_messages: count(100, 1_000_000).optional(),
   max_consensus_proposals: count(1, 10_000).optional(),
-  /** Of one client, at one edge, in ten seconds. */
+  /** Maximum requests per client and edge in ten seconds. */
   max_requests_per_client: count(10, 1_000_000).optional(),
-  /** Of one caller, at one hub; ten times as many at once. */
+  /** Maximum write rate per caller and hub, with bursts of ten times this number. */
   max_writes_per_second: count(1, 100_000).optional(),
   cleanup_interval: seconds(1, 86_400).optional(),
 });
 
 const role = z.string().min(1).max(128);
-/** HS256 wants a key at least as long as its hash (RFC 7518 §3.2); shorter ones that are in use go on working. */
+/** RFC 7518 §3.2 requires 32 bytes for HS256. Shorter keys are accepted for compatibility. */
 const secretKey = z.string().min(LEAST_KEY_LENGTH).max(4_096);
 
 const ORIGIN = "an origin as https://app.example.com, without a path, or *";
@@ -207,16 +207,16 @@ const securitySection = z.strictObject({
     .strictObject({
       method: z.enum(AUTHENTICATION_METHODS).optional(),
       secret_key: secretKey.optional(),
-      /** Tokens that they signed are good until they expire: see docs/SECURITY.md for a change of keys. */
+      /** Tokens signed with these keys stay valid until they expire. docs/SECURITY.md describes key rotation. */
       previous_secret_keys: z.array(secretKey).max(8).optional(),
-      /** Public keys of an issuer (RFC 7517): here, or where it publishes them. */
+      /** Public keys of a token issuer (RFC 7517), given inline or by URL. */
       jwks: jwksSchema.optional(),
       jwks_url: z
         .url({ protocol: /^https?$/ })
         .max(2_048)
         .optional(),
       token_expiry: seconds(60, 31_536_000).optional(),
-      /** Of tokens that programs hold: those that only read, and those limited to namespaces. */
+      /** Maximum lifetime of service tokens, which are read-only or limited to namespaces. */
       service_token_expiry: seconds(60, 31_536_000).optional(),
       issuer: z.string().min(1).max(255).optional(),
       audience: z.string().min(1).max(255).optional(),
@@ -228,7 +228,7 @@ const securitySection = z.strictObject({
       rbac_enabled: z.boolean().optional(),
       admin_roles: z.array(role).min(1).max(32).optional(),
       operator_roles: z.array(role).min(1).max(32).optional(),
-      /** What needs no token; all else needs one, with the role viewer at least. */
+      /** Paths that need no token. All others require at least the viewer role. */
       open: z.array(z.enum(OPEN_PATHS)).max(OPEN_PATHS.length).optional(),
     })
     .optional(),

@@ -2,15 +2,15 @@
 import type { HubId } from "../common/types.ts";
 
 export interface Seed {
-  /** Null: the hub that answers at the URL. */
+  /** Null accepts whichever hub answers at the URL. */
   readonly hubId: HubId | null;
-  /** Without a slash at its end. */
+  /** Base URL without a trailing slash. */
   readonly url: string;
 }
 
 export type Scheme = "http" | "https";
 
-/** `scheme` is used where the text has none. Null: the text is no seed. */
+/** Parses a seed, with `scheme` as the default scheme. Returns null if it is invalid. */
 export function parseSeed(text: string, scheme: Scheme): Seed | null {
   const { hubId, address } = seedParts(text, scheme);
   const url = URL.parse(address);
@@ -18,7 +18,7 @@ export function parseSeed(text: string, scheme: Scheme): Seed | null {
   return { hubId, url: `${url.origin}${url.pathname.replace(/\/+$/, "")}` };
 }
 
-/** The address is not checked. */
+/** Splits a seed into hub id and address without validating them. */
 export function seedParts(text: string, scheme: Scheme): { readonly hubId: HubId | null; readonly address: string } {
   const [, hubId = null, address = ""] = /^(?:([A-Za-z0-9._-]+)=)?(.*)$/s.exec(text.trim()) ?? [];
   const port = /^[^/]+:(\d+)\/?$/.exec(address)?.[1];

@@ -1,4 +1,6 @@
-/** What a file settles for every hub that it describes: all values present, spans in milliseconds, sizes in bytes. */
+/**
+ * Resolved settings for all hubs of a file. All defaults are applied, durations are in milliseconds and sizes in bytes.
+ */
 import type { LogLevel } from "../common/log-events.ts";
 import type { DurationMs } from "../common/types.ts";
 import type {
@@ -18,7 +20,7 @@ export type Profile = (typeof PROFILES)[number];
 
 export const AUTHENTICATION_METHODS = ["jwt", "none"] as const;
 
-/** Each stands for what is below it, too; `/openapi.json` for the page of operations, `/docs`. */
+/** Paths that may be used without a token. Each includes its subpaths, and `/openapi.json` includes `/docs`. */
 export const OPEN_PATHS = ["/health", "/api/route", "/proxy", "/openapi.json"] as const;
 export type OpenPath = (typeof OPEN_PATHS)[number];
 
@@ -34,17 +36,17 @@ export interface ProxyConfig {
   readonly hedgeAfter: DurationMs | "p95" | null;
   readonly maxRequestBytes: number;
   readonly retryPart: number;
-  /** Null: where the edge itself is on loopback. */
+  /** Null allows private addresses only if the edge listens on loopback. */
   readonly privateEndpoints: boolean | null;
   readonly sandboxPages: boolean;
 }
 
-/** Pages of which other origins may call the API from a browser. */
+/** Controls which other origins may call the API from a browser. */
 export interface CorsConfig {
-  /** `*`: of every one. */
+  /** `*` allows every origin. */
   readonly allowedOrigins: readonly string[];
   readonly allowCredentials: boolean;
-  /** For so long browsers need not ask again. */
+  /** How long browsers may cache a preflight response. */
   readonly maxAgeMs: DurationMs;
 }
 
@@ -53,23 +55,23 @@ export interface SecurityConfig {
   readonly method: (typeof AUTHENTICATION_METHODS)[number];
   /** HS256 key of user tokens; null when the file names none. */
   readonly secretKey: string | null;
-  /** Which sign no more, and whose tokens still count. */
+  /** Keys that still verify tokens but no longer sign them. */
   readonly previousSecretKeys: readonly string[];
   readonly jwks: Jwks | null;
   readonly jwksUrl: string | null;
   readonly tokenExpiryMs: DurationMs;
-  /** Of a token that only reads, or that is limited to namespaces. Null: as of any. */
+  /** Maximum lifetime of read-only and namespace-limited tokens. If null, `tokenExpiryMs` applies. */
   readonly serviceTokenExpiryMs: DurationMs | null;
   readonly issuer: string;
-  /** Null: whom a token is for is not looked at. */
+  /** If null, the `aud` claim is not checked. */
   readonly audience: string | null;
-  /** What the clocks of issuers may be off by. */
+  /** Allowed clock skew of token issuers. */
   readonly clockToleranceMs: DurationMs;
   readonly rbacEnabled: boolean;
   readonly adminRoles: readonly string[];
   readonly operatorRoles: readonly string[];
   readonly open: readonly OpenPath[];
-  /** Null: no other origin's. */
+  /** Null disables cross-origin access. */
   readonly cors: CorsConfig | null;
 }
 

@@ -1,20 +1,20 @@
 /**
- * A file with holes (values that are wrong, or that wait for a variable) still says much. The holes are filled in several ways;
- * what the cross-checks say of every filling alike depends on none of them, and is true of the file.
+ * Lets cross-checks run on a file with invalid or missing values. These holes are filled with several different
+ * placeholders. An error that occurs with all of them does not depend on the holes and can be reported.
  */
 import { z } from "zod";
 import { type Path, schemaAt } from "./schema-walk.ts";
 
-/** As many as a word has choices at most, where a cross-check looks at the word. */
+/** Number of placeholder variants, which covers every value of the largest enum that a cross-check reads. */
 export const FILLINGS = 4;
-/** Long enough for the longest text that a schema asks for. */
+/** Prefix of placeholder strings, long enough for every minimum length in the schemas. */
 const UNKNOWN = "unknown-value-no-";
 
 export function isUnknown(text: string): boolean {
   return text.includes(UNKNOWN);
 }
 
-/** A copy of `value` with all `holes` filled in the way of this number. */
+/** Returns a copy of `value` with all `holes` replaced by placeholder variant number `filling`. */
 export function filledIn(root: z.core.$ZodType, value: unknown, holes: readonly Path[], filling: number): unknown {
   return holes.reduce<unknown>((whole, hole, i) => {
     const schema = schemaAt(root, hole);
@@ -29,7 +29,7 @@ function isOptional(root: z.core.$ZodType, path: Path): boolean {
   return (parent.shape as Record<string, z.core.$ZodType>)[String(path.at(-1))] instanceof z.ZodOptional;
 }
 
-/** `name` keeps stand-ins apart from each other. */
+/** `name` makes the placeholders of different holes distinct. */
 function standIn(schema: z.core.$ZodType, filling: number, name: string): unknown {
   if (schema instanceof z.ZodNumber) {
     const { minValue: least, maxValue: most } = schema;
@@ -49,7 +49,9 @@ function standIn(schema: z.core.$ZodType, filling: number, name: string): unknow
   return Object.fromEntries(required.map(([key, of]) => [key, standIn(of, filling, `${name}.${key}`)]));
 }
 
-/** Without the key, when `leaf` is undefined. What holds nothing stays: the file is then beyond filling. */
+/**
+ * Returns a copy with `leaf` at `path`, or without that key if `leaf` is undefined. Missing parents are not created.
+ */
 function replaced(value: unknown, path: Path, leaf: unknown): unknown {
   const [step, ...rest] = path;
   if (step === undefined) return leaf;

@@ -1,12 +1,12 @@
-/** What to do about a group that would not survive a loss that it could. */
+/** Suggests how to make a group tolerate the loss of a voter or a region. */
 import { inMillionths } from "../common/required-votes.ts";
 import { GLOBAL_GROUP } from "../wire/log.ts";
 import { type PlannedGroup, type RegionLoss, type Survival, survivalOf } from "./survival.ts";
 
-/** More hubs than this are no advice. */
+/** The advice never suggests adding more hubs than this. */
 const MOST_ADDED = 6;
 
-/** A line for each loss that would stop a group's writes, and what would change that. `threshold` as files write it, 0…1. */
+/** Returns a warning with a remedy for each failure that would stop the group's writes. `threshold` is from 0 to 1. */
 export function survivalWarnings(group: PlannedGroup, threshold: number): string[] {
   const survival = survivalOf(group.id, group.members, inMillionths(threshold));
   const lines = survival.atRisk.map((loss) => {
@@ -31,11 +31,11 @@ function remedies(group: PlannedGroup, threshold: number, good: (then: Survival)
     ...(lower === null ? [] : [`set consensus.threshold to ${lower} or less`]),
     ...(more === null ? [] : [`add ${addition(group, more)}`]),
   ];
-  // A majority is needed whatever the threshold says, so that more hubs alone or a lower threshold alone may not do.
+  // A majority is always required, so neither change may be enough on its own.
   return ways.length > 0 ? ways.join(", or ") : "lower consensus.threshold and add hubs in further regions";
 }
 
-/** In hundredths, below the present one; null when none would do. */
+/** Returns the highest lower threshold, in steps of 0.01, that satisfies `good`, or null. */
 function highestThreshold(group: PlannedGroup, threshold: number, good: (then: Survival) => boolean): number | null {
   for (let hundredths = Math.ceil(100 * threshold) - 1; hundredths > 0; hundredths--) {
     if (good(survivalOf(group.id, group.members, 10_000 * hundredths))) return hundredths / 100;
@@ -46,7 +46,7 @@ function highestThreshold(group: PlannedGroup, threshold: number, good: (then: S
 function fewestHubs(group: PlannedGroup, threshold: number, good: (then: Survival) => boolean): number | null {
   for (let more = 1; more <= MOST_ADDED; more++) {
     const added = Array.from({ length: more }, (_, index) => ({
-      // Ids of the files begin with a letter or a digit, so these are nobody's.
+      // Real ids start with a letter or digit, so these cannot collide with them.
       hubId: `~${index}`,
       region: isGlobal(group) ? `~${index}` : (group.members[0]?.region ?? ""),
       isParent: false,

@@ -1,4 +1,4 @@
-/** What a group survives: how many hubs may go, and which region's loss leaves too few votes to write. */
+/** Computes a group's fault tolerance: how many voters it can lose, and which regions it needs for a quorum. */
 import { chooseVoters, type Electable } from "../common/choose-voters.ts";
 import { inMillionths, requiredVotes } from "../common/required-votes.ts";
 import { downGroupOf, type GroupId, type HubId, type RegionId } from "../common/types.ts";
@@ -6,15 +6,15 @@ import { MAX_VOTERS } from "../wire/log.ts";
 import type { FederationHub } from "./federation-file.ts";
 
 export interface GroupMember extends Electable {
-  /** Up, and able to vote. */
+  /** True if the member is up and able to vote. */
   readonly alive: boolean;
 }
 
 export interface RegionLoss {
   readonly region: RegionId;
-  /** The voters that would go with it. */
+  /** The live voters in this region. */
   readonly voters: readonly HubId[];
-  /** Votes that would be left. */
+  /** Votes that would remain without this region. */
   readonly left: number;
 }
 
@@ -24,17 +24,17 @@ export interface Survival {
   readonly voters: readonly HubId[];
   readonly learners: readonly HubId[];
   readonly requiredVotes: number;
-  /** Voters that are up. */
+  /** Number of live voters. */
   readonly votes: number;
-  /** So many of the voters that are up may go at once, whichever they are, and writes go on. */
+  /** Number of live voters that can fail at the same time without stopping writes. */
   readonly mayLose: number;
-  /** All in one region: they go with it, and nobody is left to miss them. */
+  /** True if all members are in one region, so that losing it takes down the whole group. */
   readonly inOneRegion: boolean;
-  /** Regions whose loss alone leaves members that cannot write, as the file or the members name them. */
+  /** Regions whose loss would leave the remaining members without a quorum. */
   readonly atRisk: readonly RegionLoss[];
 }
 
-/** `threshold` in millionths. `voters`: those that the group has settled on; else those that it would choose. */
+/** `threshold` is in millionths. `voters` defaults to the voters that the group would choose. */
 export function survivalOf(
   group: GroupId,
   members: readonly GroupMember[],
@@ -67,7 +67,7 @@ type PlacedHub = Pick<FederationHub, "id" | "region" | "tier" | "parent">;
 
 export interface PlannedGroup {
   readonly id: GroupId;
-  /** All of them up, the parent first. */
+  /** The members with the parent first, all assumed to be alive. */
   readonly members: readonly GroupMember[];
 }
 
@@ -97,7 +97,7 @@ export interface SizeSurvival {
   readonly mayLose: number;
 }
 
-/** Of groups of every size, where nobody knows yet who will be in them. `threshold` as files write it, 0…1. */
+/** Returns the fault tolerance for each possible number of voters. `threshold` is from 0 to 1. */
 export function survivalBySize(threshold: number): SizeSurvival[] {
   return Array.from({ length: MAX_VOTERS }, (_, index) => {
     const voters = index + 1;

@@ -25,7 +25,10 @@ const MILLISECONDS: Readonly<Record<string, number>> = {
 };
 const BYTES: Readonly<Record<string, number>> = { b: 1, kib: 1_024, mib: 1_048_576, gib: 1_073_741_824 };
 
-/** How many of `unit` a symbol stands for. `KB` is 1,000 bytes to some and 1,024 to others, so it stands for nothing. */
+/**
+ * Returns the factor that converts `symbol` to `unit`, or null. `KB` is rejected, because it can mean 1,000 or 1,024
+ * bytes.
+ */
 export function factorOf(symbol: string, unit: Unit): number | null {
   if (unit === "bytes") return BYTES[symbol.toLowerCase()] ?? null;
   const ms = MILLISECONDS[symbol];

@@ -1,15 +1,15 @@
 /**
- * Environment variables in the values of a file, in the notation of shells and of compose files: `${X}`, `${X:-default}`,
- * `${X-default}`, `${X:?message}` and `${X?message}`. `$$` stands for one dollar sign. In a passphrase it does so only where a single
- * one would have a meaning, because earlier releases took both for a part of the key.
+ * Substitutes environment variables in shell notation: `${X}`, `${X:-default}`, `${X-default}`, `${X:?message}` and
+ * `${X?message}`. `$$` escapes a dollar sign. In secrets it does so only where a single `$` would start a variable,
+ * because earlier releases kept `$$` as part of the key.
  */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface VariableFault {
-  /** The part of the text that cannot be filled in, as it is written. */
+  /** The part of the source text that could not be substituted. */
   readonly written: string;
   readonly expected: string;
-  /** Follows the name of the value: "… needs the environment variable X". */
+  /** Error text that follows the key's name, such as "needs the environment variable X". */
   readonly reason: string;
 }
 
@@ -20,7 +20,7 @@ export interface Filled {
 
 export interface NamedVariable {
   readonly name: string;
-  /** There is no default for it. */
+  /** True if the reference has no default. */
   readonly isNeeded: boolean;
 }
 
@@ -31,13 +31,13 @@ interface Reference {
   readonly word: string;
 }
 
-/** Defaults may name further variables, and they again. */
+/** Maximum depth of variables nested in defaults. */
 const MAX_NESTING = 8;
 const REFERENCE = /^([A-Za-z_][A-Za-z0-9_]*)(?:(:?[-?])(.*))?$/s;
 const BARE = /\$([A-Za-z_][A-Za-z0-9_]*)/y;
 const PASS_AS_IS = "a text that is meant as it is can be the value of an environment variable";
 
-/** `isFreeText`: a passphrase, in which a dollar sign may be followed by letters. */
+/** `isFreeText` marks a secret, in which a dollar sign followed by letters can be literal text. */
 export function fillVariables(text: string, env: Environment, isFreeText = false, nesting = 0): Filled {
   const faults: VariableFault[] = [];
   let filled = "";
@@ -68,12 +68,12 @@ export function fillVariables(text: string, env: Environment, isFreeText = false
   }
 }
 
-/** In a passphrase: before a brace, or before a name that is the whole value. */
+/** In a secret, `$$` is an escape only before a brace or before a name that makes up the whole value. */
 function isEscape(text: string, at: number): boolean {
   return text[at + 2] === "{" || /^\s*\$\$[A-Z_][A-Z0-9_]*\s*$/.test(text);
 }
 
-/** All variables that a text names, those in defaults too. */
+/** Returns all variables that `text` refers to, including those in defaults. */
 export function namedVariables(text: string, nesting = 0): NamedVariable[] {
   const found: NamedVariable[] = [];
   for (let at = text.indexOf("$"); at >= 0; at = text.indexOf("$", at)) {
@@ -93,17 +93,20 @@ export function namedVariables(text: string, nesting = 0): NamedVariable[] {
   return found;
 }
 
-/** The notations of templates, shells and PowerShell. */
+/** Placeholder syntax of template engines, shells and PowerShell. */
 const FOREIGN = /\{\{[^{}]*\}\}|<%[\w\s.,:$@|'"()[\]=-]*%>|#\{\s*[\w.]+\s*\}|\$\([\w. /-]+\)|(?<!\$)\$env:\w+/i;
-/** Notations that are placeholders only as the whole value, because a passphrase may contain it: `$(< key.txt)`, `%KEY%`, `@KEY@`, `<your-key>`. */
+/**
+ * Patterns that count as placeholders only if they are the whole value, because a secret may contain them: `$(<
+ * key.txt)`, `%KEY%`, `@KEY@`, `<your-key>`.
+ */
 const FOREIGN_WHOLE = /^(?:\$\(.+\)|([%@]|__)[A-Z][A-Z0-9_]*\1|<[A-Za-z]+(?:[ _-][A-Za-z]+)+>)$/s;
 
-/** Placeholders of other tools, which should have been filled in before. Null: there is none. */
+/** Reports a placeholder that another tool should have substituted, or returns null. */
 export function foreignPlaceholder(text: string, isFreeText: boolean): VariableFault | null {
   const [written] =
     FOREIGN.exec(text) ??
     FOREIGN_WHOLE.exec(text.trim()) ??
-    // In a URL a percent sign is followed by two hexadecimal digits.
+    // Match %NAME%, but not the percent-encoding of URLs.
     (isFreeText ? null : /%(?![0-9A-Fa-f]{2})[A-Za-z_]\w*%/.exec(text)) ??
     [];
   if (written === undefined) return null;
@@ -112,7 +115,7 @@ export function foreignPlaceholder(text: string, isFreeText: boolean): VariableF
   return { written, expected, reason };
 }
 
-/** Braces count in pairs, so that a default may be JSON. -1: there is none. */
+/** Returns the index of the matching brace, or -1. Braces may nest, so that a default can be JSON. */
 function closingBrace(text: string, opening: number): number {
   let depth = 0;
   for (let i = opening; i < text.length; i++) {
@@ -163,8 +166,8 @@ function beginningOf(written: string): string {
 }
 
 /**
- * The name after a dollar sign without braces, when it is meant as a variable: it is set, it is the whole value, or it is in
- * capitals. `?$select=id` in a URL is none, and neither is a passphrase like `pa$word`.
+ * Returns the name in `$NAME` if it is probably meant as a variable, because it is set, is the whole value or is upper
+ * case. `?$select=id` in a URL and a secret like `pa$word` do not qualify.
  */
 function bareName(text: string, at: number, env: Environment, isFreeText: boolean): string | null {
   BARE.lastIndex = at;

@@ -1,4 +1,4 @@
-/** The keys in `security.authentication` as their author means them. */
+/** Normalizes the signing keys in `security.authentication`. */
 
 interface Authentication {
   readonly previous_secret_keys?: unknown;
@@ -6,8 +6,8 @@ interface Authentication {
 }
 
 /**
- * `earlier`: keys as the first release read them, by path. Each counts as a previous key, because tokens are signed with it, and hubs
- * that are not updated yet know no other.
+ * `earlier` holds secrets as the first release parsed them, by path. They are added as previous keys, because existing
+ * tokens and hubs that are not updated yet still use them.
  */
 export function withKeysAsMeant(file: unknown, earlier: ReadonlyMap<string, string>): unknown {
   const { security, ...rest } = (file ?? {}) as { readonly security?: { readonly authentication?: Authentication } };
@@ -23,7 +23,7 @@ export function withKeysAsMeant(file: unknown, earlier: ReadonlyMap<string, stri
   return { ...rest, security: { ...security, authentication } };
 }
 
-/** One key, or a list of keys, is a set without its braces. */
+/** Accepts a single key or a list of keys in place of a key set. */
 function keySet(jwks: unknown): unknown {
   if (Array.isArray(jwks)) return { keys: jwks };
   return typeof jwks === "object" && jwks !== null && "kty" in jwks ? { keys: [jwks] } : jwks;

@@ -1,6 +1,6 @@
 /**
- * Why a text that looks right is not YAML: word processors, chats and web pages put other characters in the place of plain ones. The
- * cause is certain, because the text parses once it is repaired.
+ * Diagnoses YAML errors caused by pasted text, such as typographic quotes or unusual spaces. A cause is reported only
+ * if repairing it makes the text parse.
  */
 import { characterName } from "../common/typed-value.ts";
 
@@ -34,7 +34,8 @@ const REPAIRS: readonly Repair[] = [
     reason: () => "// does not begin a comment: use #",
   },
   {
-    // In braces, or with a colon and a space in it, it is no plain text. A default may be a secret, so just the name is shown.
+    // A variable must be quoted inside a flow mapping or if it contains ": ". Show only its name, because its default
+    // may be secret.
     pattern: /(?<!["'\w$])\$\{(\w+)[^{}\n]*\}/g,
     repaired: () => "X",
     reason: (found) => `the value with \${${/\w+/.exec(found)?.[0]}} needs quotes round it`,
@@ -43,7 +44,7 @@ const REPAIRS: readonly Repair[] = [
   { pattern: /[\u2018\u2019\u201A\u201B]/g, repaired: () => "'", reason: (found) => standsFor(found, "a straight '") },
 ];
 
-/** Null: something else is wrong. */
+/** Returns null if no known repair makes the text parse. */
 export function causeOf(text: string, isWell: (text: string) => boolean): Cause | null {
   let repairedText = text;
   for (const { pattern, repaired, reason } of REPAIRS) {

@@ -1,4 +1,4 @@
-/** YAML with its positions kept, and the variables in it filled in from the environment. */
+/** Parses YAML, keeps source positions and substitutes environment variables. */
 import {
   Document,
   isCollection,
@@ -24,28 +24,28 @@ export interface Position {
   readonly column: number;
 }
 
-/** A value that cannot be used: it waits for a variable, or has a character that cannot be in it. */
+/** A value that needs an unset variable or contains an invalid character. */
 export interface Unusable {
   readonly path: Path;
   readonly error: ConfigError;
 }
 
 export interface YamlSource extends Omit<Values, "holes"> {
-  /** The text as a whole cannot be read. */
+  /** Errors that make the whole file unreadable. */
   readonly errors: readonly ConfigError[];
   readonly unusable: readonly Unusable[];
-  /** Of the value at `path`, or of the nearest thing that encloses it. */
+  /** Returns the position of the value at `path`, or of its nearest existing ancestor. */
   position(path: Path): Position;
-  /** Of the key itself, for a key that should not be there. */
+  /** Returns the position of the key at `path`, for errors about unknown keys. */
   keyPosition(path: Path): Position;
 }
 
 /** A megabyte is far beyond any federation; a larger text is a mistake or an attack. */
 const MAX_CHARACTERS = 1_048_576;
-/** No schema here is half as deep, and what walks the document does so by recursion. */
+/** Protects the recursive traversal. Valid files are less than half as deep. */
 const MAX_DEPTH = 32;
 
-/** `env`: null leaves variables as they are written. */
+/** If `env` is null, variables are not substituted. */
 export function readYaml(text: string, env: Environment | null, schema: z.core.$ZodType): YamlSource {
   if (text.length > MAX_CHARACTERS)
     return refusedWhole(`the file has ${text.length} characters`, `at most ${MAX_CHARACTERS}`);
@@ -69,7 +69,7 @@ export function readYaml(text: string, env: Environment | null, schema: z.core.$
   const structure = new YamlStructure(document);
   if (structure.faults.length > 0) return refused(structure.faults);
   const { holes, ...values } = valuesOf(document.contents, structure, env, schema);
-  // Merges and repetitions are looked at as late as this.
+  // Check again, because errors in merges and alias expansion appear only while the values are read.
   if (structure.faults.length > 0) return refused(structure.faults);
   return {
     ...values,
@@ -86,7 +86,7 @@ export function readYaml(text: string, env: Environment | null, schema: z.core.$
   };
 }
 
-/** The keys at the top, of whatever can be made of the text: enough to tell one kind of file from another. */
+/** Returns the top-level keys of a possibly invalid file, for detecting its kind. */
 export function topLevelKeys(text: string): string[] {
   const contents = text.length > MAX_CHARACTERS ? null : parse(text, new LineCounter())?.document.contents;
   return isMap(contents) ? contents.items.map(keyText) : [];
@@ -97,11 +97,12 @@ interface ParsedText {
   readonly errors: readonly { readonly offset: number; readonly reason: string }[];
 }
 
-/** Null: nested deeper than the limit. */
+/** Returns null if the document exceeds MAX_DEPTH. */
 function parse(text: string, lineCounter: LineCounter): ParsedText | null {
   try {
-    // Pretty errors quote the source line, which may hold a secret. Warnings would go to the process, not to who asked.
-    // YAML knows lone carriage returns as line breaks, and the parser does not.
+    // Pretty errors are off because they quote the source line, which may hold a secret. Warnings are off because they
+    // would go to the process's stderr. A lone carriage return is a valid YAML line break that the parser does not
+    // handle.
     const all = parseAllDocuments(text.replace(/\r(?!\n)/g, "\n"), {
       lineCounter,
       prettyErrors: false,
@@ -111,7 +112,7 @@ function parse(text: string, lineCounter: LineCounter): ParsedText | null {
     // A line `---` at the end begins another document, which is empty.
     const [document = new Document(null), second] = [...all].filter(({ contents }) => !isEmpty(contents));
     const found = [...all].flatMap((each) => each.errors);
-    // Whatever else is found follows from it.
+    // Report only the tab, because the other errors are its consequences.
     const tab = found.find(({ code }) => code === "TAB_AS_INDENT");
     const errors = (tab ? [tab] : found).map(reasonOf);
     if (second && errors.length === 0)
@@ -121,7 +122,7 @@ function parse(text: string, lineCounter: LineCounter): ParsedText | null {
       });
     return isTooDeep(document) ? null : { document, errors };
   } catch (error) {
-    // The parser descends by recursion: what exhausts the stack is deeper than any limit.
+    // The parser is recursive, so a stack overflow means that the nesting is too deep.
     if (error instanceof RangeError) return null;
     throw error;
   }
@@ -138,7 +139,9 @@ function isEmpty(contents: unknown): boolean {
   return contents === null || (isScalar(contents) && contents.value === null && !contents.source);
 }
 
-/** A text that is one word, and not a mapping, may be a mapping whose colons or spaces are not plain. */
+/**
+ * A document that parses as one scalar counts as broken, because it may be a mapping with non-ASCII colons or spaces.
+ */
 function isWell(parsed: ParsedText | null): boolean {
   return parsed !== null && parsed.errors.length === 0 && !isScalar(parsed.document.contents);
 }

@@ -1,4 +1,4 @@
-/** A YAML document as its author means it: an alias leads to what it names, and `<<` merges mappings. */
+/** Resolves the aliases and `<<` merge keys of a YAML document. */
 import {
   type Alias,
   type Document,
@@ -12,7 +12,6 @@ import {
   type YAMLMap,
 } from "yaml";
 
-/** A fault of a document, and where it is. */
 export interface StructureFault {
   readonly offset: number;
   readonly reason: string;
@@ -20,7 +19,7 @@ export interface StructureFault {
 
 type Entries = ReadonlyMap<string, Pair>;
 
-/** Values that aliases and merges may repeat. Far more than a federation needs, and far less than a few lines can ask for. */
+/** Maximum values expanded from aliases and merges. It stops "billion laughs" documents. */
 const MAX_COPIES = 100_000;
 
 export class YamlStructure {
@@ -51,7 +50,9 @@ export class YamlStructure {
     return isAlias(node) ? this.#targets.get(node) : node;
   }
 
-  /** A key of the mapping itself wins over merged ones, and the first of several merged mappings over the others. */
+  /**
+   * Returns a mapping's entries after merging. Own keys override merged ones, and earlier merges override later ones.
+   */
   entries(map: YAMLMap): Entries {
     const known = this.#entries.get(map);
     if (known) return known;
@@ -77,7 +78,7 @@ export class YamlStructure {
     }
   }
 
-  /** Counts one more value that is repeated. False: there are too many, and the document is refused. */
+  /** Counts one expanded value. At MAX_COPIES, records an error and returns false. */
   copy(node: unknown): boolean {
     this.#copies += 1;
     if (this.#copies === MAX_COPIES) this.refuse(node, `aliases repeat more than ${MAX_COPIES} values`);
@@ -89,7 +90,7 @@ export class YamlStructure {
   }
 }
 
-/** Where the text of a node begins. */
+/** Returns the node's offset in the source text. */
 export function offsetOf(node: unknown): number {
   return isNode(node) ? (node.range?.[0] ?? 0) : 0;
 }
@@ -98,9 +99,9 @@ export function keyText({ key }: Pair): string {
   // YAML 1.1 has a symbol for the merge key.
   if (isScalar(key)) {
     if (typeof key.value === "symbol") return "<<";
-    // 2.10 is another key than 2.1.
+    // Use a number's source text, so that 2.10 and 2.1 stay different keys.
     return typeof key.value === "number" && key.source !== undefined ? key.source : String(key.value);
   }
-  // No key of ours is a list or a mapping, and the parser cannot write each of them as text.
+  // Lists and mappings are never valid keys here, and converting them to text can throw.
   return isNode(key) ? "(not a text)" : String(key);
 }

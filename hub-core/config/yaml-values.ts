@@ -1,4 +1,4 @@
-/** The values of a YAML document: variables filled in, and each scalar as the type that its key wants. */
+/** Extracts the values of a YAML document, substitutes variables and converts each scalar to its schema's type. */
 import { isAlias, isMap, isPair, isScalar, isSeq, type Scalar } from "yaml";
 import { z } from "zod";
 import { parseExactly } from "../common/exact-json.ts";
@@ -14,20 +14,20 @@ export interface Hole {
   readonly offset: number;
   readonly value: string;
   readonly expected: string;
-  /** Follows the name of the value. */
+  /** Error text that follows the key's name. */
   readonly reason: string;
 }
 
 export interface Values {
   readonly value: unknown;
   readonly holes: readonly Hole[];
-  /** Paths whose values came out of the environment, with the text that stands in the file; of a secret, its variables alone. */
+  /** Source text of each substituted value, by path. For secrets it holds only the variable names. */
   readonly substituted: ReadonlyMap<string, string>;
-  /** Secrets that earlier releases read in another way, with their reading. */
+  /** Secrets that earlier releases parsed differently, with their former values, by path. */
   readonly earlier: ReadonlyMap<string, string>;
 }
 
-/** `env`: null leaves variables as they are written. */
+/** If `env` is null, variables are not substituted. */
 export function valuesOf(
   root: unknown,
   structure: YamlStructure,
@@ -39,7 +39,7 @@ export function valuesOf(
   return { value, holes: walk.holes, substituted: walk.substituted, earlier: walk.earlier };
 }
 
-/** With what aliases lead to. */
+/** Maximum nesting depth after aliases are expanded. */
 const MAX_DEPTH = 64;
 
 class Walk {
@@ -69,7 +69,7 @@ class Walk {
       const name = this.#filled(key, offsetOf(pair.key), [...path, key]);
       const below = schemaBelow(schema, name);
       const value = this.value(pair.value, below, [...path, name], isRepeated);
-      // A section whose lines are all comments is as good as none.
+      // Treat an empty section, such as one with only comments, as absent.
       const isNone = value === null && below !== undefined && !z.safeParse(below, null).success;
       if (!isNone) entries.push([name, value]);
     }
@@ -103,7 +103,10 @@ class Walk {
     return text;
   }
 
-  /** Without `$$`, defaults and trimming: what was signed with that reading is still in use. */
+  /**
+   * Records the secret as earlier releases parsed it (no `$$`, defaults or trimming), because tokens signed with it may
+   * still be in use.
+   */
   #noteEarlier(written: string, value: unknown, path: Path): void {
     const earlier = written.replace(
       /\$\{([A-Za-z_][A-Za-z0-9_]*)\}/g,
@@ -113,13 +116,13 @@ class Walk {
   }
 }
 
-/** YAML drops a part of it: 01067 is a postcode, +4930 a telephone number and 0x1f an id. */
+/** Values that would lose information as numbers, such as the postcode 01067, the phone number +4930 or the id 0x1f. */
 const NO_NUMBER = /^(\+|-?0[\dox])/;
 
-/** A value of the user's own, as in the metadata of a cluster: it keeps its digits, as it does in the body of a request. */
+/** Converts a value without a schema, such as cluster metadata. Numbers keep their exact digits. */
 function freeValue(value: unknown, source: string | undefined): unknown {
   if (typeof value !== "number" || source === undefined) return value;
-  // A commit such as 4e91234 is beyond all numbers.
+  // A commit hash such as 4e91234 parses as Infinity, so keep its text.
   if (!Number.isFinite(value) || NO_NUMBER.test(source)) return source;
   return /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(source) ? parseExactly(source) : value;
 }
@@ -133,7 +136,7 @@ function asWritten(value: unknown, source: string | undefined, schema: z.core.$Z
   return isText || z.safeParse(schema, read).success ? read : value;
 }
 
-/** The names alone: a default may be a secret too. */
+/** Returns only the variable names, because their defaults may be secret. */
 function variablesOf(written: string): string {
   return namedVariables(written)
     .map(({ name }) => `\${${name}}`)

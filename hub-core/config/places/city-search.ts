@@ -1,22 +1,22 @@
-/** Finds the cities that a text can mean, with what people write behind them: `Portland, OR`, `Paris (France)`, `London Ontario`. */
+/** Finds cities by name, optionally with a state or country: `Portland, OR`, `Paris (France)`, `London Ontario`. */
 import { areasCalled, byWeight, citiesCalled, cityOfAirport, isWithin, type NamedCity } from "./gazetteer.ts";
 
 export interface Candidate extends NamedCity {
   readonly matched: "city" | "airport";
 }
 
-/** A city, its state and its country. */
+/** A city can be qualified by at most a state and a country. */
 const MOST_AREAS = 2;
-/** Every way to divide the words is tried. */
+/** Limits the search, which tries every way to split the words. */
 const MOST_WORDS = 12;
 
-/** The most likely city first. */
+/** Returns the matching cities, most likely first. */
 export function citiesMeant(text: string): Candidate[] {
   const words = wordsOf(text);
   return words.length > MOST_WORDS ? [] : within(words, text, []);
 }
 
-/** The most likely city of the longest beginning of a text that is one: `Frankfurt` of `Frankfurt a. M.`. */
+/** Finds the city named by the longest prefix of `text`, such as `Frankfurt` in `Frankfurt a. M.`. */
 export function cityAtBeginning(text: string): Candidate | undefined {
   const words = wordsOf(text).slice(0, MOST_WORDS);
   for (let length = words.length - 1; length > 0; length--) {
@@ -55,7 +55,7 @@ function called(name: string): Candidate[] {
 }
 
 function citiesSpelled(name: string): NamedCity[] {
-  // `Munchen` has the same key as `München`, and `Muenchen` has not.
+  // `Munchen` already has the same key as `München`, but `Muenchen` must be rewritten.
   const spellings = new Set([
     name,
     name.replace(/([aou])e/gi, "$1"),

@@ -15,7 +15,7 @@ const CONTINENTS = ["eu", "ap", "na", "sa", "me", "af", "il", "uk"];
 const SHOWN_NAME =
   /^((?:us|eu|europe|asia pacific|africa|south america|middle east|[a-z]+-[a-z]+-?\d)[ a-z]*) \((.+)\)$/;
 
-/** AWS' local zones and their ids, and the short ids of many providers. */
+/** Patterns of ids that contain an airport code: AWS Local Zones, their zone ids, and short ids such as `nyc3`. */
 const WITH_AIRPORT = [
   /^[a-z]{2}-[a-z]+-\d-(?:wl\d-)?([a-z]{3})-(?:\d[a-z]|wlz-\d)$/,
   /^[a-z]+\d-([a-z]{3})\d-az\d$/,
@@ -24,8 +24,8 @@ const WITH_AIRPORT = [
 const COMPASS = /^(gov|north|south|east|west|central)+$/;
 
 /**
- * The place of a region or of one of its zones: `us-east-1`, `us-east-1a`, `use1-az1`, `europe-west1-b`, `aws:us-east-1`, `West US 2`.
- * Further places are what the same id means at other providers. `findPlace` understands all of them.
+ * Returns the place names for a region or zone, such as `us-east-1a`, `use1-az1`, `europe-west1-b`, `aws:us-east-1` or
+ * `West US 2`. There are several if providers use the same id. `findPlace` accepts all of them.
  */
 export function placesOfRegion(query: string): readonly string[] {
   const [provider, id] = withProvider(query.trim().toLowerCase());
@@ -45,15 +45,14 @@ export function placesOfRegion(query: string): readonly string[] {
   return [...new Set([CLOUD_REGIONS.azure, ...tables].flatMap((regions) => inAnyOrder(regions, written)))];
 }
 
-/** Every id, for suggestions. */
+/** Returns all known region ids, for spelling suggestions. */
 export function regionIds(): string[] {
   return Object.values(PROVIDERS).flatMap((regions) => Object.keys(regions));
 }
 
 /**
- * The city or the airport that an id names, and the country before it: `eu-frankfurt-1`, `fr-par-2`, `us-west-2-lax-1a`, `nyc3`, and
- * the UN/LOCODE `DEFRA`.
- * Null when the text is not built like such an id.
+ * Extracts the city or airport, and the country, from an id such as `eu-frankfurt-1`, `fr-par-2`, `us-west-2-lax-1a`,
+ * `nyc3` or the UN/LOCODE `DEFRA`. Returns null if the text has none of these forms.
  */
 export function cityInRegion(query: string): { readonly city: string; readonly country: string | null } | null {
   const id = query.trim().toLowerCase();
@@ -88,7 +87,7 @@ function regionsOfZone(zone: string): string[] {
   ];
 }
 
-/** `us-east-1` → `use1`, `ap-northeast-1` → `apne1`: how AWS begins the ids of zones. */
+/** Returns the prefix of a region's AWS zone ids: `us-east-1` → `use1`, `ap-northeast-1` → `apne1`. */
 function zoneIdOf(region: string): string {
   return region.replace(/north|south|east|west|central|gov/g, (word) => word[0] ?? "").replaceAll("-", "");
 }

@@ -1,9 +1,9 @@
-/** Where cloud providers run their regions, as their own documentation says. */
+/** Locations of cloud regions, from the providers' documentation. */
 
 /**
- * Region ids, each with a place that `findPlace` understands. Of two providers with the same id, the first one counts. Ids that name
- * their city or airport (`eu-frankfurt-1`, `fr-par-2`, `nyc3`, `iad1`) are read by rules in `cloud-region.ts` and are not listed.
- * Where a provider names only a country or a state, the place is the city in which its data centres are known to be.
+ * Maps region ids to place names that `findPlace` accepts. If two providers use the same id, the first wins. Ids that
+ * contain their city or airport (`eu-frankfurt-1`, `fr-par-2`, `nyc3`) are parsed by `cloud-region.ts` and are not
+ * listed. If a provider names only a country or state, the entry is the known location of its data centres.
  */
 export const CLOUD_REGIONS = {
   /** docs.aws.amazon.com/global-infrastructure/latest/regions/aws-regions.html */
@@ -169,8 +169,8 @@ export const CLOUD_REGIONS = {
     chinanorth2: "Beijing",
   },
   /**
-   * developers.cloudflare.com/durable-objects/reference/data-location: a hint names a part of the world, and this is the city there in
-   * which most networks meet.
+   * developers.cloudflare.com/durable-objects/reference/data-location. A location hint covers a large area, so it maps
+   * to that area's main interconnection city.
    */
   cloudflare: {
     wnam: "San Jose, CA",
@@ -237,7 +237,7 @@ export const CLOUD_REGIONS = {
   },
   /** docs.digitalocean.com/platform/regional-availability */
   digitalocean: { sgp: "Singapore" },
-  /** The names of regions that people say instead of their ids. */
+  /** Colloquial names of cloud regions. */
   spoken: {
     "northern-virginia": "Ashburn, US",
     "n-virginia": "Ashburn, US",

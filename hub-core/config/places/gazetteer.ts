@@ -1,4 +1,4 @@
-/** The cities of the world by their names, and by the codes of their airports. */
+/** Looks up cities by name or airport code. */
 import type { Coordinates } from "../../common/types.ts";
 import { nearestOf } from "../edit-distance.ts";
 import { nameKey } from "./name-key.ts";
@@ -9,7 +9,9 @@ export interface City {
   readonly name: string;
   /** ISO 3166-1 alpha-2. */
   readonly country: string;
-  /** ISO 3166-2 without the country, where addresses name it: `OR` for Oregon. Empty elsewhere. */
+  /**
+   * State or province code (ISO 3166-2), such as `OR` for Oregon. Empty in countries whose addresses do not use one.
+   */
   readonly area: string;
   readonly coordinates: Coordinates;
   readonly population: number;
@@ -17,16 +19,16 @@ export interface City {
 
 export interface NamedCity {
   readonly city: City;
-  /** How likely somebody means this city by that name. */
+  /** Relative likelihood that the query means this city. */
   readonly weight: number;
 }
 
 /**
- * People who write `Monterey` mean the town in California more often than Monterrey, a city with forty times as many people whose name
- * is written so in some languages. People who write `Mexico` mean Mexico City, and not a town of that name.
+ * Weight of an alternative spelling. `Monterey` must resolve to the town in California, although it is also a spelling
+ * of Monterrey, which is 40 times larger. `Mexico` must still resolve to Mexico City and not to a small town.
  */
 const OTHER_NAME = 1 / 50;
-/** The most likely city first. */
+/** Returns the matching cities, most likely first. */
 export function citiesCalled(name: string): NamedCity[] {
   const key = nameKey(name);
   if (key === "") return [];
@@ -41,7 +43,7 @@ export function citiesCalled(name: string): NamedCity[] {
   return byWeight(found.values());
 }
 
-/** By an IATA or an ICAO code. `ATH` is Athens before it is the Belgian town of Ath, and `ULM` is Ulm before it is New Ulm. */
+/** Looks up an IATA or ICAO code. Codes compete with city names by population, so `ATH` is Athens but `ULM` is Ulm. */
 export function cityOfAirport(code: string): NamedCity | undefined {
   const key = code.toLowerCase();
   const [line] = /^[a-z]{3,4}$/.test(key) ? linesOf(codes(), key, keyOfName) : [];
@@ -56,7 +58,7 @@ export function areasCalled(text: string): string[] {
   return key === "" ? [] : linesOf(areas(), key, keyOfName).map((line) => line.slice(key.length + 1));
 }
 
-/** `area`: as `areasCalled` gives it. */
+/** `area` is a value returned by `areasCalled`. */
 export function isWithin(city: City, area: string): boolean {
   return area === city.country || area === `${city.country}.${city.area}`;
 }
@@ -80,7 +82,7 @@ function cityAt(line: string): string {
   return lineAt(cities(), Number.parseInt(line.slice(line.search(/[ !]/) + 1), 36));
 }
 
-/** `name`: a country, a state or a province, such as `Germany` or `Ontario`. */
+/** `name` is a country, state or province, such as `Germany` or `Ontario`. */
 export function largestCityIn(name: string): City | undefined {
   const [area = ""] = areasCalled(name);
   if (area === "") return undefined;
@@ -95,8 +97,8 @@ export function largestCityIn(name: string): City | undefined {
 }
 
 /**
- * The line of a city with at least 100,000 people. Smaller ones are not suggested, because a slip rather means a large city, and there are
- * thousands of small ones to compare with.
+ * Matches the line of a city with at least 100,000 people. Smaller cities are not suggested, because they are numerous
+ * and rarely meant.
  */
 const LARGE = /;\d{3,}$/;
 

@@ -1,6 +1,6 @@
-/** The form in which names are compared: letters and digits alone, in plain ASCII. */
+/** Normalizes place names to ASCII letters and digits for comparison. */
 
-/** Letters that Unicode does not take apart into a base letter and an accent. */
+/** Letters that Unicode does not decompose into a base letter and an accent. */
 const PLAIN: Readonly<Record<string, string>> = {
   ß: "ss",
   æ: "ae",
@@ -14,8 +14,8 @@ const PLAIN: Readonly<Record<string, string>> = {
 };
 
 /**
- * `São Paulo`, `sao-paulo` and `SAO PAULO` have the same key, and so have `St. Gallen` and `Sankt Gallen`. A letter of another script
- * becomes a number, because V8 stores two bytes for every character of a text in which one is beyond Latin-1.
+ * Gives `São Paulo`, `sao-paulo` and `SAO PAULO` the same key, and likewise `St. Gallen` and `Sankt Gallen`. Non-Latin
+ * letters are encoded as numbers, because one character beyond Latin-1 doubles a string's memory in V8.
  */
 export function nameKey(text: string): string {
   const lower = text.toLowerCase();

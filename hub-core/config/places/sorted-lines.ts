@@ -1,6 +1,6 @@
 /**
- * Looks up lines in a text that is sorted by key. Nothing is split or copied, because a `Map` of these lists would take tens of megabytes
- * of the 128 that an isolate has.
+ * Binary search over the lines of a sorted text. A `Map` of the same data would take tens of the isolate's 128
+ * megabytes.
  */
 
 /** All lines whose key is `key`, in their order. `keyOf` reads the key of a line. */
@@ -19,7 +19,7 @@ export function lineAt(text: string, start: number): string {
   return text.slice(start, text.indexOf("\n", start));
 }
 
-/** Where the first line begins whose key is `key` or comes after it. */
+/** Returns the offset of the first line whose key is not less than `key`. */
 export function firstNotBefore(text: string, key: string, keyOf: (line: string) => string): number {
   let [low, high] = [0, text.length];
   while (low < high) {

@@ -1,25 +1,27 @@
-/** Coordinates as people write and copy them. */
+/** Parses coordinates in the common notations. */
 import type { Coordinates } from "../../common/types.ts";
 
-/** Quotes of other kinds are written as numbers: a bundle with such a character takes twice the memory. */
+/** Typographic quotes are escaped, because one character beyond Latin-1 doubles the bundle's memory. */
 const ANGLE = String.raw`([+-]?\d{1,3}(?:\.\d+)?)\s*\u00b0?(?:\s*(\d{1,2}(?:\.\d+)?)\s*['\u2032\u2019]\s*(?:(\d{1,2}(?:\.\d+)?)\s*(?:["\u2033\u201d]|''))?)?`;
 const SIDE = "([NSEW])";
 const BETWEEN = String.raw`(?:\s*[,;/]\s*|\s+)`;
-/** `N 40.7 W 74` */
+/** Matches `N 40.7 W 74`. */
 const SIDE_FIRST = new RegExp(String.raw`^${SIDE}\s*${ANGLE}${BETWEEN}${SIDE}\s*${ANGLE}$`, "i");
-/** `40.7° N, 74° W` and `40.7,-74` */
+/** Matches `40.7° N, 74° W` and `40.7,-74`. */
 const SIDE_LAST = new RegExp(String.raw`^(?:geo:)?${ANGLE}\s*${SIDE}?${BETWEEN}${ANGLE}\s*${SIDE}?$`, "i");
 
-/** `40,7 -74,0` and `48,137, 11,575`: commas in both numbers, and something else between them. */
+/** Matches two numbers with decimal commas, such as `40,7 -74,0` or `48,137, 11,575`. */
 const DECIMAL_COMMAS = /^([^,]*\d),(\d[^,]*?)(\s*[;/]\s*|,?\s+)([^,]*\d),(\d[^,]*)$/;
 
 interface Angle {
   readonly degrees: number;
-  /** Empty when none is written. */
+  /** Hemisphere letter (N, S, E or W), or empty. */
   readonly side: string;
 }
 
-/** `40.7,-74`, `40.7 -74`, `40.7° N, 74° W`, `40°42'46"N 74°0'22"W`; undefined when the text is no position on the globe. */
+/**
+ * Parses `40.7,-74`, `40.7 -74`, `40.7° N, 74° W` or `40°42'46"N 74°0'22"W`. Returns undefined for an invalid position.
+ */
 export function writtenCoordinates(text: string): Coordinates | undefined {
   const angles = anglesOf(plain(text));
   if (!angles) return undefined;
@@ -31,7 +33,7 @@ export function writtenCoordinates(text: string): Coordinates | undefined {
   return { latitude: latitude.degrees, longitude: longitude.degrees };
 }
 
-/** With the minus sign, the degree sign, the comma and the decimal point that `ANGLE` expects, and without brackets round the whole. */
+/** Strips enclosing brackets and normalizes minus signs, degree signs and commas for `ANGLE`. */
 function plain(text: string): string {
   return (
     text
