@@ -1,4 +1,4 @@
-/** The address bar: which view is shown, and with what. Every link can be sent to a colleague. */
+/** Keeps the current view and its state in the URL, so that every screen can be shared as a link. */
 import { signal } from "@preact/signals";
 import { BASE_PATH } from "./base-path.ts";
 
@@ -28,12 +28,12 @@ export function go(href: string): void {
   place.value = read();
 }
 
-/** One value of the view's state; null when the address does not have it. */
+/** Reads a query parameter of the current view. Null if it is absent. */
 export function said(name: string): string | null {
   return place.value.query.get(name);
 }
 
-/** Changes the view's state. What is null is taken out; `step`: Back returns to what was before. */
+/** Updates query parameters. Null removes one. `step` adds a browser history entry. */
 export function say(changes: Query, { step = false } = {}): void {
   const { view, query } = place.peek();
   const href = linkTo(view, { ...Object.fromEntries(query), ...changes });
@@ -42,7 +42,7 @@ export function say(changes: Query, { step = false } = {}): void {
   place.value = read();
 }
 
-/** Links within the console change the view, and load nothing. */
+/** Handles links within the console without reloading the page. */
 export function followAddress(): void {
   addEventListener("popstate", () => {
     place.value = read();
@@ -51,7 +51,7 @@ export function followAddress(): void {
     const link = event.target instanceof Element ? event.target.closest("a") : null;
     const isPlain = event.button === 0 && !(event.metaKey || event.ctrlKey || event.shiftKey || event.altKey);
     if (!link || !isPlain || event.defaultPrevented || link.target !== "") return;
-    // A fragment is a place on the page, to which the browser leads by itself.
+    // Leave external links and fragment links to the browser.
     if (link.origin !== location.origin || !link.pathname.startsWith(BASE) || link.hash !== "") return;
     event.preventDefault();
     go(link.pathname + link.search);

@@ -1,4 +1,4 @@
-/** The edge's API, typed by its own routes. */
+/** The console's typed client for the edge's API. */
 import { signal } from "@preact/signals";
 import { type ClientResponse, hc } from "hono/client";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
@@ -7,10 +7,10 @@ import type { ProblemBody } from "../http/index.ts";
 import { BASE_PATH } from "./base-path.ts";
 import { leave, token } from "./session.ts";
 
-/** When an edge last answered; null: not yet. */
+/** Time of the last response from an edge. Null before the first. */
 export const heardAt = signal<number | null>(null);
 
-/** What the edge refused, in its own words. */
+/** An error response from the edge, with its problem details. */
 export class Refused extends Error {
   readonly problem: ProblemBody;
 
@@ -20,7 +20,7 @@ export class Refused extends Error {
   }
 }
 
-/** A connection that is half there, after a night or in a train, would be waited on for ever. */
+/** Without a timeout, a request on a half-open connection would hang forever, for example after a laptop sleeps. */
 const ANSWER_WITHIN_MS = 30_000;
 
 /** Requests a path of the edge with the user's token. If the token has expired, the sign-in form appears. */
@@ -30,11 +30,11 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
   if (used !== null) headers.set("authorization", `Bearer ${used}`);
   const signal = init.signal ?? AbortSignal.timeout(ANSWER_WITHIN_MS);
   const response = await fetch(BASE_PATH + path, { ...init, headers, signal });
-  // What is in front of edges that are away answers with 5xx.
+  // A 5xx may come from a proxy in front of a dead edge, so it does not count as contact.
   if (response.status < 500) heardAt.value = Date.now();
   if (response.status !== 401 || used === null) return response;
   const problem = await problemOf(response.clone());
-  // Somebody may have signed in again meanwhile.
+  // Do not sign out if the user has entered another token in the meantime.
   if (used === token.value) leave(problem);
   return response;
 }
@@ -45,7 +45,7 @@ const clientAt = (prefix: string) =>
 const client = clientAt("/");
 export const { api, admin, health } = client;
 
-/** The same calls, answered by this hub. */
+/** An API client whose requests go to one specific hub. */
 export function hubApi(hubId: string) {
   return clientAt(`/hubs/${encodeURIComponent(hubId)}`);
 }
@@ -54,7 +54,7 @@ type Good = 200 | 201 | 202;
 type AnswerOf<R> =
   R extends ClientResponse<infer T, infer Status, string> ? ([Status] extends [Good] ? T : never) : never;
 
-/** The body of a good answer: `await answer(api.topology.$get())`. Throws `Refused`. */
+/** Returns the body of a successful response: `await answer(api.topology.$get())`. Throws for an error status. */
 export async function answer<R extends ClientResponse<unknown, number, string>>(
   call: Promise<R>,
 ): Promise<AnswerOf<R>> {
@@ -76,7 +76,7 @@ export async function problemOf(response: Pick<Response, "status" | "json">): Pr
   };
 }
 
-/** Also of what never reached an edge. */
+/** Converts an API error or a network failure to a problem. Rethrows anything else. */
 export function troubleOf(error: unknown): ProblemBody {
   if (error instanceof Refused) return error.problem;
   const isLate = error instanceof DOMException && error.name === "TimeoutError";

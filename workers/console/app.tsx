@@ -1,4 +1,4 @@
-/** The page: who it is for, where they can go, and the view that they are at. */
+/** The root component. It loads the session and renders the current view. */
 import { useSignal } from "@preact/signals";
 import type { ComponentType } from "preact";
 import { useEffect, useErrorBoundary, useRef } from "preact/hooks";
@@ -70,7 +70,7 @@ function Shown({ view }: { view: View }) {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {
     document.title = `${view.title} · ${session.peek()?.federation} · MPREG`;
-    // Who goes somewhere hears where they are; who has just opened the page is at its beginning.
+    // After navigation, focus the heading so that screen readers announce it. Skip this on the initial load.
     if (hasArrived) heading.current?.focus({ preventScroll: true });
     hasArrived = true;
     scrollTo(0, 0);
@@ -83,7 +83,7 @@ function Shown({ view }: { view: View }) {
       },
     );
   }, [view]);
-  // A view that breaks leaves the others as they are.
+  // Contain a crash to this view.
   const [broken] = useErrorBoundary();
   const Component = loaded.value?.Component;
   return (

@@ -1,4 +1,4 @@
-/** What changes in the federation, heard as it happens: all that is shown is asked for again, and the past is kept for who looks later. */
+/** Follows the edge's watch stream. Each event refreshes the visible data and is added to a bounded history. */
 import { signal } from "@preact/signals";
 import { ProblemError } from "../../client/errors.ts";
 import { follow } from "../../client/event-stream.ts";
@@ -9,18 +9,18 @@ import { session } from "./session.ts";
 export type Kind = "hubs" | "clusters" | "state";
 
 export interface Change {
-  /** Of this page, for lists. */
+  /** A page-local id, used as the list key. */
   readonly id: number;
   readonly at: number;
   readonly kind: Kind;
   readonly name: string;
-  /** Null: it was not there. Of a key its value, of the others their state. */
+  /** The previous value of a key, or state of a hub or cluster. Null if it did not exist. */
   readonly was: string | null;
   readonly now: string | null;
   readonly why: string;
 }
 
-/** In one state. */
+/** A period that a hub spent in one state. */
 export interface Stretch {
   readonly state: string;
   readonly since: number;
@@ -45,7 +45,7 @@ const MAX_STRETCHES = 60;
 
 /** The newest first. */
 export const changes = signal<readonly Change[]>([]);
-/** Of each hub, the oldest first: as far as its record tells, and as this page has seen since. */
+/** Each hub's state history, oldest first, beginning with its state when the page was opened. */
 export const lives = signal<ReadonlyMap<string, readonly Stretch[]>>(new Map());
 
 let known = new Map<string, Thing>();
@@ -56,7 +56,7 @@ export function latestEvent(kind: Kind, name: string): Thing | undefined {
   return known.get(`${kind}/${name}`);
 }
 
-/** Until the user has gone. */
+/** Follows the watch stream until `gone` aborts. */
 export async function followChanges(gone: AbortSignal): Promise<void> {
   known = new Map();
   changes.value = [];
@@ -66,12 +66,12 @@ export async function followChanges(gone: AbortSignal): Promise<void> {
     const look = (): void => {
       if (document.hidden) leaving.abort();
     };
-    // A browser keeps six connections to a place over HTTP/1.1, for all its pages together: those that nobody sees leave theirs.
+    // Hidden tabs disconnect, because all tabs share six HTTP/1.1 connections per origin.
     document.addEventListener("visibilitychange", look);
     try {
       await listen(AbortSignal.any([gone, leaving.signal]));
     } catch (error) {
-      // Whoever has no token any more signs in again. All else passes: what is too long ago, an edge that is away.
+      // Stop on authentication errors, which need a new sign-in. Retry everything else.
       if (error instanceof ProblemError && [401, 403].includes(error.status)) return;
     } finally {
       document.removeEventListener("visibilitychange", look);
@@ -81,9 +81,9 @@ export async function followChanges(gone: AbortSignal): Promise<void> {
   }
 }
 
-/** Begins with all there is, so that nothing is missed that changed while nobody listened. */
+/** Starts with a full snapshot, so that changes made while disconnected are not missed. */
 async function listen(signal: AbortSignal): Promise<void> {
-  // A token that is limited to namespaces may not hear of all keys.
+  // A token that is limited to namespaces may not watch all keys.
   const query =
     session.peek()?.namespaces === null ? "kinds=hubs,clusters,state&since=,0" : "kinds=hubs,clusters&since=0";
   let whole: Set<string> | null = new Set();
@@ -123,7 +123,7 @@ function wordFor({ key, value, state, draining }: Thing): string {
   return draining ? `${state}, draining` : (state ?? "");
 }
 
-/** The past is told in no order. */
+/** Inserts a change by time, because snapshot events arrive unordered. */
 function tell(change: Change): void {
   const others = changes.peek();
   const older = others.findIndex(({ at }) => at <= change.at);
@@ -138,7 +138,7 @@ function prolong(hub: string, state: string, since: number): void {
   lives.value = new Map(lives.peek()).set(hub, [...before, { state, since }].slice(-MAX_STRETCHES));
 }
 
-/** What is not among all there is has gone meanwhile. */
+/** Records hubs and clusters that are missing from the snapshot as deleted. */
 function forgetOthers(whole: ReadonlySet<string>): void {
   for (const [place, { hub_id, cluster_id }] of known) {
     const kind = place.split("/", 1)[0] as Kind;

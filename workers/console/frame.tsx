@@ -1,4 +1,4 @@
-/** What stands round every view: the menu, whether what is shown is current, and the list of keys. */
+/** The frame around every view: menu, freshness indicator and list of keyboard shortcuts. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
@@ -105,11 +105,11 @@ export function Frame({ current, children }: { current: View | undefined; childr
   );
 }
 
-/** Answers come every few seconds. */
+/** Data counts as live up to this age, which is slightly above the polling interval. */
 const LIVE_MS = 6_000;
 const STALE_MS = 15_000;
 
-/** How old what is shown is. It asks by itself: a view that only listens may hear nothing for long. */
+/** Shows the age of the data. It polls on its own, because an event-driven view may be quiet for a long time. */
 function Freshness() {
   useLive("session", () => answer(api.session.$get()));
   const at = heardAt.value;

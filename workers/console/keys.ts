@@ -1,4 +1,4 @@
-/** Keys: `g` and a letter lead to a view, others are a view's own while it is shown. */
+/** Keyboard shortcuts. `g` and a letter opens a view, and views can register their own keys. */
 import { signal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import { go, linkTo } from "./address.ts";
@@ -12,7 +12,7 @@ export interface Shortcut {
 
 export const shortcuts = signal<readonly Shortcut[]>([]);
 
-/** A key that works while the component is shown; `?` lists it. */
+/** Registers a shortcut while the component is mounted. `?` lists it. */
 export function useShortcut(key: string, does: string, act: () => void): void {
   const latest = useRef(act);
   latest.current = act;

@@ -1,15 +1,15 @@
-/** What is shown, kept up to date: read again when the federation says that something changed, and every few seconds anyway. */
+/** Live queries. They are refetched after each change event, and also every few seconds. */
 import { type Signal, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { ProblemBody } from "../http/index.ts";
 import { heardAt, troubleOf } from "./api.ts";
 
 export interface Live<T> {
-  /** The last that came, also while nothing new does. */
+  /** The last successful result, which is kept when a refetch fails. */
   readonly data: T | null;
-  /** When it came. */
+  /** When `data` was received. */
   readonly at: number | null;
-  /** Why nothing newer is there. */
+  /** The error of the last fetch, if it failed. */
   readonly problem: ProblemBody | null;
 }
 
@@ -17,30 +17,30 @@ interface Followed {
   readonly live: Signal<Live<unknown>>;
   load: () => Promise<unknown>;
   users: number;
-  /** Null: only when somebody says so. */
+  /** Polling interval. Null for a one-shot query. */
   everyMs: number | null;
   askedAt: number;
   loading: boolean;
-  /** Something changed while the last answer was on its way. */
+  /** True if a refresh was requested while a fetch was in flight. */
   again: boolean;
 }
 
 const followed = new Map<string, Followed>();
-/** How long answers are left alone when many changes follow each other. */
+/** Debounce delay for bursts of changes. */
 const SETTLE_MS = 250;
-/** The least between two times that all is read again: where something changes all the time. */
+/** Minimum interval between full refreshes under constant change. */
 const BREATH_MS = 1_000;
-/** After a refusal, or no answer. */
+/** Retry delay after a failed fetch. */
 const AGAIN_MS = 3_000;
 const TICK_MS = 1_000;
 const MAX_KEPT = 64;
 
-/** Ticks every second: for ages. */
+/** The current time, updated every second, for displaying ages. */
 export const now = signal(Date.now());
 
 /**
- * Follows an answer of the API for as long as the component is shown. All that use one `key` share one request. `everyMs`: null for what
- * takes the edge long, or never changes: it is asked once, and then by `askAgain`.
+ * Keeps an API result fresh while the component is mounted. Components with the same `key` share one request. If
+ * `everyMs` is null, the query runs once and then only on demand.
  */
 export function useLive<T>(key: string, load: () => Promise<T>, everyMs: number | null = 5_000): Live<T> {
   const entry = entryOf(key, load, everyMs);
@@ -72,7 +72,7 @@ function entryOf(key: string, load: () => Promise<unknown>, everyMs: number | nu
   return entry;
 }
 
-/** What was left is shown at once when somebody returns, with its age. */
+/** Evicts the oldest unused queries. The rest stay cached, so that a revisited view appears at once. */
 function forgetOldest(): void {
   for (const [key, { users }] of followed) {
     if (followed.size <= MAX_KEPT) return;
@@ -80,7 +80,7 @@ function forgetOldest(): void {
   }
 }
 
-/** Whoever signs in next may not be allowed to see it. */
+/** Clears the cache, because the next user may not be allowed to see its data. */
 export function forgetAll(): void {
   followed.clear();
   heardAt.value = null;
@@ -109,7 +109,7 @@ async function refresh(entry: Followed): Promise<void> {
 let isSettling = false;
 let refreshedAt = 0;
 
-/** Something changed: all that is shown is asked for again, but for what is asked once. */
+/** Refetches every visible query except the one-shot ones (debounced). */
 export function refreshShown(): void {
   if (isSettling) return;
   isSettling = true;
@@ -121,7 +121,7 @@ export function refreshShown(): void {
   }, waitMs);
 }
 
-/** Pages that nobody sees ask for nothing. */
+/** Starts the polling timer. Hidden tabs do not poll. */
 export function keepTime(): void {
   setInterval(() => {
     if (document.hidden) return;

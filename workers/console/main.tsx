@@ -11,14 +11,14 @@ import "./styles/frame.css";
 import "./styles/parts.css";
 import "./styles/forms.css";
 
-// A deployment replaces the files of the one before: a page that was open all the while starts anew, once an edge is there to start from.
+// A deployment removes the old script chunks. If one fails to load, reload the page once an edge responds.
 addEventListener("vite:preloadError", startAnew);
 
 takeTokenFromAddress();
 followAddress();
 followKeys();
 keepTime();
-// On its way while the edge says who this is.
+// Preload the view while the session request is in flight.
 void viewAt(place.peek().view)?.load();
 render(<App />, document.getElementById("page") as HTMLElement);
 

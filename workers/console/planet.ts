@@ -1,4 +1,4 @@
-/** The hubs, clusters and links as the federation knows them, and the links that broke while this page looked. */
+/** The federation's hubs, clusters and links, plus the links that broke while this page was open. */
 import type { InferResponseType } from "hono/client";
 import { useMemo } from "preact/hooks";
 import { answer, api } from "./api.ts";
@@ -32,9 +32,9 @@ export interface Planet {
   readonly edges: readonly Link[];
 }
 
-/** Links that were there when their hubs last were, by their ends: a dead hub's links are in no answer. */
+/** Links of hubs that have since stopped. The API no longer returns them. */
 const lost = new Map<string, Link>();
-/** The shortest round trip of each link so far: what is slow now was quicker before. */
+/** Each link's lowest round-trip time so far, as the baseline for detecting slow links. */
 const quickest = new Map<string, number>();
 let last: Planet | null = null;
 
@@ -92,7 +92,7 @@ export function quickestMs(link: Link): number {
 
 const keyOf = ({ from, to }: Pick<Link, "from" | "to">): string => `${from} ${to}`;
 
-/** Links between hubs: those that are, and those that broke with one of their ends. */
+/** All links between hubs, including those lost when a hub stopped. */
 export function linksOf({ nodes, edges }: Planet): readonly (Link & { readonly isLost: boolean })[] {
   const hubs = new Map(nodes.filter(({ kind }) => kind === "hub").map((hub) => [hub.id, hub]));
   const there = edges
@@ -100,7 +100,7 @@ export function linksOf({ nodes, edges }: Planet): readonly (Link & { readonly i
     .map((link) => ({ ...link, isLost: isGone(hubs.get(link.from)?.state) || isGone(hubs.get(link.to)?.state) }));
   const known = new Set(there.map(keyOf));
   const broken = new Map([...lost].filter(([, { from, to }]) => hubs.has(from) && hubs.has(to)));
-  // Who opens the page later has seen no link break; that to a parent there must have been.
+  // If the page was opened after the failure, infer the lost link between child and parent.
   for (const { id, parent, state } of hubs.values()) {
     if (!parent || !hubs.has(parent) || (!isGone(state) && !isGone(hubs.get(parent)?.state))) continue;
     const link: Link = {

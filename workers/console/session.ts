@@ -1,4 +1,4 @@
-/** Whose token this is, and what it may do. It is kept for this tab alone, and leaves it only in a header. */
+/** The user's token and permissions. The token is stored per tab and sent only in the Authorization header. */
 import { computed, signal } from "@preact/signals";
 import type { InferResponseType } from "hono/client";
 import { coversKey } from "../../hub-core/common/namespaces.ts";
@@ -9,24 +9,24 @@ import { BASE_PATH } from "./base-path.ts";
 type Session = InferResponseType<typeof api.session.$get, 200>;
 export type Role = Session["role"];
 
-/** One reverse proxy may serve several federations, and none of them may receive the token of another. */
+/** The storage key includes the base path, so that federations behind one reverse proxy do not share tokens. */
 const KEY = `mpreg-token${BASE_PATH}`;
 const ROLES: readonly Role[] = ["viewer", "operator", "admin"];
 
 export const token = signal(sessionStorage.getItem(KEY));
-/** Null until the edge has said who this is. */
+/** Null until the edge has verified the token. */
 export const session = signal<Session | null>(null);
 /** Why the last token was refused. */
 export const refusal = signal<ProblemBody | null>(null);
 
 const rank = computed(() => (session.value ? ROLES.indexOf(session.value.role) : -1));
 
-/** Of the federation as a whole, which is more than a token that is limited to namespaces may. What somebody may not do is not shown. */
+/** Whether the user has `role` without a namespace limit. Views hide actions that the user may not perform. */
 export function may(role: Role): boolean {
   return rank.value >= ROLES.indexOf(role) && session.value?.namespaces === null;
 }
 
-/** A key; without one: something in a namespace of theirs. */
+/** Whether the user may write `key`, or any key at all if it is omitted. */
 export function mayWrite(key?: string): boolean {
   const limit = session.value?.namespaces ?? null;
   return rank.value >= ROLES.indexOf("operator") && (key === undefined || coversKey(limit, key));
@@ -45,9 +45,9 @@ export function leave(why: ProblemBody | null = null): void {
   session.value = null;
 }
 
-/** `#token=…`, as `mpreg console` prints it: a fragment stays in the browser, and from here on out of its history. */
+/** Signs in from the `#token=…` fragment that `mpreg console` prints, and removes it from the browser history. */
 export function takeTokenFromAddress(): void {
-  // Where the page is open already, such a link loads nothing.
+  // In an already open tab, such a link changes only the fragment and does not reload.
   addEventListener("hashchange", takeToken);
   takeToken();
 }

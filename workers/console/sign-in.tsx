@@ -1,4 +1,4 @@
-/** For who has no token, or one that no longer holds. */
+/** The sign-in form, shown when the token is missing or invalid. */
 import { enter, refusal } from "./session.ts";
 
 export function SignIn() {

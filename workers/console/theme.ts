@@ -1,4 +1,4 @@
-/** Dark or light: as the system says, until somebody says otherwise. */
+/** The colour theme. It follows the system unless the user chooses light or dark. */
 import { effect, signal } from "@preact/signals";
 
 type Theme = "system" | "light" | "dark";

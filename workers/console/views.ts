@@ -1,10 +1,10 @@
-/** All views: where they are, what they are called, and the key that leads there after `g`. */
+/** The table of views, with each one's path, title and keyboard shortcut. */
 import type { ComponentType } from "preact";
 
 export interface View {
   readonly path: string;
   readonly title: string;
-  /** One line for who has not been there. */
+  /** A one-line description, shown below the title. */
   readonly about: string;
   readonly key: string;
   readonly load: () => Promise<{ readonly default: ComponentType }>;
@@ -76,7 +76,7 @@ export const VIEWS: readonly View[] = [
   },
 ];
 
-/** The first is home. */
+/** The empty path shows the first view. */
 export function viewAt(path: string): View | undefined {
   return path === "" ? VIEWS[0] : VIEWS.find((view) => view.path === path);
 }

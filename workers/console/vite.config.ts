@@ -7,11 +7,11 @@ export default defineConfig(({ command }) => ({
   build: {
     emptyOutDir: true,
     target: ["chrome123", "firefox128", "safari17.5"],
-    // Nothing inline: the page's policy allows none.
+    // Do not inline assets, because the Content-Security-Policy forbids data URLs.
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
   },
-  // `npm run dev:console`: the page as it is written, on the API of a planet that runs.
+  // For `npm run dev:console`, which proxies API requests to a running planet.
   server: {
     proxy: {
       "^/(api|admin|hubs|health|metrics|proxy|docs|openapi.json)": process.env.MPREG_URL ?? "http://127.0.0.1:8080",

@@ -4,12 +4,12 @@ import { Notice } from "./notice.tsx";
 
 interface ActionProps {
   readonly does: () => Promise<unknown>;
-  /** The one that the view is there for. */
+  /** Styles the button as the view's primary action. */
   readonly isMain?: boolean;
   readonly children: ComponentChildren;
 }
 
-/** A button that changes something: it waits for the answer, says what was refused, and has what is shown read again. */
+/** A button that performs a write. It is disabled while waiting, shows errors and refreshes the view. */
 export function Action({ does, isMain, children }: ActionProps) {
   const { attempt, isBusy, problem } = useAttempt();
   return (

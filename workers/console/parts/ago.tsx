@@ -3,7 +3,7 @@ import { now } from "../live.ts";
 import type { Since } from "../planet.ts";
 import { clockTime } from "./wording.ts";
 
-/** `0.4 s`, `12 s`, `3 min`, `5 h`, `2 d`: as exact as it is of use. */
+/** Formats a duration in one unit: `12 s`, `3 min`, `5 h` or `2 d`. */
 export function ago(ms: number): string {
   const seconds = Math.max(0, ms) / 1_000;
   if (seconds < 90) return `${Math.round(seconds)} s`;
@@ -12,7 +12,7 @@ export function ago(ms: number): string {
   return `${Math.round(seconds / 86_400)} d`;
 }
 
-/** How long ago something was; the moment itself is in its title. */
+/** Shows a relative time, with the exact time as a tooltip. */
 export function Ago({ at }: { at: string | number | null }) {
   if (at === null) return <span class="dim">never</span>;
   const moment = new Date(at);

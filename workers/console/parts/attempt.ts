@@ -4,14 +4,14 @@ import { troubleOf } from "../api.ts";
 import { refreshShown } from "../live.ts";
 
 interface Attempts {
-  /** One at a time: a double click changes nothing twice. Then all that is shown is read again. */
+  /** Runs the write and refreshes the view. Ignored while busy, so a double click has no effect. */
   readonly attempt: (act: () => Promise<unknown>) => Promise<void>;
   readonly isBusy: Signal<boolean>;
-  /** Why the last one was refused. */
+  /** The error of the last attempt. */
   readonly problem: Signal<ProblemBody | null>;
 }
 
-/** For what changes something. */
+/** Tracks the busy and error state of a write. */
 export function useAttempt(): Attempts {
   const isBusy = useSignal(false);
   const problem = useSignal<ProblemBody | null>(null);

@@ -1,4 +1,4 @@
-/** A state in a word, a colour and a shape: who cannot tell the colours apart reads it as well. */
+/** Shows a state as text, colour and shape, so that it is also readable with colour blindness. */
 export type Tone = "good" | "doubtful" | "bad" | "resting" | "plain";
 
 const TONES: Readonly<Record<string, Tone>> = {
@@ -28,7 +28,7 @@ const TONES: Readonly<Record<string, Tone>> = {
 };
 
 export function toneOf(state: string): Tone {
-  // `alive, draining`: the last word says most.
+  // In a compound state such as `alive, draining`, the last part sets the tone.
   return TONES[state.split(", ").at(-1) ?? ""] ?? "plain";
 }
 

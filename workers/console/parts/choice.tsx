@@ -1,12 +1,12 @@
 interface ChoiceProps {
   readonly title: string;
-  /** By what is read; null: the one that is chosen when nothing is said. */
+  /** Values by label. Null is the value of the default option. */
   readonly options: Readonly<Record<string, string | null>>;
   readonly chosen: string | null;
   readonly choose: (option: string | null) => void;
 }
 
-/** One of a few, all in sight. */
+/** A segmented control for choosing one of a few options. */
 export function Choice({ title, options, chosen, choose }: ChoiceProps) {
   return (
     <fieldset class="choice">

@@ -1,6 +1,6 @@
 import { Badge } from "./badge.tsx";
 
-/** How many there are, and in which states. */
+/** Shows a total and its breakdown by state. */
 export function Counts({ of, counts }: { of: string; counts: readonly (readonly [state: string, count: number])[] }) {
   const total = counts.reduce((sum, [, count]) => sum + count, 0);
   return (

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 
-/** Where there is nothing: why, and what to do about it. */
+/** An empty state, with an explanation and a next step. */
 export function Empty({ title, children }: { title: string; children?: ComponentChildren }) {
   return (
     <div class="empty">

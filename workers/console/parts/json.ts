@@ -1,10 +1,10 @@
-/** Values as people write and read them. */
+/** Parses and formats JSON values for forms and tables. */
 import { parseExactly } from "../../../hub-core/common/exact-json.ts";
 import { Refused } from "../api.ts";
 
 const SHOWN = 80;
 
-/** JSON with the digits that were typed; what does not begin like JSON is a word. */
+/** Parses JSON with exact numbers. Input that does not look like JSON is treated as a string. */
 export function jsonOf(text: string): unknown {
   try {
     return parseExactly(text);

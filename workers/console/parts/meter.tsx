@@ -1,4 +1,4 @@
-/** How full something is. Above 1 it is too full. */
+/** A utilisation bar. Values above 1 are shown as overload. */
 export function Meter({ part, says }: { part: number; says: string }) {
   const tone = part > 1 ? "bad" : part > 0.8 ? "doubtful" : "good";
   return (

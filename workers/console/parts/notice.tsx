@@ -1,6 +1,6 @@
 import type { ProblemBody } from "../../http/index.ts";
 
-/** What was refused, in the edge's own words. */
+/** Shows an error response from the edge. */
 export function Notice({ problem }: { problem: ProblemBody | null }) {
   if (problem === null) return null;
   const errors = problem.errors?.filter(({ message }) => message !== problem.detail) ?? [];

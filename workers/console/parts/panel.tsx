@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useId } from "preact/hooks";
 
-/** A part of a view with a name. `aside`: what stands at the right of the name. */
+/** A titled section of a view. `aside` appears to the right of the title. */
 export function Panel({
   title,
   aside,

@@ -2,7 +2,7 @@ import { type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 
-/** How large an element is, in pixels, as it changes. Null until it is there. */
+/** Tracks an element's size in pixels. The size is null until the element is laid out. */
 export function useSize<E extends Element>(): [RefObject<E | null>, Signal<{ width: number; height: number } | null>] {
   const element = useRef<E>(null);
   const size = useSignal<{ width: number; height: number } | null>(null);

@@ -5,18 +5,18 @@ import { useSize } from "./size.ts";
 export interface Column<Row> {
   readonly title: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** Stand at the right, digit under digit. */
+  /** Right-aligns the column and uses tabular digits. */
   readonly isNumber?: boolean;
 }
 
 interface TableProps<Row> {
-  /** What the table is of: for who does not see it. */
+  /** Accessible name of the table. */
   readonly caption: string;
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string;
   readonly isSelected?: (row: Row) => boolean;
-  /** Rows that are shown at first; the others come when they are asked for. */
+  /** Number of rows to show until the user clicks "Show all". */
   readonly most?: number;
 }
 

@@ -1,4 +1,4 @@
-/** Numbers as people read them. */
+/** Formats byte counts and percentages. */
 const UNITS = ["B", "kB", "MB", "GB", "TB"];
 
 export function bytes(count: number): string {

@@ -1,4 +1,4 @@
-/** Until the first answer is there; who gets it at once does not see this. */
+/** A loading indicator. It appears with a delay, so fast responses cause no flicker. */
 export function Waiting() {
   return (
     <p class="waiting" role="status">

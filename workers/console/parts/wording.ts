@@ -13,7 +13,7 @@ export function listed(names: readonly string[]): string {
   return distinct.slice(0, MOST_NAMED).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
 
-/** Local time with its zone, because colleagues elsewhere read screenshots. Other days than today have a date. */
+/** Local time with its zone, because screenshots are shared across time zones. Adds the date unless it is today. */
 export function clockTime(at: number): string {
   const time = new Date(at);
   const isToday = time.toDateString() === new Date().toDateString();

@@ -1,4 +1,4 @@
-/** Marks that would lie on each other stand side by side: hubs of one data centre share its coordinates. */
+/** Spreads overlapping map markers apart. Hubs in one data centre share the same coordinates. */
 import type { Point } from "./projection.ts";
 
 export interface Placed {
@@ -8,12 +8,12 @@ export interface Placed {
 }
 
 const GAP = 2;
-/** Of the spiral on which a mark looks for room: pixels for the first turn, and the golden angle, which comes by everywhere. */
+/** Parameters of the spiral search for free space: the step in pixels, and the golden angle. */
 const STEP = 2.5;
 const TURN = 2.399963;
 const MOST_STEPS = 2_000;
 
-/** The largest stand where they are, and the smaller ones as near to their own place as there is room. */
+/** Places the largest markers first, and each smaller one at the nearest free position. */
 export function apart(marks: readonly Placed[]): Map<string, Point> {
   const placed: { readonly at: Point; readonly radius: number }[] = [];
   const points = new Map<string, Point>();

@@ -1,21 +1,21 @@
-/** The line from one mark to another, bowed so that it can be told from its neighbours; over the edge of the world when that is nearer. */
+/** Curved lines between map markers. A line wraps around the map's edge if that is shorter. */
 import type { GeoProjection } from "d3-geo";
 import type { Place, Point } from "./projection.ts";
 
-/** A place, and where its mark came to stand. */
+/** A geographic position and its marker's pixel position. */
 export interface End {
   readonly place: Place;
   readonly at: Point;
 }
 
 export interface Arc {
-  /** For `<path d>`. */
+  /** SVG path data. */
   readonly path: string;
   pointAt(part: number): Point;
 }
 
 const BOW = 0.18;
-/** A little further than half round, as a line that can be seen whole is easier to follow. */
+/** Lines wrap only beyond this longitude span. It exceeds 180°, because unbroken lines are easier to follow. */
 const DIRECT_DEGREES = 200;
 
 export function arcBetween(projection: GeoProjection, from: End, to: End): Arc {
@@ -27,7 +27,7 @@ export function arcBetween(projection: GeoProjection, from: End, to: End): Arc {
   return { path: there.path + back.path, pointAt: there.pointAt };
 }
 
-/** How far to the side the other end is seen when one looks over the date line; 0: it is nearer on the picture. */
+/** The horizontal pixel offset of the target when the line wraps around the map. 0 for a direct line. */
 function wayAround(projection: GeoProjection, from: Place, to: Place): number {
   const centre = -projection.rotate()[0];
   const seen = (longitude: number): number => ((longitude - centre + 540) % 360) - 180;
@@ -37,14 +37,14 @@ function wayAround(projection: GeoProjection, from: Place, to: Place): number {
   return -Math.sign(turn) * (right - left);
 }
 
-/** On this picture all meridians are straight. */
+/** The x coordinates of the world's left and right edges, which are vertical in the Mercator projection. */
 export function edgesOf(projection: GeoProjection): [left: number, right: number] {
   const centre = -projection.rotate()[0];
   const edge = (side: number): number => projection([centre + side * 179.99, 0])?.[0] ?? 0;
   return [edge(-1), edge(1)];
 }
 
-/** Always towards the nearer pole, as great circles go. */
+/** A quadratic curve that bows northwards, like great circles in the northern hemisphere. */
 function curve(from: Point, to: Point): Arc {
   const [[x1, y1], [x2, y2]] = [from, to];
   const middle: Point = [(x1 + x2) / 2, (y1 + y2) / 2 - Math.abs(x2 - x1) * BOW];

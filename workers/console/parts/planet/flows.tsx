@@ -1,15 +1,15 @@
 import type { Layout } from "./layout.ts";
 import type { Place } from "./projection.ts";
 
-/** Traffic on its way from somewhere to a cluster. */
+/** A line of traffic from a place to a cluster. */
 export interface Flow {
   readonly key: string;
   readonly from: Place;
   /** The cluster's id. */
   readonly to: string;
-  /** By way of these hubs. */
+  /** Hubs that the line passes through. */
   readonly path?: readonly string[];
-  /** 0 to 1: how much of all. */
+  /** Share of the total traffic, from 0 to 1. */
   readonly weight: number;
   readonly isChosen?: boolean;
 }

@@ -1,4 +1,4 @@
-/** The planet as a picture. Whoever cannot see it finds the same in the list that each view has beside it. */
+/** The world map. For accessibility, each view also lists the same information as text. */
 import { geoPath } from "d3-geo";
 import { useEffect, useId, useMemo } from "preact/hooks";
 import type { Planet, PlanetNode } from "../../planet.ts";
@@ -17,22 +17,22 @@ import "./planet.css";
 
 export interface PlanetMapProps {
   readonly planet: Planet;
-  /** What there is to see, in a sentence. */
+  /** Accessible description of the map. */
   readonly says: string;
-  /** The picture is as close as these allow; by default all. */
+  /** The region to zoom to. By default all regions are shown. */
   readonly region?: string | null;
-  /** A hub or a cluster. */
+  /** Id of the selected hub or cluster. */
   readonly selected?: string | null;
   readonly flows?: readonly Flow[];
-  /** Where somebody is. */
+  /** Position of a pin that marks the client. */
   readonly pin?: Place | null;
-  /** What a click does, when it is more than to select. */
+  /** A hint that explains what clicking the map does. */
   readonly hint?: string;
   readonly onPick?: (picked: Picked) => void;
 }
 
 export interface Picked {
-  /** Null: no hub or cluster was hit. */
+  /** The clicked hub or cluster, or null for the background. */
   readonly node: PlanetNode | null;
   readonly latitude: number;
   readonly longitude: number;

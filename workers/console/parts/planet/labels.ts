@@ -1,11 +1,11 @@
-/** Words on the map, none on another: each goes to the first of its places that is free. */
+/** Places map labels without overlap. Each takes the first free position among its candidates. */
 import type { Point } from "./projection.ts";
 
 export interface Wanted {
   readonly key: string;
   readonly kind: "region" | "distance" | "lost";
   readonly text: string;
-  /** Best first. */
+  /** Candidate positions, best first. */
   readonly places: readonly Point[];
   /** An optional label is left out rather than drawn over a hub or a cluster. No label covers another label. */
   readonly isOptional: boolean;
@@ -17,7 +17,7 @@ export interface Label extends Wanted {
 
 type Box = readonly [left: number, top: number, right: number, bottom: number];
 
-/** Pixels that a letter takes in the widest of the fonts that the page may get. */
+/** Character width in pixels, for the widest font that the page may use. */
 const LETTER = { region: 7.6, distance: 6.6, lost: 6.6 } as const;
 const LINE = 15;
 

@@ -1,4 +1,4 @@
-/** The continents: one file beside the code, read once. */
+/** Loads the outlines of the continents from a static file, once. */
 import { signal } from "@preact/signals";
 import type { GeoPermissibleObjects } from "d3-geo";
 import { feature } from "topojson-client";
@@ -6,7 +6,7 @@ import type { GeometryCollection, Topology } from "topojson-specification";
 import file from "world-atlas/land-110m.json?url";
 
 export const land = signal<GeoPermissibleObjects | null>(null);
-/** Antarctica takes half of the picture, and has no data centre. */
+/** Omit Antarctica, which would fill much of the map and has no data centres. */
 const isInhabited = ([, latitude = 0]: readonly number[]): boolean => latitude > -60;
 let isAsked = false;
 
@@ -14,7 +14,7 @@ export async function loadLand(): Promise<void> {
   if (isAsked) return;
   isAsked = true;
   const response = await fetch(file).catch(() => null);
-  // A map without continents is still a map; the next view that shows one asks again.
+  // The map is usable without continents. The next view with a map tries again.
   if (!response?.ok) {
     isAsked = false;
     return;

@@ -1,4 +1,4 @@
-/** Where everything on the map stands, for one size of it. */
+/** Computes the positions of all map elements for a given size. */
 import type { GeoProjection } from "d3-geo";
 import type { Planet, PlanetNode } from "../../planet.ts";
 import { apart } from "./apart.ts";
@@ -12,14 +12,14 @@ export interface Mark {
 }
 
 export interface Layout {
-  /** There is no room for clusters. */
+  /** True if there are too many nodes to draw the clusters. */
   readonly isCrowded: boolean;
   readonly size: Size;
   readonly projection: GeoProjection;
   readonly marks: ReadonlyMap<string, Mark>;
-  /** By region: the hub that stands for it. */
+  /** The marker of the hub that represents each region. */
   readonly centres: ReadonlyMap<string, Mark>;
-  /** Where the world ends at the left and at the right. */
+  /** The x coordinates of the world's left and right edges. */
   readonly world: readonly [number, number];
   arc(from: End, to: End): Arc;
   endOf(mark: Mark): End;
@@ -27,13 +27,13 @@ export interface Layout {
 }
 
 export const RADIUS = { global: 9, regional: 7, local: 5, cluster: 3.5 } as const;
-/** Beyond them clusters are left to the list, but for those of a region that is looked at. */
+/** With more nodes than this in view, clusters appear only in the list. */
 const MOST_MARKS = 1_000;
-/** Pixels of either side that a mark has for itself where none must be smaller, and the least that it can be seen at. */
+/** Markers shrink when each has less than a square of this many pixels, down to the scale `SMALLEST`. */
 const ROOM = 60;
 const SMALLEST = 0.55;
 
-/** `region`: the one that is looked at; null: all. */
+/** `region` is the region to zoom to, or null for all. */
 export function layoutOf(planet: Planet, region: string | null, selected: string | null, size: Size): Layout {
   const inView = planet.nodes.filter((node) => region === null || node.region === region);
   const projection = projectionFor((inView.length > 0 ? inView : planet.nodes).map(placeOf), size);

@@ -3,7 +3,7 @@ import type { Layout, Mark } from "./layout.ts";
 import type { Point } from "./projection.ts";
 import type { Road } from "./road.ts";
 
-/** With more roads than this only those of the region that is looked at say how long they are, and those in trouble. */
+/** With more lines than this, only faulty ones and those of the selected region get a label. */
 const FEW_ROADS = 8;
 
 interface NamesProps {
@@ -37,7 +37,7 @@ export function Names({ roads, layout, region, down }: NamesProps) {
   );
 }
 
-/** Of a region that is looked at the others may be outside the picture. */
+/** Whether the marker is inside the viewport. Zooming to a region can hide the others. */
 function isSeen({ at: [x, y] }: Mark, { size }: Layout): boolean {
   return x >= 0 && x <= size.width && y >= 0 && y <= size.height;
 }
@@ -69,7 +69,7 @@ function distance(road: Road, layout: Layout): Wanted[] {
   const text = isLost ? "lost" : road.rttMs === null ? "" : `${Math.round(road.rttMs)} ms`;
   if (!from || !to || text === "") return [];
   const arc = layout.arc(layout.endOf(from), layout.endOf(to));
-  // Of a line that goes over the edge of the world the other end is elsewhere.
+  // Skip label positions beyond the world's edge, where a wrapping line continues.
   const places = ALONG.map((part) => arc.pointAt(part)).filter(([x]) => x > layout.world[0] && x < layout.world[1]);
   return [{ key: road.regions.join(), kind: isLost ? "lost" : "distance", text, places, isOptional: true }];
 }

@@ -5,7 +5,7 @@ import { linksOf, type Planet } from "../../planet.ts";
 import { toneOf } from "../badge.tsx";
 import type { Layout, Mark } from "./layout.ts";
 
-/** How long a change is something to look at. */
+/** How long a state change stays highlighted. */
 const NEWS_MS = 20_000;
 
 export function Nodes({ planet, layout, selected }: { planet: Planet; layout: Layout; selected: string | null }) {

@@ -1,4 +1,4 @@
-/** Where on the picture a place of the world is: as close as all that matters allows. */
+/** Chooses the map projection, zoomed to fit the given places. */
 import { type GeoProjection, geoMercator } from "d3-geo";
 
 export type Place = readonly [longitude: number, latitude: number];
@@ -17,16 +17,16 @@ export interface Size {
   readonly height: number;
 }
 
-/** The Pacific is cut where the fewest links cross it. */
+/** Central meridian of the world map. It puts the seam in the Pacific, where the fewest links cross. */
 const WORLD_CENTRE = 11;
-/** Places further apart than this are shown on the whole world, with north and south in their usual places. */
+/** If the places span more longitude than this, the map uses the standard world centre. */
 const WIDE_DEGREES = 150;
 const MARGIN = 0.07;
-/** Pixels, for a name over the northernmost. */
+/** Top margin in pixels, for the label above the northernmost marker. */
 const LEAST_ABOVE = 40;
-/** Degrees round a place that are shown with it: a single city is seen in its country. */
+/** Padding in degrees around each place, so that a single city appears in context. */
 const AROUND = 5;
-/** When nothing is there yet. */
+/** The area to show when there are no places. */
 const INHABITED: readonly Place[] = [
   [-125, 60],
   [150, -45],
@@ -50,7 +50,7 @@ export function projectionFor(places: readonly Place[], { width, height }: Size)
 const NORTH = 82;
 const SOUTH = -56;
 
-/** No more sea at the poles than there must be, and as much at one as at the other. */
+/** Shifts the map vertically to minimise empty polar space, or centres it if it is shorter than the viewport. */
 function filled(projection: GeoProjection, height: number): GeoProjection {
   const [x, y] = projection.translate();
   const centre = -projection.rotate()[0];
@@ -59,7 +59,7 @@ function filled(projection: GeoProjection, height: number): GeoProjection {
   return projection.translate([x, y - Math.max(0, top) + Math.max(0, height - bottom)]);
 }
 
-/** The shortest stretch of longitudes that has them all, which may cross the date line. */
+/** The smallest longitude range that contains all values. It may cross the date line. */
 export function spread(longitudes: readonly number[]): { readonly centre: number; readonly span: number } {
   const sorted = longitudes.toSorted((a, b) => a - b);
   let gap = -1;

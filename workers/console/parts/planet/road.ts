@@ -1,21 +1,21 @@
-/** Between two regions there is one line on the map, however many links there are. */
+/** Aggregates all links between two regions into one line on the map. */
 import type { Planet } from "../../planet.ts";
 import { linksOf, quickestMs } from "../../planet.ts";
 import type { Tone } from "../badge.tsx";
 
 export interface Road {
   readonly regions: readonly [string, string];
-  /** Of the best link; null: none was measured. */
+  /** Round-trip time of the fastest link, or null if none was measured. */
   readonly rttMs: number | null;
   readonly tone: Tone;
-  /** In a word, what is wrong with it. */
+  /** A short description of the fault, if any. */
   readonly trouble: string | null;
   readonly links: number;
   readonly lost: number;
 }
 
 const LOSSY = 0.2;
-/** Than it was before: more than one busy moment makes. */
+/** A link counts as slow if it exceeds its best round-trip time by both this factor and `SLOWER_MS`. */
 const SLOWER_TIMES = 1.5;
 const SLOWER_MS = 30;
 
@@ -43,7 +43,7 @@ interface Condition {
   readonly isCut: boolean;
   readonly loss: number;
   readonly rttMs: number | null;
-  /** The least that it was. */
+  /** The lowest round-trip time seen so far. */
   readonly before: number;
 }
 

@@ -1,4 +1,4 @@
-/** One proposal: who has voted how, and a vote for who may. */
+/** Shows a proposal and its votes, with a voting form for authorised users. */
 import { answer, api, hubApi } from "../../api.ts";
 import { now } from "../../live.ts";
 import { Ago, ago } from "../../parts/ago.tsx";

@@ -1,4 +1,4 @@
-/** Each hub tells of its own log; together they are the group's. */
+/** Combines the consensus status of individual hubs into one status per group. */
 import type { InferResponseType } from "hono/client";
 import { answer, type api, hubApi } from "../../api.ts";
 
@@ -8,7 +8,7 @@ type View = Status["groups"][string] & { readonly hub: string };
 export interface Replica {
   readonly hub: string;
   readonly role: string;
-  /** Null: it does not answer. */
+  /** Null if the hub did not respond. */
   readonly log: {
     readonly term: number;
     readonly applied: number;
@@ -20,17 +20,17 @@ export interface Replica {
 export interface GroupLog {
   readonly group: string;
   readonly leader: string | null;
-  /** Null, as all that follows: no hub of the group answers. */
+  /** This and the following nullable fields are null if no hub of the group responded. */
   readonly term: number | null;
   readonly committed: number | null;
   readonly voters: readonly string[];
-  /** Votes that can be had now, and that it takes. */
+  /** The votes currently available (`have`) and required for a quorum (`need`). */
   readonly have: number;
   readonly need: number | null;
   readonly replicas: readonly Replica[];
 }
 
-/** `expected`: groups that there are, also when none of their hubs answers. */
+/** `expected` lists the groups to include even if none of their hubs responds. */
 export async function loadGroups(hubs: readonly string[], expected: readonly string[]): Promise<readonly GroupLog[]> {
   const told = await Promise.allSettled(
     hubs.map(async (hub) => ({

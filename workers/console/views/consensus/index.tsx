@@ -1,4 +1,4 @@
-/** What the hubs of a group agree on: who leads, how far each of them is, and what is put to the vote. */
+/** The consensus view: each group's leader, replication progress and proposals. */
 import { linkTo, said } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";

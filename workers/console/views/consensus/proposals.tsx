@@ -1,4 +1,4 @@
-/** What is and was put to a group, and the way to put something to it. */
+/** Lists a group's proposals, with a form for creating one. */
 import { linkTo, said, say } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
@@ -55,7 +55,7 @@ export function Proposals({ group, voters }: { group: string; voters: readonly s
   );
 }
 
-/** Asked for by itself: whoever opens a link to it may come when it is no longer among the newest. */
+/** Fetched separately, because a linked proposal may no longer be on the first page. */
 function Selected({ id, voters }: { id: string; voters: readonly string[] }) {
   const { data, problem } = useLive(
     `proposal ${id}`,

@@ -1,4 +1,4 @@
-/** One form for what changed and for who asked for it. */
+/** Converts watch events and audit entries to one row format. */
 import type { Change } from "../../event-history.ts";
 
 export const KINDS = ["hubs", "clusters", "keys", "audit"] as const;
@@ -12,7 +12,7 @@ export interface Happening {
   readonly was: string | null;
   readonly now: string | null;
   readonly why: string;
-  /** View and query. */
+  /** The link target, as a view and its query. */
   readonly href: readonly [string, Readonly<Record<string, string>>];
 }
 

@@ -1,4 +1,4 @@
-/** What happens, as it happens: hubs, clusters and keys as they change, and who asked for it. */
+/** The events view: live changes of hubs, clusters and keys, and the audit log. */
 import { useSignal } from "@preact/signals";
 import { linkTo, said, say } from "../../address.ts";
 import { admin, answer } from "../../api.ts";
@@ -18,7 +18,7 @@ const MOST = 200;
 
 export default function EventsView() {
   const isAdmin = may("admin");
-  // Of keys who is limited to namespaces hears nothing.
+  // A token that is limited to namespaces receives no key events.
   const hears = { hubs: true, clusters: true, keys: may("viewer"), audit: isAdmin };
   const { data, problem } = useLive(`audit ${isAdmin}`, async () => {
     return isAdmin ? answer(admin.audit.$get({ query: { limit: "100" } })) : null;

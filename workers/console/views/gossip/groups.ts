@@ -17,7 +17,7 @@ interface Stats {
 export interface GroupGossip {
   readonly group: string;
   readonly hub: string;
-  /** Null: the hub does not answer. */
+  /** Null if the hub did not respond. */
   readonly stats: Stats | null;
 }
 

@@ -1,4 +1,4 @@
-/** How news travels: a message that shows the way, and what each group has to do for it. */
+/** The gossip view: a test message and statistics per group. */
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";

@@ -1,4 +1,4 @@
-/** A message that every hub confirms: where it is after how long, and over how many hops. */
+/** Sends a test message, and shows each hub's delivery time and hop count. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { ProblemBody } from "../../../http/index.ts";
@@ -15,7 +15,7 @@ interface Report {
 }
 
 const LOOK_MS = 150;
-/** Who has not confirmed by then is most likely not there. */
+/** Stop polling after this long. Hubs that have not confirmed by then are probably down. */
 const PATIENCE_MS = 15_000;
 
 export function TestMessage({ hubs }: { hubs: readonly string[] }) {

@@ -1,4 +1,4 @@
-/** One cluster: how it is and why, what it offers, and for those who may, taking it out of service. */
+/** The detail panel of a cluster: its state, its services and a drain button. */
 import { linkTo, said, say } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";

@@ -1,4 +1,4 @@
-/** Where the clients of clusters go that take no traffic: the edge is asked from where each of them stands. */
+/** Shows where the clients of unavailable clusters go now, by requesting a route from each cluster's position. */
 import { linkTo } from "../../address.ts";
 import { answer, api, Refused } from "../../api.ts";
 import { useLive } from "../../live.ts";
@@ -11,7 +11,7 @@ import type { Planet, PlanetNode } from "../../planet.ts";
 export interface Detour {
   readonly cluster: PlanetNode;
   readonly service: string;
-  /** Null: nobody can take them. */
+  /** The replacement cluster, or null if there is none. */
   readonly to: string | null;
   readonly latencyMs: number | null;
   readonly flow: Flow;
@@ -20,7 +20,7 @@ export interface Detour {
 const MOST = 6;
 
 export function useDetours({ nodes }: Planet): readonly Detour[] {
-  // One a service and region: what is near goes the same way.
+  // Request one route per service and region, because nearby clusters get the same replacement.
   const closed = nodes.filter(
     ({ kind, state }) => kind === "cluster" && (state === "critical" || state === "draining"),
   );
@@ -50,7 +50,7 @@ async function ask({ cluster, service }: { cluster: PlanetNode; service: string 
   const key = `${cluster.id} ${service}`;
   try {
     const { chosen } = await answer(api.route.$get({ query }));
-    // It came back meanwhile.
+    // The cluster has recovered in the meantime.
     if (chosen.cluster_id === cluster.id) return [];
     const flow = { key, from, to: chosen.cluster_id, weight: 0.3 };
     return [{ cluster, service, to: chosen.cluster_id, latencyMs: chosen.expected_latency_ms, flow }];

@@ -1,4 +1,4 @@
-/** What became of hubs and clusters since this page was opened, or shortly before. */
+/** Lists recent state changes of hubs and clusters. */
 import { linkTo } from "../../address.ts";
 import { changes } from "../../event-history.ts";
 import { now } from "../../live.ts";
@@ -11,7 +11,7 @@ const RECENT_MS = 900_000;
 
 export function Happened() {
   const recent = changes.value.filter(({ kind, was, now: state, at }) => {
-    // A page that is opened during an outage has seen no change, but it knows when each failure began.
+    // Include faults from the initial snapshot, so that a page opened during an outage shows them.
     const isChange = was !== null || toneOf(state ?? "") !== "good";
     return kind !== "state" && isChange && now.value - at < RECENT_MS;
   });

@@ -1,4 +1,4 @@
-/** One hub: what it is, whom it is linked with, and for those who may, taking it out of duty. */
+/** The detail panel of a hub: its state, its links and a drain button. */
 import { linkTo, said, say } from "../../address.ts";
 import { answer, api, hubApi } from "../../api.ts";
 import { useLive } from "../../live.ts";

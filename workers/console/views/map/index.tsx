@@ -1,4 +1,4 @@
-/** The planet as it is now, and what becomes of it while somebody looks. */
+/** The map view: the live state of the whole federation. */
 import { go, linkTo, said, say } from "../../address.ts";
 import { useShortcut } from "../../keys.ts";
 import { Notice } from "../../parts/notice.tsx";

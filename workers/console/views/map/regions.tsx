@@ -1,4 +1,4 @@
-/** The same as the map, to read: every region, and when it is open its hubs and clusters. */
+/** The map's contents as a list of regions, each expandable to its hubs and clusters. */
 import { linkTo } from "../../address.ts";
 import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Panel } from "../../parts/panel.tsx";
@@ -33,7 +33,7 @@ function Row({ region, nodes, isOpen }: { region: string; nodes: readonly Planet
   );
 }
 
-/** `3 hubs` while all are well, `1/3 hubs` when not. */
+/** Shows `3 hubs` if all are healthy, and otherwise a fraction such as `1/3 hubs`. */
 function Share({ of, good, what }: { of: readonly PlanetNode[]; good: string; what: string }) {
   const well = of.filter(({ state }) => state === good).length;
   const worst = of.find(({ state }) => toneOf(state) === "bad") ?? of.find(({ state }) => state !== good);
@@ -47,7 +47,7 @@ function Share({ of, good, what }: { of: readonly PlanetNode[]; good: string; wh
 
 const MOST_LISTED = 100;
 
-/** What is not well comes first. */
+/** Lists a region's hubs and clusters, unhealthy ones first. */
 function Inside({ region, nodes, planet }: { region: string; nodes: readonly PlanetNode[]; planet: Planet }) {
   const listed = nodes.toSorted((a, b) => Number(toneOf(a.state) === "good") - Number(toneOf(b.state) === "good"));
   const roads = roadsOf(planet).filter(({ regions }) => regions.includes(region));

@@ -1,4 +1,4 @@
-/** Who lives, who is doubted and by whom: group by group, as its coordinator sees it. */
+/** The membership view: each group's members and suspicions, as its coordinator sees them. */
 import { linkTo, said, say } from "../../address.ts";
 import { answer, api, hubApi } from "../../api.ts";
 import { isGone } from "../../hub-state.ts";
@@ -68,12 +68,12 @@ function stateOf({ hub_id, state }: Known, nodes: Nodes): string {
 interface GroupProps {
   readonly nodes: Nodes;
   readonly group: string;
-  /** The hub that tells of it. */
+  /** The hub whose view of the group is shown. */
   readonly by: string;
   readonly isActing: boolean;
-  /** As the rest of the federation knows them. */
+  /** The group's hubs according to the catalog, shown if `by` is unreachable. */
   readonly hubs: readonly Known[];
-  /** In any of their groups. */
+  /** Ids of the hubs that are alive in any group. */
   readonly alive: ReadonlySet<string>;
   readonly span: Span;
 }

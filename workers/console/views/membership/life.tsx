@@ -1,4 +1,4 @@
-/** The states that a hub was in, as a strip of time. */
+/** A timeline bar of a hub's states. */
 
 import type { VNode } from "preact";
 import { lives } from "../../event-history.ts";

@@ -1,11 +1,11 @@
-/** Of a hub's status what it says of one group's members. */
+/** Extracts one group's members from a hub's status. */
 import type { MemberState } from "../../../../hub-core/wire/catalog.ts";
 
 export interface Member {
   readonly hub_id: string;
   readonly state: MemberState;
   readonly incarnation: number;
-  /** Null, as what follows: only others tell of it. */
+  /** This and the following fields are null if the member is known only from the catalog. */
   readonly since_at: string | null;
   readonly last_heard_at: string | null;
   readonly rtt_ms: number | null;
@@ -17,14 +17,16 @@ export interface Member {
   } | null;
 }
 
-/** Of the registry. */
+/** The member fields that the catalog provides. */
 export type Known = Pick<Member, "hub_id" | "state" | "incarnation">;
 
 export function memberFrom({ hub_id, state, incarnation }: Known): Member {
   return { hub_id, state, incarnation, since_at: null, last_heard_at: null, rtt_ms: null, loss: null, suspicion: null };
 }
 
-/** Null: the hub is in no such group. Hubs that stood in for their parent, and are back in their own group, are not among them. */
+/**
+ * Returns null if the hub is not in the group. Omits former acting coordinators, which left this group but are alive.
+ */
 export function membersOf(status: object, group: string, alive: ReadonlySet<string>): readonly Member[] | null {
   const { groups } = status as { readonly groups?: Readonly<Record<string, { readonly members: readonly Member[] }>> };
   const members = groups?.[group]?.members;

@@ -1,4 +1,4 @@
-/** Who doubts whom, and how long the doubted have to answer. */
+/** Shows suspected members, their accusers and the time left to refute. */
 import { now } from "../../live.ts";
 import { ago } from "../../parts/ago.tsx";
 import type { Member } from "./members.ts";

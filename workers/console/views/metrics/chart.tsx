@@ -1,4 +1,4 @@
-/** One of the small multiples: lines over time, and what each is at now. */
+/** One time series chart, with each line's current value. */
 import { useEffect, useMemo, useRef } from "preact/hooks";
 import UPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
@@ -9,7 +9,7 @@ import { type ChartOf, linesOf } from "./charts.ts";
 import type { Sample } from "./samples.ts";
 
 const HEIGHT = 120;
-/** More lines are not told apart: these are the highest of the moment. */
+/** Maximum distinguishable lines. The chart keeps those with the highest current values. */
 const COLOURS = 6;
 
 export function Chart({ chart, samples }: { chart: ChartOf; samples: readonly Sample[] }) {
@@ -54,7 +54,7 @@ const latest = (values: readonly (number | null)[]): number => values.findLast((
 
 function optionsOf(chart: ChartOf, lines: number, width: number, place: HTMLElement): UPlot.Options {
   const styles = getComputedStyle(place);
-  // A canvas knows no `light-dark()`: the browser works it out for the element.
+  // A canvas does not support `light-dark()`, so let the browser resolve the colour on an element.
   const colour = (name: string): string => {
     place.style.color = `var(--${name})`;
     return styles.color;

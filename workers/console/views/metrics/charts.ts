@@ -1,4 +1,4 @@
-/** What is drawn, and how it follows from what was counted. */
+/** Defines the charts and derives their points from metrics. */
 import { bytes } from "../../parts/units.ts";
 import type { Metrics, Series } from "./exposition.ts";
 import { quantile } from "./quantile.ts";
@@ -9,7 +9,7 @@ export interface ChartOf {
   /** One line for each value of this label. */
   readonly by: string;
   readonly only?: (labels: Series["labels"]) => boolean;
-  /** `rate`: of what only goes up, per second; `p99`: of a histogram, since the sample before, in ms. */
+  /** `rate` is a counter's increase per second. `p99` is a histogram's percentile since the previous sample, in ms. */
   readonly as: "value" | "rate" | "p99";
   readonly format: (value: number) => string;
 }
@@ -19,7 +19,7 @@ const count = (value: number): string =>
 const perSecond = (value: number): string => `${count(value)}/s`;
 const ms = (value: number): string => `${count(value)} ms`;
 
-/** Of measured links, as the topology tells them, in ms. */
+/** A pseudo-metric for the round-trip times of links in ms, taken from the topology. */
 export const ROUND_TRIP = "round_trip";
 
 export const CHARTS: readonly ChartOf[] = [
@@ -64,13 +64,13 @@ export const CHARTS: readonly ChartOf[] = [
 
 export const NAMES: ReadonlySet<string> = new Set(CHARTS.map(({ metric }) => metric));
 
-/** All that was counted at a moment. */
+/** One scrape of all metrics. */
 export interface Reading {
   readonly at: number;
   readonly metrics: Metrics;
 }
 
-/** What each line of a chart is at; null: nothing can be said. */
+/** The value of each line at one time. Null means no data. */
 export type Point = ReadonlyMap<string, number | null>;
 
 export function pointOf(chart: ChartOf, before: Reading | null, now: Reading): Point {
@@ -81,7 +81,7 @@ export function pointOf(chart: ChartOf, before: Reading | null, now: Reading): P
     const then = earlier[name] ?? [];
     if (chart.as === "p99") return [name, quantile(0.99, then, series)] as const;
     const more = sum(series) - sum(then);
-    // A hub that has started anew counts from the beginning.
+    // A decrease means that a hub restarted and reset its counter.
     return [name, more < 0 ? null : (1_000 * more) / (now.at - before.at)] as const;
   });
   return new Map(point);
@@ -96,7 +96,7 @@ const sum = (series: readonly Series[]): number => series.reduce((total, { value
 
 export interface Line {
   readonly name: string;
-  /** One for each point. */
+  /** One value per sample. */
   readonly values: readonly (number | null)[];
 }
 

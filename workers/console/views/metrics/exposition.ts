@@ -1,4 +1,4 @@
-/** Prometheus' text format, as far as it is needed to draw. */
+/** A minimal parser for the Prometheus text format. */
 export interface Series {
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;

@@ -1,4 +1,4 @@
-/** What the hubs and edges of a region count, as small multiples of one time. */
+/** The metrics view: charts for one region's hubs and edge. */
 import { said, say } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { isGone } from "../../hub-state.ts";

@@ -2,7 +2,7 @@ import type { Series } from "./exposition.ts";
 
 const boundOf = ({ labels: { le } }: Series): number => (le === "+Inf" ? Number.POSITIVE_INFINITY : Number(le));
 
-/** Of what a histogram counted between two looks, in ms, as Prometheus has it: evenly spread within a bucket. Null: it counted nothing. */
+/** A histogram's quantile between two scrapes, in ms, interpolated as in Prometheus. Null without observations. */
 export function quantile(part: number, before: readonly Series[], now: readonly Series[]): number | null {
   const counts = new Map<number, number>();
   for (const series of now) counts.set(boundOf(series), (counts.get(boundOf(series)) ?? 0) + series.value);

@@ -1,4 +1,4 @@
-/** What was read so far, by region: kept while the page is open, so that a look at another view costs nothing. */
+/** The sample history per region. It is kept while the user visits other views. */
 import { signal } from "@preact/signals";
 import { answer, api, problemOf, Refused, send } from "../../api.ts";
 import { CHARTS, type ChartOf, NAMES, type Point, pointOf, type Reading, ROUND_TRIP } from "./charts.ts";
@@ -9,9 +9,9 @@ export interface Sample {
   readonly points: ReadonlyMap<ChartOf, Point>;
 }
 
-/** Half an hour and more, at one each three seconds. */
+/** About 37 minutes, at one sample every 3 s. */
 const MAX_SAMPLES = 750;
-/** Of each region all that was counted last: it is many times what is drawn of it. */
+/** Only the latest full scrape per region is kept, because it is much larger than the chart points. */
 const newest = new Map<string, Reading>();
 const kept = signal<ReadonlyMap<string, readonly Sample[]>>(new Map());
 
@@ -19,7 +19,7 @@ export function samplesOf(region: string): readonly Sample[] {
   return kept.value.get(region) ?? [];
 }
 
-/** Of all its hubs that answer. */
+/** Takes one sample from all hubs of the region that respond. */
 export async function sample(region: string, hubs: readonly string[]): Promise<number> {
   if (hubs.length === 0) return 0;
   const told = await Promise.allSettled(hubs.map(read));

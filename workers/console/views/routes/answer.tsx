@@ -56,7 +56,7 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
   );
 }
 
-/** Why it is this one, in the words of whoever decided. */
+/** Shows the decision's reason for choosing this cluster. */
 function Reason({ decision: { selection, spilled, split } }: { decision: Decision }) {
   return (
     <>
@@ -71,7 +71,7 @@ function asNow({ service, position }: Decision): Record<string, string> {
   return { service, lat: String(position.latitude), lon: String(position.longitude) };
 }
 
-/** From hub to hub, as news of the cluster comes to who asks. */
+/** Shows the path of hubs from the answering hub to the cluster. */
 function Way({ decision: { path, chosen, path_latency_ms } }: { decision: Decision }) {
   return (
     <>

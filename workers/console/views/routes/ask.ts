@@ -1,4 +1,4 @@
-/** The question in the address, asked of the edge; or one of before, answered again from the catalog of then. */
+/** Requests the route that the URL describes, or replays a past decision. */
 import type { InferResponseType } from "hono/client";
 import type { ProblemBody } from "../../../http/index.ts";
 import { answer, api, Refused } from "../../api.ts";
@@ -23,12 +23,12 @@ export type Explanation = NonNullable<Decision["explain"]>;
 type Made = InferResponseType<(typeof api.decisions)[":id"]["$get"], 200>;
 
 export interface Asked {
-  /** Null: nobody may be chosen. */
+  /** Null if no cluster was chosen. */
   readonly decision: Decision | null;
   readonly explain: Explanation | null;
   readonly position: { readonly latitude: number; readonly longitude: number } | null;
   readonly refusal: ProblemBody | null;
-  /** Of a decision of before: when it was made. */
+  /** When the decision was made. Set only for a replay. */
   readonly madeAt: string | null;
   readonly says: string;
 }

@@ -1,4 +1,4 @@
-/** The why: every cluster that offers the service, with the terms that ranked it or the rule that removed it. */
+/** Lists every candidate cluster, with its score terms or the rule that removed it. */
 import { reasonWords } from "../../../../hub-core/routing/reason-words.ts";
 import { linkTo } from "../../address.ts";
 import { Panel } from "../../parts/panel.tsx";
@@ -9,7 +9,7 @@ import { capitalised } from "./reasons.ts";
 type Candidate = Explanation["candidates"][number];
 type Term = keyof NonNullable<Candidate["terms"]>;
 
-/** All that a score is the sum of. */
+/** Labels of the terms that add up to a score. */
 const TITLES: Readonly<Record<Term, string>> = {
   latency: "Latency",
   load: "Load",

@@ -1,4 +1,4 @@
-/** When the answer to the question becomes another while somebody looks. */
+/** Records changes of the chosen cluster while the view is open. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { Ago } from "../../parts/ago.tsx";
@@ -17,7 +17,7 @@ interface Winner {
 }
 
 const MOST = 8;
-/** Twice what routing takes for alike. */
+/** Twice the margin within which routing treats scores as equal. */
 const ALIKE_TIMES = 1.1;
 const ALIKE_MS = 4;
 
@@ -42,7 +42,7 @@ export function useChanged(key: string, asked: Asked | null): readonly Turn[] {
   return seen.value.key === key ? seen.value.turns : [];
 }
 
-/** Clients are spread over those that are as good: each question may get another, and nothing has changed. */
+/** Routing spreads clients over equally good clusters, so a switch between them is not reported as a change. */
 function isAsGood(former: string, { decision, explain }: Asked): boolean {
   const candidate = explain?.candidates.find(({ cluster_id }) => cluster_id === former);
   if (!decision || !candidate?.eligible || candidate.score === undefined) return false;

@@ -1,4 +1,4 @@
-/** Straight to the winner, as requests go. Thinner: by which hubs it is known, and the ways to those that would be next. */
+/** Draws a thick line to the chosen cluster, and thin lines for the hub path and the alternatives. */
 import type { Flow } from "../../parts/planet/flows.tsx";
 import type { Asked } from "./ask.ts";
 

@@ -12,7 +12,7 @@ const STRATEGIES = {
   weighted: "by weight",
 } as const;
 
-/** What rules look at. Each is empty unless somebody asks for it. */
+/** Optional routing constraints, each with a label and a placeholder. */
 const RULES = {
   version: ["Version", "^2.0"],
   tags: ["Tags", "gpu,gold"],
@@ -22,7 +22,7 @@ const RULES = {
   namespace: ["Namespace", "default"],
 } as const;
 
-/** Every change is in the address at once, and asked. */
+/** Each change updates the URL, which triggers a new route request. */
 export function QuestionForm({ question, planet }: { question: Question; planet: Planet }) {
   const services = useServices() ?? [];
   const known = question.service && !services.includes(question.service) ? [question.service, ...services] : services;
@@ -96,7 +96,7 @@ interface FieldProps {
   readonly say: (text: string) => void;
 }
 
-/** What somebody is writing stays while the page is drawn anew, until it is said. */
+/** An uncontrolled input, so that re-rendering does not discard what the user is typing. */
 function Field({ title, said, example, list, say }: FieldProps) {
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => {

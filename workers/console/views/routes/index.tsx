@@ -1,4 +1,4 @@
-/** Where a client is sent, and why: the same question that clients ask, asked from anywhere. */
+/** The routes view: where a client at any location is sent, and why. */
 import { useEffect } from "preact/hooks";
 import { linkTo, said, say } from "../../address.ts";
 import { useLive } from "../../live.ts";

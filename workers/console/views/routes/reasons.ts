@@ -1,4 +1,4 @@
-/** Reasons in whole sentences. */
+/** Formats routing reasons as sentences. */
 import { percent } from "../../parts/meter.tsx";
 import type { Decision } from "./ask.ts";
 

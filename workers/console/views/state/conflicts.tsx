@@ -1,4 +1,4 @@
-/** Writes that did not know of each other: both values, what settled it, and another choice for who may make it. */
+/** Shows concurrent writes to eventual keys and their resolution. Authorised users can pick another value. */
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
@@ -80,7 +80,7 @@ function Settlement({ of }: { of: Conflict }) {
   );
 }
 
-/** A write that has seen them all. */
+/** Builds a write that supersedes all conflicting versions. */
 async function settling({ type, key, field }: Conflict, value: unknown): Promise<object> {
   if (type === "map") return { type, op: "put", field, value };
   if (type === "lww") return { type, op: "set", value };

@@ -1,4 +1,4 @@
-/** One key: its value, and another one for who may write it. */
+/** The detail panel of a key, with an editor for authorised users. */
 import { useSignal } from "@preact/signals";
 import { say } from "../../address.ts";
 import { useLive } from "../../live.ts";
@@ -49,7 +49,7 @@ export function KeyDetails({ name, source }: { name: string; source: Source }) {
   );
 }
 
-/** What somebody is writing, over which version: nobody's change is lost. */
+/** An edit and its base version, which is used for compare-and-set. */
 interface Draft {
   readonly text: string;
   readonly version: number;

@@ -1,4 +1,4 @@
-/** Reading and writing one key: its name may hold anything, so it is written into the address here. */
+/** Reads and writes single keys. URLs are built by hand, because key names need percent-encoding. */
 import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
 import type { ProblemBody } from "../../../http/index.ts";
 import { problemOf, Refused, send } from "../../api.ts";
@@ -12,7 +12,7 @@ export interface KeyNow {
   readonly group?: string;
   readonly lease?: string | null;
   readonly siblings?: readonly unknown[];
-  /** Of an mv: to be given back with a write. */
+  /** The causal context of a multi-value register, to be sent with the next write. */
   readonly context?: string;
 }
 
@@ -34,7 +34,7 @@ async function told<T>(response: Response): Promise<T> {
   return parseExactly(await response.text()) as T;
 }
 
-/** Null: there is none. */
+/** Returns null if the key does not exist. */
 export async function readKey(key: string, { group, consistency }: Source): Promise<KeyNow | null> {
   const response = await send(pathOf(key, group, consistency));
   if (response.status === 404) return null;
@@ -43,7 +43,7 @@ export async function readKey(key: string, { group, consistency }: Source): Prom
   return consistency === "stale" && found.consistency === "eventual" ? null : found;
 }
 
-/** `version`: only where the key has it; null: only where there is none. */
+/** Writes only if the key has `version`, or only if it is absent when `version` is null. */
 export async function putKey(key: string, group: string, value: unknown, version: number | null): Promise<KeyNow> {
   const expected = version === null ? { "if-none-match": "*" } : { "if-match": `"${version}"` };
   const headers = { "content-type": "application/json", ...expected };
@@ -57,7 +57,7 @@ export async function changeKey(key: string, change: object): Promise<KeyNow> {
   );
 }
 
-/** `version`: only where a strong key has it still. */
+/** Deletes a strong key if it still has `version`. A null `version` deletes the eventual key. */
 export async function deleteKey(key: string, group: string, version: number | null): Promise<void> {
   const headers: HeadersInit = version === null ? {} : { "if-match": `"${version}"` };
   await told(await send(pathOf(key, group, version === null ? "eventual" : "strong"), { method: "DELETE", headers }));

@@ -1,11 +1,11 @@
-/** A key that is not there yet. */
+/** The form for creating a key. */
 import { say } from "../../address.ts";
 import { useAttempt } from "../../parts/attempt.ts";
 import { jsonOf } from "../../parts/json.ts";
 import { Notice } from "../../parts/notice.tsx";
 import { changeKey, putKey } from "./keys.ts";
 
-/** What hubs merge is one of these, and this is how it begins. */
+/** The initial operation for each type of eventual key. */
 const TYPES: Readonly<Record<string, (value: unknown) => object>> = {
   lww: (value) => ({ type: "lww", op: "set", value }),
   mv: (value) => ({ type: "mv", op: "set", value }),

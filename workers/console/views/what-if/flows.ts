@@ -1,4 +1,4 @@
-/** Where requests go that now go elsewhere: one line for all that take the same way. */
+/** Map lines for rerouted traffic, aggregated by source and target. */
 import type { Flow } from "../../parts/planet/flows.tsx";
 import type { Consequences } from "./supposition.ts";
 

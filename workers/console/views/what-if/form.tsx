@@ -5,7 +5,7 @@ import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
 import { type Kind, PARTS, type Supposition } from "./supposition.ts";
 
-/** As a sentence. Of what fails or drains it is the name, which may have colons of its own. */
+/** Describes an entry as a sentence. Entries of `fail` and `drain` are not split, because ids may contain colons. */
 function told(kind: Kind, entry: string): string {
   const [one = "", two, three, four] = entry.split(":");
   switch (kind) {
@@ -20,7 +20,7 @@ function told(kind: Kind, entry: string): string {
   }
 }
 
-/** One thing after the other is added to what is supposed; each can be taken back. */
+/** The form that adds and removes the assumptions of a scenario. */
 export function SuppositionForm({ supposition, planet }: { supposition: Supposition; planet: Planet }) {
   const kind = useSignal<Kind>("fail");
   const set = (changed: Kind, entries: readonly string[]): void => say({ [changed]: entries.join() }, { step: true });

@@ -1,4 +1,4 @@
-/** What would follow: asked of the edge, which works it out on a copy of the catalog. */
+/** The what-if view. The edge simulates the scenario on a copy of the catalog. */
 import { said, say } from "../../address.ts";
 import { askAgain, useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";

@@ -1,4 +1,4 @@
-/** What is supposed, as the address has it: `fail=eu-west&drain=london-1&demand=London:checkout:200&add=new-1:eu-west:checkout:500`. */
+/** The scenario, encoded in the URL: `fail=eu-west&demand=London:checkout:200&add=new-1:eu-west:checkout:500`. */
 import type { InferResponseType } from "hono/client";
 import { answer, api } from "../../api.ts";
 import type { Planet, PlanetNode } from "../../planet.ts";
@@ -9,7 +9,7 @@ export const KINDS = ["fail", "drain", "add", "demand"] as const;
 export type Kind = (typeof KINDS)[number];
 export type Supposition = Readonly<Record<Kind, readonly string[]>>;
 
-/** Of what is written between colons, in this order. */
+/** The colon-separated fields of an entry, in order. */
 export const PARTS = {
   add: ["cluster", "region", "service", "capacity"],
   demand: ["from", "service", "requests per second"],
@@ -42,7 +42,9 @@ export function simulate({ fail, drain, add, demand }: Supposition): Promise<Con
   return answer(api.simulate.$post({ json }));
 }
 
-/** How the map would look: a region takes all that is in it along, and what is added stands where its region is. */
+/**
+ * Applies the scenario to the map. Naming a region affects all its nodes, and added clusters appear at their region.
+ */
 export function supposedPlanet(planet: Planet, { fail, drain, add }: Supposition): Planet {
   const isNamed = (names: readonly string[], { id, region }: PlanetNode): boolean =>
     names.includes(id) || names.includes(region);
