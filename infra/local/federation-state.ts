@@ -1,4 +1,4 @@
-/** `federation.json`: what runs on this machine, for people, scripts and the command's other half. */
+/** `federation.json` describes the running planet, for scripts and for other `mpreg` commands. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Bundle } from "./bundle.ts";
@@ -8,15 +8,15 @@ import type { Role } from "./tokens.ts";
 export interface RegionState {
   readonly region: string;
   readonly url: string;
-  /** The runtime: the process whose end is the region's end. */
+  /** Process id of the region's workerd runtime. */
   readonly pid: number;
   readonly backend_pid: number;
   /** `partial`: one of the two processes has ended. */
   readonly state: "running" | "partial" | "stopped";
   readonly hubs: readonly string[];
-  /** What it runs, or will when it is started. */
+  /** The Worker bundle that the region runs, or will run at its next start. */
   readonly bundle: Pick<Bundle, "file" | "hash">;
-  /** The mark of the key by which its hubs know the others. */
+  /** Fingerprint of the peer key that this region's hubs use. */
   readonly peer_key: string;
 }
 
@@ -26,9 +26,9 @@ export interface FederationState {
   readonly supervisor: { readonly pid: number; readonly url: string };
   readonly control_key: string;
   readonly started_at: string;
-  /** All is healthy, and every group accepts writes. */
+  /** True once all hubs are healthy and every group accepts writes. */
   readonly ready: boolean;
-  /** Why a group does not accept writes, by group, once the start has waited for it. */
+  /** The groups that did not accept writes by the end of startup, each with the reason. */
   readonly without_quorum?: Readonly<Record<string, string>> | undefined;
   readonly topology: string;
   readonly regions: readonly RegionState[];
@@ -43,7 +43,7 @@ export function federationFile(stateDir: string): string {
   return join(stateDir, "federation.json");
 }
 
-/** Null when nothing was started there, or all was stopped. */
+/** Returns null if no planet runs from this state directory. */
 export async function readFederationState(stateDir: string): Promise<FederationState | null> {
   return readJson<FederationState>(federationFile(stateDir));
 }
@@ -56,9 +56,9 @@ export function removeFederationState(stateDir: string): Promise<void> {
   return rm(federationFile(stateDir), { force: true });
 }
 
-/** How a planet has ended, for whoever had it stopped. */
+/** The result of a planet's shutdown, which `mpreg stop` reads. */
 export interface Ending {
-  /** False: clients were cut off. */
+  /** False if requests in flight were cut off. */
   readonly in_order: boolean;
 }
 
@@ -68,7 +68,7 @@ export function writeEnding(stateDir: string, ending: Ending): Promise<void> {
   return writeJson(endingFile(stateDir), ending);
 }
 
-/** Once. */
+/** Reads the shutdown result and deletes its file. */
 export async function takeEnding(stateDir: string): Promise<Ending | null> {
   const ending = await readJson<Ending>(endingFile(stateDir));
   await rm(endingFile(stateDir), { force: true });

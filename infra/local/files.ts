@@ -1,9 +1,9 @@
-/** Files and directories that a user named: what is wrong with one is said in a line, with what to do. */
+/** File helpers that report problems with user-supplied paths as one-line messages. */
 import { access, chmod, constants, mkdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import { decodeText } from "../../hub-core/common/decode-text.ts";
 
-/** The user's to mend: never worth a stack trace. */
+/** An error that the user can fix. It is printed without a stack trace. */
 export class UnusablePath extends Error {}
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -26,8 +26,7 @@ function reasonOf(error: unknown): string {
 }
 
 /**
- * Parent by parent, as Node's own recursion never ends where a file system takes no directories (/proc). `advice` is what the
- * user can do about it.
+ * Creates parents one by one, because Node's recursive mkdir loops forever under /proc. `advice` is appended to errors.
  */
 export async function makeDirectory(path: string, advice = ""): Promise<void> {
   const refuse = (reason: string): UnusablePath => new UnusablePath(`the directory ${path} ${reason}${advice}`);
@@ -44,7 +43,7 @@ export async function makeDirectory(path: string, advice = ""): Promise<void> {
     try {
       await mkdir(next, { mode: 0o700 });
     } catch (error) {
-      // Another process may have made it meanwhile.
+      // Another process may have created it concurrently.
       if (codeOf(error) !== "EEXIST") throw refuse(`cannot be made: ${reasonOf(error)}`);
     }
   }
@@ -54,13 +53,13 @@ async function kindOf(path: string): Promise<"file" | "directory" | "nothing"> {
   try {
     return (await stat(path)).isDirectory() ? "directory" : "file";
   } catch (error) {
-    // Something above it is a file: that is found on the way up.
+    // ENOTDIR means that an ancestor is a file, which the caller finds when it walks up.
     if (["ENOENT", "ENOTDIR"].includes(codeOf(error))) return "nothing";
     throw error;
   }
 }
 
-/** Made where it is missing, and ours to write in. */
+/** Creates the state directory if necessary and checks that it is writable. */
 export async function useStateDirectory(stateDir: string): Promise<void> {
   const advice = ": name another with --state-dir";
   await makeDirectory(stateDir, advice);
@@ -71,7 +70,7 @@ export async function useStateDirectory(stateDir: string): Promise<void> {
   }
 }
 
-/** A file that the user named, in any encoding that `decodeText` knows. */
+/** Reads a user's text file in any encoding that `decodeText` supports. */
 export async function readText(file: string): Promise<string> {
   const bytes = await readFile(file).catch((error: unknown) => {
     throw unreadable(file, error);
@@ -88,7 +87,7 @@ export function unreadable(file: string, error: unknown): UnusablePath {
   return new UnusablePath(`${file} cannot be read: ${reasonOf(error)}`);
 }
 
-/** Before the work whose outcome belongs there: the directory is there, and nothing else has the name of the file. */
+/** Checks that `file` can be written, so that long work does not fail at the end. */
 export async function refuseUnwritable(file: string): Promise<void> {
   if ((await kindOf(file).catch(() => "nothing")) === "directory")
     throw new UnusablePath(`${file} is a directory: name a file in it`);
@@ -101,7 +100,7 @@ export async function refuseUnwritable(file: string): Promise<void> {
   }
 }
 
-/** A file that this program wrote; null when it is not there. */
+/** Reads one of our own JSON files. Returns null if it does not exist. */
 export async function readJson<T>(file: string): Promise<T | null> {
   let text: string;
   try {
@@ -117,13 +116,13 @@ export async function readJson<T>(file: string): Promise<T | null> {
   }
 }
 
-/** Whole or not at all, and for its owner only: these files hold keys. */
+/** Writes atomically and with owner-only permissions, because these files contain keys. */
 export async function writeJson(file: string, value: unknown): Promise<void> {
   await makeDirectory(dirname(file));
   await writeWhole(file, `${JSON.stringify(value, null, 2)}\n`);
 }
 
-/** On a full disk the file stays as it was, and one that would not change is no reason to fail. */
+/** Writes atomically. An unchanged file is skipped, so that this also succeeds on a full disk. */
 export async function writeWhole(file: string, content: string | Uint8Array): Promise<void> {
   const present = await readFile(file).catch(() => null);
   if (present?.equals(Buffer.from(content))) return;

@@ -1,4 +1,4 @@
-/** The supervisor's hold on the front door: which regions get requests. */
+/** Lets the supervisor control which regions the front door sends requests to. */
 import type { ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Withdrawal, WithdrawalAnswer } from "./front-door.ts";
@@ -7,16 +7,16 @@ const LOOK_AGAIN_MS = 20;
 let asked = 0;
 
 export class FrontDoor {
-  /** A front door that starts meanwhile has to know them as well. */
+  /** The withdrawn regions, kept here so that a restarted front door receives them. */
   readonly withdrawn = new Set<string>();
   readonly #process: () => ChildProcess | undefined;
 
-  /** `process`: the current one, if there is any. */
+  /** `process` returns the current front door process, if one is running. */
   constructor(process: () => ChildProcess | undefined) {
     this.#process = process;
   }
 
-  /** The region gets no new request. */
+  /** Stops sending new requests to the region. */
   async withdraw(region: string): Promise<void> {
     this.withdrawn.add(region);
     await this.#tell(region);
@@ -27,7 +27,7 @@ export class FrontDoor {
     await this.#tell(region);
   }
 
-  /** Until a withdrawn region has answered all that it was asked, or the time is up: false. */
+  /** Waits until a withdrawn region has no requests in flight. Returns false on timeout. */
   async idle(region: string, withinMs: number): Promise<boolean> {
     const deadline = Date.now() + withinMs;
     while ((await this.#tell(region)) > 0) {
@@ -37,7 +37,7 @@ export class FrontDoor {
     return true;
   }
 
-  /** @returns requests in flight there; none when the front door has ended. */
+  /** Sends the region's status to the front door and returns its requests in flight (0 if the process has exited). */
   #tell(region: string): Promise<number> {
     const ask = ++asked;
     const process = this.#process();
@@ -55,7 +55,7 @@ export class FrontDoor {
       const gone = (): void => end(0);
       process.on("message", hear);
       process.once("exit", gone);
-      // A process that has just ended cannot be written to. "exit" follows.
+      // Ignore send errors. They mean that the process has died, and "exit" follows.
       process.send({ ask, region, isWithdrawn: this.withdrawn.has(region) } satisfies Withdrawal, () => undefined);
     });
   }

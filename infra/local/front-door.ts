@@ -1,4 +1,4 @@
-/** The front door as a process: one address for the whole planet. Each request goes to the first region that is well. */
+/** The front door process. It gives the planet one address and sends each request to the first healthy region. */
 import { runAsChild } from "./child-process.ts";
 import { Edge } from "./proxy/edge.ts";
 import { HttpProxy } from "./proxy/http-proxy.ts";
@@ -9,7 +9,7 @@ export interface FrontDoorConfig {
   readonly edges: readonly { readonly region: string; readonly port: number; readonly isWithdrawn: boolean }[];
 }
 
-/** From the supervisor: whether the region gets new requests. */
+/** The supervisor's message that withdraws or readmits a region. */
 export interface Withdrawal {
   readonly ask: number;
   readonly region: string;
@@ -24,10 +24,10 @@ export interface WithdrawalAnswer {
 const HOST = "127.0.0.1";
 const CHECK_EVERY_MS = 1_000;
 const CHECK_TIMEOUT_MS = 1_500;
-/** For requests in flight when the front door is to stop. */
+/** Grace period for requests in flight at shutdown. */
 const FINISH_WITHIN_MS = 30_000;
 
-/** By their last health check, and then in the order of preference. All of them are tried before a client is refused. */
+/** Sorts edges by their last health check, then by preference. Unhealthy edges remain as a last resort. */
 function inOrder(edges: readonly Edge[]): Edge[] {
   const rank = { well: 0, ill: 1, silent: 2 } as const;
   const rankOf = ({ isWithdrawn, seen }: Edge): number => (isWithdrawn ? 3 : rank[seen]);
@@ -40,7 +40,7 @@ async function checkHealth(edge: Edge): Promise<void> {
     await response.arrayBuffer();
     edge.seen = response.ok ? "well" : "ill";
   } catch {
-    // Refused, reset or too late: the others go first.
+    // The connection failed or timed out, so prefer other edges.
     edge.seen = "silent";
   }
 }

@@ -1,4 +1,4 @@
-/** Damaged databases are dealt with before hubs start: the only time at which all logs of a group can be compared. */
+/** Recovers from damaged databases before hubs start, which is the only time when a group's logs can be compared. */
 import { existsSync } from "node:fs";
 import { type Federation, plannedGroups } from "../../hub-core/config/index.ts";
 import { recoveryOf } from "../../hub-core/consensus/recovery.ts";
@@ -11,9 +11,9 @@ interface Found extends StoredLogs {
 }
 
 /**
- * Puts damaged databases aside, and lets groups go on that would not find a majority without them. Groups that have hubs outside of
- * `storages` are left alone.
- * @returns groups that cannot go on, and why.
+ * Moves damaged databases aside and repairs groups that would lack a majority without them. Skips groups with hubs
+ * outside `storages`.
+ * @returns the groups that cannot be recovered, each with the reason.
  */
 export async function recoverGroups(
   { hubs }: Pick<Federation, "hubs">,

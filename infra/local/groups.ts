@@ -1,10 +1,10 @@
-/** Waits until every group of a planet accepts writes. Hubs answer before that, and so do edges. */
+/** Waits until every group of a planet accepts writes, which happens later than hubs start to respond. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Federation, plannedGroups } from "../../hub-core/config/index.ts";
 
 export interface AskedGroup {
   readonly id: string;
-  /** As the API names it. */
+  /** The group's scope in the API: `global` or `region:{id}`. */
   readonly scope: string;
   /** Edges whose hubs can answer for the group. */
   readonly edges: readonly string[];
@@ -12,28 +12,26 @@ export interface AskedGroup {
 
 export interface GroupPatience {
   readonly withinMs: number;
-  /** An operator's. */
+  /** Returns an operator token. */
   readonly token: () => Promise<string>;
   readonly progress: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
-/** The first question may hang at a hub that does not know the leader yet. Each further one may take twice as long. */
+/** Timeout of the first probe, which may hang at a hub that has no leader yet. It doubles with each retry. */
 const FIRST_CALL_MS = 1_500;
 const LONGEST_CALL_MS = 12_000;
 const PAUSE_MS = 250;
 const TELLS_EVERY_MS = 5_000;
 const NAMES_SHOWN = 5;
-/**
- * A write that a group agrees on and then refuses, because no key ever has this version. So it shows that writes pass, and changes nothing.
- */
+/** A compare-and-set on an impossible version. It goes through consensus and so tests writes, but changes nothing. */
 const REFUSED_WRITE = {
   path: "/api/state/mpreg-start-probe",
   version: '"1000000000000"',
   code: "version_mismatch",
 } as const;
 
-/** A group of a region is asked at its own edge, and the global one at every edge in turn. */
+/** A region's group is probed through its own edge, and the global group through each edge in turn. */
 export function groupsOf(
   { hubs, regions }: Pick<Federation, "hubs" | "regions">,
   edgeOf: (region: string) => string,
@@ -45,7 +43,7 @@ export function groupsOf(
   );
 }
 
-/** @returns why a group does not accept writes, by group. Empty: all of them do. */
+/** Returns the groups that still do not accept writes, each with the reason. */
 export async function awaitGroups(
   groups: readonly AskedGroup[],
   { withinMs, token, progress, signal }: GroupPatience,
@@ -91,7 +89,7 @@ function reasonOf({ detail, quorum }: Answer, status: number): string {
   return quorum.have < quorum.need ? `${quorum.have} of ${quorum.need} votes` : "no leader";
 }
 
-/** Null: the group accepts writes. */
+/** Returns why the group does not accept writes, or null if it does. */
 async function faultOf(
   { scope }: AskedGroup,
   edge: string,

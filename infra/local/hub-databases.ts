@@ -1,6 +1,6 @@
 /**
- * The SQLite files in which a runtime keeps its hubs. The runtime cannot open a damaged one and does not say which it is, so all are
- * checked before it starts. A damaged file is put aside, and its hub starts without data.
+ * Checks the hubs' SQLite files before workerd starts, because it fails on a damaged file without naming it. A damaged
+ * file is moved aside, and its hub starts empty.
  */
 import { createHash, createHmac } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -15,28 +15,25 @@ import { readLogs } from "./stored-logs.ts";
 export interface HubStorage {
   /** Directory of the runtime, with `storage/` in it. */
   readonly home: string;
-  /** `uniqueKey` of the namespace, as the runtime's configuration has it. */
+  /** The `uniqueKey` of the Durable Object namespace in workerd's configuration. */
   readonly key: string;
   readonly hubs: readonly string[];
 }
 
-/** What the databases were like when the runtime ended. */
+/** The database files that existed when the runtime last stopped. */
 interface Inventory {
   readonly key: string;
   readonly at: number;
   readonly files: readonly string[];
-  /** Those that were not whole without their write-ahead log. */
+  /** Databases that had data in their write-ahead log. */
   readonly logged: readonly string[];
 }
 
-/** The runtime's own database: when to wake which hub. It makes a new one, and hubs are woken when a region starts. */
+/** workerd's alarm database. Losing it is harmless, because all hubs are woken at startup. */
 const ALARMS = "metadata";
 const WAL_HEADER_BYTES = 32;
 
-/**
- * Puts damaged databases aside, and tells `log` of each.
- * @returns hubs that have lost a database: those of which `damaged/` has a file.
- */
+/** Moves damaged databases to `damaged/` and logs each. Returns the hubs that have a file there. */
 export async function replaceDamaged(storage: HubStorage, log: (line: string) => void): Promise<readonly string[]> {
   const directory = join(storage.home, "damaged");
   const inventory = await readInventory(storage);
@@ -76,7 +73,7 @@ export async function keptDamaged(stateDir: string): Promise<string[]> {
   return found.flat().sort();
 }
 
-/** Call it when the runtime has ended: what is there now and is gone at the next start was lost. */
+/** Records the database files after the runtime has stopped, so that the next start can detect lost ones. */
 export async function takeInventory(storage: HubStorage): Promise<void> {
   const directory = directoryOf(storage);
   const files = (await readdir(directory).catch(() => [])).filter((name) => name.endsWith(".sqlite"));
@@ -85,7 +82,7 @@ export async function takeInventory(storage: HubStorage): Promise<void> {
   await writeJson(inventoryFile(storage), { key: storage.key, at: Date.now(), files, logged } satisfies Inventory);
 }
 
-/** The name that the runtime gives to the object of a hub (`idFromName`): a keyed hash of the hub's name, and one of that hash. */
+/** Reproduces workerd's `idFromName`: an HMAC of the name, followed by an HMAC of that result. */
 export function objectIdOf(key: string, hub: string): string {
   const secret = createHash("sha256").update(key).digest();
   const half = (data: string | Buffer): Buffer => createHmac("sha256", secret).update(data).digest().subarray(0, 16);
@@ -97,24 +94,24 @@ export function databaseOf(storage: HubStorage, hub: string): string {
   return join(directoryOf(storage), `${objectIdOf(storage.key, hub)}.sqlite`);
 }
 
-/** No hub's id has it. */
+/** Separates the parts of a damaged file's name. Hub ids cannot contain it. */
 const SEPARATOR = "~";
 
 const directoryOf = ({ home, key }: HubStorage): string => join(home, "storage", key);
 const inventoryFile = ({ home }: HubStorage): string => join(home, "databases.json");
 
 async function readInventory(storage: HubStorage): Promise<Inventory | null> {
-  // One that cannot be read says nothing, and that is no reason not to start.
+  // An unreadable inventory must not prevent the start.
   const found = await readJson<Inventory>(inventoryFile(storage)).catch(() => null);
   return found?.key === storage.key ? found : null;
 }
 
-/** What is wrong with a database, as the end of a sentence about its file; null: nothing, or there never was one. */
+/** Describes the damage, such as "is empty". Returns null if the database is intact or never existed. */
 async function damageOf(file: string, inventory: Inventory | null): Promise<string | null> {
   const name = basename(file);
   const found = await stat(file).catch(() => null);
   if (!found) {
-    // Without any of its files the storage was removed on purpose.
+    // If all databases are missing, assume that the storage was deleted on purpose.
     const others = await readdir(dirname(file)).catch(() => []);
     return inventory?.files.includes(name) && others.some((other) => other.endsWith(".sqlite")) ? "is gone" : null;
   }
@@ -125,7 +122,7 @@ async function damageOf(file: string, inventory: Inventory | null): Promise<stri
   return unreadable(file);
 }
 
-/** What SQLite says of the file, and whether the logs in it can be read. */
+/** Runs SQLite's quick check and reads the Raft logs. Returns the problem, or null. */
 function unreadable(file: string): string | null {
   try {
     const database = openReadOnly(file);
@@ -144,7 +141,7 @@ function unreadable(file: string): string | null {
   }
 }
 
-/** Without a write-ahead log SQLite looks at nothing but the file, and makes no new files beside it. */
+/** Opens a database without a write-ahead log as immutable, so that SQLite creates no files next to it. */
 export function openReadOnly(file: string): DatabaseSync {
   const location = pathToFileURL(file);
   if (!existsSync(`${file}-wal`)) location.searchParams.set("immutable", "1");
@@ -155,7 +152,7 @@ async function putAside(file: string, kept: string): Promise<void> {
   for (const part of ["", "-wal", "-shm"]) {
     await rename(`${file}${part}`, `${kept}${part}`).catch(ignoreMissing);
   }
-  // Of a database that is gone there is a file all the same: it says that the hub had one.
+  // Leave an empty marker even for a missing database, to record that the hub lost its data.
   await (await open(kept, "a", 0o600)).close();
 }
 

@@ -1,20 +1,20 @@
-/** A process that runs until it is stopped. When it ends by itself, it is started again. */
+/** Supervises a process and restarts it when it exits unexpectedly. */
 
 export interface KeptProcessOptions<P> {
-  /** As the log calls it. */
+  /** The process's name in log messages. */
   readonly name: string;
   readonly logFile: string;
   readonly start: () => Promise<P>;
   readonly log: (line: string) => void;
-  /** Called whenever it has started or ended. */
+  /** Called whenever the process starts or exits. */
   readonly changed: () => void;
-  /** Called once it runs again after it ended by itself. */
+  /** Called after an automatic restart. */
   readonly restarted?: () => Promise<unknown>;
 }
 
 const FIRST_WAIT_MS = 250;
 const LONGEST_WAIT_MS = 30_000;
-/** A process that lived for so long did not end because it cannot run. */
+/** A process that ran this long counts as stable, which resets the restart back-off. */
 const STABLE_MS = 60_000;
 
 export class KeptProcess<P extends { readonly exited: Promise<string> }> {
@@ -30,12 +30,12 @@ export class KeptProcess<P extends { readonly exited: Promise<string> }> {
     this.#options = options;
   }
 
-  /** Null while it does not run. */
+  /** Null while the process is not running. */
   get process(): P | null {
     return this.#process;
   }
 
-  /** Throws when it does not start, and then does not try again. */
+  /** Throws if the process fails to start, and does not retry. */
   async start(): Promise<P> {
     this.#isWanted = true;
     if (this.#timer) clearTimeout(this.#timer);
@@ -47,7 +47,7 @@ export class KeptProcess<P extends { readonly exited: Promise<string> }> {
     return this.#starting;
   }
 
-  /** Its end is wanted from now on. @returns the process for the caller to end, if it runs. */
+  /** Stops supervising, and returns the running process for the caller to terminate. */
   async release(): Promise<P | null> {
     this.#isWanted = false;
     if (this.#timer) clearTimeout(this.#timer);
@@ -90,7 +90,7 @@ export class KeptProcess<P extends { readonly exited: Promise<string> }> {
   }
 }
 
-/** How a process ended, as a part of a sentence about it. */
+/** Describes a process exit, such as "was killed by SIGKILL". */
 export function endingOf(code: number | null, signal: NodeJS.Signals | null): string {
   return signal ? `was killed by ${signal}` : `ended with code ${code}`;
 }

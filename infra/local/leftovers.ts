@@ -1,4 +1,4 @@
-/** What a supervisor that was killed may have left: its lock, its state file, and perhaps processes. */
+/** Manages the supervisor's lock, and cleans up the files and processes that a killed supervisor left. */
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { open, readFile, rm } from "node:fs/promises";
@@ -17,17 +17,19 @@ export class AlreadyRunning extends Error {
   }
 }
 
-/** The command line of a planet's supervisor. */
+/** Matches the command line of a planet's supervisor. */
 export const SUPERVISOR = /\bstart\b/;
 const lockFile = (stateDir: string): string => join(stateDir, "supervisor.pid");
 
-/** One supervisor to a state directory. A lock whose owner is gone is taken over, and what it left is ended first. */
+/** Allows one supervisor per state directory. Takes over a stale lock after killing its owner's leftover processes. */
 export async function takeLock(stateDir: string): Promise<void> {
   const owner = await lockedBy(lockFile(stateDir), SUPERVISOR, () => endLeftovers(stateDir));
   if (owner !== null) throw new AlreadyRunning(owner);
 }
 
-/** Null: this process has the lock now. Else the living one whose it is. `clear`: before it is taken from one that is gone. */
+/**
+ * Acquires the lock and returns null, or returns the pid of its live owner. `clear` runs before a stale lock is taken.
+ */
 export async function lockedBy(
   lock: string,
   command: RegExp,
@@ -53,12 +55,12 @@ export function releaseLock(stateDir: string): Promise<void> {
   return rm(lockFile(stateDir), { force: true });
 }
 
-/** A supervisor gives its lock back when all else is stopped. */
+/** The supervisor releases its lock as the last step of its shutdown. */
 export function isLocked(stateDir: string): boolean {
   return existsSync(lockFile(stateDir));
 }
 
-/** The living supervisor of a state directory, or null. */
+/** The pid of the state directory's running supervisor, or null. */
 export function supervisorPid(stateDir: string): Promise<number | null> {
   return ownerOf(lockFile(stateDir), SUPERVISOR);
 }
@@ -75,17 +77,14 @@ async function ownerOf(lock: string, command: RegExp): Promise<number | null> {
   return (await isStillThere(pid, command)) ? pid : null;
 }
 
-/**
- * Whether the process of this number, which another one wrote down, still is what it was. Numbers are used again: in a container the
- * next run often has that of the one before.
- */
+/** Whether a recorded pid still runs `command`. Pids are reused, especially in containers. */
 export async function isStillThere(pid: number, command: RegExp): Promise<boolean> {
   if (!Number.isInteger(pid) || pid <= 0 || pid === process.pid || !isAlive(pid)) return false;
   const found = await commandOf(pid);
   return found === null || command.test(found);
 }
 
-/** Ends processes of the state file that still are what it says they are: numbers are used again. */
+/** Kills the processes listed in the state file. It checks their command lines first, because pids are reused. */
 export async function endLeftovers(stateDir: string): Promise<number> {
   const state = await readFederationState(stateDir);
   if (!state) return 0;
@@ -101,15 +100,15 @@ export async function endLeftovers(stateDir: string): Promise<number> {
   return ended;
 }
 
-/** Null: nobody can say. Small images have no `ps`, and only Linux has /proc. */
+/** A process's command line, or null if unavailable. Small images lack `ps`, and only Linux has /proc. */
 async function commandOf(pid: number): Promise<string | null> {
   const line = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
   if (line !== "") return line.replaceAll("\0", " ");
   try {
-    // Twice `w`: whole, however narrow the terminal is (`COLUMNS`).
+    // `-ww` prevents truncation to the terminal width.
     return (await run("ps", ["-ww", "-o", "args=", "-p", String(pid)])).stdout;
   } catch (error) {
-    // Else it ended meanwhile.
+    // ENOENT means that `ps` is missing. Any other error means that the process has exited.
     return (error as NodeJS.ErrnoException).code === "ENOENT" ? null : "";
   }
 }

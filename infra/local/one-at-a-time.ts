@@ -1,10 +1,10 @@
-/** Commands of which two at once would undo each other's work. */
+/** A lock for commands that must not run concurrently. */
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { makeDirectory, UnusablePath } from "./files.ts";
 import { lockedBy } from "./leftovers.ts";
 
-/** Runs `work`, unless the same command is at work on this state directory; what a killed one left is taken over. */
+/** Runs `work`, or throws if the same command is already running on this state directory. */
 export async function oneAtATime<T>(stateDir: string, command: string, work: () => Promise<T>): Promise<T> {
   await makeDirectory(stateDir);
   const lock = join(stateDir, `${command}.pid`);

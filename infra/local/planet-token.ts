@@ -1,4 +1,4 @@
-/** What signs the tokens of the planet that runs from a state directory, and one for a command here. */
+/** Loads the local planet's signing key and issues tokens for commands. */
 import { decodeJwt } from "jose";
 import type { FederationState } from "./federation-state.ts";
 import { loadSecrets } from "./secrets.ts";
@@ -8,13 +8,16 @@ export async function planetSigning(
   stateDir: string,
   { topology }: Pick<FederationState, "topology">,
 ): Promise<Signing> {
-  // The parser takes longer to load than most commands take.
+  // Imported lazily, because loading the parser takes longer than most commands.
   const { loadTopology } = await import("./topology.ts");
   const { security } = (await loadTopology(topology)).settings;
   return { key: security.secretKey ?? (await loadSecrets(stateDir)).userKey, security };
 }
 
-/** The one of the planet's start, while half of its time is left: a topology that is being edited is no reason to refuse a command. */
+/**
+ * Reuses the startup token for the first half of its lifetime. Signing a new one needs the topology file, which the
+ * user may be editing.
+ */
 export async function planetToken(
   stateDir: string,
   state: Pick<FederationState, "topology" | "tokens">,

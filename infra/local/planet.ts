@@ -40,33 +40,33 @@ export interface PlanetOptions {
   readonly stateDir: string;
   /** The port of the front door. */
   readonly port: number;
-  /** A user named the port. Otherwise the next free one will do. */
+  /** True if the user chose the port. Otherwise the next free port may be used. */
   readonly isPortChosen: boolean;
-  /** Entry of the worker to run, when it is another build than this one's. */
+  /** Entry file of the Worker, for running a different build. */
   readonly workerEntry?: string | undefined;
-  /** One line a stage. */
+  /** Receives one line per startup stage. */
   readonly progress: (line: string) => void;
 }
 
 export interface Planet {
-  /** `ready` is false when a group does not accept writes. It is reported when that changes. */
+  /** `state.ready` is false while a group does not accept writes. `progress` reports when that changes. */
   readonly state: FederationState;
   readonly bundle: Bundle;
-  /** Resolves when everything is stopped, by `stop` or through the control port. False: clients were cut off. */
+  /** Resolves when the planet has stopped. The value is false if requests were cut off. */
   readonly stopped: Promise<boolean>;
   stop(): Promise<boolean>;
-  /** While it stops: without waiting for what is in flight. */
+  /** Makes a shutdown in progress stop waiting for requests in flight. */
   hurry(): void;
 }
 
 const HOST = "127.0.0.1";
-/** A port that was free may be taken until the process that needs it listens there. */
+/** Startup is retried, because another program may take a port between allocation and use. */
 const START_ATTEMPTS = 3;
 export const CUT_OFF = "clients that still waited after 30 s were cut off";
 const LEAVES_WITHIN_MS = 30_000;
-/** For clients' requests to end, from when a region or the planet is to stop. */
+/** Grace period for requests in flight when a region or the planet stops. */
 const FINISHES_WITHIN_MS = 30_000;
-/** Whatever the hubs' leaving took. */
+/** Minimum grace period, even if shutting down the hubs used up the time. */
 const LEAST_PATIENCE_MS = 3_000;
 
 export async function startPlanet(options: PlanetOptions): Promise<Planet> {
@@ -219,7 +219,7 @@ class Launch {
     return { state: this.#state, bundle, stopped, stop, hurry };
   }
 
-  /** Ports of this launch that others have now. Asked once everything has stopped. */
+  /** Allocated ports that other programs have taken. Call it after all our processes have stopped. */
   async lostPorts(): Promise<number[]> {
     const ports = Object.values(this.#allocated);
     const isFree = await Promise.all(ports.map(portIsFree));
@@ -231,7 +231,7 @@ class Launch {
     if (clusters.length > 0) await awaitClusters(url, viewerToken, clusters.length, this.#options.progress);
   }
 
-  /** The start is over, and these groups may still find a leader. */
+  /** Keeps waiting in the background for groups that had no leader at the end of startup. */
   async #awaitOthers(groups: readonly AskedGroup[], patience: Omit<GroupPatience, "withinMs">): Promise<void> {
     const silent = { ...patience, progress: () => undefined, withinMs: Number.POSITIVE_INFINITY };
     const withoutQuorum = await awaitGroups(groups, silent);
@@ -311,7 +311,7 @@ class Launch {
     return allocatePorts(requests, before);
   }
 
-  /** Its own edge is at hand; all others are across the WAN. */
+  /** Edge URLs as seen from one region: its own directly, and all others through the WAN emulator. */
   #urlsFrom(id: string, ports: PortMap): Record<string, string> {
     const across = this.#roads
       .filter((road) => road.from === id)
@@ -360,7 +360,7 @@ class Launch {
     await wakeHubs([region], () => undefined);
   }
 
-  /** Nothing new comes to the region, what is in flight ends, its hubs leave: then it restarts, and is well before anything comes. */
+  /** Withdraws the region from the front door, shuts it down gracefully, restarts it and readmits it. */
   async #update(region: Region, bundle: RegionState["bundle"], signing: Signing): Promise<void> {
     const deadline = Date.now() + FINISHES_WITHIN_MS;
     const left = (): number => Math.max(LEAST_PATIENCE_MS, deadline - Date.now());
@@ -372,7 +372,7 @@ class Launch {
       const hasLeft = region.running && (await regionDeparted(access, tiers, following).then(() => true, notInOrder));
       const isIdle = await this.#frontDoor.idle(region.id, left());
       const isAnswered = await region.answered(left());
-      // Hubs that have not left hold links, and with them the runtime.
+      // Hubs that failed to leave keep their links open, so do not wait long for the runtime to exit.
       const isSent = await region.restart(bundle, hasLeft ? left() : undefined);
       if (!isIdle || !isAnswered || (hasLeft && !isSent)) this.#options.progress(`${region.id}: ${CUT_OFF}`);
       await wakeHubs([region], () => undefined);
@@ -381,7 +381,7 @@ class Launch {
     }
   }
 
-  /** Writes follow each other, and the last one says what is so. */
+  /** Updates the state file. Writes are serialised, so the latest state wins. */
   #save(change: Partial<FederationState>): void {
     if (!this.#state || this.#stopping) return;
     this.#state = { ...this.#state, ...change, regions: this.#regions.map((region) => region.state) };
@@ -389,24 +389,25 @@ class Launch {
     this.#writing = this.#writing.then(() => this.#tried(writeFederationState(this.#options.stateDir, state)));
   }
 
-  /** A full disk is no reason to end a planet. */
+  /** Only logs a failed write, because a full disk must not stop the planet. */
   #tried(writing: Promise<void>): Promise<void> {
     return writing.catch((error: unknown) => {
       this.#options.progress(`not written: ${error instanceof Error ? error.message : String(error)}`);
     });
   }
 
-  /** @returns whether all clients had their answers. */
+  /** Returns whether all requests in flight were completed. */
   async #stopAll(): Promise<boolean> {
     this.#ending.abort();
     const deadline = Date.now() + FINISHES_WITHIN_MS;
-    // Clients' requests end while all is there that they need.
+    // Stop the front door first, so that requests finish while everything else still runs.
     const front = await this.#front?.release();
     front?.process.kill("SIGTERM");
     await front?.exited;
     const direct = await Promise.all(this.#regions.map((region) => region.answered(deadline - Date.now())));
     const inOrder = (!front || front.process.exitCode === 0) && !direct.includes(false);
-    // Then the WAN: a runtime ends when its last connection does, and links across would hold it.
+    // Stop the WAN next. A runtime exits after its last connection closes, and links between regions would keep it
+    // alive.
     const wan = await this.#wan?.release();
     wan?.process.kill("SIGTERM");
     await wan?.exited;
@@ -428,7 +429,7 @@ async function startTokens(signing: Signing): Promise<FederationState["tokens"]>
   };
 }
 
-/** A region that cannot leave is restarted all the same, and the others find out: it may be broken, and about to be mended. */
+/** A region that cannot shut down gracefully is restarted anyway, because the update may be its fix. */
 function notInOrder(error: unknown): false {
   console.error(`restarted without having left: ${error instanceof Error ? error.message : String(error)}`);
   return false;

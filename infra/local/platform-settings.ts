@@ -1,4 +1,4 @@
-/** What the worker is written for, from the same file that deploys it, so that local and deployed runtimes agree. */
+/** Reads the compatibility settings from wrangler.toml, so that local and deployed runtimes behave alike. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ROOT } from "../package/layout.ts";

@@ -1,4 +1,4 @@
-/** Ports that stay the same from start to start: hubs remember each other's addresses. */
+/** Allocates ports that stay the same across restarts, because hubs store each other's addresses. */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 
@@ -7,7 +7,7 @@ export type PortMap = Readonly<Record<string, number>>;
 export interface PortRequest {
   readonly name: string;
   readonly preferred: number;
-  /** A user chose it, so another port is no answer. */
+  /** True if the user chose this port, so there is no fallback. */
   readonly required?: boolean;
 }
 
@@ -17,14 +17,14 @@ export interface PortRange {
 }
 
 export interface Machine {
-  /** As `portFault`. */
+  /** Why the port cannot be used, or null. See `portFault`. */
   faultOf(port: number): Promise<string | null>;
-  /** The operating system gives these to connections, so that one of them may be taken at any moment. */
+  /** The ephemeral port range. An outgoing connection may take one of these ports at any time. */
   readonly handedOut: PortRange;
 }
 
 export const HIGHEST_PORT = 65_535;
-/** Where the search goes on after the highest port. Well-known programs use many of the lower ones. */
+/** The search wraps around to this port, because well-known programs use many lower ones. */
 const SEARCH_FROM = 10_000;
 /** Ports that browsers and `fetch` do not connect to (Fetch Standard, "port blocking"). */
 const BLOCKED = new Set([
@@ -49,8 +49,8 @@ export class UnusablePort extends Error {
 }
 
 /**
- * A required port is that port or an `UnusablePort`. Any other name gets the port it had, or the preferred one, or the next free one. It
- * gets a port that the operating system hands out only where there is no other.
+ * Gives each name its previous port, else its preferred one, else the next free one. Ephemeral ports are a last resort.
+ * Throws `UnusablePort` if a required port is unavailable.
  */
 export async function allocatePorts(
   requests: readonly PortRequest[],
@@ -107,7 +107,7 @@ function thisMachine(): Machine {
   return { faultOf: portFault, handedOut: portsHandedOut() };
 }
 
-/** Why nothing can listen on the port, as the end of a sentence about it. Null: it can. */
+/** Returns why the port cannot be bound, such as "is in use", or null if it can. */
 export function portFault(port: number): Promise<string | null> {
   if (port > HIGHEST_PORT) return Promise.resolve(`does not exist: ${HIGHEST_PORT} is the highest`);
   return new Promise((resolve) => {
@@ -119,7 +119,7 @@ export function portFault(port: number): Promise<string | null> {
   });
 }
 
-/** Where Linux does not say, the dynamic ports of RFC 6335, which macOS and Windows use. */
+/** Reads the ephemeral port range on Linux. Defaults to that of RFC 6335, which macOS and Windows use. */
 function portsHandedOut(): PortRange {
   try {
     const [first, last] = readFileSync("/proc/sys/net/ipv4/ip_local_port_range", "utf8")

@@ -1,6 +1,6 @@
 /**
- * Gives the databases of hubs room on the disk before they need it. SQLite overwrites its write-ahead log from the beginning once
- * that has 1,000 pages, so a hub with such a log, and with as much room in its database, goes on writing on a disk without any space.
+ * Preallocates disk space for hub databases, so that hubs can keep writing on a full disk. This works because SQLite
+ * reuses its write-ahead log from the start after 1,000 pages.
  */
 import { execFile } from "node:child_process";
 import { readdir, stat, truncate } from "node:fs/promises";
@@ -9,21 +9,18 @@ import { promisify } from "node:util";
 
 const run = promisify(execFile);
 
-/** 1,000 pages of 4 KiB with their headers, and the transaction that comes last. */
+/** Write-ahead log size: 1,000 pages of 4 KiB with their headers, plus one more transaction. */
 const LOG_BYTES = 4_718_592;
 const SPARE_BYTES = 4_194_304;
 const BLOCK_BYTES = 512;
 
-/**
- * Allocates nothing that would leave less than `leastFree` of the `free` bytes.
- * @returns false when this system has no program for it, so that there is no use in trying again.
- */
+/** Always leaves `leastFree` bytes free. Returns false if the system does not support preallocation. */
 export async function preallocate(directories: readonly string[], free: number, leastFree: number): Promise<boolean> {
   let left = free;
   for await (const { file, size, has } of databaseFiles(directories)) {
     const isLog = file.endsWith("-wal");
     const wanted = isLog ? LOG_BYTES : size + SPARE_BYTES;
-    // A database that grows is given more when half of its spare room is used.
+    // Top up a database once it has used half of its spare space.
     if (has >= (isLog ? wanted : wanted - SPARE_BYTES / 2)) continue;
     left -= wanted - has;
     if (left < leastFree) return true;
@@ -32,9 +29,9 @@ export async function preallocate(directories: readonly string[], free: number, 
   return true;
 }
 
-/** Gives back what was not needed. Only while no runtime has the databases open. */
+/** Releases unused preallocated space. Call it only while no runtime has the databases open. */
 export async function giveBack(directories: readonly string[]): Promise<void> {
-  // To the length that it has: what is allocated past that is freed.
+  // Truncating a file to its current size frees the blocks beyond its end.
   for await (const { file, size } of databaseFiles(directories)) await truncate(file, size).catch(() => undefined);
 }
 
@@ -51,13 +48,13 @@ async function* databaseFiles(
   }
 }
 
-/** Neither what is in the file nor its length changes, so that a process that has it open does not notice. */
+/** Reserves blocks without changing the file's size or contents, which is safe while SQLite has it open. */
 async function allocated(file: string, bytes: number): Promise<boolean> {
   try {
     await run("fallocate", ["--keep-size", "--length", String(bytes), file]);
     return true;
   } catch (error) {
-    // The file may be gone by now, which is no reason to stop. Without the program, or on a file system that cannot do it, there is.
+    // A deleted file is harmless. Any other failure means that fallocate is missing or unsupported.
     return (await stat(file).catch(() => null)) === null && (error as NodeJS.ErrnoException).code !== "ENOENT";
   }
 }

@@ -1,4 +1,4 @@
-/** One region of a local planet: its runtime process and the process that plays its clusters. */
+/** One region of a local planet: its workerd process, and the process that emulates its clusters. */
 import { join, relative } from "node:path";
 import type { Federation } from "../../hub-core/config/index.ts";
 import { CONSOLE_FILES } from "../console/build.ts";
@@ -24,7 +24,7 @@ export interface RegionPlan {
   readonly region: string;
   readonly port: number;
   readonly backendPort: number;
-  /** Region → base URL of its edge, as seen from here. */
+  /** The base URL through which this region reaches each region's edge. */
   readonly regionUrls: Readonly<Record<string, string>>;
   readonly stateDir: string;
   readonly bundle: Bundle;
@@ -55,7 +55,7 @@ export class Region {
     this.#runtime = new KeptProcess({
       ...{ name: `the runtime of ${region}`, logFile: join(logs, `${region}.log`), log, changed },
       start: () => this.#startRuntime(),
-      // Its hubs sleep until they are asked.
+      // After a restart, hubs run only once they receive a request.
       restarted: () => wakeHubs([this], () => undefined),
     });
     this.#backend = new KeptProcess({
@@ -113,14 +113,14 @@ export class Region {
     await Promise.all([this.#runtime.start(), this.#backend.start()]);
   }
 
-  /** Until its edge has answered all that asked it directly. False: the time was over. */
+  /** Waits for the edge's requests in flight. Returns false on timeout. */
   async answered(withinMs: number): Promise<boolean> {
     const [hub] = this.hubs;
     if (!this.running || hub === undefined) return true;
     return answered({ url: this.url, token: this.token }, hub, { withinMs });
   }
 
-  /** Its clusters go on meanwhile. False: answers that were still on their way after `graceMs` were cut off. */
+  /** Restarts the runtime but not the clusters. Returns false if responses were cut off after `graceMs`. */
   async restart(bundle: RegionState["bundle"], graceMs = STOPS_WITHIN_MS): Promise<boolean> {
     const runtime = await this.#runtime.release();
     const inTime = (await runtime?.stop(graceMs)) ?? true;
@@ -198,7 +198,7 @@ export class Region {
     return backend;
   }
 
-  /** As a power failure would: no process gets to say goodbye. */
+  /** Kills both processes with SIGKILL, like a power failure. */
   async kill(): Promise<void> {
     await Promise.all([
       this.killRuntime(),
@@ -209,7 +209,7 @@ export class Region {
     ]);
   }
 
-  /** Its clusters live on. */
+  /** Kills only the runtime. The clusters keep running. */
   async killRuntime(): Promise<void> {
     await (await this.#runtime.release())?.kill();
   }
@@ -221,11 +221,11 @@ export class Region {
   }
 }
 
-/** Clusters register themselves. */
+/** The configuration for the Worker. It omits keys, and also clusters, which register themselves. */
 function forWorker(federation: Federation): Federation {
   return {
     ...federation,
-    // The local runtime knows none: all is on this machine.
+    // The local runtime does not support jurisdictions.
     regions: federation.regions.map((region) => ({ ...region, jurisdiction: null })),
     clusters: [],
     settings: withoutKeys(federation.settings),

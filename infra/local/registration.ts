@@ -1,11 +1,11 @@
-/** What a cluster's agent does all day: be registered, say how loaded it is when that changes, and register again when forgotten. */
+/** A minimal agent for emulated clusters. It registers, reports load changes, and registers again if necessary. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
 
 export interface ClusterAgent {
   readonly cluster: FederationCluster;
   readonly edgeUrl: string;
-  /** An operator's. */
+  /** Returns an operator token. */
   readonly token: () => Promise<string>;
   /** Base URL of the cluster itself. */
   readonly url: string;
@@ -16,12 +16,12 @@ const FIRST_RETRY_MS = 250;
 const LAST_RETRY_MS = 2_000;
 const LOOK_AGAIN_MS = 5_000;
 const CHECK_INTERVAL_MS = 2_000;
-/** One machine plays a planet: an answer may have to wait while every region starts. */
+/** Generous, because responses are slow while all regions start on one machine. */
 const CHECK_TIMEOUT_MS = 2_000;
-/** The clusters of a region arrive over so long, as they are checked ever after in the phase of their arrival. */
+/** Registrations are spread over this period, which also staggers their later health checks. */
 const ARRIVE_WITHIN_MS = 1_000;
 const CALL_TIMEOUT_MS = 10_000;
-/** A smaller change of load is not worth telling the planet. */
+/** Smallest load change that triggers a heartbeat. */
 const LOAD_STEP = 0.05;
 
 /** How long the cluster at `index` of `count` waits before it registers. */
@@ -29,7 +29,7 @@ export function arrivalMs(index: number, count: number): number {
   return Math.floor((ARRIVE_WITHIN_MS * index) / count);
 }
 
-/** Never returns; throws only when the edge says that the registration itself is wrong. */
+/** Runs forever. Throws only if the edge rejects the registration as invalid. */
 export async function keepRegistered(agent: ClusterAgent): Promise<never> {
   for (;;) {
     await register(agent);
@@ -45,13 +45,13 @@ async function register(agent: ClusterAgent): Promise<void> {
     if (status === 400 || status === 401 || status === 403 || status === 422) {
       throw new Error(`registration refused with ${status} by ${agent.edgeUrl}`);
     }
-    // Spread, so that the clusters of a region that comes back do not arrive all at once.
+    // Jitter prevents all clusters from retrying at once when their region returns.
     await sleep(wait * (0.5 + Math.random()));
     wait = Math.min(LAST_RETRY_MS, wait * 2);
   }
 }
 
-/** Until the edge has forgotten the cluster. An edge that does not answer may be restarting: that is no reason to leave. */
+/** Returns when the cluster is no longer registered. An unreachable edge is ignored, because it may be restarting. */
 async function stayRegistered(agent: ClusterAgent): Promise<void> {
   const path = `/api/clusters/${encodeURIComponent(agent.cluster.id)}`;
   let told = 0;
@@ -91,7 +91,7 @@ export function registration(cluster: FederationCluster, url: string): Record<st
   };
 }
 
-/** The status, or null when nobody answered. */
+/** Returns the HTTP status, or null if there was no response. */
 async function call(agent: ClusterAgent, method: string, path: string, body?: unknown): Promise<number | null> {
   try {
     const response = await fetch(`${agent.edgeUrl}${path}`, {

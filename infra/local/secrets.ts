@@ -1,4 +1,4 @@
-/** The keys of a local planet: drawn once, kept in its state directory. */
+/** The keys of a local planet, generated once and stored in its state directory. */
 import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { link, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -8,9 +8,9 @@ import { readJson, writeJson } from "./files.ts";
 export interface Secrets {
   /** Signs user tokens. */
   readonly userKey: string;
-  /** Signs the tokens by which hubs know each other. */
+  /** Signs the tokens with which hubs authenticate each other. */
   readonly peerKey: string;
-  /** The one before, accepted until the change is finished. */
+  /** The previous peer key, accepted until the rotation is finished. */
   readonly previousPeerKey?: string;
 }
 
@@ -21,7 +21,7 @@ export async function loadSecrets(stateDir: string): Promise<Secrets> {
   if (kept) return kept;
   const draft = `${fileIn(stateDir)}.${randomUUID()}`;
   await writeJson(draft, { userKey: freshKey(), peerKey: freshKey() });
-  // Nodes that start together must get the same keys, and only the first link succeeds. Some file systems have no links.
+  // `link` fails if the file exists, so concurrently starting nodes get the same keys. Without hard links, use rename.
   await link(draft, fileIn(stateDir)).catch(({ code }: NodeJS.ErrnoException) =>
     code === "EEXIST" ? undefined : rename(draft, fileIn(stateDir)),
   );
@@ -30,8 +30,8 @@ export async function loadSecrets(stateDir: string): Promise<Secrets> {
 }
 
 /**
- * A region takes the keys with its next start. `finish`: from then on the key before is refused. Null: a change is under way, and a
- * third key would shut out the regions that still have the first.
+ * Starts a rotation, or with `finish` drops the previous key. Regions load the keys at their next start. Returns null
+ * if a rotation is already in progress, because a third key would lock out regions that use the first.
  */
 export async function changePeerKey(stateDir: string, finish: boolean): Promise<Secrets | null> {
   const { previousPeerKey, ...kept } = await loadSecrets(stateDir);
@@ -41,12 +41,12 @@ export async function changePeerKey(stateDir: string, finish: boolean): Promise<
   return secrets;
 }
 
-/** Tells one key from another, and nothing else of it: keys are drawn from 2²⁵⁶. */
+/** A key's fingerprint. It is safe to show, because keys have 256 random bits. */
 export function markOf(key: string): string {
   return createHash("sha256").update(key).digest("hex").slice(0, MARK_LENGTH);
 }
 
-/** What the worker's runtime finds in its environment: no file that it reads has its keys. */
+/** The environment variables that pass the keys to workerd, which keeps them out of its configuration file. */
 export function workerSecrets(
   { userKey, peerKey, previousPeerKey }: Secrets,
   previousUserKeys: readonly string[],

@@ -1,14 +1,14 @@
-/** Which regions of a planet start together. */
+/** Divides a planet's regions into batches that start together. */
 import type { Federation } from "../../hub-core/config/index.ts";
 
 /**
- * A hub that starts opens links to the others of its groups. When some 200 hubs did so at once on two cores, every handshake timed out and
- * was repeated, and no group ever had a leader.
+ * Limits concurrent starts. When about 200 hubs opened their links at once on two cores, handshakes kept timing out and
+ * no group elected a leader.
  */
 const HUBS_PER_CORE = 15;
 const HUBS_AT_LEAST = 30;
 
-/** Ids of regions. Each list starts when all hubs of the one before answer, beginning with the region that all others link to. */
+/** Returns batches of region ids, with the global hub's region first. Each batch waits for the previous one. */
 export function startOrder({ regions, hubs }: Pick<Federation, "regions" | "hubs">, cores: number): string[][] {
   const most = Math.max(HUBS_AT_LEAST, HUBS_PER_CORE * cores);
   const first = hubs.find(({ tier }) => tier === "global")?.region;

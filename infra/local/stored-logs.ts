@@ -1,15 +1,15 @@
-/** What hubs have stored of their groups' logs, read and mended while no runtime has the database open. */
+/** Reads and repairs the Raft logs in a hub's database while the runtime is stopped. */
 import { DatabaseSync, type SQLInputValue } from "node:sqlite";
 import type { StoredLog, StoredWrite } from "../../hub-core/common/outbox.ts";
 import type { GroupId } from "../../hub-core/common/types.ts";
 
 export interface StoredLogs {
-  /** Which life of the hub's storage it is; 0: the hub has not started yet. */
+  /** The hub's replica id, or 0 if it has never started. */
   readonly replica: number;
   readonly logs: ReadonlyMap<GroupId, StoredLog>;
 }
 
-/** The tables are those of `durable-objects/storage/schema.ts`. A database without them has no logs: the runtime's own, or a new hub's. */
+/** Reads the tables of `durable-objects/storage/schema.ts`. Returns no logs for a database that lacks them. */
 export function readLogs(database: DatabaseSync): StoredLogs {
   const columns = database.prepare("SELECT name FROM pragma_table_info('raft_entries')").all();
   if (!columns.some(({ name }) => name === "commit_index")) return { replica: 0, logs: new Map() };
@@ -35,7 +35,7 @@ export function readLogs(database: DatabaseSync): StoredLogs {
   return { replica: identity?.replica ?? 0, logs: new Map(logs) };
 }
 
-/** Of a log its entries and votes. */
+/** Writes Raft entries and votes in one transaction. */
 export function writeLogs(file: string, writes: readonly StoredWrite[]): void {
   const database = new DatabaseSync(file);
   try {

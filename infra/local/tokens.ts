@@ -1,4 +1,4 @@
-/** User tokens, as the edge verifies them. */
+/** Issues user tokens. */
 import { type KeyObject, randomUUID } from "node:crypto";
 import { SignJWT } from "jose";
 import type { SecurityConfig } from "../../hub-core/config/index.ts";
@@ -6,7 +6,7 @@ import type { SecurityConfig } from "../../hub-core/config/index.ts";
 export const ROLES = ["viewer", "operator", "admin"] as const;
 export type Role = (typeof ROLES)[number];
 
-/** To be said at every start. */
+/** Printed at every start while authentication is off. */
 export const AUTHENTICATION_OFF =
   "WARNING: authentication is off (security.authentication.method none): whoever reaches these ports may do all that an admin may";
 
@@ -14,19 +14,19 @@ export interface TokenRequest {
   readonly role: Role;
   readonly subject: string;
   readonly expiresInMs: number;
-  /** Without it, as the configuration says. */
+  /** Defaults to the configured audience. */
   readonly audience?: string | undefined;
-  /** What the token is limited to, of all that its role allows. */
+  /** Optional restrictions on top of the role. */
   readonly namespaces?: readonly string[];
   readonly verbs?: readonly string[];
 }
 
-/** A private key whose public half the edges know, or the secret that they share. */
+/** A shared HS256 secret, or a private key whose public key the edges have. */
 export type Signer = string | { readonly key: KeyObject; readonly alg: string; readonly kid: string };
 
 export type TokenSettings = Pick<SecurityConfig, "issuer" | "audience" | "adminRoles" | "operatorRoles">;
 
-/** `security` names the claims that stand for operator and admin. */
+/** `security` provides the configured names of the operator and admin roles. */
 export function issueToken(signer: Signer, security: TokenSettings, request: TokenRequest): Promise<string> {
   const { role, subject, expiresInMs, namespaces = [], verbs = [] } = request;
   const audience = request.audience ?? security.audience;
@@ -54,7 +54,7 @@ export interface Signing {
   readonly security: TokenSettings & Pick<SecurityConfig, "rbacEnabled" | "tokenExpiryMs" | "serviceTokenExpiryMs">;
 }
 
-/** For what a local planet does itself: signed when it is needed, as none outlives `token_expiry`. */
+/** A token for the planet's own requests. It is signed on demand, because tokens expire. */
 export function ownToken({ key, security }: Signing, role: Role): Promise<string> {
   return issueToken(key, security, { role, subject: `local-${role}`, expiresInMs: security.tokenExpiryMs });
 }

@@ -14,7 +14,7 @@ import { readText, UnusablePath } from "./files.ts";
 
 export const DEFAULT_TOPOLOGY = join(ROOT, "infra/topologies/planet.yaml");
 
-/** Ordered pairs of regions with the round trip between them. */
+/** An ordered pair of regions and the round-trip time between them. */
 export interface Road {
   readonly from: string;
   readonly to: string;
@@ -44,7 +44,7 @@ export function roadsOf(federation: Federation): Road[] {
   );
 }
 
-/** A file accepts any text in these fields, but a registration does not. Null: hubs accept the cluster. */
+/** Returns why hubs would reject the cluster, or null. The API validates these fields more strictly than the file. */
 export function registrationFault({ services, jurisdiction }: FederationCluster): string | null {
   const fields = [
     ["jurisdiction", idSchema, [jurisdiction]],

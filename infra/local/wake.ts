@@ -1,4 +1,4 @@
-/** Hubs sleep until they are asked. After a start each is asked until it is well. */
+/** Wakes the hubs after a start by polling them until they are healthy. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { awaitRegion, type RegionAddress } from "../rollout/region-health.ts";
 
@@ -12,12 +12,12 @@ const CLUSTERS_WITHIN_MS = 30_000;
 const CALL_TIMEOUT_MS = 5_000;
 const PAUSE_MS = 200;
 
-/** Hubs that start together make each other slow. */
+/** The startup timeout grows with the number of hubs, because they compete for the CPU. */
 export function patienceMs(hubs: number): number {
   return 60_000 + 2_000 * hubs;
 }
 
-/** Throws `RegionNotWell`. */
+/** Throws if a region's hubs do not come up in time. */
 export async function wakeHubs(regions: readonly WakingRegion[], progress: (line: string) => void): Promise<void> {
   const well = new Map<WakingRegion, number>();
   const total = regions.reduce((sum, { hubs }) => sum + hubs.length, 0);
@@ -40,7 +40,7 @@ export async function wakeHubs(regions: readonly WakingRegion[], progress: (line
   );
 }
 
-/** Until all clusters are healthy in the catalog as one edge sees it: then every later question has an answer. */
+/** Waits until one edge sees all clusters as healthy, so that routes work as soon as startup ends. */
 export async function awaitClusters(
   url: string,
   viewerToken: string,
@@ -71,7 +71,7 @@ async function clusterCount(url: string, viewerToken: string): Promise<number> {
     const body = (await response.json()) as { clusters?: { healthy?: number } };
     return body.clusters?.healthy ?? 0;
   } catch {
-    // Asked again until the deadline, and reported as zero.
+    // Count an error as zero. The caller polls until its deadline.
     return 0;
   }
 }

@@ -1,22 +1,22 @@
 /** The runtime's configuration, in Cap'n Proto text (workerd.capnp), for one process that serves one worker and its hubs. */
 
 export interface WorkerdConfig {
-  /** Unique among the runtimes that share a storage directory; storage is found again by it. */
+  /** Identifies the storage across restarts. Must be unique within the storage directory. */
   readonly storageKey: string;
   /** File of the worker's bundle, relative to the configuration file. */
   readonly bundle: string;
   readonly storageDirectory: string;
-  /** A directory on the same disk, in which hubs find out whether that has room. */
+  /** A directory on the storage disk, through which hubs detect that the disk is full. */
   readonly diskDirectory?: string;
-  /** Files that the worker serves. */
+  /** Directory of the static files that the Worker serves. */
   readonly assets?: string;
   readonly compatibilityDate: string;
   readonly compatibilityFlags: readonly string[];
-  /** The proxy goes to public addresses alone, whatever a cluster's name leads to; hubs reach each other anywhere. */
+  /** Restricts the proxy to public IP addresses, also after DNS resolution. Links between hubs are not restricted. */
   readonly publicClusters?: boolean;
   /** `host:port` of each socket; the same worker answers on all. */
   readonly listen: readonly string[];
-  /** With it, the sockets of `listen` serve HTTPS. Both are PEM text. */
+  /** PEM certificate and key. If set, the `listen` sockets serve HTTPS. */
   readonly keyPair?: { readonly cert: string; readonly key: string } | null;
   /** `host:port` of one more socket, named `PLAIN_SOCKET`, that always serves plain HTTP. */
   readonly listenPlain?: string;

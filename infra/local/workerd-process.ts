@@ -15,7 +15,7 @@ export interface WorkerdProcess {
   portOf(socket: string): number | null;
   /** Resolves with a description of the exit, from `endingOf`. */
   readonly exited: Promise<string>;
-  /** It takes nothing new, and ends with its last connection; false: that took longer than `graceMs`, and the rest was cut off. */
+  /** Stops gracefully, waiting for open connections. Returns false if it had to kill the process after `graceMs`. */
   stop(graceMs: number): Promise<boolean>;
   kill(): Promise<void>;
 }
@@ -23,7 +23,7 @@ export interface WorkerdProcess {
 /** The first file descriptor after the standard ones. */
 const CONTROL_FD = 3;
 
-/** The native binary itself and not the package's launcher: its process id is the runtime's. */
+/** The native binary instead of the npm launcher, so that signals go directly to the runtime. */
 export function workerdBinary(): string {
   const workerd = createRequire(import.meta.url)("workerd") as { default: string };
   return workerd.default;
@@ -41,21 +41,21 @@ export async function startWorkerd(
     cwd: dirname(configFile),
     stdio: ["ignore", log, log, "pipe"],
     env: { PATH: process.env.PATH, HOME: process.env.HOME, TZ: "UTC", ...secrets },
-    // A process group of its own, so that Ctrl-C in the terminal leaves the stopping, in order, to the supervisor.
+    // Use a separate process group, so that Ctrl-C reaches only the supervisor, which stops it gracefully.
     detached: true,
   });
-  // At once: whoever ends this process a moment later is to leave no runtime behind.
+  // Start the reaper immediately, so that killing this process cannot orphan the runtime.
   const reaper = child.pid === undefined ? null : startReaper(child.pid);
   if (log !== "pipe") closeSync(log);
   if (typeof output === "function")
     for (const input of [child.stdout, child.stderr]) if (input) createInterface({ input }).on("line", output);
-  /** A line of JSON for each socket, as in `{"event":"listen","socket":"http","port":8080}`. */
+  /** workerd reports each socket as a JSON line, such as `{"event":"listen","socket":"http","port":8080}`. */
   let told = "";
   child.stdio?.[CONTROL_FD]?.on("data", (text: Buffer) => {
     told += text.toString();
   });
   const exited = new Promise<string>((resolve) => {
-    // Not "exit", which may come before the last lines of its output.
+    // Use "close", because "exit" may fire before the last output arrives.
     child.once("close", (code, signal) => resolve(endingOf(code, signal)));
   });
   await new Promise<void>((resolve, reject) => {
@@ -85,7 +85,7 @@ export async function startWorkerd(
   };
 }
 
-/** A shell that waits for the pipe from this process to close, which it does however this process ends. */
+/** Starts a shell that kills `pid` when its pipe from this process closes, which also happens on SIGKILL. */
 function startReaper(pid: number): ChildProcess {
   const reaper = spawn("/bin/sh", ["-c", 'read -r _; kill -9 "$1" 2>/dev/null', "mpreg-reaper", String(pid)], {
     stdio: ["pipe", "ignore", "ignore"],
@@ -94,7 +94,7 @@ function startReaper(pid: number): ChildProcess {
   return reaper.on("error", console.error);
 }
 
-/** Until the runtime listens on the port, or on the socket of that name. Throws when it ends, or takes too long. */
+/** Waits until the runtime listens on the port or named socket. Throws if it exits or times out. */
 export async function listening(
   host: string,
   port: number | string,

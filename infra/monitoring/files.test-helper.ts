@@ -1,4 +1,4 @@
-/** The files that Prometheus and Grafana read, as the tests look at them. */
+/** Loads the Prometheus rules and the dashboard queries for tests. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
@@ -33,13 +33,13 @@ function rulesOf<T>(file: string): T[] {
 export const ALERTS = rulesOf<Alert>("alerts.yml");
 export const RECORDINGS = rulesOf<Recording>("recording.yml");
 
-/** What `promtool test rules` tries of the alerts. */
+/** The alert test cases that `promtool test rules` runs. */
 export const TRIED = readdirSync(RULES)
   .filter((name) => name.endsWith(".test.yml"))
   .flatMap((name) => (parse(readFileSync(join(RULES, name), "utf8")) as RuleTests).tests)
   .flatMap((test) => test.alert_rule_test ?? []);
 
-/** Every expression, with the labels that its words put in. */
+/** Every PromQL expression, with the labels that its summary or legend refers to. */
 export const QUERIES: readonly { readonly of: string; readonly expr: string; readonly shown: readonly string[] }[] = [
   ...RECORDINGS.map(({ record, expr }) => ({ of: record, expr, shown: [] })),
   ...ALERTS.map(({ alert, expr, annotations }) => ({

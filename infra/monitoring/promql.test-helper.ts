@@ -1,4 +1,4 @@
-/** What a PromQL expression reads, by Prometheus' own grammar. */
+/** Extracts metrics and labels from a PromQL expression, using Prometheus' own parser. */
 import { parser } from "@prometheus-io/lezer-promql";
 
 export interface Selector {
@@ -8,12 +8,12 @@ export interface Selector {
 
 export interface Reads {
   readonly selectors: readonly Selector[];
-  /** Of `by (…)`, `on (…)` and the like. */
+  /** Labels in grouping clauses such as `by (…)` and `on (…)`. */
   readonly grouping: readonly string[];
 }
 
 export function read(expr: string): Reads {
-  // Grafana puts a duration here before Prometheus sees it.
+  // Grafana substitutes this variable before Prometheus parses the query.
   const text = expr.replaceAll("$__rate_interval", "5m");
   const selectors: { metric: string; labels: string[] }[] = [];
   const grouping: string[] = [];

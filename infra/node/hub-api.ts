@@ -1,4 +1,4 @@
-/** Requests of a node to its own hub and to others. It does not use `fetch`, which cannot be given an authority to trust. */
+/** A node's HTTP client for hubs. It avoids `fetch`, which cannot be given a custom certificate authority. */
 import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
@@ -38,7 +38,7 @@ export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: r
 function answerOf(status: number, body: string, base: string, path: string): unknown {
   if (status === 401 || status === 403)
     throw new Error(`${base} refuses this node's token. Give all nodes the same JWT_SECRET_KEY and issuer`);
-  // An unhealthy hub answers 503, and still reports who it is.
+  // An unhealthy hub answers 503, but the body still identifies it.
   const isHealth = status === 503 && path.endsWith("/health");
   if (status >= 300 && !isHealth) throw new Error(`${base}${path} answers HTTP ${status}`);
   try {

@@ -10,7 +10,7 @@ export interface IntroducerOptions {
   readonly hub: HubIdentity;
   /** Where this process reaches its own hub. */
   readonly url: string;
-  /** In which the nodes of this machine announce themselves. */
+  /** The directory in which the nodes of this machine announce themselves. */
   readonly directory: string;
   readonly seeds: readonly Seed[];
   readonly api: HubApi;
@@ -31,12 +31,12 @@ interface Health {
 }
 
 const RETRY_MS = 500;
-/** A hub that was restarted inside its runtime has forgotten the introduction. */
+/** Introductions are repeated, because a hub forgets them when it restarts inside its runtime. */
 const REPEAT_MS = 60_000;
 
 export class Introducer {
   readonly #o: IntroducerOptions;
-  /** By URL. */
+  /** Contact state, by URL. */
   readonly #contacts = new Map<string, Contact>();
 
   constructor(options: IntroducerOptions) {
@@ -70,7 +70,7 @@ export class Introducer {
     };
     try {
       const announced = local.find(({ address }) => address === seed.url);
-      // Each introduction is an entry of the audit log, so a hub that has its links gets no second one.
+      // Skip the repeat if membership is healthy, because each introduction adds an audit record.
       if (!contact.isFound || (await this.#hasMembershipFault()))
         report("info", await this.#introduce(seed, announced));
       contact.isFound = true;
@@ -87,7 +87,7 @@ export class Introducer {
     return checks?.membership_protocol.status !== "healthy";
   }
 
-  /** @returns the finding. */
+  /** Introduces the seed's hub to ours, and returns a description of the result. */
   async #introduce(seed: Seed, announced: IntroducedHub | undefined): Promise<string> {
     const { api, hub, url } = this.#o;
     const other = announced ?? (await this.#identify(seed));
@@ -98,7 +98,7 @@ export class Introducer {
     return `found the ${other.tier} hub ${other.hub_id} at ${seed.url}`;
   }
 
-  /** The hub at the seed. For a global hub whose seed belongs to another federation, the global hub of that federation. */
+  /** Identifies the hub at the seed. If we are a global hub and the seed knows another one, returns that one. */
   async #identify({ hubId, url }: Seed): Promise<IntroducedHub> {
     const { api, hub } = this.#o;
     const id = hubId ?? (await api<Health>(url, "/health")).node_id ?? "";

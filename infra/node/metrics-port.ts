@@ -1,6 +1,6 @@
 /**
- * Prometheus on a port of its own. Bound to loopback it needs no token: who reaches it is on this machine already, and the
- * request goes on with one that this process made. Bound elsewhere the caller's own token goes on, or none.
+ * Serves metrics on a separate port. On loopback it needs no token and adds its own. On other addresses it forwards the
+ * caller's token.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { reasonOf } from "../../client/errors.ts";
@@ -16,7 +16,7 @@ export interface MetricsPort {
 
 const TIMEOUT_MS = 10_000;
 
-/** Resolves to what closes it. */
+/** Resolves to a function that closes the server. */
 export async function serveMetrics(options: MetricsPort): Promise<() => void> {
   const server = createServer((request, response) => void answer(request, response, options));
   await new Promise<void>((resolve, reject) => {
@@ -29,7 +29,7 @@ export async function serveMetrics(options: MetricsPort): Promise<() => void> {
   };
 }
 
-/** `listen_host` as Node's `listen` takes it. */
+/** Converts `listen_host` to the form that Node's `listen` expects. */
 export function bindAddress(host: string): string | undefined {
   return host === "*" ? undefined : host.replace(/^\[|\]$/g, "");
 }

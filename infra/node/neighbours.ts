@@ -1,4 +1,4 @@
-/** How nodes on one machine find each other: each says in a directory who it is, and looks there for the others. */
+/** Discovery between nodes on one machine. Each writes its identity to a shared directory and reads the others'. */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { HubIdentity } from "../../hub-core/common/types.ts";
@@ -6,7 +6,7 @@ import { isAlive } from "../local/federation-state.ts";
 import { readJson, writeJson } from "../local/files.ts";
 import { isStillThere } from "../local/leftovers.ts";
 
-/** As `POST /admin/introduce` takes it. */
+/** A hub in the format of `POST /admin/introduce`. */
 export interface IntroducedHub {
   readonly hub_id: string;
   readonly tier: string;
@@ -27,7 +27,7 @@ export function introduced(hub: HubIdentity): IntroducedHub {
 
 const entryFile = (directory: string, hubId: string): string => join(directory, `${hubId}.json`);
 
-/** Null when nobody alive has the id. */
+/** Returns null if no running node has this hub id. */
 export async function nodeOf(directory: string, hubId: string): Promise<NodeEntry | null> {
   const entry = await readJson<NodeEntry>(entryFile(directory, hubId));
   return entry && (await isStillThere(entry.pid, /\bstart-node\b/)) ? entry : null;

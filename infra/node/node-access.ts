@@ -1,4 +1,4 @@
-/** What a node leaves in its state directory, so that other commands on its machine can reach it and sign tokens for it. */
+/** A node's access.json, which lets commands on the same machine reach the node and sign tokens for it. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { signingKey } from "../../hub-core/common/shared-key.ts";
@@ -10,9 +10,9 @@ import type { HubStatus } from "./join-advice.ts";
 import { nodeOf } from "./neighbours.ts";
 
 interface NodeAccess {
-  /** Plain HTTP. */
+  /** The node's plain HTTP address. */
   readonly url: string;
-  /** False: the node was given a key, which is not stored. */
+  /** False if the key came from the file or environment. Such a key is not stored. */
   readonly usesStoredKey: boolean;
   readonly security: Signing["security"];
   /** Unix time in milliseconds. Earlier versions did not record it. */
@@ -75,7 +75,9 @@ export function askNode<T>(node: LocalNode, path: string, token?: string): Promi
 
 interface Condition {
   readonly isLinked: boolean;
-  /** Includes a degraded hub, so that a passing fault does not send a write and the next read to different hubs. */
+  /**
+   * True also for a degraded hub, so that a transient fault does not send a write and the next read to different hubs.
+   */
   readonly isServing: boolean;
 }
 
@@ -89,7 +91,7 @@ async function probe(node: LocalNode, token?: string): Promise<Condition> {
 
 type Candidate = Condition & Pick<LocalNode, "isGlobal" | "startedAt">;
 
-/** A second global hub has no links and is usually the younger one. It must not receive the federation's writes. */
+/** Prefers linked, serving, global and older nodes. This keeps writes away from an accidental second global hub. */
 export function byPreference(a: Candidate, b: Candidate): number {
   return (
     Number(b.isLinked) - Number(a.isLinked) ||

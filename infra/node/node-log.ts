@@ -18,7 +18,7 @@ type Topic = "config" | "discovery" | "tls" | "storage" | "shutdown" | "runtime"
 
 export type TopicLog = (level: LogLevel, message: string) => void;
 
-/** Addresses of a native stack, and what workerd reports at every start because of our V8 flags. */
+/** Harmless workerd output: native stack addresses, and a startup message caused by our V8 flags. */
 const HARMLESS = /^stack: |bootstrap compile cache/;
 const RUNTIME_LINES_PER_MINUTE = 100;
 
@@ -53,7 +53,7 @@ export class NodeLog {
       this.about("runtime")(HARMLESS.test(text) ? "debug" : "warn", text);
   }
 
-  /** workerd writes a line for every failed dial or handshake, and anybody can cause the latter. */
+  /** Deduplicates and rate-limits workerd's lines, because any client can trigger one with a failed handshake. */
   #isNew(text: string): boolean {
     const minute = Math.floor(Date.now() / 60_000);
     if (minute !== this.#recent.minute) this.#recent = { minute, texts: new Set() };
@@ -78,7 +78,7 @@ function parsedLine(text: string): LogLine | null {
   }
 }
 
-/** As in `2026-01-02T03:04:05.678Z INFO  hub-1 member_changed hub_id=hub-2 to=alive`. */
+/** Formats a line like `2026-01-02T03:04:05.678Z INFO  hub-1 member_changed hub_id=hub-2 to=alive`. */
 export function readableLine(line: LogLine): string {
   const { time, level, event, node_id, region: _region, hub_tier: _tier, topic, message, ...fields } = line;
   const head = `${time} ${level.toUpperCase().padEnd(5)} ${node_id}`;

@@ -1,4 +1,4 @@
-/** The keys of one node: given, or drawn once for all nodes that share a state directory. */
+/** A node's keys. They are either configured, or generated once per state directory. */
 import { createHmac } from "node:crypto";
 import { bareKey, signingKey } from "../../hub-core/common/shared-key.ts";
 import type { NodeFile } from "../../hub-core/config/index.ts";
@@ -6,7 +6,7 @@ import { loadSecrets, type Secrets } from "../local/secrets.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Hubs that share the users' key share the peers' key as well, unless that is given: it is derived, one way, from the other. */
+/** By default the peer key is derived from a configured user key, so that nodes need to share only one secret. */
 export async function nodeSecrets(
   { security }: Pick<NodeFile["settings"], "security">,
   stateDir: string,
@@ -27,13 +27,13 @@ export function givenKey({ security }: Pick<NodeFile["settings"], "security">, e
   return secretKey === null ? signingKey(env.JWT_SECRET_KEY ?? "") : signingKey(secretKey, previousSecretKeys);
 }
 
-/** Those of the file; the environment's where the file has none. */
+/** The previous user keys from the file, or else from the environment. */
 export function previousUserKeys(
   { security }: Pick<NodeFile["settings"], "security">,
   env: Environment,
 ): readonly string[] {
   const { secretKey, previousSecretKeys } = security;
-  // Other readings of the present key are no change of keys.
+  // Ignore white space variants of the current key, which are not really previous keys.
   const others = previousSecretKeys.filter((key) => secretKey === null || bareKey(key) !== secretKey);
   return others.length === 0 && env.JWT_SECRET_KEY_PREVIOUS
     ? [...previousSecretKeys, env.JWT_SECRET_KEY_PREVIOUS]
@@ -41,8 +41,8 @@ export function previousUserKeys(
 }
 
 /**
- * While the users' key is being changed, so is what is derived from it. A key with a line break at its end gives another peers' key
- * than the same key without one, and other nodes may have either.
+ * The peer key derived from the previous user key during a rotation. Otherwise it is derived from the trimmed current
+ * key, because other nodes may have that key without its trailing newline.
  */
 function previousDerived(
   userKey: string,

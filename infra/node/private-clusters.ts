@@ -1,7 +1,7 @@
-/** Whether the proxy of a node may go to clusters in private networks: also where names lead there. */
+/** Decides whether a node's proxy may connect to clusters with private addresses. */
 import { isLoopback, type NodeFile } from "../../hub-core/config/index.ts";
 
-/** Where the file does not say: when only this machine reaches the edge, by any of its addresses. */
+/** Defaults to true only if the node both listens on and advertises a loopback address. */
 export function mayAskPrivately({ hub, listenHost, settings }: NodeFile): boolean {
   return settings.proxy.privateEndpoints ?? [listenHost, new URL(hub.address).hostname].every(isLoopback);
 }

@@ -28,13 +28,13 @@ export interface NodeOptions {
   readonly log: NodeLog;
   /** Called once, when the node listens. */
   readonly ready: () => void;
-  /** Ends the node in order. */
+  /** Stops the node gracefully. */
   readonly stop: AbortSignal;
-  /** Ends it at once. */
+  /** Stops the node immediately. */
   readonly kill: AbortSignal;
 }
 
-/** `cut-off`: it was asked to stop, and left something unfinished. */
+/** `cut-off` means that a requested stop left work unfinished. */
 export type Ending = "in-order" | "cut-off" | "crashed";
 
 const TOKEN_MS = 300_000;
@@ -57,7 +57,7 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   }
 }
 
-/** Done once, so that a renewal does not change the build or the keys. */
+/** Runs once, so that a restart for certificate renewal keeps the same build and keys. */
 async function prepare({ node, stateDir, log }: NodeOptions): Promise<RuntimeOptions> {
   const { hub, settings } = node;
   const home = homeOf(stateDir, hub.hubId);
@@ -81,7 +81,7 @@ async function prepare({ node, stateDir, log }: NodeOptions): Promise<RuntimeOpt
 
 type RunOptions = NodeOptions & RuntimeOptions;
 
-/** Until the runtime ends, the node is asked to stop, or the certificates change. */
+/** Runs until workerd exits, the node is stopped, or the certificates change. */
 async function runOnce(
   options: RunOptions,
   certificates: Certificates,
@@ -116,7 +116,7 @@ async function runOnce(
   }
 }
 
-/** Makes the node known on this machine, and looks for other hubs until the signal. */
+/** Announces the node on this machine and searches for other hubs until `signal` aborts. */
 async function startDiscovery(
   options: RunOptions,
   { url }: Runtime,

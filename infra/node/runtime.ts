@@ -29,9 +29,9 @@ export interface Runtime {
   /** Plain HTTP, for processes on this machine. */
   readonly url: string;
   readonly ended: Promise<void>;
-  /** The hub finishes what is in flight, hands over and leaves. False: something was left unfinished, or cut off. */
+  /** Shuts the hub down gracefully. Returns false if work was left unfinished. */
   stop(): Promise<boolean>;
-  /** At once, as a power failure would. */
+  /** Kills the process immediately. */
   kill(): Promise<void>;
 }
 
@@ -41,7 +41,7 @@ export class CannotStart extends Error {}
 const LOOPBACK = "127.0.0.1";
 const LISTENS_WITHIN_MS = 30_000;
 const FINISHES_WITHIN_MS = 30_000;
-/** Also when nothing is left of the time: connections that nobody waits for have to close. */
+/** Minimum grace period after the deadline, so that idle connections can close. */
 const LEAST_GRACE_MS = 3_000;
 
 export async function startRuntime(options: RuntimeOptions, certificates: Certificates): Promise<Runtime> {
@@ -73,7 +73,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
     await workerd.kill();
     throw new CannotStart(`${(error as Error).message}. The log has the reason`);
   } finally {
-    // It contains the private key.
+    // Delete the configuration file, because it contains the private key.
     if (certificates.keyPair) await rm(configFile, { force: true });
   }
   const url = certificates.keyPair
@@ -113,8 +113,8 @@ function configOf(
 }
 
 /**
- * Just this hub and its region: it meets the others by introduction, and the catalog tells it of the rest. The address is
- * the hub's and not the region's: other hubs of the region are other processes.
+ * A federation with only this hub, which discovers the others at run time. The URL is set on the hub instead of the
+ * region, because the region's other hubs are separate processes.
  */
 function federationOf(node: NodeFile): Federation {
   const { hub, settings } = node;
@@ -133,7 +133,7 @@ function federationOf(node: NodeFile): Federation {
 async function stop(workerd: WorkerdProcess, access: Access, hubId: string, log: TopicLog): Promise<boolean> {
   const deadline = Date.now() + FINISHES_WITHIN_MS;
   const inOrder = await leave(access, hubId, log);
-  // Most clients of the edge wait for a cluster behind it, and not for the hub.
+  // Also wait for the edge's requests. Proxied ones do not involve the hub.
   const progress = (requests: number): void => log("info", `${requests} requests wait for their answers`);
   const isAnswered = await answered(access, hubId, { withinMs: deadline - Date.now(), progress });
   // The runtime ends when it has sent the last answer.

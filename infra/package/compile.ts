@@ -59,7 +59,7 @@ export async function compilePrograms(): Promise<void> {
   const programs = Object.entries(PROGRAMS).map(([name, source]) => ({ in: `program:${source}`, out: name }));
   await build({
     ...FOR_NODE,
-    // `mpreg/testing` runs in the user's process, whose globals must stay as they are.
+    // `mpreg/testing` gets no polyfills, because it runs in the user's process and must not change its globals.
     entryPoints: [...programs, { in: "infra/testing/index.ts", out: "testing" }],
     outdir: BUILT.programs,
     splitting: true,

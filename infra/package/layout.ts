@@ -1,12 +1,12 @@
 /**
- * Where the product's own files are. A clone runs the TypeScript sources. An installed package runs what was built into `dist/`,
- * because Node does not run TypeScript below `node_modules`. Code that is part of the package asks here and never uses its own path.
+ * Locates the product's own files. A git clone runs the TypeScript sources. An installed package runs `dist/`, because
+ * Node does not run TypeScript below `node_modules`. Packaged code must use these paths instead of its own.
  */
 import { join } from "node:path";
 
 export const IS_BUILT = import.meta.filename.endsWith(".js");
 
-/** The folder with package.json. This code is two levels below it in both cases: in `infra/package/` or in `dist/programs/`. */
+/** The folder with package.json. Both `infra/package/` and `dist/programs/` are two levels below it. */
 export const ROOT = join(import.meta.dirname, "../..");
 
 /** The source of each program that runs as a process of its own. The package contains every program that is listed here. */
@@ -27,7 +27,7 @@ export const DIST = join(ROOT, "dist");
 export const BUILT = {
   programs: join(DIST, "programs"),
   console: join(DIST, "console"),
-  /** Runs in workerd without a bundler. */
+  /** The complete bundle, which workerd runs directly. */
   worker: join(DIST, "worker/complete.js"),
   /** Still imports `./federation.json`, which each deployment supplies. */
   workerEntry: join(DIST, "worker/index.js"),

@@ -17,5 +17,5 @@ await Promise.all([
 ]);
 await writeLicenses();
 await writeClientPackage();
-// Scripts read the name of the tarball from the standard output of `npm pack`.
+// Log to stderr, because scripts read the tarball's name from the stdout of `npm pack`.
 console.error(`built ${DIST}`);

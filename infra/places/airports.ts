@@ -1,10 +1,9 @@
-/** Which city an airport belongs to. */
+/** Maps airports to the cities that they serve. */
 import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
 import type { Airport, City } from "./sources.ts";
 
 /**
- * Airports that serve another city than the rule below finds, and those that opened after the list of airports was made.
- * Clients of an edge at IAD are near the data centres of Ashburn.
+ * Overrides for airports that the heuristic gets wrong or the data set lacks. IAD maps to Ashburn for its data centres.
  */
 const SERVES: Readonly<Record<string, string>> = {
   CGK: "Jakarta",
@@ -24,12 +23,12 @@ const SERVES: Readonly<Record<string, string>> = {
 };
 
 const FURTHEST_KM = 100;
-/** An airport next to a town is rarely named by its distance to the town's centre. */
+/** Distances are clamped to this minimum, so that a small town next to an airport does not win. */
 const NEAREST_KM = 5;
 
 /**
- * The city of every airport code. GeoNames lists the code among the names of many cities. For the others it is a large city nearby in
- * the same country: people count less the further away they live. An airport without a city is a place itself.
+ * Uses the city that GeoNames lists under the airport's code, or else a nearby city in the same country, weighted by
+ * population and distance. An airport without a city becomes a place itself.
  */
 export function citiesOfAirports(airports: readonly Airport[], cities: readonly City[]): Map<string, City> {
   const found = new Map<string, City>();

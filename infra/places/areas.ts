@@ -1,10 +1,10 @@
-/** The country, state or province that people write after a city. */
+/** Builds the list of country, state and province names that can qualify a city. */
 
 import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
 import { nameKey } from "../../hub-core/config/places/name-key.ts";
 import { type Airport, type City, readCountries, readRegions } from "./sources.ts";
 
-/** Where addresses name the state or province, or where cities of the same name are told apart by it. */
+/** Countries in which a city is commonly qualified by its state or province. */
 const WITH_AREAS = new Set(["AU", "BR", "CA", "DE", "GB", "IN", "MX", "US"]);
 const SPOKEN: Readonly<Record<string, string>> = {
   usa: "US",
@@ -16,10 +16,7 @@ const SPOKEN: Readonly<Record<string, string>> = {
   korea: "KR",
 };
 
-/**
- * GeoNames numbers the provinces of most countries, and people write ISO 3166-2 codes. Each airport has an ISO code, so the airports
- * that are nearest to the cities of a province say which code that province has.
- */
+/** Maps GeoNames province numbers to ISO 3166-2 codes, by majority vote of nearby airports, which have ISO codes. */
 export function isoAreas(cities: readonly City[], airports: readonly Airport[]): Map<string, string> {
   const votes = new Map<string, Map<string, number>>();
   const byCountry = Map.groupBy(cities, ({ country }) => country);
@@ -42,7 +39,7 @@ export function isoAreas(cities: readonly City[], airports: readonly Airport[]):
   );
 }
 
-/** Lines `key country` and `key country.area`. */
+/** Returns lines of the form `key country` or `key country.area`. */
 export function areaLines(known: ReadonlySet<string>): string[] {
   const lines = new Set<string>();
   const english = new Intl.DisplayNames("en", { type: "region" });

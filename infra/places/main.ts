@@ -10,19 +10,16 @@ import { type City, readAirports, readCities } from "./sources.ts";
 
 const FILE = join(import.meta.dirname, "../../hub-core/config/places/world.ts");
 
-/** Smaller ones are left out, unless they are a capital or have an airport or a cloud region. */
+/** Minimum population. Capitals and cities with an airport or a cloud region are exempt. */
 const LEAST_PEOPLE = 20_000;
-/** Names of these cities in other languages are kept when they are written in Latin letters … */
+/** Population from which a city's foreign names in Latin script are kept. */
 const KNOWN_ABROAD = 75_000;
-/** … and of these in all scripts. */
+/** Population from which a city's names in all scripts are kept. */
 const KNOWN_EVERYWHERE = 1_000_000;
-/** A smaller city with so many names, such as Venice or Kuwait City, is known abroad too. */
+/** A smaller city with this many alternative names, such as Venice, also keeps its foreign names. */
 const NAMES_OF_KNOWN = 40;
 
-/**
- * The names of earlier releases, where GeoNames has another one first. Hubs keep reported round trips under the name of the place, so a
- * place keeps its name.
- */
+/** Overrides of GeoNames' primary names. Names must stay stable, because hubs store latency reports under them. */
 const USUAL_NAMES: Readonly<Record<string, string>> = {
   "Cebu City": "Cebu",
   "Chang-hua": "Changhua",
@@ -43,7 +40,7 @@ const USUAL_NAMES: Readonly<Record<string, string>> = {
   Zürich: "Zurich",
 };
 
-/** Spellings that are as usual as the name itself, where a smaller city has exactly that name. */
+/** Common alternative spellings, which must win over a smaller city with exactly that name. */
 const USUAL_SPELLINGS: Readonly<Record<string, string>> = {
   Baku: "Bakı",
   Cochin: "Kochi",
@@ -54,13 +51,13 @@ const USUAL_SPELLINGS: Readonly<Record<string, string>> = {
 /** Cities that were renamed, where GeoNames lacks the new name. */
 const NEW_NAMES: Readonly<Record<string, string>> = { Gurgaon: "Gurugram" };
 
-/** Operators of services mean the town with the data centres: Quincy in Washington, and not the larger one near Boston. */
+/** Population floor for ranking towns with a cloud region, so that "Quincy" means the one in Washington. */
 const LEAST_WITH_REGION = 150_000;
 
-/** All cities of such a country are so near to its capital that its name says where somebody is: Bahrain, Guam, Malta. */
+/** A country counts as a place if all its cities are this close to the capital, as in Bahrain or Malta. */
 const SMALL_COUNTRY_KM = 60;
 
-/** Chinese, Japanese and Burmese put it behind a name, and people leave it out. */
+/** The suffix "city" in Chinese, Japanese and Burmese, which users often omit. */
 const WORD_FOR_CITY = /(?:市|မြို့)$/;
 
 /** A port without residents, where Google has a region. */
@@ -98,7 +95,7 @@ const cities = [...kept]
   .map((city) => ({ city, key: nameKey(usual.get(city) ?? "") }))
   .sort((a, b) => (a.key === b.key ? b.city.population - a.city.population : a.key < b.key ? -1 : 1));
 
-/** Where the line of a city begins, as the other lists refer to it. */
+/** The offset of each city's line. The other lists use it to refer to the city. */
 const reference = new Map<City, string>();
 let text = "";
 for (const { city } of cities) {
@@ -131,7 +128,7 @@ for (const [name, list] of Object.entries(lists)) {
   console.log(`${name}: ${list.split("\n").length - 1} lines, ${Math.round(list.length / 1_024)} KiB`);
 }
 
-/** The city that the table of cloud regions means by `Boardman, OR`. */
+/** Resolves a place from the table of cloud regions, such as `Boardman, OR`. */
 function named(place: string): City {
   const [name = "", within] = place.split(", ");
   const found = largest(
@@ -146,9 +143,9 @@ function named(place: string): City {
   return known;
 }
 
-/** `!` separates a key from the city whose own name it is, a space one that is called so in another language or was in the past. */
+/** A city's alternative lookup keys. Its own names end in `!`, and foreign or historical names end in a space. */
 function otherKeys(city: City, key: string): Set<string> {
-  // `Frankfurt (Oder)` is called Frankfurt.
+  // Also index `Frankfurt (Oder)` under Frankfurt.
   const withoutRiver = city.name.replace(/ \(.*/, "");
   const spelling = USUAL_SPELLINGS[city.name] ?? NEW_NAMES[city.name] ?? "";
   const own = new Set([city.name, city.asciiName, withoutRiver, spelling, countryOf.get(city) ?? ""].map(nameKey));
@@ -169,7 +166,7 @@ function smallCountry(code: string, its: readonly City[]): (readonly [City, stri
 
 function isWorthKeeping(name: string, { country, population, otherNames }: City): boolean {
   if (population < KNOWN_ABROAD && otherNames.length < NAMES_OF_KNOWN) return false;
-  // Codes of airports have a list of their own. GeoNames writes automatic transcriptions in lower case, as are all Georgian letters.
+  // Skip airport codes, and GeoNames' automatic transcriptions, which start with a lower-case Latin letter.
   if (/^[A-Z]{3}$/.test(name) || /^(?=\p{Script=Latin})\p{Ll}/u.test(name)) return false;
   if (/^[\p{Script=Latin}\p{Script=Common}\p{M}]*$/u.test(name)) return true;
   return population >= KNOWN_EVERYWHERE || scriptsOf(country).some((script) => script.test(name));
@@ -193,7 +190,7 @@ function lines(list: readonly string[]): string {
     .join("");
 }
 
-/** Functions, because V8 reads the inside of one only when it is called: an isolate that looks up no place does not pay for the lists. */
+/** Wraps each list in a function, which V8 compiles lazily. Isolates that look up no place then pay nothing. */
 function source(texts: Readonly<Record<string, string>>): string {
   const parts = Object.entries(texts).map(
     ([name, list]) => `export const ${name} = (): string => \`${list.replace(/[`\\$]/g, "\\$&")}\`;\n`,

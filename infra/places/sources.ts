@@ -9,7 +9,7 @@ export interface City {
   readonly otherNames: readonly string[];
   readonly latitude: number;
   readonly longitude: number;
-  /** `PPLC` is a capital; the kinds in `NO_CITY` are no cities of their own. */
+  /** GeoNames feature code. `PPLC` is a capital. */
   readonly kind: string;
   readonly country: string;
   /** GeoNames' own code of the state or province. */
@@ -37,7 +37,7 @@ interface Named {
 }
 
 const PACKAGES = join(import.meta.dirname, "node_modules");
-/** Parts of cities, and what is abandoned, historical or destroyed. */
+/** Feature codes to skip: city districts, and abandoned, historical or destroyed places. */
 const NO_CITY = new Set(["PPLX", "PPLH", "PPLCH", "PPLQ", "PPLW"]);
 
 export function readCities(): City[] {

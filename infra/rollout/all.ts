@@ -1,4 +1,4 @@
-/** As Promise.all, but nothing is under way any more when it rejects: what was started can then be undone. */
+/** Like `Promise.all`, but waits for all promises before it rejects, so that the caller can safely roll back. */
 export async function all<T>(work: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(work);
   return Promise.all(work);

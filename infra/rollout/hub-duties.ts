@@ -1,14 +1,14 @@
-/** Takes hubs out of service, puts them back, and sends them away: each call says how far a hub has come, and is repeated until it is done. */
+/** Drains, undrains and shuts down hubs. The API calls are idempotent and report progress, so they are polled. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { all } from "./all.ts";
 
-/** An edge that reaches the hubs, and a token that may. */
+/** An edge URL and a token for calling hubs through it. */
 export interface Access {
   readonly url: string;
   readonly token: () => string | Promise<string>;
 }
 
-/** As `POST /admin/drain` answers. Hubs of an older build say less. */
+/** Response of `POST /admin/drain`. Older builds omit the optional fields. */
 export interface Drain {
   readonly hub_id: string;
   readonly draining: boolean;
@@ -18,7 +18,7 @@ export interface Drain {
   readonly handed_over?: boolean;
 }
 
-/** As `POST /admin/shutdown` answers. */
+/** Response of `POST /admin/shutdown`. */
 export interface Departure {
   readonly hub_id: string;
   readonly state: "finishing" | "left";
@@ -30,15 +30,15 @@ export interface Departure {
 
 export interface Following<T> {
   readonly withinMs: number;
-  /** At the first answer, and at each that says something new. */
+  /** Called with the first response, and whenever the response changes. */
   readonly progress?: (answer: T) => void;
   readonly signal?: AbortSignal;
-  /** Begin it, and do not wait for its end. */
+  /** Start the operation without waiting for it to finish. */
   readonly once?: boolean;
 }
 
 interface Leaving extends Following<Departure> {
-  /** A drained hub is still drained at its next start. */
+  /** If true, a drained hub stays drained after its next start. */
   readonly keepsDrain?: boolean;
 }
 
@@ -62,14 +62,14 @@ export function undrain(access: Access, hub: string): Promise<Drain> {
   return post(access, hub, "undrain");
 }
 
-/** Until others have taken over what they can, or the time is up: the last answer tells. */
+/** Drains a hub and waits for the handover or the timeout. Returns the last response. */
 export function drained(access: Access, hub: string, following: Following<Drain>): Promise<Drain> {
   return follow(() => drain(access, hub), hasHandedOver, following);
 }
 
 /**
- * All of a region, tier by tier, the lowest first: a local hub knows no hub of another region, and hands over to the one above it.
- * `progress` hears of all that have been asked.
+ * Drains a region from the lowest tier up, because local hubs can only hand over within their region. `progress`
+ * receives the latest response of every hub drained so far.
  */
 export async function regionDrained(
   access: Access,
@@ -78,7 +78,7 @@ export async function regionDrained(
 ): Promise<Drain[]> {
   const latest = new Map<string, Drain>();
   for (const hubs of tiers) {
-    // All of a tier first: none hands over to one that drains next.
+    // Start draining the whole tier first, so that no hub hands over to one that is about to drain.
     for (const answer of await all(hubs.map((hub) => drain(access, hub)))) latest.set(answer.hub_id, answer);
     const hear = (answer: Drain): void => {
       latest.set(answer.hub_id, answer);
@@ -92,12 +92,12 @@ export async function regionDrained(
 
 export const TIERS = ["local", "regional", "global"] as const;
 
-/** For `regionDrained`. */
+/** Groups hub ids by tier, lowest first. */
 export function byTier(hubs: readonly { readonly id: string; readonly tier: string }[]): string[][] {
   return TIERS.map((tier) => hubs.filter((hub) => hub.tier === tier).map(({ id }) => id));
 }
 
-/** Until it has left; it goes by `withinMs` in any case. */
+/** Shuts a hub down and waits until it has left, which it does after `withinMs` at the latest. */
 export function departed(access: Access, hub: string, following: Leaving): Promise<Departure> {
   const { withinMs, keepsDrain } = following;
   const verb = keepsDrain ? "shutdown?keep_drain=true" : "shutdown";
@@ -105,7 +105,7 @@ export function departed(access: Access, hub: string, following: Leaving): Promi
   return follow(ask, ({ state }) => state === "left", { ...following, withinMs: withinMs + CALL_TIMEOUT_MS });
 }
 
-/** All of a region, the lowest first: a hub tells of those below it that they have left, and not that they were lost. */
+/** Shuts a region down from the lowest tier up, so that parents can report their children as left instead of failed. */
 export async function regionDeparted(
   access: Access,
   tiers: readonly (readonly string[])[],

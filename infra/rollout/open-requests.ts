@@ -1,4 +1,4 @@
-/** Clients who wait for a region's edge: it is stopped once they have their answers. */
+/** Waits for an edge's requests in flight before it is stopped. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Access } from "./hub-duties.ts";
 
@@ -14,14 +14,14 @@ export interface Patience {
 
 const CALL_TIMEOUT_MS = 5_000;
 const LOOK_AGAIN_MS = 100;
-/** In a row: a busy edge misses one, a broken one all, and is not to hold up who ends it. */
+/** Consecutive failed polls after which the edge counts as broken and is no longer waited for. */
 const CALLS_UNHEARD = 3;
-/** What an edge of an older build means, that says nothing of it. */
+/** The default for older builds, which do not report open requests. */
 const NOBODY: Waiting = { requests: 0, oldest_at: null };
 
 /**
- * Until all have their answers that had asked before this; who comes later is answered as well, and not waited for. `hub`: any of
- * the region's. False: the time is over, or an edge that had clients waiting is heard no more.
+ * Waits for the requests that started before this call. `hub` can be any hub of the region. Returns false on timeout,
+ * or if the edge stops responding while requests are open.
  */
 export async function answered(access: Access, hub: string, { withinMs, progress }: Patience): Promise<boolean> {
   const since = Date.now();
@@ -34,7 +34,7 @@ export async function answered(access: Access, hub: string, { withinMs, progress
       const { requests, oldest_at } = waiting;
       if (oldest_at === null || Date.parse(oldest_at) >= since) return true;
       if (isOver) return false;
-      // One of them is this question.
+      // The count includes our own status request.
       if (requests - 1 !== others) progress?.(requests - 1);
       others = requests - 1;
     } else if (isOver || unheard === CALLS_UNHEARD) return others === 0;
@@ -42,7 +42,7 @@ export async function answered(access: Access, hub: string, { withinMs, progress
   }
 }
 
-/** Null: no answer, or none that says how things are. */
+/** Returns null if the status request fails. */
 async function waitingAt({ url, token }: Access, hub: string): Promise<Waiting | null> {
   try {
     const response = await fetch(`${url}/hubs/${encodeURIComponent(hub)}/api/status`, {

@@ -1,7 +1,4 @@
-/**
- * Waits until a region is well after somebody has changed it: every hub there answers, runs the build that it should, and knows what
- * the others know. A hub may drain meanwhile: that is no illness.
- */
+/** Waits until all hubs of a region respond, run the expected build and are synced. Draining hubs count as healthy. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Access } from "./hub-duties.ts";
 
@@ -10,29 +7,29 @@ export interface RegionAddress {
   /** Base URL of its edge. */
   readonly url: string;
   readonly hubs: readonly string[];
-  /** Where the configuration closes `/health`. */
+  /** Needed if the configuration requires authentication for `/health`. */
   readonly token?: Access["token"] | undefined;
 }
 
 export interface Wanted {
-  /** As `GET /health` tells it (`MPREG_BUILD` of the deployment); null: whichever runs there. */
+  /** The expected build id in `GET /health`. Null accepts any build. */
   readonly build: string | null;
-  /** `up`: it answers, and may miss others, as on a first deployment; `healthy`: it also has a quorum, and has caught up. */
+  /** `up` only requires a response, as in a first deployment. `healthy` also requires a quorum and a synced catalog. */
   readonly least: "healthy" | "up";
 }
 
 export interface Patience {
   readonly withinMs: number;
-  /** Told when it changes how many are well. */
+  /** Called when the number of healthy hubs changes. */
   readonly progress?: (well: number, hubs: number) => void;
-  /** Why to stop waiting, though time is left; null: go on. */
+  /** Returns a reason to give up early, or null to keep waiting. */
   readonly hopeless?: () => string | null;
   readonly signal?: AbortSignal;
 }
 
 export class RegionNotWell extends Error {
   readonly region: string;
-  /** By hub. */
+  /** The problem of each unhealthy hub, by hub id. */
   readonly reasons: ReadonlyMap<string, string>;
 
   constructor(region: string, reasons: ReadonlyMap<string, string>, head: string) {
@@ -45,7 +42,7 @@ export class RegionNotWell extends Error {
 const CALL_TIMEOUT_MS = 5_000;
 const PAUSE_MS = 200;
 
-/** Throws `RegionNotWell` with what each hub lacks. */
+/** On timeout, throws an error that lists each hub's problem. */
 export async function awaitRegion(region: RegionAddress, wanted: Wanted, patience: Patience): Promise<void> {
   const { withinMs, progress, hopeless, signal } = patience;
   const deadline = Date.now() + withinMs;
@@ -66,13 +63,13 @@ export async function awaitRegion(region: RegionAddress, wanted: Wanted, patienc
   }
 }
 
-/** What each hub lacks; empty: all is well. */
+/** The problem of each unhealthy hub. Empty if all are healthy. */
 export async function troubles({ url, hubs, token }: RegionAddress, wanted: Wanted): Promise<Map<string, string>> {
   const found = await Promise.all(hubs.map(async (hub) => [hub, await troubleOf(url, hub, wanted, token)] as const));
   return new Map(found.filter((entry): entry is readonly [string, string] => entry[1] !== null));
 }
 
-/** What runs at each hub, and whether it drains; null: it does not say. */
+/** Each hub's build and drain state, or null for a hub that does not respond. */
 export async function buildsOf({ url, hubs, token }: RegionAddress): Promise<Map<string, Running | null>> {
   const found = await Promise.all(
     hubs.map(async (hub) => {
@@ -96,7 +93,7 @@ interface Health {
   readonly build?: string | null;
   readonly synced?: boolean;
   readonly draining?: boolean;
-  /** Of what is no hub's answer. */
+  /** Describes a response that did not come from a hub. */
   readonly said?: string;
   readonly checks?: Readonly<Record<string, { readonly status: string; readonly details: unknown }>>;
 }

@@ -1,11 +1,11 @@
-/** What is asked of a region while it is updated, by the ways that its clients use. */
+/** Smoke tests of a region during an update, through its public API. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Access } from "./hub-duties.ts";
 import type { RegionAddress } from "./region-health.ts";
 
 const CALL_TIMEOUT_MS = 10_000;
 const PAUSE_MS = 100;
-/** No service has this name. */
+/** A service name that does not exist. */
 const NOBODY = "mpreg-update-probe";
 
 interface Question {
@@ -14,17 +14,17 @@ interface Question {
 }
 
 const isOk = (status: number): boolean => status === 200;
-/** The hub that answers, the catalog, what the groups agree on, and the proxy, without troubling a service. */
+/** Covers health, catalog, consensus and the proxy without sending traffic to a real service. */
 const QUESTIONS: readonly Question[] = [
   { path: "/health", isWell: isOk },
   { path: "/api/services", isWell: isOk },
   { path: "/api/state?limit=1", isWell: isOk },
   { path: `/proxy/${NOBODY}/`, isWell: (status) => status === 404 },
 ];
-/** Services that are routed to; more would only ask the same of others. */
+/** Number of services for which routing is tested. */
 const MOST_ROUTED = 5;
 
-/** Asks for so long; the first failure, or null. */
+/** Repeats the smoke tests for `forMs`. Returns the first failure, or null. */
 export async function probe(access: Access, forMs: number): Promise<string | null> {
   const until = Date.now() + forMs;
   const questions = [...QUESTIONS, ...(await servicesAt(access)).map(routeTo)];
@@ -38,7 +38,7 @@ export async function probe(access: Access, forMs: number): Promise<string | nul
   return null;
 }
 
-/** That none of its clusters is well, or the last has gone meanwhile, is no fault of the build. */
+/** These errors are caused by the clusters, not by the new build. */
 const NO_FAULT = /"(no_eligible_cluster|service_unknown)"/;
 
 function routeTo(service: string): Question {
@@ -46,7 +46,7 @@ function routeTo(service: string): Question {
   return { path, isWell: (status, text) => isOk(status) || NO_FAULT.test(text) };
 }
 
-/** None when nobody says: then that question fails as well. */
+/** Returns no services on an error, which the `/api/services` smoke test then reports. */
 async function servicesAt(access: Access): Promise<readonly string[]> {
   const response = await get(access, `/api/services?limit=${MOST_ROUTED}`).catch(() => null);
   if (!response?.ok) return [];
@@ -63,7 +63,7 @@ async function failureOf(access: Access, { path, isWell }: Question): Promise<st
   }
 }
 
-/** Clusters that the region's hubs answer for; 0 also when nobody says. */
+/** Number of clusters that the region's hubs own. Returns 0 on an error. */
 export async function clustersAt(access: Access, { hubs }: RegionAddress): Promise<number> {
   const response = await get(access, "/api/registry/status").catch(() => null);
   if (!response?.ok) return 0;
@@ -77,7 +77,7 @@ interface Status {
   >;
 }
 
-/** Whether the global group would have too few votes without the region, as the first hub of another one says that is in it. */
+/** Whether the global group would lose its quorum without `region`, according to a member in another region. */
 export async function isNeeded(
   region: string,
   others: readonly RegionAddress[],

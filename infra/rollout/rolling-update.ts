@@ -1,23 +1,23 @@
 /**
- * Region after region: out of service, updated, well again, back in service. A region that does not get well is put back as it was,
- * and ends the update; those before it stay updated, as builds of two versions run side by side.
+ * Drains, updates, verifies and undrains one region at a time. A region that fails is rolled back, and the update
+ * stops. Earlier regions stay updated, because both builds can run side by side.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Access, type Drain, hasHandedOver, regionDrained, undrain } from "./hub-duties.ts";
 import { awaitRegion, buildsOf, type RegionAddress } from "./region-health.ts";
 import { clustersAt, isNeeded, probe } from "./region-probe.ts";
 
-/** A way to change what runs in a region: that of the local planet, or the platform's. */
+/** Installs a build in a region, either on the local planet or on Cloudflare. */
 export interface Installer {
-  /** As hubs will tell it. */
+  /** The build id that updated hubs will report. */
   readonly build: string;
   install(region: string): Promise<void>;
-  /** What ran there before. */
+  /** Rolls the region back to its previous build. */
   restore(region: string): Promise<void>;
 }
 
 export interface UpdatedRegion extends RegionAddress {
-  /** Its hubs, as `regionDrained` takes them. */
+  /** The region's hub ids by tier, lowest first. */
   readonly tiers: readonly (readonly string[])[];
 }
 
@@ -25,24 +25,24 @@ export interface UpdateOptions {
   readonly installer: Installer;
   /** Every region of the federation, in the order of the update. */
   readonly regions: readonly UpdatedRegion[];
-  /** Of these, the ones to update; others are only asked how things are. */
+  /** The regions to update. The others are only queried for status. */
   readonly only: ReadonlySet<string>;
   readonly token: Access["token"];
-  /** For each of its steps. */
+  /** Timeout for each step of a region's update. */
   readonly withinMs: number;
-  /** How long a region is watched in service before the next one. */
+  /** How long an updated region is observed before the next one starts. */
   readonly watchMs: number;
-  /** Also where too few votes are left to write while the region restarts. */
+  /** Update a region even if the global group loses its quorum during the restart. */
   readonly force: boolean;
   readonly progress: (region: string, doing: string) => void;
   readonly done: (outcome: Outcome) => void;
-  /** Asked between two regions. */
+  /** Checked between regions. Returning true stops the update. */
   readonly isToStop: () => boolean;
 }
 
 export interface Outcome {
   readonly region: string;
-  /** `refused`: nothing was changed there. `broken`: it could not be put back either. */
+  /** `refused`: the region was not changed. `broken`: both the update and the rollback failed. */
   readonly result: "updated" | "current" | "refused" | "restored" | "broken" | "untouched";
   readonly reason: string | null;
 }
@@ -91,7 +91,7 @@ class RegionUpdate {
       await this.#returnToService();
       await this.#clustersHome(clusters);
       await this.#watch();
-      // Builds that do not understand each other find out as they talk.
+      // Check again, because incompatibilities between builds appear only after hubs have exchanged messages.
       await this.#well(installer.build);
       return outcomeOf(this.#region, "updated");
     } catch (error) {
@@ -99,7 +99,7 @@ class RegionUpdate {
     }
   }
 
-  /** Null, or why the region cannot be spared now. */
+  /** Drains the region. Returns null on success, or the reason why it cannot be taken out of service. */
   async #leaveService(): Promise<string | null> {
     const { withinMs, force } = this.#o;
     const { id, tiers } = this.#region;
@@ -114,7 +114,7 @@ class RegionUpdate {
     return `the global group could not write while ${id} restarts: with --force its clients wait, or are refused`;
   }
 
-  /** Its votes go to others soon after it drains, where there are others, and those that restarted before it are heard again. */
+  /** Waits until the global group has a quorum without this region. Moving votes and rejoining take a moment. */
   async #isSpared(): Promise<boolean> {
     const { regions, token, withinMs } = this.#o;
     const others = regions.filter(({ id }) => id !== this.#region.id);
@@ -141,13 +141,13 @@ class RegionUpdate {
     if (lost.length > 0) throw new Error(lost.join("\n"));
   }
 
-  /** The reason for it, with what did not come back. */
+  /** Undrains the region after a failure. Returns `reason`, with any undrain errors appended. */
   async #backInService(reason: string): Promise<string> {
     const lost = await this.#returnToService().then(() => null, messageOf);
     return lost === null ? reason : `${reason}\n${lost}`;
   }
 
-  /** Others answer for those that have not come home yet: that is no reason to stop. */
+  /** Waits for the region's clusters to be handed back. A timeout is harmless, because other hubs still own them. */
   async #clustersHome(wanted: number): Promise<void> {
     const deadline = Date.now() + Math.min(HOME_WITHIN_MS, this.#o.withinMs);
     for (;;) {

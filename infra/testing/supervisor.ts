@@ -8,7 +8,7 @@ import { type PlanetOptions, startPlanet } from "../local/planet.ts";
 export type SupervisorConfig = Pick<PlanetOptions, "topologyFile" | "stateDir">;
 
 runAsChild<SupervisorConfig, FederationState>(async (config) => {
-  // Test files run in parallel. Each looks for free ports somewhere else, below those that Linux gives to connections.
+  // Pick a random base port below Linux's ephemeral range, because test files run in parallel.
   const port = randomInt(10_000, 31_000);
   const planet = await startPlanet({ ...config, port, isPortChosen: false, progress: console.log });
   if (!planet.state.ready) {

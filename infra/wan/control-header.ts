@@ -1,2 +1,2 @@
-/** The header that carries the control key, here and at the supervisor. On its own, as the command needs no more than this. */
+/** The header for the control key. It has its own module, so that the command line need not load the emulator. */
 export const CONTROL_HEADER = "x-mpreg-control";

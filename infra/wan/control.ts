@@ -1,4 +1,4 @@
-/** How the command changes the weather between regions: GET /pairs, POST /pairs. Loopback, and only for who knows the key. */
+/** The WAN emulator's control API, GET and POST /pairs. It listens on loopback and requires the control key. */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { z } from "zod";
 import { CONTROL_HEADER } from "./control-header.ts";
@@ -9,9 +9,9 @@ const MAX_BODY = 4_096;
 
 const change = z.strictObject({
   a: z.string(),
-  /** Without it: every other region, all at the same moment. */
+  /** The second region. Defaults to all other regions. */
   b: z.string().optional(),
-  /** Only from a. */
+  /** Apply the change only in the direction from `a` to `b`. */
   one_way: z.boolean().default(false),
   action: z.discriminatedUnion("kind", [
     z.strictObject({ kind: z.literal("cut"), reset: z.boolean().default(false) }),
@@ -89,7 +89,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    // Not JSON: the schema refuses it with a message of its own.
+    // The schema will reject `undefined` with its own message.
     return undefined;
   }
 }

@@ -1,10 +1,10 @@
-/** One direction of a connection: what goes in comes out later, in order, and never more is held than the limit. */
+/** A bounded FIFO queue that delays one direction of a connection. */
 
 export type Parcel =
   | { readonly kind: "bytes"; readonly bytes: Uint8Array }
-  /** FIN. */
+  /** A TCP FIN. */
   | { readonly kind: "end" }
-  /** RST: the sender is gone without a word. */
+  /** A TCP RST. */
   | { readonly kind: "reset" };
 
 interface Held {
@@ -23,14 +23,14 @@ export class DelayQueue {
     this.#limitBytes = limitBytes;
   }
 
-  /** A parcel never overtakes an earlier one, so one that is late holds up all behind it, as in TCP. */
+  /** A delayed item also holds up all later ones, like head-of-line blocking in TCP. */
   push(parcel: Parcel, now: number, delayMs: number): void {
     this.#latest = Math.max(this.#latest, now + delayMs);
     this.#held.push({ at: this.#latest, parcel });
     if (parcel.kind === "bytes") this.#bytes += parcel.bytes.length;
   }
 
-  /** True when the sender should pause; it may go on once this is false again. */
+  /** True while the sender should pause. */
   get full(): boolean {
     return this.#bytes >= this.#limitBytes;
   }
@@ -39,12 +39,12 @@ export class DelayQueue {
     return this.#bytes;
   }
 
-  /** Nothing comes out while stalled. */
+  /** A stalled queue releases nothing. */
   set stalled(stalled: boolean) {
     this.#stalled = stalled;
   }
 
-  /** What is due, in order. */
+  /** Removes and returns the items that are due. */
   release(now: number): Parcel[] {
     if (this.#stalled) return [];
     let due = 0;
@@ -54,7 +54,7 @@ export class DelayQueue {
     return released;
   }
 
-  /** When `release` has something next; Infinity when empty or stalled. */
+  /** When the next item is due. Infinity if the queue is empty or stalled. */
   nextAt(): number {
     return this.#stalled ? Infinity : (this.#held[0]?.at ?? Infinity);
   }

@@ -1,4 +1,4 @@
-/** The emulator as a process. */
+/** Entry point of the WAN emulator process. */
 import { runAsChild } from "../local/child-process.ts";
 import { listen } from "../local/listen.ts";
 import { wanControl } from "./control.ts";

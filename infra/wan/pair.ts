@@ -1,12 +1,12 @@
-/** How the road from one region to another is at the moment. Each direction is a pair of its own. */
+/** The current network conditions from one region to another. Each direction is a separate pair. */
 
 export interface Pair {
   readonly from: string;
   readonly to: string;
   readonly rttMs: number;
-  /** Beside the round trip of the topology, both ways together. */
+  /** Extra round-trip delay on top of `rttMs`. */
   readonly extraMs: number;
-  /** 0…1: chance that a chunk has to be sent again. */
+  /** Probability, from 0 to 1, that a chunk must be retransmitted. */
   readonly loss: number;
   readonly cut: boolean;
 }
@@ -30,12 +30,12 @@ export function changed(pair: Pair, action: PairAction): Pair {
   }
 }
 
-/** RFC 6298 §2.4 asks for 1 s; stacks in use go down to this. */
+/** Minimum retransmission timeout. RFC 6298 §2.4 says 1 s, but real TCP stacks use this value. */
 const LEAST_RETRANSMISSION_MS = 200;
 const MOST_RETRANSMISSIONS = 6;
 const JITTER = 0.02;
 
-/** One way, this time. Loss is what TCP makes of it: retransmissions, each after twice the wait of the one before. */
+/** Samples a one-way delay. Loss appears as TCP retransmissions with exponential back-off. */
 export function oneWayDelay(pair: Pair, random: () => number): number {
   const rtt = pair.rttMs + pair.extraMs;
   let delay = (rtt / 2) * (1 + JITTER * random());

@@ -1,11 +1,11 @@
-/** The listening port of one ordered pair of regions, and the connections that cross it. */
+/** A TCP proxy that emulates the network from one region to another. */
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { listen } from "../local/listen.ts";
 import { changed, oneWayDelay, type Pair, type PairAction } from "./pair.ts";
 import { Tunnel } from "./tunnel.ts";
 
 const HOST = "127.0.0.1";
-/** Peers, edges and health checks together need dozens; more than this is a leak, and is refused. */
+/** Connection limit. Normal operation needs only dozens, so reaching it indicates a leak. */
 const MAX_TUNNELS = 1_000;
 
 export class PairProxy {
@@ -37,7 +37,6 @@ export class PairProxy {
     return this.#pair;
   }
 
-  /** The port it listens on. */
   get port(): number {
     return (this.#server.address() as AddressInfo).port;
   }
@@ -56,8 +55,8 @@ export class PairProxy {
   }
 
   /**
-   * A cut is silence: what is under way stalls and what is new hangs, unless it is to reset. After a heal, connections that
-   * lived through the cut break at once, so that nobody waits for a retransmission that real networks would send.
+   * A cut stalls existing and new connections, or resets the existing ones if requested. A heal resets the stalled
+   * connections, so that both ends reconnect immediately.
    */
   apply(action: PairAction): void {
     this.#pair = changed(this.#pair, action);

@@ -1,21 +1,21 @@
-/** One TCP connection on its way across: two delay queues, and ends that learn of each other's end after the same delay. */
+/** One emulated TCP connection, with a delay queue per direction. Closes and resets are delayed like data. */
 import { Socket } from "node:net";
 import { breakOff } from "../local/break-off.ts";
 import { DelayQueue } from "./delay-queue.ts";
 
-/** About what a long fat pipe holds: 1 Gbit/s × 32 ms. */
+/** A typical bandwidth-delay product: 1 Gbit/s × 32 ms. */
 const IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 
 export interface TunnelOptions {
   readonly near: Socket;
   readonly target: { readonly host: string; readonly port: number };
-  /** Drawn for every chunk. */
+  /** Sampled for every chunk. */
   readonly oneWayDelay: () => number;
   readonly stalled: boolean;
   readonly onClose: () => void;
 }
 
-/** What goes from one socket to the other. */
+/** One direction of the tunnel. */
 class Lane {
   readonly queue = new DelayQueue(IN_FLIGHT_BYTES);
   readonly #from: Socket;
@@ -35,7 +35,7 @@ class Lane {
       this.arm();
     });
     from.on("end", () => this.#last("end"));
-    // Told of by "close", which follows.
+    // The "close" event that follows propagates the failure.
     from.on("error", () => {
       this.#failed = true;
     });
@@ -86,7 +86,7 @@ export class Tunnel {
     this.#out = new Lane(near, far, oneWayDelay);
     this.#back = new Lane(far, near, oneWayDelay);
     for (const socket of [near, far]) socket.setNoDelay(true);
-    // Nothing of it ever reached the other side: nobody there has to be told.
+    // If the far side was never dialled, there is no close to deliver, so reset immediately.
     near.once("end", () => {
       if (this.#stalled && !this.#dialled) this.reset();
     });
@@ -98,7 +98,7 @@ export class Tunnel {
     };
     near.once("close", closed);
     far.once("close", closed);
-    // The handshake takes a round trip, which loopback does not: what is sent meanwhile waits in the queue.
+    // Emulate the round trip of the TCP handshake. Early data waits in the queue.
     this.#dialling = setTimeout(() => {
       if (this.#stalled) return;
       this.#dialled = true;
@@ -112,13 +112,13 @@ export class Tunnel {
     return this.#stalled;
   }
 
-  /** For good: a connection that stalled can only be reset. */
+  /** Stalls the connection permanently. Only a reset ends it. */
   stall(): void {
     this.#stalled = true;
     this.#setFlow();
   }
 
-  /** Both ends see the connection break, now. */
+  /** Resets both ends immediately. */
   reset(): void {
     clearTimeout(this.#dialling);
     this.stall();

@@ -1,4 +1,4 @@
-/** A client's connection. Its requests are read one after the other, and each goes to the region that is best at that moment. */
+/** One client connection. Requests are handled in sequence, and each is routed to the currently best region. */
 import type { Socket } from "node:net";
 import { breakOff } from "../break-off.ts";
 import type { Edge } from "./edge.ts";
@@ -7,28 +7,30 @@ import { MalformedMessage, MessageReader, type MessageReceiver } from "./message
 import { Refusal } from "./refusal.ts";
 import { acceptable } from "./request-head.ts";
 
-/** Twice what an edge accepts. Its own refusal names that limit. */
+/** Twice the edge's limit, so that clients normally get the edge's more specific error. */
 const MAX_HEAD_BYTES = 65_536;
-/** Most bytes that are kept of requests that arrive before the answer to an earlier one. */
+/** Buffer limit for pipelined requests. */
 const MAX_EARLY_BYTES = 65_536;
-/** How long a connection may stay without a request, and a request without another byte. */
+/** Idle timeout, both between requests and within a request. */
 const SILENT_MS = 60_000;
-/** For a request's headers from their first byte on, and for what is left of a connection after its last answer. */
+/** Timeout for receiving a request's headers, and for lingering after the last response. */
 const COMPLETE_WITHIN_MS = 30_000;
-/** For the answer to a request that only reads, after its client has ended its side. */
+/** How long a read may still wait for its response after the client half-closes the connection. */
 const HALF_CLOSED_MS = 500;
 
 /**
- * `waiting`: for a request, or for the rest of its headers. `passing`: an edge has the request. `skipping`: the answer came before the
- * whole request, and nobody needs the rest. `ending`: there is no further answer.
+ * - `waiting`: for a request's headers.
+ * - `passing`: an edge is handling the request.
+ * - `skipping`: the response came early, and the rest of the request is discarded.
+ * - `ending`: the connection is closing.
  */
 type Stage = "waiting" | "passing" | "skipping" | "ending";
 
 /** Shared by all connections of a proxy. */
 export interface ProxyState {
-  /** The best one first. */
+  /** Returns the edges, best first. */
   readonly edges: () => readonly Edge[];
-  /** Connections without a request, the longest waiting one first. */
+  /** Idle connections, longest idle first. */
   readonly waiting: Set<ClientConnection>;
 }
 
@@ -38,7 +40,7 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
   readonly #requests = new MessageReader("request", MAX_HEAD_BYTES);
   #stage: Stage = "waiting";
   #exchange: Exchange | null = null;
-  /** Bytes after a complete request, kept until it is answered. Null while a request is being sent. */
+  /** Pipelined bytes, buffered until the current response ends. Null while a request is still arriving. */
   #early: Buffer[] | null = null;
   #deadline = Infinity;
   #isLast = false;
@@ -50,19 +52,19 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
       .on("data", (bytes: Buffer) => this.#received(bytes))
       .on("drain", () => this.#exchange?.resume())
       .on("end", () => this.#clientEnded())
-      // "close" follows.
+      // Errors are handled by the "close" event that follows.
       .on("error", () => undefined)
       .on("close", () => this.#closed());
     this.#wait();
   }
 
-  /** An answer is on its way that ends by itself. */
+  /** Whether a finite response is in progress. Event streams and tunnels do not count. */
   get isAnswering(): boolean {
     if (this.#stage === "ending") return !this.#client.writableFinished && !this.#client.destroyed;
     return this.#exchange !== null && !this.#exchange.isEndless;
   }
 
-  /** No further request is taken. The current one is answered. */
+  /** Closes the connection after the current response. */
   close(): void {
     this.#isLast = true;
     if (this.#stage !== "waiting") return;
@@ -95,7 +97,7 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     }
   }
 
-  /** The request's. */
+  /** Called with the request line and headers. */
   head(bytes: Buffer): void {
     this.#proxy.waiting.delete(this);
     this.#stage = "passing";
@@ -151,7 +153,10 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     this.#end();
   }
 
-  /** Further bytes of the client are read and dropped, because a reset could destroy an answer that it has not read yet. */
+  /**
+   * A lingering close. It keeps discarding input, because a reset could destroy a response that the client has not
+   * read.
+   */
   #end(): void {
     this.#proxy.waiting.delete(this);
     this.#stage = "ending";
@@ -166,7 +171,7 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     else if (exchange.isTunnel) exchange.end();
     else if (exchange.isAnswering || !exchange.isSafe) this.#client.destroy();
     else {
-      // Nearly always the client is gone. But a few, such as `nc -N`, end their side after the request and read on.
+      // Usually the client is gone, but some, such as `nc -N`, half-close after the request and keep reading.
       this.#isLast = true;
       setTimeout(() => {
         if (this.#exchange && !exchange.isAnswering) this.#client.destroy();
@@ -181,14 +186,14 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     this.#requests.free();
   }
 
-  /** Called each second or so. */
+  /** Enforces timeouts. Called about once a second. */
   checkDeadline(now: number): void {
     if (now < this.#deadline) return;
     if (this.#stage === "waiting" && this.#requests.headBytes === 0) return this.close();
-    // A client may read an answer as slowly as it likes.
+    // There is no timeout for a client that reads its response slowly.
     if (this.#client.writableLength > 0) return;
     if (this.#stage === "ending" || this.#stage === "skipping") return void this.#client.destroy();
-    // The client is not at fault: the edge accepts no more bytes, or the answer has begun and may take any time.
+    // Do not blame the client if the edge applies backpressure or the response has started.
     if (this.#client.isPaused() || this.#exchange?.isAnswering) return;
     this.refused(new Refusal(408, "request_timeout", "the request was not completed in time"));
   }

@@ -1,25 +1,25 @@
-/** A region's edge as the front door knows it, and the connections to it. */
+/** The front door's state and connection pool for one region's edge. */
 import { Socket } from "node:net";
 import { MessageReader } from "./message-reader.ts";
 
 const HOST = "127.0.0.1";
-/** The runtime closes connections that were idle for 5 s. One that it is about to close must not be used. */
+/** Well below workerd's idle timeout of 5 s, so that we never reuse a connection that it is about to close. */
 const IDLE_MS = 2_000;
-/** For the head of an answer. */
+/** Size limit for response headers. */
 const MAX_HEAD_BYTES = 262_144;
 
-/** The exchange that uses a connection at the moment. */
+/** Callbacks of the exchange that currently uses a connection. */
 export interface ConnectionUser {
   connected(): void;
   received(bytes: Buffer): void;
-  /** The edge has taken what was written. */
+  /** The write buffer to the edge has drained. */
   drained(): void;
   closed(hadError: boolean): void;
 }
 
 /**
- * An edge may answer and close the connection while the request is still being sent. Node would report the failed write and drop the
- * answer that waits to be read. So failed writes are ignored here: reading tells how the connection ended.
+ * A socket that ignores write errors. An edge may respond and close during an upload, and Node would then discard the
+ * unread response. The read side still reports how the connection ended.
  */
 class AnswerFirstSocket extends Socket {
   override _write(chunk: Buffer, encoding: BufferEncoding, callback: () => void): void {
@@ -42,10 +42,10 @@ export class EdgeConnection {
     this.socket
       .setNoDelay(true)
       .on("connect", () => this.user?.connected())
-      // Nothing may come while no request is under way.
+      // Data on an idle connection is a protocol error.
       .on("data", (bytes: Buffer) => (this.user ? this.user.received(bytes) : this.socket.destroy()))
       .on("drain", () => this.user?.drained())
-      // "close" follows.
+      // Errors are handled by the "close" event that follows.
       .on("error", () => undefined)
       .on("close", (hadError) => {
         this.user?.closed(hadError);
@@ -57,11 +57,11 @@ export class EdgeConnection {
 
 export class Edge {
   readonly region: string;
-  /** The last health check: `well` answered 200, `ill` answered otherwise, `silent` did not answer. */
+  /** Result of the last health check: `well` for 200, `ill` for another status, `silent` for no response. */
   seen: "well" | "ill" | "silent" = "ill";
-  /** The region is about to restart: it gets no new request. */
+  /** True while the region restarts and should get no new requests. */
   isWithdrawn = false;
-  /** Requests without a complete answer. Event streams and WebSockets are not counted, because they do not end by themselves. */
+  /** Requests in flight, excluding event streams and WebSockets, which never finish on their own. */
   inFlight = 0;
   readonly #port: number;
   #idle: EdgeConnection[] = [];
@@ -75,7 +75,7 @@ export class Edge {
     return `http://${HOST}:${this.#port}`;
   }
 
-  /** `mayReuse`: false after a connection that was used before has failed. */
+  /** Returns a pooled or a new connection. `mayReuse` is false when retrying after a connection failed. */
   connect(user: ConnectionUser, mayReuse: boolean): EdgeConnection {
     const latest = mayReuse ? this.#idle.pop() : undefined;
     if (!latest || !isUsable(latest)) {
@@ -86,14 +86,14 @@ export class Edge {
     return latest;
   }
 
-  /** For the next request. */
+  /** Returns a connection to the pool. */
   keep(connection: EdgeConnection): void {
     connection.idleSince = performance.now();
     connection.socket.resume();
     this.#idle.push(connection);
   }
 
-  /** Called each second or so. */
+  /** Closes expired pooled connections. Called about once a second. */
   closeIdle(): void {
     if (this.#idle.every(isUsable)) return;
     for (const connection of this.#idle) if (!isUsable(connection)) connection.socket.destroy();

@@ -1,49 +1,49 @@
-/** One request on its way to an edge, and the answer on its way back. */
+/** Relays one request to an edge, and its response back to the client. */
 import type { Socket } from "node:net";
 import { breakOff } from "../break-off.ts";
 import type { ConnectionUser, Edge, EdgeConnection } from "./edge.ts";
 import type { MessageReceiver } from "./message-reader.ts";
 import { Refusal } from "./refusal.ts";
 
-/** RFC 9110 §9.2.1: these change nothing, so they can be sent again. */
+/** Safe methods (RFC 9110 §9.2.1), which can be retried. */
 const SAFE: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 const SWITCHING_PROTOCOLS = 101;
 const EVENT_STREAM = /\r\ncontent-type:[ \t]*text\/event-stream/i;
 
 export interface ExchangeListener {
-  /** @param isLast the client's connection has to end as well. */
+  /** The response is complete. If `isLast`, the client connection must be closed. */
   answered(isLast: boolean): void;
-  /** No answer was sent to the client. */
+  /** The exchange failed before any response was sent to the client. */
   refused(refusal: Refusal): void;
-  /** The edge has taken what was sent. */
+  /** The write buffer to the edge has drained. */
   drained(): void;
-  /** From now on the client's bytes belong to another protocol. */
+  /** The connection was upgraded, so further bytes are not HTTP. */
   tunnelled(): void;
 }
 
 export class Exchange implements ConnectionUser, MessageReceiver {
-  /** The answer was 101: what follows belongs to another protocol. */
+  /** True after a 101 response, when further bytes are not HTTP. */
   isTunnel = false;
-  /** An event stream or a tunnel, which does not end by itself. */
+  /** True for an event stream or a tunnel, which never finishes on its own. */
   isEndless = false;
-  /** A connection that got only a part of a request cannot be used for the next one. */
+  /** The edge connection can be reused only if the whole request was sent. */
   isRequestComplete = false;
-  /** The final answer has begun. */
+  /** True once the final (not an interim) response has started. */
   isAnswering = false;
   readonly isHead: boolean;
-  /** It only reads. */
+  /** True for GET, HEAD and OPTIONS. */
   readonly isSafe: boolean;
   readonly #client: Socket;
   readonly #listener: ExchangeListener;
-  /** Those that were not tried yet. */
+  /** Edges that have not been tried yet. */
   #edges: readonly Edge[];
   #edge: Edge | null = null;
-  /** In the edge's `inFlight`. */
+  /** Whether this exchange is counted in the edge's `inFlight`. */
   #isCounted = false;
   /** Null before the start and after the end. */
   #connection: EdgeConnection | null = null;
   #isConnected = false;
-  /** All pieces that were sent, while they may be sent once more. */
+  /** The bytes sent so far, kept for a retry. Null once a retry is impossible. */
   #sent: Buffer[] | null;
   #mayRepeat: boolean;
 
@@ -78,13 +78,13 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     if (!connection.socket.connecting) this.connected();
   }
 
-  /** From now on the edge may carry the request out. */
+  /** Once connected, the edge may execute the request, so only safe requests stay retryable. */
   connected(): void {
     this.#isConnected = true;
     if (!this.#mayRepeat) this.#sent = null;
   }
 
-  /** More of the request. @returns false when the edge takes it more slowly: `drained` follows. */
+  /** Sends part of the request body. Returns false on backpressure, after which `drained` is called. */
   send(piece: Buffer): boolean {
     if (this.#isConnected) this.#sent = null;
     this.#sent?.push(piece);
@@ -95,7 +95,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     this.#listener.drained();
   }
 
-  /** The client has taken what was sent to it. */
+  /** Resumes reading from the edge after the write buffer to the client has drained. */
   resume(): void {
     this.#connection?.socket.resume();
   }
@@ -108,7 +108,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     try {
       while (rest && rest.length > 0 && !this.isTunnel) {
         rest = connection.answers.read(rest, this);
-        // Else it was an interim answer, such as 100 Continue, and another one follows.
+        // Keep reading after an interim response such as 100 Continue.
         if (rest && this.isAnswering && !this.isTunnel) return this.#answered(connection, rest.length === 0);
       }
     } catch (error) {
@@ -118,7 +118,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     if (rest && rest.length > 0) this.body(rest);
   }
 
-  /** The answer's. */
+  /** Called with the response's status line and headers. */
   head(bytes: Buffer): void {
     const status = this.#connection?.answers.status ?? 0;
     this.isTunnel = status === SWITCHING_PROTOCOLS;
@@ -153,7 +153,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
 
   #repeat(edge: Edge): void {
     if (this.#isConnected) {
-      // Often the edge had just closed an idle connection. Only once, because the request itself may be what ends edges.
+      // The edge probably closed an idle connection. Retry only once, in case the request itself crashes edges.
       this.#mayRepeat = false;
       this.#connect(edge, false);
     } else {
@@ -162,12 +162,12 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     }
   }
 
-  /** The client sends nothing more. */
+  /** Propagates the client's half-close to the edge. */
   end(): void {
     this.#connection?.socket.end();
   }
 
-  /** The client is gone. The edge notices a reset at once, and cancels its work. */
+  /** Resets the edge connection, which makes the edge cancel its work immediately. */
   abort(): void {
     const connection = this.#release();
     if (connection) breakOff(connection.socket);

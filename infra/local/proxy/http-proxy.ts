@@ -1,4 +1,4 @@
-/** Listens for clients, and bounds how many there are and how long they take. */
+/** The front door's TCP server. It limits the number of connections and enforces timeouts. */
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { listen } from "../listen.ts";
@@ -16,10 +16,10 @@ export class HttpProxy {
   readonly #state: ProxyState;
   readonly #checks: NodeJS.Timeout;
 
-  /** `edges`: the best one first, at the moment of the call. */
+  /** `edges` returns the edges in their current order of preference. */
   constructor(edges: () => readonly Edge[], maxConnections = MAX_CONNECTIONS) {
     this.#state = { edges, waiting: new Set() };
-    // A client that ends its side may still wait for the end of an answer.
+    // Allow half-open sockets, because a client may close its side and still wait for the response.
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
       const isFull = this.#connections.size >= maxConnections;
       const [longestWaiting] = this.#state.waiting;
@@ -32,20 +32,17 @@ export class HttpProxy {
     this.#checks = setInterval(() => this.closeLate(performance.now()), CHECK_EVERY_MS);
   }
 
-  /** Connections that are too slow, or without a request for too long. */
+  /** Closes connections that are too slow or have been idle for too long. */
   closeLate(now: number): void {
     for (const connection of this.#connections) connection.checkDeadline(now);
   }
 
-  /** @returns the port. */
+  /** Resolves to the bound port. */
   listen(port: number): Promise<number> {
     return listen(this.#server, port);
   }
 
-  /**
-   * Takes no new connection, and no new request on an old one. Answers that end by themselves are completed, while there is time.
-   * @returns how many were not.
-   */
+  /** Stops accepting requests and waits for finite responses to complete. Returns how many were left at the timeout. */
   async finish(withinMs: number): Promise<number> {
     this.#server.close();
     clearInterval(this.#checks);

@@ -1,4 +1,4 @@
-/** A proxy in this process between raw sockets, so that tests see each byte. */
+/** Test fixture: an in-process proxy between raw sockets, so that tests can check every byte. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { Edge } from "./edge.ts";
@@ -6,7 +6,7 @@ import { HttpProxy } from "./http-proxy.ts";
 
 const HOST = "127.0.0.1";
 
-/** One end of a connection, and all that arrived there. */
+/** One end of a connection, which records the bytes that it receives. */
 export class End {
   received: Buffer = Buffer.alloc(0);
   /** How the other side ended the connection. */
@@ -44,7 +44,7 @@ export class End {
     return this;
   }
 
-  /** Takes so many bytes away, once they have arrived. */
+  /** Waits for `length` bytes and consumes them. */
   async take(length: number): Promise<Buffer> {
     await this.until(({ received, ending }) => received.length >= length || ending !== "open");
     const taken = this.received.subarray(0, length);
@@ -66,7 +66,7 @@ export interface Upstream {
   close(): Promise<void>;
 }
 
-/** `serve` gets each connection; without it the test answers by itself. */
+/** Starts a fake edge. `serve` handles each connection, or the test can use `ends` directly. */
 export async function upstream(region: string, serve: (end: End) => unknown = () => undefined): Promise<Upstream> {
   const ends: End[] = [];
   const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {

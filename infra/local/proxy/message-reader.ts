@@ -1,7 +1,6 @@
 /**
- * Finds where HTTP/1.1 messages begin and end, so that a proxy can pass their bytes on unchanged. The parser is llhttp, which Node.js
- * uses itself. undici publishes it as WebAssembly. Node's `http` module does not fit here: it throws when it is to write headers that
- * it has read, such as one with a control character.
+ * Finds HTTP/1.1 message boundaries, so that the proxy can forward bytes unchanged. It uses llhttp, in undici's
+ * WebAssembly build. Node's `http` module is unsuitable, because it refuses to write some headers that it can read.
  */
 import { createRequire } from "node:module";
 
@@ -24,9 +23,9 @@ interface Llhttp {
 const KINDS = { request: 1, response: 2 } as const;
 const CONTINUE = 0;
 const SKIP_BODY = 1;
-/** `llhttp_errno`: the parser stops where a callback returns PAUSED, and after a request that asks for another protocol. */
+/** Values of `llhttp_errno`. The parser pauses when a callback returns PAUSED, and after an upgrade request. */
 const ERRNO = { OK: 0, PAUSED: 21, PAUSED_UPGRADE: 22 } as const;
-/** As much as Node reads from a socket at once. */
+/** Size of the parser's input buffer, equal to Node's socket read size. */
 const WINDOW_BYTES = 65_536;
 const [CR, LF, LETTER] = [13, 10, 120];
 
@@ -39,15 +38,15 @@ export class MalformedMessage extends Error {
   }
 }
 
-/** Gets a message as it is read. */
+/** Receives the parts of a message as they are parsed. */
 export interface MessageReceiver {
   /** The first line and all headers, up to and including the empty line. */
   head(bytes: Buffer): void;
-  /** The rest of the message: pieces of the body as they were sent, with the sizes of chunks and with trailers. */
+  /** Raw body bytes, including chunk framing and trailers. */
   body(bytes: Buffer): void;
 }
 
-/** Callbacks are called synchronously, so that one variable is enough. */
+/** The reader that is currently parsing. One variable suffices, because llhttp calls back synchronously. */
 let reading: MessageReader | null = null;
 const llhttp = load();
 const window = llhttp.malloc(WINDOW_BYTES);
@@ -65,7 +64,7 @@ function load(): Llhttp {
     wasm_on_headers_complete: (_: number, status: number) => reading?.headCompleted(status),
     wasm_on_message_complete: () => reading?.messageCompleted(),
   };
-  // The type checker knows WebAssembly as Workers have it, which cannot compile.
+  // The Workers types omit this constructor, because Workers cannot compile WebAssembly at run time.
   const Module = WebAssembly.Module as unknown as new (code: Buffer) => WebAssembly.Module;
   const { exports } = new WebAssembly.Instance(new Module(code), { env });
   const loaded = exports as unknown as Llhttp;
@@ -74,11 +73,11 @@ function load(): Llhttp {
 }
 
 export class MessageReader {
-  /** The status of the answer whose head was read last. */
+  /** Status code of the latest response. */
   status = 0;
-  /** Whether another message may follow the one that was read last on the connection. */
+  /** Whether the connection can be reused after the latest message. */
   keepAlive = false;
-  /** Set before the answer to a HEAD request is read: it has no body, whatever its head says. */
+  /** Set this before reading the response to a HEAD request, which has no body despite its headers. */
   hasNoBody = false;
   readonly #parser: number;
   readonly #maxHeadBytes: number;
@@ -91,29 +90,26 @@ export class MessageReader {
   constructor(kind: keyof typeof KINDS, maxHeadBytes: number) {
     this.#parser = llhttp.llhttp_alloc(KINDS[kind]);
     this.#maxHeadBytes = maxHeadBytes;
-    // Header values may contain any byte. The receiver decides what it accepts.
+    // Accept any byte in header values, and leave validation to the receiver.
     llhttp.llhttp_set_lenient_headers(this.#parser, 1);
   }
 
-  /** Without this call the parser's memory is lost. */
+  /** Must be called, because WebAssembly memory is not garbage-collected. */
   free(): void {
     llhttp.llhttp_free(this.#parser);
   }
 
-  /** The message that is being read has no stated length: it ends with the connection. */
+  /** Whether the current message has no stated length and ends when the connection closes. */
   get endsWithConnection(): boolean {
     return this.#head === null && llhttp.llhttp_message_needs_eof(this.#parser) === 1;
   }
 
-  /** Bytes of a head that is not complete yet. */
+  /** Number of header bytes received so far, while the headers are incomplete. */
   get headBytes(): number {
     return this.#headBytes;
   }
 
-  /**
-   * Reads at most one message.
-   * @returns null while the message goes on, or the bytes that follow it.
-   */
+  /** Parses up to the end of one message. Returns the bytes after it, or null if it is incomplete. */
   read(bytes: Buffer, receiver: MessageReceiver): Buffer | null {
     let rest = bytes;
     do {
@@ -127,7 +123,7 @@ export class MessageReader {
         this.#head = [];
         return rest;
       }
-      // The parser completes a message without a body only when it continues after the head.
+      // Run once more after the headers, so that llhttp completes a message without a body.
     } while (rest.length > 0 || this.#isHeadCompleted);
     return null;
   }
@@ -146,16 +142,16 @@ export class MessageReader {
     receiver.head(head.subarray(head.findIndex((byte: number) => byte !== CR && byte !== LF)));
   }
 
-  /** @returns how many bytes were read: all, or those up to the end of a head or of a message. */
+  /** Returns the number of bytes consumed. Parsing pauses at the end of the headers and of the message. */
   #execute(bytes: Buffer): number {
     const copy = new Uint8Array(llhttp.memory.buffer, window);
-    // llhttp refuses paths such as /Köln, which many clients send as they are. Their letters do not matter here, so it sees others.
+    // llhttp rejects unescaped paths such as /Köln, which many clients send. Mask non-ASCII bytes in its copy.
     copy.set(bytes);
     if (this.#head) for (let i = 0; i < bytes.length; i++) if ((copy[i] ?? 0) >= 0x80) copy[i] = LETTER;
     reading = this;
     let errno = llhttp.llhttp_execute(this.#parser, window, bytes.length);
     if (errno === ERRNO.PAUSED_UPGRADE) {
-      // The message before this one asked for another protocol and did not get it.
+      // The previous request asked for an upgrade that was not granted, so continue parsing HTTP.
       llhttp.llhttp_resume_after_upgrade(this.#parser);
       errno = llhttp.llhttp_execute(this.#parser, window, bytes.length);
     }
@@ -172,7 +168,7 @@ export class MessageReader {
     return text.toString("latin1", 0, text.indexOf(0));
   }
 
-  /** Called by the parser, like the next one. */
+  /** This method and `messageCompleted` are llhttp callbacks. */
   headCompleted(status: number): number {
     this.status = status;
     this.#isHeadCompleted = true;

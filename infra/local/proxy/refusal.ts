@@ -1,4 +1,4 @@
-/** An answer of the front door itself, as a problem document (RFC 9457) like those of the edges. */
+/** An error response of the front door itself, in the same problem format (RFC 9457) as the edges use. */
 import { STATUS_CODES } from "node:http";
 
 export class Refusal extends Error {
@@ -11,7 +11,7 @@ export class Refusal extends Error {
     this.code = code;
   }
 
-  /** The connection ends with it. */
+  /** Serialises the response, with `Connection: close`. */
   toMessage(isHead: boolean): string {
     const { status, code, message: detail } = this;
     const title = STATUS_CODES[status];

@@ -1,8 +1,8 @@
-/** Ordinary clients send requests that the runtime of an edge refuses. These are changed so that it accepts them. All others stay as they are. */
+/** Normalises requests that common clients send but workerd rejects. Other requests pass unchanged. */
 
 /**
- * The runtime answers 400 to such a byte in an address, and curl sends `?q="a"` as it was typed. Browsers escape them (URL Standard,
- * path and query percent-encode sets). A byte beyond ASCII may belong to UTF-8 or to Latin-1, and its escape means the same in both.
+ * Bytes that workerd rejects in a URL. Browsers percent-encode them, but curl sends them as typed. Encoding byte by
+ * byte works for both UTF-8 and Latin-1.
  */
 const UNESCAPED = /["<>`\x80-\xff]/g;
 
@@ -17,7 +17,7 @@ function withEscapes(head: Buffer): Buffer {
   return escaped === line ? head : Buffer.concat([Buffer.from(escaped, "latin1"), head.subarray(end)]);
 }
 
-/** `Host` is required, but HTTP/1.0 does not ask for it. */
+/** Adds a `Host` header, which workerd requires and HTTP/1.0 clients may omit. */
 function withHost(head: Buffer): Buffer {
   const line = head.indexOf("\r\n") + 2;
   if (!head.toString("latin1", line - 10, line).startsWith("HTTP/1.0")) return head;

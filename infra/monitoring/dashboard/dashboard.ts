@@ -1,4 +1,4 @@
-/** What the dashboard shows, in the order in which an operator asks. `npm run dashboard` makes mpreg.json of it. */
+/** The Grafana dashboard's panels, from overview to detail. `npm run dashboard` generates mpreg.json from them. */
 import type { Panel, Row } from "./grafana.ts";
 
 const HERE = 'region=~"$region", hub=~"$hub"';

@@ -1,4 +1,4 @@
-/** Rows of panels as the JSON that Grafana imports. */
+/** Converts rows of panels to Grafana's dashboard JSON. */
 
 interface Query {
   readonly expr: string;
@@ -10,13 +10,13 @@ export interface Panel extends Query {
   readonly about?: string;
   readonly kind: "stat" | "graph";
   readonly also?: readonly Query[];
-  /** As Grafana names it. */
+  /** A Grafana unit id. */
   readonly unit?: string;
-  /** Of 24. */
+  /** Width in grid columns, out of 24. */
   readonly width?: number;
-  /** What a stat says when there is nothing to count. */
+  /** Text that a stat panel shows when there is no data. */
   readonly none?: string;
-  /** A stat is red below `bad`, or yellow from `warn` on. */
+  /** A stat panel is red below `bad`, and yellow at or above `warn`. */
   readonly bad?: number;
   readonly warn?: number;
 }
