@@ -6,6 +6,7 @@ import { commandTree, defaultSubcommand, examplesOf, pathOf } from "../../infra/
 import { PART_NAMES, programFor } from "../../infra/cli/program.ts";
 import { withTarget } from "../../infra/cli/target.ts";
 import { root } from "../house/source-files.ts";
+import { table } from "./markdown.ts";
 
 export const REFERENCE_PAGE = join(root, "docs/COMMANDS.md");
 const MARK = "<!-- Everything below is generated from infra/cli by `npm run command-reference`. -->";
@@ -68,12 +69,6 @@ function optionRow(option: Option): string[] {
 
 function asText(description: string): string {
   return description.replace(/[*<]/g, "\\$&");
-}
-
-function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]): string =>
-    `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
-  return [head, head.map(() => "---"), ...rows].map(line).join("\n");
 }
 
 if (import.meta.main) writeFileSync(REFERENCE_PAGE, await withReference(readFileSync(REFERENCE_PAGE, "utf8")));

@@ -24,7 +24,7 @@ test.each(typed.filter(({ steps }) => steps.length > 0))(
       const { url } = await planet.start();
       await symlink(planet.stateDir, join(directory, ".mpreg"));
       shell = await ReadersShell.open(directory);
-      const ports = { "8080": new URL(url).port, "3000": String(await freePort()) };
+      const ports = { "8080": new URL(url).port, "3000": String(await freePort()), "3001": String(await freePort()) };
       for (const step of steps) await follow(shell, step, ports);
     } finally {
       shell?.close();

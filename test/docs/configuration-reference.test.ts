@@ -1,0 +1,29 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { defaultOf, standsAlone } from "./configuration-keys.ts";
+import { MEANINGS } from "./configuration-meanings.ts";
+import { CONFIGURATION_PAGE, FILE_KEYS, SHARED_KEYS, withConfiguration } from "./configuration-reference.ts";
+
+const page = readFileSync(CONFIGURATION_PAGE, "utf8");
+
+test("docs/CONFIGURATION.md is what npm run configuration-reference writes", () => {
+  expect(page).toBe(withConfiguration(page));
+});
+
+test("configuration-meanings.ts describes only keys that exist", () => {
+  const names = [...SHARED_KEYS, ...Object.values(FILE_KEYS).flat()].map(({ name }) => name);
+  expect(Object.keys(MEANINGS).filter((name) => !names.includes(name))).toEqual([]);
+});
+
+test("defaults are shown for each profile, in the units of the file", () => {
+  expect(page).toMatch(/`membership.probe_interval` .* 0.5s with `responsive`, 8.5s with `economy`, otherwise 2s \|/);
+  expect(page).toMatch(/`proxy.max_request_size` .* 100MiB \|/);
+});
+
+test("hub-core/config/resolve-settings.ts reads every shared setting", () => {
+  // node-file.ts and ineffective-keys.ts read these.
+  const readElsewhere =
+    /^network\.(listen_host|\w+_port|advertise_url|seeds|tcp_\w+|connection_pooling)$|^security\.\w+_file$/;
+  const ignored = SHARED_KEYS.filter((key) => standsAlone(key, SHARED_KEYS) && defaultOf(key, null) === undefined);
+  expect(ignored.map(({ name }) => name).filter((name) => !readElsewhere.test(name))).toEqual([]);
+});

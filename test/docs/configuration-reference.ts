@@ -1,0 +1,94 @@
+/** `npm run configuration-reference` writes the tables of docs/CONFIGURATION.md. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { clusterFileSchema } from "../../hub-core/config/cluster-file.ts";
+import { federationFileSchema } from "../../hub-core/config/federation-file.ts";
+import { hotSettings } from "../../hub-core/config/hot-settings.ts";
+import { nodeFileSchema } from "../../hub-core/config/node-file.ts";
+import { bareSchema, schemaAt } from "../../hub-core/config/schema-walk.ts";
+import { sections } from "../../hub-core/config/sections.ts";
+import { PROFILES } from "../../hub-core/config/settings.ts";
+import { type Unit, unitOf } from "../../hub-core/config/units.ts";
+import { root } from "../house/source-files.ts";
+import { defaultOf, type Key, keysOf, standsAlone } from "./configuration-keys.ts";
+import { MEANINGS } from "./configuration-meanings.ts";
+import { table, withGenerated } from "./markdown.ts";
+
+export const CONFIGURATION_PAGE = join(root, "docs/CONFIGURATION.md");
+
+export const SHARED_KEYS = keysOf(sections);
+const isOwn = ({ name }: Key): boolean => !SHARED_KEYS.some((shared) => shared.name === name);
+
+export const FILE_KEYS: Readonly<Record<string, readonly Key[]>> = {
+  "Federation file": keysOf(federationFileSchema.shape).filter(isOwn),
+  "Node file": keysOf(nodeFileSchema.shape).filter(isOwn),
+  "Cluster file": keysOf(clusterFileSchema.shape),
+};
+
+/** The largest unit comes first. */
+const SYMBOLS: Readonly<Record<Unit, Readonly<Record<string, number>>>> = {
+  seconds: { d: 86_400, h: 3_600, m: 60, s: 1 },
+  milliseconds: { ms: 1 },
+  bytes: { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, B: 1 },
+};
+
+export function withConfiguration(page: string): string {
+  return withGenerated(page, [
+    "In the tables below, `[]` marks a list. A required key must be present whenever its section or list entry is.",
+    ...Object.entries(FILE_KEYS).flatMap(([title, keys]) => [
+      `## ${title}`,
+      table(["key", "values", "meaning"], keys.map(row)),
+    ]),
+    "## Shared settings",
+    "You can change the settings marked **live** without a restart, using [`mpreg config set`](COMMANDS.md#change-a-setting).",
+    ...Object.keys(sections).flatMap((section) => {
+      const keys = SHARED_KEYS.filter(({ name }) => name.startsWith(`${section}.`));
+      const rows = keys.map((key) => [...row(key), defaults(key)]);
+      return [`### ${section}`, table(["key", "values", "meaning", "default"], rows)];
+    }),
+  ]);
+}
+
+function row({ name, schema, required }: Key): string[] {
+  const meaning = MEANINGS[name];
+  if (meaning === undefined) throw new Error(`Describe the key ${name} in test/docs/configuration-meanings.ts.`);
+  const live = schemaAt(hotSettings, name.split(".")) !== undefined;
+  return [`\`${name}\`${required ? " (required)" : ""}${live ? " **live**" : ""}`, valuesOf(schema), meaning];
+}
+
+function valuesOf(declared: z.core.$ZodType): string {
+  const schema = bareSchema(declared);
+  const show = (value: unknown): string => formatted(value, schema);
+  if (schema instanceof z.ZodNumber) return `${show(schema.minValue)} to ${show(schema.maxValue)}`;
+  if (schema instanceof z.ZodEnum) return show(schema.options);
+  if (schema instanceof z.ZodLiteral) return show([...schema.values]);
+  if (schema instanceof z.ZodBoolean) return show([true, false]);
+  if (schema instanceof z.ZodUnion) return schema.options.map(valuesOf).join(" or ");
+  if (schema instanceof z.ZodArray || schema instanceof z.ZodTuple) return "list";
+  if (schema instanceof z.ZodObject) return `\`{ ${Object.keys(schema.shape).join(", ")} }\``;
+  if (schema instanceof z.ZodRecord) return "map";
+  return schema instanceof z.ZodURL ? "URL" : "text";
+}
+
+function defaults(key: Key): string {
+  if (!standsAlone(key, SHARED_KEYS)) return "";
+  const usual = formatted(defaultOf(key, null), key.schema);
+  const exceptions = PROFILES.flatMap((profile) => {
+    const value = formatted(defaultOf(key, profile), key.schema);
+    return value === usual ? [] : [`${value} with \`${profile}\``];
+  });
+  return exceptions.length === 0 ? usual : `${exceptions.join(", ")}, otherwise ${usual}`;
+}
+
+function formatted(value: unknown, schema: z.core.$ZodType): string {
+  if (value === null || value === undefined) return "";
+  if (Array.isArray(value)) return value.map((each) => formatted(each, schema)).join(", ");
+  if (typeof value !== "number") return `\`${value}\``;
+  const unit = unitOf(schema);
+  const fits = ([, size]: [string, number]): boolean => size === 1 || (value > 0 && value % size === 0);
+  const [symbol, size] = Object.entries(unit === null ? {} : SYMBOLS[unit]).find(fits) ?? ["", 1];
+  return `${value / size}${symbol}`;
+}
+
+if (import.meta.main) writeFileSync(CONFIGURATION_PAGE, withConfiguration(readFileSync(CONFIGURATION_PAGE, "utf8")));
