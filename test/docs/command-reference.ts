@@ -6,10 +6,9 @@ import { commandTree, defaultSubcommand, examplesOf, pathOf } from "../../infra/
 import { PART_NAMES, programFor } from "../../infra/cli/program.ts";
 import { withTarget } from "../../infra/cli/target.ts";
 import { root } from "../house/source-files.ts";
-import { table } from "./markdown.ts";
+import { table, withGenerated } from "./markdown.ts";
 
 export const REFERENCE_PAGE = join(root, "docs/COMMANDS.md");
-const MARK = "<!-- Everything below is generated from infra/cli by `npm run command-reference`. -->";
 const COMMON = withTarget(new Command()).options;
 const help = new Command().createHelp();
 
@@ -25,7 +24,6 @@ export async function withReference(page: string): Promise<string> {
   const groups = Map.groupBy(commands, (command) => command.helpGroup().replace(/:$/, ""));
   const link = (command: Command): string => `[${command.name()}](#mpreg-${command.name()})`;
   const blocks = [
-    `${page.split(MARK)[0]}${MARK}`,
     "## All commands",
     table(
       ["topic", "commands"],
@@ -35,7 +33,7 @@ export async function withReference(page: string): Promise<string> {
     table(["flag", "meaning"], COMMON.map(optionRow)),
     ...[...groups].flatMap(([heading, members]) => [`## ${heading}`, ...members.flatMap(commandTree).flatMap(section)]),
   ];
-  return `${blocks.join("\n\n")}\n`;
+  return withGenerated(page, blocks);
 }
 
 function section(command: Command): string[] {

@@ -2,8 +2,9 @@
 export const MEANINGS: Readonly<Record<string, string>> = {
   "federation.name": "The name of the federation. Hubs link only to hubs of the same federation.",
   "federation.profile": "The [profile](#profiles) of all hubs.",
-  "federation.workers_subdomain": "Your Cloudflare account's subdomain. Regions without a `url` are served at `mpreg-REGION.SUBDOMAIN.workers.dev`.",
-  "profile": "The [profile](#profiles). In a federation file, this is an alias of `federation.profile`.",
+  "federation.workers_subdomain":
+    "Your Cloudflare account's subdomain. Regions without a `url` are served at `mpreg-REGION.SUBDOMAIN.workers.dev`.",
+  profile: "The [profile](#profiles). In a federation file, this is an alias of `federation.profile`.",
   "regions[].id": "The name of the region.",
   "regions[].coordinates": "The location of the region.",
   "regions[].location_hint": "The area in which Cloudflare should create the region's hubs.",
@@ -40,7 +41,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "cluster.region": "The cluster's region. The default is the region of the nearest hub.",
   "cluster.endpoints": "The URLs at which clients and the proxy reach the cluster.",
   "cluster.check": "A health URL that hubs check from outside.",
-  "cluster.ttl": "The cluster becomes `critical` after this long without a heartbeat. The default is 15 s, or no limit if `check` is set.",
+  "cluster.ttl":
+    "The cluster becomes `critical` after this long without a heartbeat. The default is 15 s, or no limit if `check` is set.",
   "cluster.namespace": "The cluster's [namespace](SECURITY.md#namespaces). The default is `default`.",
   "cluster.jurisdiction": "A label, such as `eu`, that routing requests can require.",
   "services[].name": "The name that clients ask for.",
@@ -49,10 +51,11 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "services[].weight": "The relative share of clients among equally good clusters. The default is 100.",
   "services[].capacity": "The number of concurrent requests that the service can handle.",
   "services[].health": "The URL that the agent checks. Without it, the service always counts as healthy.",
-  "services[].load": "The URL at which the service [reports its load](AGENT.md#reporting-load). The default is the `health` URL.",
-  "edges": "The URLs of the edges, in order of preference.",
-  "token": "A token with the role `operator`.",
-  "token_file": "A file that contains the token. The agent reads it at each connection.",
+  "services[].load":
+    "The URL at which the service [reports its load](AGENT.md#reporting-load). The default is the `health` URL.",
+  edges: "The URLs of the edges, in order of preference.",
+  token: "A token with the role `operator`.",
+  token_file: "A file that contains the token. The agent reads it at each connection.",
   "agent.interval": "The time between the agent's health checks. The default is 2 s.",
   "agent.drain_timeout": "The longest wait for open requests when the agent stops. The default is 25 s.",
 
@@ -70,14 +73,17 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "network.tcp_keepalive": "Accepted for compatibility. `false` only causes a warning.",
   "network.connection_pooling": "Accepted for compatibility. `false` only causes a warning.",
 
-  "gossip.interval": "The time between repair rounds, which announce unacknowledged updates again. New updates do not wait for a round.",
+  "gossip.interval":
+    "The time between repair rounds, which announce unacknowledged updates again. New updates do not wait for a round.",
   "gossip.fanout": "The number of peers that a repair round contacts.",
   "gossip.strategy": "How a repair round selects its peers.",
-  "gossip.mode": "Whether a hub sends missing updates to its peers, requests them from its peers, or both.",
+  "gossip.mode":
+    "Whether a repair round announces single updates (`push`), lets peers request ranges of updates (`pull`), or does both.",
   "gossip.max_message_size": "The maximum size of a frame between hubs.",
   "gossip.compression_enabled": "Whether large frames are compressed.",
   "gossip.batch_size": "The maximum number of updates per message.",
-  "gossip.hop_limit": "An update is forwarded over at most this many links. Anti-entropy delivers it to more distant hubs.",
+  "gossip.hop_limit":
+    "An update is forwarded over at most this many links. Anti-entropy delivers it to more distant hubs.",
   "gossip.coalesce_ms": "How long an update may wait to be batched with others.",
   "gossip.anti_entropy_interval": "The time between catalog comparisons with a peer.",
   "gossip.max_in_flight_bytes": "The unacknowledged data per peer above which low-priority updates wait.",
@@ -91,7 +97,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "membership.reclaim_after": "How long failed and departed members are remembered.",
   "membership.redial_interval": "The time between attempts to reconnect to a failed member.",
 
-  "consensus.threshold": "The share of voters that a commit needs. It must be above 0, and a majority is always required.",
+  "consensus.threshold":
+    "The share of voters that a commit needs. It must be above 0, and a majority is always required.",
   "consensus.proposal_timeout": "How long a write or a linearizable read may wait for its group.",
 
   "registry.health_check_timeout": "The timeout of a health check that does not set its own.",
@@ -104,12 +111,14 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "registry.ramp_up": "The time in which a recovered or undrained cluster regains its full traffic.",
   "registry.flap_window": "A flapping cluster's published state changes at most once in this time.",
 
-  "state.strategies[].prefix": "The strategy applies to eventual keys that begin with this text. Prefixes must not overlap.",
+  "state.strategies[].prefix":
+    "The strategy applies to eventual keys that begin with this text. Prefixes must not overlap.",
   "state.strategies[].strategy": "How concurrent writes are resolved. `consensus_required` rejects eventual writes.",
   "state.max_clock_skew": "Eventual writes are held back if their timestamp is further in the future than this.",
   "state.max_keys": "The maximum number of eventual keys, including recently deleted ones.",
 
-  "routing.splits": "For each service, a list of [splits](ROUTING.md#canaries-and-splits). Each has a `share` from 0 to 1, and a `version` or `tags`.",
+  "routing.splits":
+    "For each service, a list of [splits](ROUTING.md#canaries-and-splits). Each has a `share` from 0 to 1, and a `version` or `tags`.",
 
   "monitoring.metrics_enabled": "Whether a node opens its separate metrics port.",
   "monitoring.metrics_port": "The port on which a node serves its metrics.",
@@ -121,7 +130,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "proxy.hedge_after": "A read is also sent to a second cluster after this time. The default is half of `timeout`.",
   "proxy.max_request_size": "The maximum size of a request body.",
   "proxy.retry_budget": "The extra load that retries may cause, as a share of all requests.",
-  "proxy.private_endpoints": "Whether the proxy may connect to private addresses. By default, only an edge on loopback may.",
+  "proxy.private_endpoints":
+    "Whether the proxy may connect to private addresses. By default, only an edge on loopback may.",
   "proxy.sandbox_pages": "Whether proxied pages run in a [browser sandbox](PROXY.md#browsers).",
 
   "limits.max_regional_hubs": "The maximum number of regional hubs.",
@@ -139,15 +149,20 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "security.key_file": "A node's private key, as a PEM file.",
   "security.ca_file": "Additional certificate authorities that a node trusts.",
   "security.authentication.method": "`none` [turns authentication off](SECURITY.md#turn-authentication-off).",
-  "security.authentication.secret_key": "The secret that signs users' tokens, with at least 16 characters. The default is `JWT_SECRET_KEY`.",
-  "security.authentication.previous_secret_keys": "Further secrets that are accepted during a [rotation](SECURITY.md#the-users-secret).",
+  "security.authentication.secret_key":
+    "The secret that signs users' tokens, with at least 16 characters. The default is `JWT_SECRET_KEY`.",
+  "security.authentication.previous_secret_keys":
+    "Further secrets that are accepted during a [rotation](SECURITY.md#the-users-secret).",
   "security.authentication.jwks": "The public keys of a token issuer (RFC 7517).",
   "security.authentication.jwks_url": "The URL at which an issuer publishes its public keys.",
   "security.authentication.token_expiry": "The longest allowed lifetime of a token.",
-  "security.authentication.service_token_expiry": "The longest lifetime of a read-only or namespace-restricted token. The default is `token_expiry`.",
+  "security.authentication.service_token_expiry":
+    "The longest lifetime of a read-only or namespace-restricted token. The default is `token_expiry`.",
   "security.authentication.issuer": "The required value of a token's `iss` claim.",
-  "security.authentication.audience": "The required value of a token's `aud` claim. By default, the claim is not checked.",
-  "security.authentication.clock_tolerance": "How far a token's `iat` and `nbf` may lie in the future. `exp` has no tolerance.",
+  "security.authentication.audience":
+    "The required value of a token's `aud` claim. By default, the claim is not checked.",
+  "security.authentication.clock_tolerance":
+    "How far a token's `iat` and `nbf` may lie in the future. `exp` has no tolerance.",
   "security.authorization.rbac_enabled": "If false, every valid token has the role `admin`.",
   "security.authorization.admin_roles": "Role names that count as `admin`.",
   "security.authorization.operator_roles": "Role names that count as `operator`.",

@@ -5,6 +5,7 @@ import { root } from "../house/source-files.ts";
 
 export const PAGES: readonly string[] = [
   "README.md",
+  "CONTRIBUTING.md",
   ...readdirSync(join(root, "docs"))
     .filter((name) => name.endsWith(".md"))
     .sort()

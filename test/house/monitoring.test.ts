@@ -32,5 +32,5 @@ test("every event that a line of the log can name is logged somewhere", () => {
 
 test("nothing goes to the console but through the logger", () => {
   const writing = CODE.filter(({ path }) => !/^durable-objects\/logs\/|\/main\.ts$/.test(path));
-  expect(writing.filter(({ text }) => /\bconsole\./.test(text)).map(({ path }) => path)).toEqual([]);
+  expect(writing.filter(({ text }) => /\bconsole\.\w/.test(text)).map(({ path }) => path)).toEqual([]);
 });

@@ -1,4 +1,4 @@
-/** A lock is a strong key that exists only as long as its holder renews a lease. See "A lock" in docs/API.md. */
+/** A lock is a strong key that exists only as long as its holder renews a lease. See "A lock" in docs/STATE.md. */
 import { hostname } from "node:os";
 import { type CallOptions, callOk, nullOn, problemIn } from "../api.ts";
 import { keyPath, withQuery } from "../commands/values.ts";
