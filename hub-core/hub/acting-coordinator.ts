@@ -1,7 +1,7 @@
 /**
- * What follows for a hub from coordinating one of its groups: it says so in its record, counts the group's places, and, in its
- * parent's stead, is a member of the group above, by which its region stays one with the rest. Once another coordinates, it
- * leaves that group as soon as the other is there.
+ * Performs a coordinator's duties: it publishes the role in the hub record and admits new members. If it replaces its
+ * parent, it also joins the group above, which keeps its region connected. It leaves that group once its successor has
+ * joined.
  */
 
 import type { DurationMs, HubIdentity, Millis } from "../common/types.ts";
@@ -28,15 +28,15 @@ type ActingCoordinatorParts = Pick<
   | "setGroups"
 >;
 
-/** The successor is there well before: it only has to say hello. */
+/** Maximum wait for the successor to join the group above, which normally takes only one handshake. */
 export const HANDOVER_MS: DurationMs = 10_000;
 
 interface Place {
   readonly group: Group;
   leadership: Leadership;
-  /** It has compared its views with someone there: what it brings down is the present. */
+  /** True after the first anti-entropy exchange in this group, when our catalog is current. */
   inService: boolean;
-  /** Null while it is this hub's. */
+  /** Deadline for leaving the group; null while this hub is the coordinator. */
   leavesAt: Millis | null;
 }
 
@@ -44,7 +44,7 @@ export class ActingCoordinator {
   readonly #hub: ActingCoordinatorParts;
   readonly #parts: GroupParts;
   #place: Place | null = null;
-  /** Groups coordinated at the last look: a role may lapse by itself. */
+  /** Number of coordinated groups at the last review. A role can expire without a notice. */
   #held = 0;
 
   constructor(hub: ActingCoordinatorParts, parts: GroupParts) {
@@ -52,22 +52,22 @@ export class ActingCoordinator {
     this.#parts = parts;
   }
 
-  /** The group that it is in for its parent. */
+  /** The group that this hub has joined in place of its parent. */
   get group(): Group | null {
     return this.#place?.group ?? null;
   }
 
-  /** Another does it by now: the group above wants this hub no more. */
+  /** True if this hub has lost the role and is about to leave the group above. */
   get isLeaving(): boolean {
     return typeof this.#place?.leavesAt === "number";
   }
 
-  /** By what right this hub meets who is in that group, or in none that is known; null where it belongs. */
+  /** Returns the election claim to present to peers in `group`, or in an unknown group. Null in our own groups. */
   rightWith(group: Group | undefined): Leadership | null {
     return this.#place && (group === undefined || group === this.#place.group) ? this.#place.leadership : null;
   }
 
-  /** After every change of who coordinates what. */
+  /** Call whenever a group's coordinator changes. */
   review(ctx: StepContext): void {
     const held = this.#hub.coordination.held(ctx.now);
     this.#held = held.length;
@@ -90,7 +90,7 @@ export class ActingCoordinator {
     );
   }
 
-  /** Cheap when nothing is due: called in every step. */
+  /** Called in every step. Returns quickly if nothing is due. */
   tick(ctx: StepContext): void {
     const { now } = ctx;
     if (this.#hub.coordination.held(now).length !== this.#held) this.review(ctx);
@@ -117,7 +117,7 @@ export class ActingCoordinator {
     const parent = this.#hub.find(leadership.parent);
     const id = parent && upGroupOf(parent);
     if (!id) return;
-    // It may have left this group as the present incarnation.
+    // We may have left this group earlier, and only a higher incarnation can rejoin.
     this.#parts.raiseIncarnation(this.#hub.incarnation + 1);
     const { above } = leadership;
     const members = this.#hub.known().filter((other) => other.hubId === above || other.parent === above);
@@ -131,7 +131,7 @@ export class ActingCoordinator {
 
   #yield(place: Place, now: Millis): void {
     const standing = this.#hub.coordination.standing(place.leadership.group);
-    // What it says of itself last still has to go up by it.
+    // Stay at least briefly, so that our updated hub record still reaches the group above.
     place.leavesAt = now + (standing?.leaderlessSince === null ? HANDOVER_MS : ARRIVAL_MS);
     this.#hub.decisions.isRejectedByPeer = false;
   }
@@ -146,7 +146,7 @@ export class ActingCoordinator {
     this.#say(this.#hub.coordination.held(ctx.now), ctx);
   }
 
-  /** In the own record; a stand-in only once it can do what it says. */
+  /** Publishes our coordinator roles in the hub record. An acting role is published only once it is in service. */
   #say(held: readonly Standing[], ctx: StepContext): void {
     const leads = held.flatMap((standing) => leadershipOf(this.#hub, standing) ?? []);
     const standing = (each: Leadership) => each.parent === this.#hub.self.hubId || each.above === null;
@@ -157,7 +157,7 @@ export class ActingCoordinator {
   }
 }
 
-/** Undefined while it is not known where the parent stands. */
+/** Returns undefined while the parent's identity is unknown. */
 function leadershipOf(
   hub: Pick<Hub, "find" | "self">,
   { group, parent, term, since }: Standing,
@@ -166,7 +166,7 @@ function leadershipOf(
   return leader && { group, parent, above: leader.parent, term, since };
 }
 
-/** The parent, or whoever stands in for it now, is in the group. */
+/** True once the parent or a newer acting coordinator has joined the group. */
 function isReplaced({ group, leadership }: Place, hub: Pick<Hub, "coordination" | "self">): boolean {
   const leader = hub.coordination.standing(leadership.group)?.leader;
   return group.membership

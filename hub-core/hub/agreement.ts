@@ -1,4 +1,4 @@
-/** Consensus of the groups of one hub: built, told what the other machines know, and asked. */
+/** Runs consensus for each of a hub's groups, and passes membership changes and client requests to it. */
 import type { Metrics } from "../common/metrics.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { Random } from "../common/random.ts";
@@ -44,20 +44,22 @@ export interface AgreementOptions {
   readonly config: HubConfig;
   readonly stored: StoredState;
   readonly identity: Identity;
-  /** Which may be one more while this hub stands in for its parent: that one's consensus it has no part in. */
+  /**
+   * The hub's current groups. It does not take part in the consensus of a group that it joins as an acting coordinator.
+   */
   readonly groups: () => readonly Group[];
   readonly coordination: Coordination;
   readonly registry: Registry;
-  /** Why this hub votes against a decision about the federation itself; null: it does not. */
+  /** Returns this hub's reason to vote against a federation decision, or null to approve it. */
   readonly judge: (key: string, value: Json) => string | null;
-  /** Why a proposal for this key is not put to the vote of the global group; null: it may be. */
+  /** Returns an error if the global group must not vote on this key, otherwise null. */
   readonly refuse: (key: string) => Reply | null;
-  /** Why this hub takes no write of the global group; null: it does. */
+  /** Returns an error if this hub must reject writes to the global group, otherwise null. */
   readonly exclusion: () => Reply | null;
   readonly isRemoved: (region: RegionId) => boolean;
   /** Whether this hub has caught up with the others since its start. */
   readonly isSynced: () => boolean;
-  /** Whether that start was a moment ago. */
+  /** Whether this hub has only just started. */
   readonly isNew: () => boolean;
   readonly random: Random;
   readonly metrics: Metrics;
@@ -67,9 +69,9 @@ export class Agreement {
   readonly relay: Relay;
   readonly #o: Omit<AgreementOptions, "stored">;
   readonly #byGroup = new Map<GroupId, Consensus>();
-  /** In this step, and what follows from it has not happened yet. */
+  /** Groups that received requests in this step and have not processed them yet. */
   readonly #asked = new Set<Consensus>();
-  /** As coordination was told of each group. */
+  /** The leader and term last reported to `Coordination`, by group. */
   readonly #led = new Map<GroupId, Led | null>();
 
   constructor(options: AgreementOptions) {
@@ -109,19 +111,19 @@ export class Agreement {
     this.#tell(ctx);
   }
 
-  /** As membership of `group` judges it now. */
+  /** Passes a membership change to the group's consensus. */
   judged(group: GroupId, hubId: HubId, alive: boolean, ctx: StepContext): void {
     const consensus = this.of(group);
     if (!consensus) return;
     const groupContext = this.#contextFor(consensus, ctx);
     consensus.doubt(hubId, !alive, groupContext);
-    // It may be a new run, which knows no leader; and a quiet one would not say anything.
+    // The hub may have restarted and know no leader, and a quiesced leader would not contact it otherwise.
     if (alive) consensus.met(hubId, groupContext);
     consensus.rosterChanged(groupContext);
     this.#tell(ctx);
   }
 
-  /** A hint, not a verdict: whoever depends on that hub asks. */
+  /** A closed link suggests that the peer is down, so a replica that depends on the peer checks on it. */
   linkChanged(hubId: HubId, open: boolean, ctx: StepContext): void {
     this.relay.forget(hubId);
     for (const consensus of this.all()) {
@@ -136,7 +138,7 @@ export class Agreement {
     this.#tell(ctx);
   }
 
-  /** A hub that drains leads nobody: its leadership goes to whoever has caught up. */
+  /** A draining hub transfers its leadership to an up-to-date follower. */
   setDraining(draining: boolean, ctx: StepContext): void {
     for (const consensus of this.all()) {
       if (draining) consensus.handOver(this.#contextFor(consensus, ctx));
@@ -145,7 +147,7 @@ export class Agreement {
     this.#tell(ctx);
   }
 
-  /** It drains as well, and who watches may go on at another hub. */
+  /** Drains the hub and ends all watches, so that clients resume them at another hub. */
   leaving(ctx: StepContext): void {
     this.setDraining(true, ctx);
     for (const consensus of this.all()) consensus.dismissWatchers(this.#contextFor(consensus, ctx));
@@ -162,7 +164,7 @@ export class Agreement {
     return this.all().reduce((next, consensus) => Math.min(next, consensus.nextDeadline()), Number.POSITIVE_INFINITY);
   }
 
-  /** Answers `id` now or in a later step; `requested` ends those of one step. */
+  /** Answers request `id` now or in a later step. Call `requested` after the last request of a step. */
   request(id: string, request: ConsensusRequest, ctx: StepContext): void {
     if (request.kind === "consensus-status") return ctx.reply(id, answered(this.status(ctx.now)));
     const misuse = reservedKey(request) ?? this.#unfounded(request);
@@ -213,7 +215,7 @@ export class Agreement {
       stored: stored.logs.get(group.id),
       mayFound: !stored.isLost,
       state: new GroupState({ group: group.id, keyValues: new StrongKeyValues(group.id), validate: this.#o.judge }),
-      // As it is at each use: it may be decided anew while this hub runs.
+      // Use getters, because these settings can change while the hub runs.
       config: {
         get threshold() {
           return consensus.threshold;
@@ -232,7 +234,7 @@ export class Agreement {
 
   #members({ id, membership }: Group): RosterMember[] {
     const { catalog } = this.#o.registry;
-    // Who is there in its parent's place has no part in what its parent's group agrees on.
+    // Acting coordinators do not take part in the consensus of the group above.
     const own = membership.members().filter(({ standsIn }) => standsIn === null);
     return own.map(({ identity: { hubId, region, ...identity }, state, since }) => {
       const record = catalog.hub(hubId)?.record ?? null;
@@ -241,9 +243,9 @@ export class Agreement {
         region,
         isParent: downGroupOf({ ...identity, region }) === id,
         replica: record?.replica ?? 0,
-        // What came by way of a hub of an older version says nothing of logs.
+        // A record relayed by an older hub has lost its replica id and log ids.
         lineage: !record?.replica ? null : (record.logs.find(({ group }) => group === id)?.lineage ?? 0),
-        // At home a removed region goes on.
+        // A removed region leaves only the global group. Its own group keeps working.
         state: id === GLOBAL_GROUP && this.#o.isRemoved(region) ? "left" : state,
         stateSince: since,
         draining: record?.draining ?? false,
@@ -261,7 +263,7 @@ export class Agreement {
     }
   }
 
-  /** Others see in the hub's record of which groups it has the log. */
+  /** Publishes in the hub record which group logs this hub replicates. */
   #publishLogs(ctx: StepContext): void {
     const news = this.all().map((consensus) => consensus.takeLineageNews());
     if (!news.includes(true)) return;
@@ -269,13 +271,13 @@ export class Agreement {
     this.#o.registry.selfRecords.setLogs(logs, ctx);
   }
 
-  /** Only members of the global group know all that it decides about. */
+  /** Rejects proposals about unknown regions. Only members of the global group know all regions. */
   #unfounded(request: ConsensusRequest): Reply | null {
     if (request.kind !== "proposal-create" || request.isRestored) return null;
     return this.of(GLOBAL_GROUP) ? this.#o.refuse(request.key) : null;
   }
 
-  /** Of the groups that this hub is in, or of the one that is named, as this hub knows them. */
+  /** Answers from this hub's replicas, for the named group or for all of its groups. */
   #overview(request: OverviewRequest): Reply {
     const { group } = request;
     const states = this.all().flatMap(({ state }) => (group === undefined || state.group === group ? [state] : []));
@@ -303,10 +305,10 @@ export class Agreement {
     }
   }
 
-  /** Hubs of the group that could not read an entry of protocol version 3. */
+  /** Returns the members that cannot read log entries of protocol version 3. */
   #behind(group: GroupId, ctx: StepContext): HubId[] {
     const { catalog } = this.#o.registry;
-    // A record that came by way of an older hub says that its origin is as old.
+    // Prefer the link's version, because a record relayed by an older hub reports that older version.
     const versionOf = (hubId: HubId) => ctx.versionOf(hubId) ?? catalog.hub(hubId)?.record?.protocol ?? 2;
     const members =
       this.#o
@@ -318,7 +320,7 @@ export class Agreement {
       .map(({ identity }) => identity.hubId);
   }
 
-  /** A hub of that group answers. */
+  /** Redirects the request to a live member of `group`. */
   #elsewhere(group: GroupId | undefined): Reply {
     const { catalog } = this.#o.registry;
     const { region } = this.#o.config.hub;
@@ -338,7 +340,7 @@ export class Agreement {
     return this.#o.isSynced() ? reply : asFarAsKnown(this.#o.config.hub.hubId, request, reply);
   }
 
-  /** Another member of the group may have a quorum when this one has just started, and has not met the others yet. */
+  /** Marks `no_quorum` from a freshly started hub as unsynced, because another member may have a quorum. */
   #asNewcomer(reply: Reply): Reply {
     if (reply.ok || reply.problem.code !== "no_quorum" || !this.#o.isNew()) return reply;
     const { problem } = reply;
@@ -362,7 +364,7 @@ export class Agreement {
   }
 }
 
-/** The group's log answers it, and not only the part of it that this hub has. */
+/** True if the answer reflects the group's committed log and not only this hub's replica. */
 function isVouchedFor(request: GroupRequest): boolean {
   if (isWrite(request) || request.kind === "state-watch") return true;
   return "consistency" in request && request.consistency === "linearizable";
@@ -373,7 +375,7 @@ function outdated(hubs: readonly HubId[]): Reply {
   return refused(409, "update_unfinished", detail, { hubs });
 }
 
-/** What the federation decides about itself is decided by ballot, in the global group. */
+/** Protects the keys under `mpreg/`. Apart from revocations, only a ballot of the global group may change them. */
 function reservedKey(request: ConsensusRequest): Reply | null {
   switch (request.kind) {
     case "state-put":
@@ -400,9 +402,9 @@ function reservedKey(request: ConsensusRequest): Reply | null {
 }
 
 /**
- * How fast the group is meant to notice a death. An election time-out is several round trips around the planet, and several
- * heartbeats; it is the last resort, as membership tells of a death first: where a hub may hibernate it is not near, or it would
- * keep the hub awake. A group falls silent two heartbeats after the last that it had to do.
+ * Derives Raft's timers from the probe interval. The election timeout spans several heartbeats and intercontinental
+ * round trips. It is only a fallback, because membership normally detects a dead leader first, and a short one would
+ * keep hubs from hibernating. A group quiesces two heartbeats after its last activity.
  */
 export function timingOf(probeIntervalMs: DurationMs) {
   const electionMs = Math.min(20_000, Math.max(1_000, 2 * probeIntervalMs));

@@ -1,9 +1,9 @@
 /**
- * Whether a hub that has started knows what the others know. It has only its own records then, and asks its peers for the rest.
- * It has caught up when it has compared views with a peer in each of its groups, and has had the whole log of every hub that it has
- * heard of or that the federation file names, save those that are known to be gone. A hub of which nobody hears can hold this up
- * for `PATIENCE_MS`. After that the hub answers from what it has, since nobody may be there to tell it more. In the first run of its
- * life it waits less for such hubs: a federation is often deployed region by region, and they may not exist yet.
+ * Determines when a started hub is synced. It must have run anti-entropy with a peer in each of its groups, and have
+ * the complete log of every known or configured hub, except forgotten dead ones.
+ *
+ * An unreachable hub delays this by at most `PATIENCE_MS`. The wait is shorter on a hub's very first start, because a
+ * federation is often deployed region by region and the other hubs may not exist yet.
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { isGone } from "../wire/catalog.ts";
@@ -12,20 +12,20 @@ import type { Hub } from "./hub.ts";
 
 type CatchUpParts = Pick<Hub, "config" | "groups" | "known" | "registry" | "self" | "startedAt">;
 
-/** By then the first peer has told of hubs that the federation file does not name. */
+/** Time allowed for learning about hubs that are not in the federation file. */
 export const ARRIVAL_MS: DurationMs = 500;
 export const PATIENCE_MS: DurationMs = 30_000;
 export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
-/** Between two comparisons of views. It doubles each time, because a peer that has just started as well needs time to learn. */
+/** Initial delay between anti-entropy rounds. It doubles each time, because peers may be catching up too. */
 const FIRST_PAUSE_MS: DurationMs = 250;
 const LONGEST_PAUSE_MS: DurationMs = 2_000;
 
 export class CatchUp {
   readonly #hub: CatchUpParts;
   #isDone = false;
-  /** When nothing was found missing for the first time. */
+  /** Time since which no log has been missing. */
   #completeSince: Millis | null = null;
-  /** Hubs whose whole log has been here. */
+  /** Hubs whose complete log has been received at least once. */
   readonly #heard = new Set<HubId>();
   #nextAt: Millis = Number.NEGATIVE_INFINITY;
   #pauseMs = FIRST_PAUSE_MS;
@@ -76,14 +76,14 @@ export class CatchUp {
     const { registry } = this.#hub;
     if (this.#heard.has(other)) return true;
     const view = registry.catalog.hub(other);
-    // Of a hub that is gone the others may have forgotten everything.
+    // Peers may already have dropped all records of a dead hub.
     const isForgotten = view !== undefined && view.record === null && isGone(view.state);
     if (isForgotten || registry.hasLogOf(other)) this.#heard.add(other);
     return this.#heard.has(other);
   }
 }
 
-/** With a peer in each group that has others. */
+/** True once anti-entropy has run in every group that has other members. */
 function hasCompared({ groups }: Pick<Hub, "groups">): boolean {
   const shared = groups.filter(({ membership }) => membership.members().length > 1);
   return shared.length > 0 && shared.every(({ gossip }) => gossip.comparedAt !== null);

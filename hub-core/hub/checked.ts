@@ -1,4 +1,4 @@
-/** Who asked for a check: the registry, of a cluster that this hub owns, or the router, to learn how far another owner's is. */
+/** Dispatches the result of an HTTP check to the registry (health checks) or to the latency probes. */
 import type { Context } from "../common/outbox.ts";
 import { REPORT_FRESH_MS } from "../routing/index.ts";
 import type { HubEvent } from "./contract.ts";

@@ -1,6 +1,6 @@
 /**
- * `cleanup_interval`: what is past its time and would otherwise stay until its place is needed is forgotten, in memory and in
- * storage. With a step that happens anyway: nobody is woken for it. The catalog forgets by itself, as soon as a record expires.
+ * Purges expired entries from memory and storage every `cleanup_interval`. It runs within steps that happen anyway and
+ * never wakes the hub. The catalog expires its own records.
  */
 import type { Millis } from "../common/types.ts";
 import type { StepContext } from "./effects.ts";

@@ -1,12 +1,13 @@
 /**
- * The contract between a Hub and whoever runs it (the Durable Object, or the simulator).
+ * The contract between a Hub and its runner (the Durable Object or the simulator).
  *
- * Duties of the runner, for each batch of effects that `step` returned, in this order:
- *   1. make every `persist` durable, all of them or none;
- *   2. only then let any `send`, `reply`, `open-link`, `close-link` or `check` leave;
- *   3. arm timers; a later `set-timer` of the same name replaces the earlier one. Firing late, early or twice is harmless.
- * An `open-link` ends in one `link-opened` or one `dial-failed`. A later one to the same peer ends it with neither.
- * Events reach `step` one at a time. `now` never goes back within one run of the hub; it may jump forward.
+ * For each batch of effects that `step` returns, the runner must do the following, in order:
+ * 1. Store all `persist` effects atomically.
+ * 2. Only then perform `send`, `reply`, `open-link`, `close-link` and `check`.
+ * 3. Arm timers. `set-timer` replaces a timer of the same name. Firing late, early or twice is harmless.
+ *
+ * Each `open-link` results in one `link-opened` or `dial-failed`, unless a later one to the same peer supersedes it.
+ * Events reach `step` one at a time. `now` may jump forward, but never goes back while the hub runs.
  */
 
 import type { LogEvent, LogFields, LogLevel } from "../common/log-events.ts";
@@ -31,27 +32,27 @@ export type { CheckOutcome, DialFailure, LinkId, PeerProof, StoredLog };
 export type TimerName = string;
 
 export type HubEvent =
-  /** `kept`: peers whose sockets outlived the hub's memory. Each is opened again right after this. */
+  /** `kept` lists the peers whose sockets survived hibernation. A `link-opened` event follows for each. */
   | { readonly kind: "start"; readonly kept?: readonly HubId[] }
-  /** The runner has authenticated the peer: `peer` is who the signed token says. */
+  /** The runner has already authenticated `peer` by its signed token. */
   | ({ readonly kind: "link-opened" } & Opened)
   | { readonly kind: "link-closed"; readonly link: LinkId }
   | { readonly kind: "dial-failed"; readonly peer: HubId; readonly reason: DialFailure }
   | { readonly kind: "frame"; readonly link: LinkId; readonly bytes: Uint8Array }
   | { readonly kind: "timer"; readonly timer: TimerName; readonly token: number }
   | { readonly kind: "checked"; readonly clusterId: ClusterId; readonly token: number; readonly outcome: CheckOutcome }
-  /** Someone outside the protocols knows where these hubs are. */
+  /** Provides addresses of other hubs from an external source, such as an operator. */
   | { readonly kind: "introduce"; readonly hubs: readonly HubIdentity[] }
-  /** Whether the hub's storage has room. `shortage` says why not, as the beginning of a sentence. */
+  /** Reports free storage. `shortage` is null if there is space, otherwise a clause that starts the error message. */
   | { readonly kind: "storage"; readonly shortage: string | null }
-  /** What a group must agree on for them goes into its log together. */
+  /** A batch of client requests. Their consensus writes are appended to the log together. */
   | { readonly kind: "requests"; readonly asked: readonly Asked[] };
 
 export interface Asked {
-  /** The reply bears it. */
+  /** The `reply` effect carries the same id. */
   readonly id: string;
   readonly request: Request;
-  /** Not given: nobody said who asks. */
+  /** Absent if the edge did not identify the caller. */
   readonly caller?: Caller;
 }
 
@@ -70,37 +71,37 @@ export type Effect =
       readonly fields: LogFields;
     };
 
-/** How a run ended that could not go on: its runner knows. */
+/** The cause and time of the hub's last crash, as reported by its runner. */
 export interface Crash {
   readonly cause: "storage" | "defect";
   readonly at: Millis;
 }
 
-/** What a hub must find again after it was evicted. `record` holds its own log only; all else is asked of peers. */
+/** State that must survive an eviction. A hub stores only its own records and fetches the others from its peers. */
 export interface StoredState {
   readonly identity: StoredIdentity | null;
   /** Encoded `Rumor`s of this hub's own log, by key. */
   readonly records: ReadonlyMap<string, Uint8Array>;
-  /** Hubs it knew, to redial: encoded JSON `HubIdentity`. */
+  /** Previously known hubs, which are redialled at startup. */
   readonly peers: readonly HubIdentity[];
-  /** First answers by Idempotency-Key, oldest first or in any order. */
+  /** Responses to writes by Idempotency-Key, in any order. */
   readonly outcomes: ReadonlyMap<string, StoredOutcome>;
   readonly logs: ReadonlyMap<GroupId, StoredLog>;
-  /** Null or not there: nothing was counted yet. */
+  /** Saved metric counters, if any. */
   readonly counts?: StoredCounts | null;
-  /** The hub had more than this, and its runner knows that it is lost. */
+  /** True if the runner knows that the hub's earlier storage was lost. */
   readonly isLost?: boolean;
 }
 
 export interface HubOptions {
   readonly config: HubConfig;
   readonly stored: StoredState;
-  /** All of the hub's randomness. */
+  /** Seed for all of the hub's randomness. */
   readonly seed: number;
   readonly softwareVersion: string;
-  /** Which build of it this is, when whoever deployed it said so. */
+  /** Build id, if the deployment provides one. */
   readonly build?: string | undefined;
-  /** The newest protocol version it speaks, for a hub that is held back; default: the newest there is. */
+  /** Caps the wire protocol version during a rolling update. Defaults to the newest version. */
   readonly protocolVersion?: number;
   readonly crashed?: Crash | null;
 }

@@ -1,13 +1,16 @@
-/** Whether anyone of the global group is still heard: without, a region goes on with what it knew of the others. */
+/** Detects that this hub is cut off from the global group, which makes its data about other regions stale. */
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { MembershipConfig } from "../config/hub-config.ts";
 import type { Group } from "./group.ts";
 
-/** Each member is heard about once a probe interval; so many in a row are not chance. */
+/** Messages normally arrive in every probe interval, so this many silent intervals indicate a partition. */
 const PROBES_MISSED = 4;
 const MARGIN_MS: DurationMs = 1_000;
 
-/** Since when nobody is; null while somebody is, for those outside that group, and where there is nobody to hear. */
+/**
+ * Returns the time of the last message from the global group if the next is overdue. Returns null otherwise, or if this
+ * hub is not a member or is alone.
+ */
 export function cutOffSince(
   groups: readonly Pick<Group, "id" | "membership">[],
   { probeIntervalMs }: Pick<MembershipConfig, "probeIntervalMs">,

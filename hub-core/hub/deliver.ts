@@ -169,7 +169,7 @@ function linkUp(
   hub.agreement.linkChanged(hubId, true, ctx);
 }
 
-/** A rumor goes on in every group but the one it came from, whose gossip has passed it on already. */
+/** Publishes a rumor in all our groups except its source group, whose gossip has already forwarded it. */
 export function passOn(
   hub: Pick<Hub, "groupLookup" | "groups" | "registry" | "tests">,
   { rumor, from, hops }: Extract<Notice, { kind: "rumor-applied" }>,
@@ -179,7 +179,7 @@ export function passOn(
   const cameBy = from === null ? undefined : hub.groupLookup.groupOfPeer(from);
   for (const group of hub.groups) {
     if (group === cameBy) continue;
-    // The group's own view of the store: foreign records go down in routing form.
+    // Read it through the group's view, which reduces the metadata of other regions' records.
     const scoped = hub.registry.storeFor(group.id).get(rumor.origin, rumor.seq);
     if (scoped) group.gossip.publish(scoped, hops, null, ctx);
   }

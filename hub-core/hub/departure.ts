@@ -1,8 +1,10 @@
 /**
- * A graceful departure, in four steps. The hub takes nothing new on; it finishes what is in flight and hands over what it does for
- * others, for as long as it is given; it says `left` to all its links, then goodbye, and closes them, within one step; it stops.
- * From then on it only says how it is, until its next start, which is a new incarnation. Nothing of a departure is stored: a hub that
- * dies on the way starts again as one that never meant to go. A departure ends a stored drain, so that the next start accepts work.
+ * Graceful shutdown. The hub stops accepting work, then finishes its requests and hands over its duties until a
+ * deadline. In one step it announces `left` and closes its links. After that it answers only status requests until it
+ * restarts with a new incarnation.
+ *
+ * The shutdown is not stored, so a hub that crashes during it restarts normally. It also clears a stored drain, so that
+ * the next start accepts work.
  */
 
 import { answered, type Reply, refused } from "../common/problem.ts";
@@ -23,20 +25,20 @@ const FINISH_WITHIN_MS: DurationMs = 30_000;
 
 export type DepartureState = "running" | "finishing" | "leaving" | "left";
 
-/** What keeps a hub that is going. */
+/** Work that delays a hub's shutdown. */
 export interface Unfinished {
-  /** Clients that wait for a group to agree. */
+  /** Number of client requests that are waiting for consensus. */
   readonly requests: number;
-  /** Clusters that it still answers for. */
+  /** Number of clusters that the hub still owns. */
   readonly clusters: number;
-  /** Groups in which another is about to take over its leadership or its vote. */
+  /** Groups in which the hub has not yet handed over its leadership or vote. */
   readonly groups: readonly GroupId[];
 }
 
 export interface Departing extends Unfinished {
   readonly hub_id: HubId;
   readonly state: "finishing";
-  /** It goes by then, whatever is unfinished. */
+  /** Deadline at which the hub leaves even with unfinished work. */
   readonly leaves_by: string;
 }
 
@@ -45,7 +47,7 @@ export interface Departed extends Unfinished {
   readonly state: "left";
   readonly incarnation: number;
   readonly left_at: string;
-  /** Linked hubs that were told; they tell the others. */
+  /** Peers that were notified directly. They spread the departure to the others. */
   readonly told: readonly HubId[];
 }
 
@@ -71,14 +73,14 @@ export class Departure {
     return this.#state;
   }
 
-  /** Asked again, it says how far it has come; a shorter time counts, a longer one does not. */
+  /** Starts the shutdown. Repeated calls report progress and can shorten the deadline, but not extend it. */
   begin(shutdown: Shutdown, ctx: StepContext): Reply<Departing | Departed> {
     const { withinMs = FINISH_WITHIN_MS, keepsDrain = false } = shutdown;
     if (this.#departed) return answered(this.#departed, 202);
     this.#deadline = Math.min(this.#deadline, ctx.now + withinMs);
     if (this.#state === "running") {
       this.#state = "finishing";
-      // First, because the record of a hub that is leaving is not stored.
+      // Clear the drain first, because the record of a leaving hub is no longer stored.
       if (!keepsDrain) this.#hub.registry.selfRecords.setDraining(false, ctx);
       this.#hub.registry.setDraining("leaving", ctx);
       this.#hub.agreement.leaving(ctx);
@@ -98,7 +100,7 @@ export class Departure {
     return this.#state === "finishing" ? this.#deadline : Number.POSITIVE_INFINITY;
   }
 
-  /** After everything else in a step: goes once nothing keeps it, or its time is up. */
+  /** Called at the end of each step. Leaves once all work is handed over or the deadline has passed. */
   review(ctx: StepContext): void {
     if (this.#state !== "finishing") return;
     const rest = unfinished(this.#hub);
@@ -120,21 +122,21 @@ export class Departure {
     else ctx.log("warn", "hub_left_unfinished", about);
   }
 
-  /** The last of the protocols in this run: what the links report now concerns nobody any more. */
+  /** Closes all links. The resulting link events are discarded, because the protocols have stopped. */
   complete(ctx: StepContext): void {
-    // Who had it leave is told as well.
+    // Flush gossip, so that peers also receive the audit record of the shutdown.
     for (const { gossip } of this.#hub.groups) gossip.tick(ctx);
     this.#hub.links.closeAll([], ctx);
     this.#state = "left";
   }
 
-  /** While it finishes: what would be new work is another hub's. */
+  /** Rejects new work during the shutdown, so that it goes to another hub. */
   refusal(request: Request): Reply | null {
     if (this.#state === "running" || !isWork(request)) return null;
     return refusedBy(this.#hub, "is leaving the federation, and takes no new work");
   }
 
-  /** Everything that comes after the leave. */
+  /** Handles events after the hub has left. */
   after(event: HubEvent, answer: (request: ImmediateRequest) => Reply, ctx: StepContext): StepContext {
     if (event.kind === "link-opened") ctx.closeLink(event.link, GOING_AWAY, "this hub has left");
     if (event.kind !== "requests") return ctx;

@@ -1,7 +1,10 @@
 import type { HubId, HubIdentity } from "../common/types.ts";
 import { MAX_HUBS } from "../config/hub-config.ts";
 
-/** Where hubs are, as configuration, introductions, greetings and storage told. At the limit newcomers are not kept. */
+/**
+ * Addresses of known hubs, from the configuration, introductions, handshakes and storage. Ignores new hubs beyond
+ * MAX_HUBS.
+ */
 export class Directory {
   readonly #self: HubId;
   readonly #hubs = new Map<HubId, HubIdentity>();
@@ -20,7 +23,7 @@ export class Directory {
     return this.#hubs.get(id);
   }
 
-  /** In id order. */
+  /** Returns all hubs, sorted by id. */
   all(): HubIdentity[] {
     return [...this.#hubs.values()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   }

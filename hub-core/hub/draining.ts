@@ -1,6 +1,6 @@
 /**
- * A hub that drains: it leads no group, takes no cluster and hands over those that it has, and goes on answering. It is stored
- * with the hub's own record, so that it lasts until the hub is undrained or shut down.
+ * A draining hub gives up its leadership and its clusters, but keeps answering requests. The state is stored in the hub
+ * record and lasts until the hub is undrained or shut down.
  */
 import { answered, type Reply } from "../common/problem.ts";
 import type { GroupId, HubId } from "../common/types.ts";
@@ -10,17 +10,17 @@ import type { Hub } from "./hub.ts";
 export interface DrainAnswer {
   readonly hub_id: HubId;
   readonly draining: boolean;
-  /** Clusters that it still answers for. */
+  /** Number of clusters that the hub still owns. */
   readonly clusters: number;
-  /** Groups that it still coordinates. */
+  /** Groups that the hub still coordinates. */
   readonly coordinates: readonly GroupId[];
-  /** Groups in which another is about to take over its leadership or its vote. */
+  /** Groups in which the hub has not yet handed over its leadership or vote. */
   readonly groups: readonly GroupId[];
-  /** It drains, and nothing is left that others could take over. */
+  /** True once a draining hub has handed over everything that other hubs can take. */
   readonly handed_over: boolean;
 }
 
-/** Asked again, it says how far it has come. */
+/** Starts or ends draining. Repeated calls report progress. */
 export function setDraining(
   hub: Pick<Hub, "agreement" | "coordination" | "registry" | "self">,
   draining: boolean,
@@ -45,7 +45,7 @@ export function missedBy({ agreement }: Pick<Hub, "agreement">): GroupId[] {
   return agreement.all().flatMap(({ isMissed, group }) => (isMissed ? [group] : []));
 }
 
-/** Clusters that nobody else has room for stay. */
+/** Clusters that fit on no other hub do not block the handover. */
 export function hasHandedOver(hub: Pick<Hub, "agreement" | "registry">): boolean {
   return missedBy(hub).length === 0 && !hub.registry.evacuates;
 }

@@ -1,4 +1,4 @@
-/** Gathers what one step wants done and puts it in the order that the contract promises. */
+/** Collects the effects of one step and orders them as contract.ts requires. */
 import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { Check, Context, Notice, StoredWrite } from "../common/outbox.ts";
@@ -29,7 +29,7 @@ export class StepContext implements Context, LinkContext {
     this.#audit = audit;
   }
 
-  /** Persist first, then everything else in the order it was asked for. */
+  /** Returns the `persist` effects, followed by all others in their original order. */
   finish(): Effect[] {
     this.#audit?.store(this);
     if (this.#persists.length === 0) return this.#rest;
@@ -49,12 +49,12 @@ export class StepContext implements Context, LinkContext {
     return this.#links.connected(to);
   }
 
-  /** There is a link to it, and nothing is heard on it though something was asked. */
+  /** True if the link to the peer is open but a reply on it is overdue. */
   silent(to: HubId): boolean {
     return this.#links.silent(to, this.now);
   }
 
-  /** The protocol version that the link to it speaks; null without one. */
+  /** Returns the protocol version of the link to the peer, or null if there is no link. */
   versionOf(to: HubId): number | null {
     return this.#links.greeted().find(({ peer }) => peer === to)?.greeting?.version ?? null;
   }
@@ -93,7 +93,7 @@ export class StepContext implements Context, LinkContext {
     this.#rest.push({ kind: "send", link, bytes });
   }
 
-  /** For whom the next is done, as lines of the log say; null: for nobody in particular. */
+  /** Sets the caller whose request id and trace id are added to the following log lines. */
   actFor(caller: Caller | null): void {
     this.#caller = caller;
     const traceId = traceOf(caller?.trace)?.traceId;

@@ -1,4 +1,4 @@
-/** Eventual state within its hub: it writes into the hub's log, and its requests are done once for each Idempotency-Key. */
+/** Connects eventual keys to the hub's origin log and idempotency table. */
 import type { Context } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import type { HubIdentity } from "../common/types.ts";
@@ -7,7 +7,7 @@ import type { Hub } from "./hub.ts";
 
 export type { EventualState };
 
-/** Before the registry, which tells it of every record: what it needs of that is looked up when it is needed. */
+/** Called before the registry exists, so it accesses the registry lazily. */
 export function openEventual(
   hub: Pick<Hub, "config" | "metrics" | "registry" | "self">,
   replica: number,

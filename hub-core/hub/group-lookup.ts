@@ -1,6 +1,6 @@
 /**
- * Where this hub meets which other: the group that the two share, and where each is found. Two hubs meet in one group only: the
- * one that the configuration gives them, else the one that one of them enters in its parent's place.
+ * Finds another hub's identity and the group that we share with it. Two hubs share at most one group: their configured
+ * one, or else the one that either has joined as an acting coordinator.
  */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { HubId, HubIdentity } from "../common/types.ts";
@@ -11,12 +11,12 @@ import type { Group } from "./group.ts";
 export interface GroupLookupOptions {
   readonly directory: Directory;
   readonly catalog: () => CatalogView;
-  /** Of a region that is no part of the federation any more. */
+  /** True if the hub's region was removed from the federation. */
   readonly isRemoved: (hub: HubIdentity) => boolean;
 }
 
 export class GroupLookup {
-  /** The one with the parent first; one that this hub is in as a stand-in last. */
+  /** The parent's group comes first, and a group joined as an acting coordinator comes last. */
   groups: readonly Group[] = [];
   readonly #o: GroupLookupOptions;
   /** The group of each linked peer. */
@@ -26,7 +26,10 @@ export class GroupLookup {
     this.#o = options;
   }
 
-  /** The group that this hub shares with `hub`; `standsIn`: the place that it says it takes, else what is known of it. */
+  /**
+   * Returns the group shared with `hub`. `standsIn` is its claim to be an acting coordinator, by default from
+   * membership.
+   */
   groupFor(hub: HubIdentity, standsIn: Leadership | null = this.#roleOf(hub.hubId)): Group | undefined {
     if (this.#o.isRemoved(hub)) return undefined;
     const own = this.groups.find((group) => isIn(group, hub.hubId, hub.parent));
@@ -34,16 +37,16 @@ export class GroupLookup {
     return this.groups.find((group) => isIn(group, standsIn.parent, standsIn.above));
   }
 
-  /** Whether it could be in a group of this hub as a stand-in: its parent is one of the members. */
+  /** True if `hub` could join one of our groups as an acting coordinator, because its parent is a member. */
   mayStandIn(hub: HubIdentity): boolean {
     const { parent, tier } = hub;
     if (tier !== "local" || this.#o.isRemoved(hub)) return false;
     const leader = parent === null ? undefined : this.find(parent);
-    // Of a parent that nobody here knows, the child may know better.
+    // If we do not know the parent, let the hub present its claim.
     return parent !== null && (leader === undefined || this.groupFor(leader) !== undefined);
   }
 
-  /** Where a hub is: as the groups say, as it was introduced, or as the catalog says. */
+  /** Looks up a hub's identity in membership, then in the directory, then in the catalog. */
   find(id: HubId): HubIdentity | undefined {
     for (const { membership } of this.groups) {
       const member = membership.member(id);
@@ -79,7 +82,7 @@ export class GroupLookup {
     return null;
   }
 
-  /** The higher term counts, wherever it was heard of. */
+  /** True if membership or the catalog shows another coordinator with a higher term. */
   #isOutdone(id: HubId, { parent, term }: Leadership): boolean {
     const inGroup = this.groups
       .flatMap(({ membership }) => membership.members())

@@ -1,4 +1,4 @@
-/** One group as this hub lives in it: who is there, and what is said. */
+/** The membership and gossip state machines for one of this hub's groups. */
 import { Beat } from "../common/beat.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
@@ -10,9 +10,12 @@ import type { Leadership, RumorStore } from "../wire/catalog.ts";
 
 export interface Group {
   readonly id: GroupId;
-  /** `up`: with the parent and siblings; `down`: with the children; `acting`: in the parent's place, with its parent and siblings. */
+  /**
+   * `up` is the group with our parent, `down` the one with our children, and `acting` the one joined in place of our
+   * parent.
+   */
   readonly role: "up" | "down" | "acting";
-  /** Whose children its members are, that hub included; null for a group of one. */
+  /** The group's parent hub; null for a group of one. */
   readonly parent: HubId | null;
   readonly membership: Membership;
   readonly gossip: Gossip;
@@ -22,14 +25,14 @@ export interface GroupParts {
   readonly config: HubConfig;
   readonly incarnation: () => number;
   readonly instance: number;
-  /** The replicated store as that group may see it. */
+  /** Returns the view of the replicated store for gossip in `group`. */
   readonly storeFor: (group: GroupId) => RumorStore;
   readonly raiseIncarnation: (atLeast: number) => number;
   readonly random: Random;
   readonly metrics: Metrics;
 }
 
-/** The groups of a hub, the one with its parent first. */
+/** Creates a hub's configured groups, with the parent's group first. */
 export function openGroups(parts: GroupParts): Group[] {
   const up = upGroupOf(parts.config.hub);
   const down = downGroupOf(parts.config.hub);
@@ -40,7 +43,7 @@ export function openGroups(parts: GroupParts): Group[] {
   ];
 }
 
-/** `seeds`: of the group of a stand-in, the members to look for. */
+/** An acting coordinator passes its claim as `standsIn` and the members to contact as `seeds`. */
 export function openGroup(
   { id, role, parent }: Pick<Group, "id" | "role" | "parent">,
   parts: GroupParts,
@@ -84,26 +87,26 @@ export function openGroup(
   };
 }
 
-/** The group that the configuration gives two hubs in common. */
+/** Returns the configured group that two hubs share, or null. */
 function groupOfKin(self: HubIdentity, hub: HubIdentity): GroupId | null {
   const { hubId, parent } = self;
   if (parent !== null && (hub.hubId === parent || hub.parent === parent)) return upGroupOf(self);
   return hub.parent === hubId ? downGroupOf(self) : null;
 }
 
-/** Those that operators watch by name are there from the start: none yet is not the same as not measured. */
+/** Creates these series at startup, so that monitoring can distinguish zero from missing. */
 function declareMetrics(group: GroupId, metrics: Metrics): void {
   metrics.count("membership_failures_total", 0, { group });
   metrics.declare("gossip_message_latency_seconds", { group });
   metrics.declare("consensus_proposal_time_seconds", { group });
 }
 
-/** Kept free of the overlay: for joiners, indirect probes and redials. */
+/** Links that the overlay leaves free for joining hubs, indirect probes and redials. */
 const SPARE_LINKS = 2;
 
 /**
- * A hub in two groups gives each half of its links; what a small group leaves goes to the other.
- * `sizes` are the other members of each group.
+ * Divides the link budget between a hub's groups. Each gets half, plus whatever the other does not need. `sizes` holds
+ * the number of other members per group.
  */
 export function shareLinks(maxConnections: number, sizes: readonly number[]): number[] {
   const budget = Math.max(2, maxConnections - SPARE_LINKS);
@@ -115,7 +118,7 @@ export function shareLinks(maxConnections: number, sizes: readonly number[]): nu
   );
 }
 
-/** With whom the groups want links, each within its share. */
+/** Returns the overlay neighbours of all groups, each limited to its share of the links. */
 export function wantedLinks(groups: readonly Group[], maxConnections: number): HubId[] {
   const sizes = groups.map(({ membership }) => membership.present() - 1);
   const shares = shareLinks(maxConnections, sizes);

@@ -1,4 +1,4 @@
-/** A few hubs, perfect links and virtual time: enough to see what a Hub does when nothing goes wrong. */
+/** Runs a few hubs with reliable links on virtual time, for unit tests. */
 import { Storage } from "../../test/simulation/storage.ts";
 import type { HubId, HubIdentity, Millis, Tier } from "../common/types.ts";
 import { type Federation, hubConfigOf, parseFederationFile } from "../config/index.ts";
@@ -22,7 +22,7 @@ export interface WorldHub {
   readonly parent: HubId | null;
 }
 
-/** What most tests of a hub among others need. */
+/** The default topology for tests with several hubs. */
 export const TWO_REGIONS: readonly WorldHub[] = [
   { id: "g", region: "east", tier: "global", parent: null },
   { id: "r-east", region: "east", tier: "regional", parent: "g" },
@@ -41,11 +41,11 @@ interface Scheduled {
 
 export class HubWorld {
   readonly hubs = new Map<HubId, Hub>();
-  /** Every step as it was: who, when, what came, what followed. */
+  /** Every step so far, with its hub, time, event and effects. */
   readonly trace: { readonly hub: HubId; readonly at: Millis; readonly event: HubEvent; readonly effects: Effect[] }[] =
     [];
   readonly replies = new Map<string, unknown>();
-  /** These and the others hear nothing of each other, not even that a link closed. */
+  /** Hubs that are partitioned from the rest. Not even link closures cross the partition. */
   island: ReadonlySet<HubId> = new Set();
   now: Millis = 1_000_000;
   readonly #federation: Federation;
@@ -68,7 +68,7 @@ export class HubWorld {
     return hub;
   }
 
-  /** A hub that nobody's configuration names, and that knows one of the others. */
+  /** Starts a hub that is in no other hub's configuration, with one existing hub as its seed. */
   join({ id, region, tier, parent }: WorldHub, acquaintance: HubId): void {
     const template = this.hubs.get(acquaintance) as Hub;
     const hub = { ...template.self, hubId: id, region, tier, parent };
@@ -81,7 +81,7 @@ export class HubWorld {
     this.#schedule(0, hub, { kind: "requests", asked: [{ id, request, ...(caller && { caller }) }] });
   }
 
-  /** The process ends: its sockets close, and who dials it is refused. */
+  /** Simulates a crash. The hub's sockets close, and dials to it are refused. */
   kill(id: HubId): void {
     this.hubs.delete(id);
     for (const [link, { owner, other }] of this.#ends) {
@@ -167,7 +167,7 @@ export class HubWorld {
   }
 }
 
-/** What storage would hold after these effects. */
+/** Returns the stored state that results from these effects. */
 export function storedAfter(effects: readonly Effect[]): StoredState {
   const storage = new Storage();
   storage.commit(effects.flatMap((effect) => (effect.kind === "persist" ? [effect.write] : [])));

@@ -1,6 +1,6 @@
 /**
- * The machines of one hub, composed. Events go in, effects come out, nothing else happens.
- * See contract.ts for what the runner owes the hub, and README.md for the map.
+ * Composes the state machines of one hub. It turns events into effects and performs no I/O. See contract.ts for the
+ * runner's duties and README.md for an overview.
  */
 import { Beat } from "../common/beat.ts";
 import { Metrics } from "../common/metrics.ts";
@@ -43,7 +43,7 @@ import { WriteRate } from "./requests/write-rate.ts";
 import { StorageStanding } from "./storage-standing.ts";
 import { Wake } from "./wake.ts";
 
-/** Notices raise notices; a chain longer than this is a loop. */
+/** Handling a notice can raise more notices. Exceeding this number indicates an infinite loop. */
 const MAX_NOTICES_PER_STEP = 1_000_000;
 const MAX_TEST_MESSAGES = 64;
 
@@ -73,7 +73,7 @@ export class Hub {
   readonly writeRate: WriteRate;
   readonly keptCounts: KeptCounts;
   readonly storage: StorageStanding;
-  /** The run before this one, when it broke off. */
+  /** Set if this hub was restarted after a crash. */
   readonly crashed: Crash | null;
   readonly startedAt: Millis;
   /** The global hub that was last introduced to this one, if this one is global too. The two can never link. */
@@ -193,12 +193,12 @@ export class Hub {
     return this.#now;
   }
 
-  /** Other runs of this hub that were noticed. */
+  /** When another running instance of this hub was last detected; null if never. */
   get clonedAt(): Millis | null {
     return this.#clonedAt;
   }
 
-  /** @returns what the runner must do, in this order. See contract.ts. */
+  /** Processes one event and returns the effects that the runner must perform, in order. See contract.ts. */
   step(event: HubEvent, now: Millis): Effect[] {
     this.#now = Math.max(this.#now, now);
     if (event.kind === "timer" && !this.#wake.accept(event.token)) return [];
@@ -238,7 +238,7 @@ export class Hub {
     if (peers.length > 0) this.links.part(new Set(peers), this.#linkEvents, ctx);
   }
 
-  /** Says goodbye to everyone of a group that this hub is in no more. */
+  /** Closes the links to all members of a group that this hub has left. */
   part(group: Group, ctx: StepContext): void {
     this.links.part(this.groupLookup.linkedIn(group), this.#linkEvents, ctx);
   }
@@ -309,8 +309,8 @@ export class Hub {
   }
 
   /**
-   * What has come due, by the clock or by this very event: a fresh rumor is due at once, and waiting for a timer would
-   * cost each hop a turn of the runner. What falls due again within the step waits for the timer.
+   * Runs all due work, including work created by this event, so that a new rumor is forwarded without waiting for a
+   * timer. Work that becomes due again during the step waits for the timer.
    */
   #runDue(ctx: StepContext): void {
     const now = this.#now;
@@ -345,7 +345,7 @@ export class Hub {
         this.#handleNotice(notice, ctx);
         continue;
       }
-      // A frame of many records is one change of the catalog.
+      // React once to a whole batch of received records.
       if (this.#catalogStale) {
         this.#catalogStale = false;
         this.registry.rumorsApplied(ctx);
@@ -405,7 +405,7 @@ export class Hub {
     this.#wake.arm(next, ctx);
   }
 
-  /** Those that are not a group's, in the order of their turns. */
+  /** The state machines that are not specific to a group, in tick order. */
   #machines() {
     return [this.registry, this.eventual, this.tests, this.soundings, this.agreement, this.audit, this.waits];
   }

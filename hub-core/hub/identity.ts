@@ -3,8 +3,8 @@ import type { Random } from "../common/random.ts";
 import type { Millis } from "../common/types.ts";
 
 /**
- * What must outlive every eviction: the incarnation, which goes up on each start (SWIM §4.2), and the ceiling of used
- * sequence numbers. A change is persisted in the step that makes it, so before anyone hears of it.
+ * The hub's persistent counters: its incarnation, which increases on every start (SWIM §4.2), and its sequence number
+ * ceiling. Each change is stored in the same step, before any peer can see it.
  */
 export class Identity {
   #value: StoredIdentity;
@@ -35,7 +35,7 @@ export class Identity {
     return this.#value.firstStartedAt;
   }
 
-  /** The step that is running, which carries what changes meanwhile; null between steps. */
+  /** Sets the outbox of the current step, through which changes are persisted. Null between steps. */
   attach(out: Outbox | null): void {
     this.#out = out;
   }
@@ -44,7 +44,7 @@ export class Identity {
     this.#out?.persist({ table: "identity", value: this.#value });
   }
 
-  /** @returns the incarnation in force: `atLeast`, or the present one when that is higher already. */
+  /** Raises the incarnation to at least `atLeast` and returns the resulting value. */
   raiseIncarnation(atLeast: number): number {
     if (atLeast > this.#value.incarnation) {
       this.#value = { ...this.#value, incarnation: atLeast };

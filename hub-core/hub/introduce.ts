@@ -1,4 +1,4 @@
-/** Someone outside the protocols knows where other hubs are. */
+/** Adds hubs whose addresses come from an external source, such as an operator. */
 import type { HubIdentity } from "../common/types.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";

@@ -1,6 +1,6 @@
 /**
- * Counters that outlive the run of a hub. What `/metrics` tells is stored with the answer, so that no later run tells less: to a
- * monitoring system a counter that falls has begun anew, and all of it counts again. What nobody asks for is stored now and then.
+ * Persists metric counters across restarts. They are stored on every scrape, because monitoring would treat a lower
+ * value as a counter reset and count everything again. They are also stored periodically.
  */
 import type { Metrics } from "../common/metrics.ts";
 import { type Context, KEEP_COUNTS_EVERY_MS, type StoredCounts } from "../common/outbox.ts";
@@ -16,7 +16,7 @@ export class KeptCounts {
     if (stored) metrics.absorb(stored.counts);
   }
 
-  /** With a step that happens anyway: nobody is woken for it. */
+  /** Runs within steps that happen anyway and never wakes the hub. */
   tick(ctx: Context): void {
     if (ctx.now - this.#keptAt >= KEEP_COUNTS_EVERY_MS) this.keep(ctx);
   }

@@ -1,4 +1,4 @@
-/** A look at all links every so often: how long their ways are, how used, and whether anyone of the others is still heard. */
+/** Periodically measures the round-trip time and utilisation of all links, and checks whether the hub is cut off. */
 import { Beat } from "../common/beat.ts";
 import type { Millis } from "../common/types.ts";
 import { LinkLoad, measureEvery } from "../links/index.ts";
@@ -8,7 +8,7 @@ import type { Hub } from "./hub.ts";
 
 type LinkMonitorParts = Pick<Hub, "config" | "find" | "groupFor" | "groupLookup" | "groups" | "links" | "registry">;
 
-/** Past its time by this much, it is the look of a hub that was paused. */
+/** A tick that is this late indicates that the hub was paused. */
 const LATE_MS = 1_000;
 
 export class LinkMonitor {
@@ -32,9 +32,9 @@ export class LinkMonitor {
     const { now } = ctx;
     const { membership, gossip } = this.#hub.config;
     const since = cutOffSince(this.#hub.groups, membership, now);
-    // Late, this hub was not listening: what has come meanwhile is still to be read.
+    // After a pause, silence proves nothing, because messages may still be waiting to be read.
     if (now - this.#nextAt <= LATE_MS) this.#hub.registry.selfRecords.setCutOff(since, ctx);
-    // That it hears again is news at once.
+    // Check more often while cut off, so that the recovery is published quickly.
     this.#nextAt = this.#beat.from(now + (since === null ? measureEvery(membership) : membership.probeIntervalMs));
     const quality = (peer: string) => this.#hub.groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer);
     const measured = this.#load.measure(this.#hub.links.greeted(), gossip.maxInFlightBytes, quality, now);
@@ -47,7 +47,7 @@ export class LinkMonitor {
   }
 }
 
-/** Those who failed while they stood in for another, and say now that they do no more, are not looked for in that group. */
+/** Stops redialling failed acting coordinators whose records no longer claim that role. */
 function excuseFormer({ groups, registry }: Pick<Hub, "groups" | "registry">, ctx: StepContext): void {
   for (const { membership } of groups) {
     for (const { identity, state, standsIn } of membership.members()) {

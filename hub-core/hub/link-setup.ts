@@ -8,14 +8,14 @@ import type { ActingCoordinator } from "./acting-coordinator.ts";
 import type { GroupLookup } from "./group-lookup.ts";
 import type { Identity } from "./identity.ts";
 
-/** Four round trips to the other side of the planet, for TCP, TLS and the upgrade. */
+/** Enough for the four intercontinental round trips of TCP, TLS and the WebSocket upgrade. */
 const SHORTEST_DIAL_MS = 2_000;
 
 export interface LinkSetup {
   readonly config: HubConfig;
   readonly identity: Identity;
   readonly instance: number;
-  /** The newest protocol version to speak. */
+  /** Highest protocol version to offer. */
   readonly newest: number;
   readonly random: Random;
   readonly metrics: Metrics;
@@ -45,7 +45,7 @@ export function openLinks({ config, identity, groupLookup, actingCoordinator, ..
   });
 }
 
-/** Long enough for a far hub, and not much longer: a dial that hangs in a partition should end with it. */
+/** The timeout is kept short, so that a dial stuck in a partition does not delay reconnecting after it heals. */
 export function dialTimeout({ network, membership }: HubConfig): DurationMs {
   return Math.min(network.connectionTimeoutMs, Math.max(SHORTEST_DIAL_MS, 4 * membership.probeTimeoutMs));
 }

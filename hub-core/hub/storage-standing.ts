@@ -1,10 +1,10 @@
-/** The storage under a hub, as its runner judges it. */
+/** The state of the hub's storage, as reported by its runner. */
 import { type Reply, refused } from "../common/problem.ts";
 import type { Request } from "./requests/requests.ts";
 
 /**
- * Requests that need more storage than they free. All others go on: deletions make room, locks are kept by renewing them, and a
- * vote or a heartbeat takes next to nothing.
+ * Requests that are refused while storage is full. Deletions free space, lease renewals keep locks alive, and votes and
+ * heartbeats need almost none, so those continue.
  */
 const NEEDS_ROOM: ReadonlySet<Request["kind"]> = new Set<Request["kind"]>([
   "cluster-register",
@@ -22,9 +22,9 @@ export function needsRoom({ kind }: Pick<Request, "kind">): boolean {
 }
 
 export class StorageStanding {
-  /** The hub stored data in an earlier run, and it is lost. */
+  /** True if the hub's earlier storage was lost. */
   readonly isLost: boolean;
-  /** Why there is no room, such as "the disk under hub-a is full"; null: there is room. */
+  /** Describes the shortage, such as "the disk under hub-a is full"; null if there is space. */
   shortage: string | null = null;
 
   constructor(isLost: boolean) {

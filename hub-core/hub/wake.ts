@@ -2,12 +2,12 @@ import type { DurationMs, Millis } from "../common/types.ts";
 import type { StepContext } from "./effects.ts";
 
 /**
- * A deadline that moved later by less than this costs one early, harmless tick: re-arming at every step would cost more.
- * By more, the timer moves with it, or a probe that was answered would keep the hub awake for the rest of its time-out.
+ * If the deadline is postponed by less than this, one early tick is cheaper than re-arming. For larger changes the
+ * timer must move, or an answered probe would keep the hub awake until its timeout.
  */
 const WORTH_MOVING_MS: DurationMs = 100;
 
-/** One timer for all machines, armed at the earliest deadline; its token tells a stale one (foca's timer tokens). */
+/** One timer for all state machines, armed for the earliest deadline. A token identifies stale firings, as in foca. */
 export class Wake {
   static readonly #TIMER = "hub";
   #armed: { readonly at: Millis; readonly token: number } | null = null;
@@ -20,7 +20,7 @@ export class Wake {
     out.setTimer(Wake.#TIMER, next, this.#token);
   }
 
-  /** True when this is the timer that was armed last, fired for the first time. */
+  /** True for the first firing of the most recently armed timer. */
   accept(token: number): boolean {
     if (token !== this.#armed?.token) return false;
     this.#armed = null;

@@ -3,15 +3,15 @@ import type { HubId, Millis } from "../common/types.ts";
 
 const FIRST_MS = 200;
 const LONGEST_MS = 10_000;
-/** A peer that is well but has no link to spare. */
+/** Longer back-off for a healthy peer that has refused the link. */
 const FIRST_REFUSED_MS = 5_000;
 const LONGEST_REFUSED_MS = 300_000;
 const MAX_PEERS = 1_024;
 
-/** Exponential back-off with full jitter per peer, so that a returning hub is not met by everyone at once. */
+/** Exponential back-off with equal jitter per peer, so that all hubs do not redial a recovered hub at once. */
 export class Backoff {
   readonly #peers = new Map<HubId, { failures: number; until: Millis }>();
-  /** How often each said no. A link between two refusals is no reason to ask more often. */
+  /** Refusals per peer. A successful connection between two refusals does not reset the count. */
   readonly #refusals = new Map<HubId, number>();
   readonly #random: Random;
 
@@ -29,7 +29,7 @@ export class Backoff {
     this.#set(peer, failures, now + ceiling * (0.5 + this.#random.float() / 2));
   }
 
-  /** The peer is well but said no: it is left alone for a while, each time for longer. */
+  /** Backs off from a healthy peer that refused the link, for longer each time. */
   refused(peer: HubId, now: Millis): void {
     const before = this.#refusals.get(peer) ?? 0;
     if (before === 0 && this.#refusals.size >= MAX_PEERS) this.#refusals.clear();
@@ -38,7 +38,7 @@ export class Backoff {
     this.#set(peer, this.#peers.get(peer)?.failures ?? 0, now + ceiling * (0.5 + this.#random.float() / 2));
   }
 
-  /** Who of those that said no is still wanted; what the others said is forgotten. */
+  /** Forgets the refusals of peers to which we no longer want a link. */
   stillWanted(isWanted: (peer: HubId) => boolean): void {
     for (const peer of this.#refusals.keys()) if (!isWanted(peer)) this.#refusals.delete(peer);
   }
@@ -47,7 +47,7 @@ export class Backoff {
     this.#peers.delete(peer);
   }
 
-  /** Who failed so long ago begins anew. @returns how many those were. */
+  /** Forgets peers whose back-off ended long ago, and returns their number. */
   cleanUp(now: Millis): number {
     const before = this.#peers.size;
     for (const [peer, { until }] of this.#peers) if (now - until >= LONGEST_REFUSED_MS) this.#peers.delete(peer);

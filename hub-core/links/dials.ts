@@ -3,17 +3,17 @@ import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { Backoff } from "./backoff.ts";
 import type { LinkContext, LinksOptions } from "./link-types.ts";
 
-/** How long the higher id waits for the lower to dial. */
+/** How long the hub with the higher id waits for the other hub to dial. */
 const DIAL_GRACE_MS = 1_500;
-/** The runner reports every dial's end; this much later a dial counts as lost by the runner. */
+/** A dial counts as failed if the runner has not reported its result this long after the timeout. */
 const LOST_AFTER_MS = 1_000;
 /**
- * A dial that hangs on a black hole must not keep the next from being tried once the hole is gone. The next one ends it, so
- * each is given twice the time of the one before: a peer that is merely slow is reached in the end.
+ * A dial stuck in a partition may be replaced after this delay. The delay doubles each time, so that a slow peer is
+ * eventually reached.
  */
 const REPEAT_AFTER_MS = 1_000;
 const MAX_DIALS = 16;
-/** An open link is greeted within a round trip, or is dead: then whoever needs the peer may dial anew. */
+/** A live peer sends its hello within a round trip. After this time without one, the peer may be dialled again. */
 const GREETED_WITHIN_MS = 1_000;
 
 interface Dial {
@@ -22,13 +22,13 @@ interface Dial {
   readonly repeats: number;
 }
 
-/** A link is open, and nobody has greeted on it. */
+/** An open link on which the peer's hello has not arrived yet. */
 interface Ungreeted {
   readonly repeatAt: Millis;
   readonly until: Millis;
 }
 
-/** Dials under way, and whose turn it is to dial. */
+/** Tracks dials in progress and decides when this hub may dial a peer. */
 export class Dials {
   readonly #self: HubId;
   readonly #underWay = new Map<HubId, Dial>();
@@ -48,25 +48,25 @@ export class Dials {
     return this.#underWay.has(peer) || this.#ungreeted.has(peer);
   }
 
-  /** Sockets to them outlived the hub's memory. */
+  /** Suppresses dials to peers whose sockets survived hibernation. */
   keep(peers: readonly HubId[], now: Millis): void {
     const repeatAt = now + GREETED_WITHIN_MS;
     for (const peer of peers) this.#ungreeted.set(peer, { repeatAt, until: repeatAt });
   }
 
-  /** Whether someone who needs the peer now may dial anew, though a dial is under way. */
+  /** True if the dial in progress has taken long enough to be replaced by a new one. */
   mayRepeat(peer: HubId, now: Millis): boolean {
     return now >= (this.#underWay.get(peer)?.repeatAt ?? this.#ungreeted.get(peer)?.repeatAt ?? now);
   }
 
-  /** The one before, if it is still under way, is over with this. */
+  /** Records a new dial, which supersedes any dial in progress to the same peer. */
   begin(peer: HubId, timeoutMs: DurationMs, now: Millis): void {
     const repeats = (this.#underWay.get(peer)?.repeats ?? -1) + 1;
     const repeatAt = now + REPEAT_AFTER_MS * 2 ** repeats;
     this.#underWay.set(peer, { repeatAt, lostAt: now + timeoutMs + LOST_AFTER_MS, repeats });
   }
 
-  /** The dial ended in a link, whose hello is waited for `until` then. */
+  /** Records that the link has opened. The peer's hello is expected by `until`. */
   connected(peer: HubId, until: Millis, now: Millis): void {
     this.#underWay.delete(peer);
     this.#ungreeted.set(peer, { repeatAt: now + GREETED_WITHIN_MS, until });
@@ -86,7 +86,7 @@ export class Dials {
     this.#backoff.succeeded(peer);
   }
 
-  /** The peer is well but said no. */
+  /** Records that a healthy peer refused the link. */
   refused(peer: HubId, now: Millis): void {
     this.#ungreeted.delete(peer);
     this.#backoff.refused(peer, now);
@@ -104,7 +104,7 @@ export class Dials {
     return this.#backoff.readyAt(peer);
   }
 
-  /** Of two hubs the lower id dials a wanted link; the higher tries when that has not come about. */
+  /** Returns when this hub may dial. The lower id dials first, and the higher one after a grace period. */
   turnAt(peer: HubId, wantedSince: Millis): Millis {
     const turn = this.#self < peer ? wantedSince : wantedSince + DIAL_GRACE_MS;
     return Math.max(turn, this.#backoff.readyAt(peer));
@@ -123,16 +123,14 @@ export class Dials {
   }
 }
 
-// One dial, if there is a place for it and an address to go to.
-
-/** False when no dial is under way for it after this. */
+/** Dials `peer` if the dial limit allows it and its address is known. Returns true if a dial is now in progress. */
 export function dial(dials: Dials, o: LinksOptions, peer: HubId, ctx: LinkContext): boolean {
   const { now } = ctx;
   if (peer === o.self.hubId) return false;
   const underWay = dials.underWay(peer);
   if (underWay && !dials.mayRepeat(peer, now)) return true;
   if (!underWay && dials.full) {
-    // That says nothing of the peer: it is not backed off from.
+    // Our own limit is not the peer's fault, so do not back off.
     o.metrics.count("federation_link_dials_dropped_total", 1, { reason: "limit" });
     return false;
   }

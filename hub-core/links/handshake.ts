@@ -1,4 +1,4 @@
-/** What to make of a hello: who says it, in which version to go on, and whether the two belong together. */
+/** Validates a peer's hello: checks its identity, negotiates the protocol version and looks for a shared group. */
 import { type PeerRefusal, refusePeer } from "../common/peer-refusal.ts";
 import type { HubIdentity } from "../common/types.ts";
 import type { Leadership } from "../wire/catalog.ts";
@@ -9,7 +9,7 @@ import type { LinkOutbox, LinksOptions } from "./link-types.ts";
 
 export type Judgement =
   | { readonly kind: "welcome"; readonly greeting: Greeting }
-  /** It belongs here only if it stands in for its parent, which it says next. */
+  /** The peer is accepted only if its next message shows that it is an acting coordinator. */
   | { readonly kind: "candidate"; readonly greeting: Greeting }
   | { readonly kind: "stranger"; readonly greeting: Greeting }
   | { readonly kind: "unfit" };
@@ -29,24 +29,24 @@ export function judge(o: LinksOptions, link: Link, hello: MessageOf<"hello">, ou
   return { kind: version >= STAND_IN_SINCE && o.mayStandIn(hub) ? "candidate" : "stranger", greeting };
 }
 
-/** What the hello says of its sender is what its token proved, or it is somebody else's. */
+/** Returns a refusal if the identity in the hello differs from the one in the peer's token. */
 function contradiction({ peer, proof }: Link, { hubId, region, tier }: HubIdentity): PeerRefusal | null {
   if (hubId !== peer) return "wrong_hub";
   if (proof && proof.region !== region) return "wrong_region";
   return proof?.tier && proof.tier !== tier ? "wrong_tier" : null;
 }
 
-/** It proved itself, and then said nothing in time. */
+/** Reports an authenticated peer that sent no hello in time. */
 export function refuseSilent({ metrics }: LinksOptions, { peer }: Link, out: LinkOutbox): void {
   refusePeer("no_hello", { peer }, metrics, out.log.bind(out));
 }
 
-/** The candidate has said in whose place it comes; null when it has none here. */
+/** Evaluates a peer's claim to be an acting coordinator. Returns null if it gives us no shared group. */
 export function admitted(o: LinksOptions, candidate: Greeting, standsIn: Leadership): Greeting | null {
   return o.related(candidate.hub, standsIn) ? { ...candidate, standsIn } : null;
 }
 
-/** What this end says of itself behind its hello, once it knows whom it talks to: two stand-ins say it to each other. */
+/** Returns our claim to be an acting coordinator, if this peer needs it. It is sent after the peer's hello arrives. */
 export function credentials({ standsIn }: LinksOptions, { hub, version }: Greeting): Message[] {
   const leadership = version >= STAND_IN_SINCE ? standsIn(hub) : null;
   return leadership ? [{ kind: "stand-in", leadership }] : [];

@@ -3,7 +3,7 @@ import { OLDEST_VERSION } from "../wire/versions.ts";
 import type { Link } from "./link.ts";
 import type { LinkOutbox, LinksOptions } from "./link-types.ts";
 
-/** Turns what is queued on a link into frames, in the version it has settled on; a hello goes in the oldest. */
+/** Encodes and sends a link's queued messages in the negotiated version. The hello uses the oldest version. */
 export function sendQueued(
   link: Link,
   { instance, frames, metrics, countBytes }: Pick<LinksOptions, "instance" | "frames" | "metrics" | "countBytes">,
@@ -11,7 +11,7 @@ export function sendQueued(
 ): void {
   if (link.queue.length === 0) return;
   const version = link.greeting?.version ?? OLDEST_VERSION;
-  // Numbered from the instance on: what another run of this hub began on the same link is never continued.
+  // Offset the ids by our instance id, so that the peer never combines parts from before and after a restart.
   const firstPartedId = instance + link.messagesParted;
   const encoded = encodeFrames(link.queue, { version, ...frames, firstPartedId });
   link.queue = [];

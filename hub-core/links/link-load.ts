@@ -5,20 +5,20 @@ import type { Link } from "./link.ts";
 export interface MeasuredLink {
   readonly peer: HubId;
   readonly rttMs: DurationMs;
-  /** 0…1 of probes unanswered. */
+  /** Fraction of probes that went unanswered. */
   readonly loss: number;
-  /** 0…1 of what the flow-control window lets through in that round-trip time. */
+  /** Throughput as a fraction of what the flow control window allows at this round-trip time. */
   readonly utilisation: number;
 }
 
 export type LinkQuality = { readonly rttMs: DurationMs; readonly loss: number } | undefined;
 
-/** Between two looks at the links. */
+/** Returns the interval between two link measurements. */
 export function measureEvery({ probeIntervalMs }: Pick<MembershipConfig, "probeIntervalMs">): DurationMs {
   return Math.max(5_000, 2 * probeIntervalMs);
 }
 
-/** Turns byte counts between two looks into utilisation. */
+/** Computes link utilisation from the bytes sent between two measurements. */
 export class LinkLoad {
   readonly #seen = new Map<HubId, { bytes: number; at: Millis }>();
 
@@ -37,7 +37,7 @@ export class LinkLoad {
       this.#seen.set(link.peer, { bytes, at: now });
       const known = quality(link.peer);
       if (!known || !before || before.at >= now) continue;
-      // A renewed link counts from zero again.
+      // The byte counter restarts at zero when a link is renewed.
       const sent = bytes < before.bytes ? bytes : bytes - before.bytes;
       const bytesPerMs = sent / (now - before.at);
       const windowPerMs = windowBytes / Math.max(1, known.rttMs);

@@ -1,12 +1,12 @@
 /**
- * Links that lose what is sent on them although both ends hold them open. Messages for the peer take another route soon after a
- * request stays unanswered (`isSilent`). The link itself is closed later (`Patience`), because a busy or paused peer may still answer.
+ * Detects links that stay open but drop all traffic. Soon after a request goes unanswered, messages take another route
+ * (`isSilent`). The link is closed only later, because a busy or paused peer may still answer.
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Message } from "../wire/messages.ts";
 import type { Link } from "./link.ts";
 
-/** Who gets one of these says something at once, be it no. */
+/** Message kinds that a live peer always answers immediately. */
 const ANSWERED_AT_ONCE: ReadonlySet<Message["kind"]> = new Set([
   "ping",
   "raft-append",
@@ -15,12 +15,12 @@ const ANSWERED_AT_ONCE: ReadonlySet<Message["kind"]> = new Set([
   "raft-forward",
   "raft-read",
 ]);
-/** What busy machines add to two round trips. */
+/** Allowance for processing delay on busy machines. */
 const MARGIN_MS: DurationMs = 250;
-/** Of a link that no probe has measured yet: to the other side of the planet. */
+/** Round-trip time assumed for an unmeasured link, enough for any intercontinental path. */
 const UNKNOWN_RTT_MS: DurationMs = 300;
 
-/** How long a question may be open on a link over which nothing is heard. */
+/** Returns how long a request may go unanswered before the link counts as silent. */
 export function silenceAfter(rttMs: DurationMs | undefined): DurationMs {
   return 2 * (rttMs ?? UNKNOWN_RTT_MS) + MARGIN_MS;
 }
@@ -36,7 +36,7 @@ export function isSilent(link: Link | undefined, rttMs: DurationMs | undefined, 
   return typeof link?.askedAt === "number" && now - link.askedAt > silenceAfter(rttMs);
 }
 
-/** Each closed link doubles the patience with the next one to the same peer, by at most this much in all. */
+/** Closing a silent link doubles the timeout for that peer's next link. The total increase is capped at this value. */
 const MOST_ADDED_MS: DurationMs = 30_000;
 const FORGIVEN_AFTER_MS: DurationMs = 600_000;
 const MAX_PEERS = 1_024;

@@ -1,11 +1,13 @@
-/** By when a link must have greeted, is renewed, and is read no more. Where hubs rest, all of it waits for a beat. */
+/**
+ * Deadlines for a link's handshake, renewal and closing. If hubs hibernate, they are aligned with the wake-up interval.
+ */
 import { Beat } from "../common/beat.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { NetworkConfig } from "../config/hub-config.ts";
 
-/** A hello is one hop away on an open link: time for a busy machine. */
+/** Handshake timeout. A hello takes one hop, so this mostly allows for a busy peer. */
 const GREETING_MS: DurationMs = 5_000;
-/** A replaced link is read for so long, unless the peer says goodbye before. */
+/** A replaced link is still read for this long, or until the peer's goodbye. */
 const RETIRE_MS: DurationMs = 5_000;
 
 export class LinkTimes {
@@ -25,7 +27,7 @@ export class LinkTimes {
     return this.#beat.upTo(openedAt + this.#network.leaseMs, openedAt);
   }
 
-  /** When a link is closed whose peer has not answered since `askedAt`. */
+  /** Returns when to close a link whose peer has not answered since `askedAt`. */
   answeredBy(askedAt: Millis, patienceMs: DurationMs): Millis {
     return this.#beat.from(askedAt + patienceMs);
   }

@@ -1,4 +1,4 @@
-/** What the links are given, what they may do, and what they report. */
+/** Options, outbox and events of `Links`. */
 
 import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
 import type { Metrics } from "../common/metrics.ts";
@@ -11,15 +11,15 @@ import type { Greeted } from "../wire/link-messages.ts";
 import type { Message } from "../wire/messages.ts";
 import type { VersionRange } from "../wire/versions.ts";
 
-/** What happened on the links, for the Hub to hand on. */
+/** An event on a link, which the hub dispatches to its state machines. */
 export type LinkEvent =
   | ({ readonly kind: "up" } & Greeted)
-  /** `expected`: the peer said goodbye, or this end closed. */
+  /** `expected` is true if the peer sent a goodbye or we closed the link. */
   | { readonly kind: "down"; readonly peer: HubId; readonly expected: boolean }
   | { readonly kind: "dial-failed"; readonly peer: HubId; readonly reason: DialFailure }
-  /** It is well, and has no link to spare for this hub, or no group in common with it. */
+  /** The peer is alive, but is at its link limit or shares no group with us. */
   | { readonly kind: "refused"; readonly peer: HubId; readonly reason: "over-limit" | "not-in-group" }
-  /** It answered a dial and said who it is, though no standing link came of it. */
+  /** The peer answered a dial with a valid hello, but the link was not kept. */
   | { readonly kind: "answered"; readonly hub: HubIdentity }
   | { readonly kind: "message"; readonly from: HubId; readonly message: Message };
 
@@ -32,10 +32,10 @@ export interface Opened {
   readonly proof?: PeerProof;
 }
 
-/** The runner numbers links; a number is never used twice in one run. */
+/** Link number assigned by the runner, unique until the hub restarts. */
 export type LinkId = number;
 
-/** Where the peer has proven to be, and as what; its tier is null when it speaks of none. */
+/** The region and tier from the peer's verified token. `tier` is null if the token has none. */
 export interface PeerProof {
   readonly region: RegionId;
   readonly tier: Tier | null;
@@ -58,28 +58,28 @@ export interface LinksOptions {
   readonly instance: number;
   readonly versions: VersionRange;
   readonly network: NetworkConfig;
-  /** Of one attempt: at most the connection time-out. */
+  /** Timeout of one dial, at most the connection timeout. */
   readonly dialTimeoutMs: DurationMs;
-  /** A peer may stand still for so long without being dead. */
+  /** How long a peer may be paused without being considered dead. */
   readonly pauseToleranceMs: DurationMs;
   readonly frames: { readonly maxBytes: number; readonly compression: boolean };
   readonly random: Random;
   readonly metrics: Metrics;
-  /** Frames to and from a peer, in bytes; what was sent also as it was before compression. */
+  /** Records the bytes sent to and received from a peer. `uncompressed` is the sent size before compression. */
   readonly countBytes: (peer: HubId, sent: number, received: number, uncompressed: number) => void;
-  /** Of the link to a peer; undefined: not measured yet. */
+  /** Returns the round-trip time to a peer, or undefined if it has not been measured. */
   readonly rttMs: (peer: HubId) => DurationMs | undefined;
-  /** Whether the hub belongs to a group of this one; `standsIn`: by the place that it says it takes. */
+  /** True if `hub` shares a group with us, considering its claim to be an acting coordinator. */
   readonly related: (hub: HubIdentity, standsIn: Leadership | null) => boolean;
-  /** Whether it may say of itself that it stands in for a member of an own group. */
+  /** True if `hub` could be the acting coordinator for a member of one of our groups. */
   readonly mayStandIn: (hub: HubIdentity) => boolean;
-  /** By what right this hub is in the group where `hub` is, or may be; null when it belongs there. */
+  /** Returns the acting coordinator claim that we must present to `hub`, or null if none is needed. */
   readonly standsIn: (hub: HubIdentity) => Leadership | null;
-  /** Where a hub is, as far as anyone here knows. */
+  /** Looks up a hub's identity and address. */
   readonly find: (id: HubId) => HubIdentity | undefined;
 }
 
-/** What an end says of itself first. */
+/** Builds the first message of a link, with our identity and protocol versions. */
 export function helloOf({ versions, self, incarnation, instance }: LinksOptions): Message {
   const { oldest: oldestVersion, newest: newestVersion } = versions;
   return { kind: "hello", oldestVersion, newestVersion, hub: self, incarnation: incarnation(), instance };

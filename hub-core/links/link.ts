@@ -1,4 +1,4 @@
-/** One link as the hub sees it, and which of two to the same peer survives. */
+/** The state of one link, and the rule for choosing between two links to the same peer. */
 
 import type { HubId, Millis } from "../common/types.ts";
 import type { Greeted } from "../wire/link-messages.ts";
@@ -14,30 +14,30 @@ export interface Link {
   readonly peer: HubId;
   readonly dialler: "us" | "them";
   readonly openedAt: Millis;
-  /** What its token said beside its id, when the runner tells. */
+  /** The region and tier from the peer's token, if the runner provides them. */
   readonly proof?: PeerProof;
   /** Null until the peer's hello has arrived. */
   greeting: Greeting | null;
-  /** Its hello alone gives it no place here: it has still to say for whom it stands in. */
+  /** The peer's hello, while we wait for its claim to be an acting coordinator. */
   candidate: Greeting | null;
-  /** Another link replaces it: by this time it is closed. Until the peer says goodbye too, it is read. */
+  /** Deadline for closing a replaced link, which is still read until the peer's goodbye. */
   retiring: Millis | null;
-  /** Messages that leave at the end of the step. */
+  /** Messages to send at the end of the step. */
   queue: Message[];
-  /** What the peer says in parts. */
+  /** Reassembles large messages that the peer sent in parts. */
   readonly parts: PartAssembly;
   /** How many messages we sent in parts. */
   messagesParted: number;
-  /** How often we said hello on it. */
+  /** Number of hellos that we have sent on this link. */
   hellos: number;
   lastHeardAt: Millis;
-  /** Since when something that is answered at once has waited for any frame of the peer; null: it does not. */
+  /** Time of our first request since the peer's last frame; null if no reply is pending. */
   askedAt: Millis | null;
-  /** When the link is closed unless something is heard on it before; Infinity while no request waits for an answer. */
+  /** Time at which the link is closed unless a frame arrives; Infinity if no reply is pending. */
   closeAt: Millis;
-  /** How often in a row the silence was put down to this hub, because it was late itself. */
+  /** Consecutive timeouts that were ignored because this hub was running late. */
   excused: number;
-  /** Frames that could not be read. */
+  /** Number of frames that could not be decoded. */
   garbage: number;
   bytesSent: number;
   bytesReceived: number;
@@ -48,7 +48,7 @@ export interface Greeting extends Greeted {
   readonly version: number;
 }
 
-/** A link as it is when it opens: our hello is the first that it carries. */
+/** Creates a link with our hello already queued. */
 export function newLink(id: LinkId, peer: HubId, direction: "out" | "in", now: Millis, options: LinksOptions): Link {
   const dropped = (reason: string): void =>
     options.metrics.count("federation_message_parts_dropped_total", 1, { reason });
@@ -74,14 +74,16 @@ export function newLink(id: LinkId, peer: HubId, direction: "out" | "in", now: M
   };
 }
 
-/** Whether the peer, of the version that the two have settled on, can read it: else it would refuse all that is in its frame. */
+/**
+ * True if the negotiated version supports this message kind. An unknown kind would make the peer drop the whole frame.
+ */
 export function canRead({ greeting }: Link, kind: Message["kind"]): boolean {
   return greeting !== null && greeting.version >= messageSince(kind);
 }
 
 /**
- * Both ends must pick the same survivor without talking: of two dialled by different ends, the one that the lower id
- * dialled; of two by the same end, the newer, which is a renewed lease. Another instance of the peer makes the older link a dead one.
+ * Chooses between two links to one peer, so that both ends agree without coordination. The newer link wins if the peer
+ * has restarted or the same end dialled both (a renewal). Otherwise the link dialled by the lower id wins.
  */
 export function survivor(self: HubId, held: Link, newcomer: Link): Link {
   if (held.greeting?.instance !== newcomer.greeting?.instance) return newcomer;

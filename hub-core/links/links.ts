@@ -1,6 +1,6 @@
 /**
- * Links are leases: wanted by the overlay or asked for by a machine, dialled, greeted, renewed, replaced and let go.
- * Of two hubs the one with the lower id dials; the other waits a moment before it tries itself.
+ * Manages the life cycle of peer links: dialling, handshake, renewal and closing. A link exists while the overlay or a
+ * state machine needs it. The hub with the lower id dials first, and the other one tries after a delay.
  */
 
 import type { DialFailure } from "../common/outbox.ts";
@@ -25,16 +25,16 @@ import {
   type Opened,
 } from "./link-types.ts";
 
-/** A link that a machine asked for stays this long after the last request. */
+/** An on-demand link stays open for this long after it was last requested. */
 const LINGER_MS = 30_000;
-/** Links being greeted or replaced count too. */
+/** Leaves room for sockets that are in the handshake or being replaced. */
 const MAX_LINKS_PER_CONNECTION = 4;
 const MAX_GARBAGE = 16;
-/** Of the hello on one link: a socket loses nothing, but a restart behind one does. */
+/** Maximum hellos sent per link. A repeat is needed only when the peer restarted behind a socket that stayed open. */
 const MAX_HELLOS = 4;
-/** A hub that looks at its links this late was paused: the answers may lie unread. */
+/** A tick that is this late indicates that the hub was paused, so replies may be waiting unread. */
 const LATE_MS = 1_000;
-/** In a row: on a machine that is always late, a dead link must be found as well. */
+/** Maximum consecutive timeouts to ignore, so that a permanently slow hub still detects dead links. */
 const MAX_EXCUSED = 2;
 
 export class Links {
@@ -42,10 +42,10 @@ export class Links {
   readonly #times: LinkTimes;
   readonly #patience: Patience;
   readonly #links = new Map<LinkId, Link>();
-  /** The greeted link to each peer. */
+  /** The established link to each peer. */
   readonly #byPeer = new Map<HubId, Link>();
   readonly dials: Dials;
-  /** Whose frame could not be read last, and when. */
+  /** Sender and time of the last frame that could not be decoded. */
   unreadable: { readonly peer: HubId; readonly at: Millis } | null = null;
   readonly #lingerUntil = new Map<HubId, Millis>();
   #wanted = new Map<HubId, Millis>();
@@ -63,7 +63,7 @@ export class Links {
     return this.#byPeer.has(peer);
   }
 
-  /** There is a link to it, which swallows what is sent: see link-silence.ts. */
+  /** True if the link to `peer` is open but a reply on it is overdue. See link-silence.ts. */
   silent(peer: HubId, now: Millis): boolean {
     return isSilent(this.#byPeer.get(peer), this.#o.rttMs(peer), now);
   }
@@ -76,7 +76,7 @@ export class Links {
     return { used: this.#links.size, max: MAX_LINKS_PER_CONNECTION * this.#o.network.maxConnections };
   }
 
-  /** False when there is no link to it, or it speaks a version that does not know this message. */
+  /** Returns false if there is no link to `peer`, or if its protocol version lacks this message kind. */
   queue(peer: HubId, message: Message, now: Millis): boolean {
     const link = this.#byPeer.get(peer);
     if (!link || !canRead(link, message.kind)) return false;
@@ -85,14 +85,14 @@ export class Links {
     return true;
   }
 
-  /** The overlay's wish; others go when nobody has asked for them for a while. */
+  /** Sets the peers to which the overlay needs links. Other links close after they have been unused for a while. */
   want(peers: readonly HubId[], now: Millis): void {
     this.#wakeAt = null;
     this.#wanted = new Map(peers.map((peer) => [peer, this.#wanted.get(peer) ?? now]));
     this.dials.stillWanted((peer) => this.#wanted.has(peer));
   }
 
-  /** A machine needs to reach `peer` now, whatever the back-off says. False when no link or dial is there for it. */
+  /** Requests a link to `peer` now, ignoring the back-off. Returns false if there is neither a link nor a dial. */
   request(peer: HubId, ctx: LinkContext): boolean {
     this.#wakeAt = null;
     this.#lingerUntil.set(peer, ctx.now + LINGER_MS);
@@ -182,7 +182,7 @@ export class Links {
       next = Math.min(next, link.closeAt);
       if (!link.greeting) next = Math.min(next, this.#times.greetedBy(link.openedAt));
       else if (link.dialler === "us" && this.#byPeer.get(link.peer) === link) {
-        // With every dial taken, the end of one of them starts the next.
+        // While all dial slots are busy, the next dial is started by a result and not by a timer.
         if (!this.#wanted.has(link.peer)) next = Math.min(next, this.#lingerUntil.get(link.peer) ?? 0);
         else if (!this.dials.full && !this.dials.underWay(link.peer)) {
           next = Math.min(next, this.#renewAt(link));
@@ -211,7 +211,7 @@ export class Links {
     link.excused = 0;
   }
 
-  /** The peer may be content with the link, so it has to see its end before the two can dial again. */
+  /** Closes a silent link explicitly, because the peer may not have noticed the fault and would keep using it. */
   #closeSilent(link: Link, events: LinkEvent[], ctx: LinkContext): void {
     const { now } = ctx;
     if (now - link.closeAt > LATE_MS && link.excused < MAX_EXCUSED) {
@@ -235,13 +235,13 @@ export class Links {
     for (const link of this.#links.values()) if (link.queue.length > 0) sendQueued(link, this.#o, out);
   }
 
-  /** They share no group with this hub any more. */
+  /** Closes the links to peers that no longer share a group with this hub. */
   part(peers: ReadonlySet<HubId>, events: LinkEvent[], ctx: LinkContext): void {
     const lost = [...this.#links.values()].filter(({ peer }) => peers.has(peer));
     for (const link of lost) this.#dismiss(link, "not-in-group", events, ctx);
   }
 
-  /** Says goodbye to everyone: the hub is leaving. */
+  /** Sends a goodbye on every link and closes it, because the hub is leaving. */
   closeAll(events: LinkEvent[], ctx: LinkContext): void {
     for (const link of [...this.#links.values()]) this.#dismiss(link, "leaving", events, ctx);
   }
@@ -256,7 +256,7 @@ export class Links {
     } else if (message.kind === "stand-in") {
       this.#standIn(link, message.leadership, events, ctx);
     } else if (!link.greeting) {
-      // Frames of before a restart, or our hello never came.
+      // Either the peer sent this before we restarted, or a hello was lost.
       this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: "before-hello" });
       this.#helloAgain(link);
     } else if (message.kind === "message-part") {
@@ -271,12 +271,12 @@ export class Links {
   #greeted(link: Link, hello: MessageOf<"hello">, events: LinkEvent[], ctx: LinkContext): void {
     this.#wakeAt = null;
     if (link.greeting?.instance === hello.instance) {
-      // It says so again because ours was lost, or the frame came twice.
+      // The peer repeats its hello because ours was lost, or the frame is a duplicate.
       this.#helloAgain(link);
       return;
     }
     if (link.greeting) {
-      // Restarted behind a socket that its runtime kept open: what was said on it before is void.
+      // The peer restarted while its runtime kept the socket open, so discard the link's state.
       link.queue = [];
       link.parts.reset();
       if (this.#byPeer.get(link.peer) === link) {
@@ -326,7 +326,7 @@ export class Links {
   }
 
   #welcome(link: Link, greeting: Greeting, events: LinkEvent[], ctx: LinkContext): void {
-    // The hello must leave in the old version before the new one is spoken.
+    // Flush our hello in the oldest version before switching to the negotiated one.
     sendQueued(link, this.#o, ctx);
     link.greeting = greeting;
     this.dials.greeted(link.peer);
@@ -356,7 +356,7 @@ export class Links {
     }
   }
 
-  /** Goodbye to a link that another replaces: it is read until the peer has said goodbye too, so that nothing is lost. */
+  /** Sends a goodbye on a replaced link, but keeps reading until the peer's goodbye so that no message is lost. */
   #retire(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
     if (link.retiring !== null) return this.#dismiss(link, reason, events, ctx);
     link.queue.push({ kind: "goodbye", reason });
@@ -374,8 +374,8 @@ export class Links {
   }
 
   /**
-   * At the limit, a link that the overlay does not want gives way, the longest unheard first; else the newcomer goes. Whether
-   * that one is wanted is not asked: nobody wants a joiner before it was let in, and its parent may be all that it knows.
+   * At the link limit, evicts the longest idle link that the overlay does not need. Returns false if there is none. The
+   * new link need not be wanted, because a joining hub is not part of the overlay yet.
    */
   #makeRoom(newcomer: Link, events: LinkEvent[], ctx: LinkContext): boolean {
     if (this.#byPeer.size < this.#o.network.maxConnections) return true;
@@ -395,7 +395,7 @@ export class Links {
     const { now } = ctx;
     const replaced = reason === "renewed" || reason === "duplicate";
     if (replaced && this.#byPeer.get(link.peer) === link) {
-      // Its successor has not greeted us yet; until then this one serves.
+      // Keep using this link until its replacement has completed the handshake.
       this.#wakeAt = null;
       link.retiring = this.#times.readUntil(now);
       return;
@@ -408,7 +408,8 @@ export class Links {
 
   #dismiss(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
     if (!this.#links.has(link.id)) return;
-    // The overlay may want it all the same: a hub of the oldest version does not hear in whose place another comes.
+    // Back off, because the overlay may keep asking for this link. The oldest protocol version cannot carry acting
+    // coordinator claims.
     if (reason === "not-in-group" && !link.greeting) this.dials.refused(link.peer, ctx.now);
     link.queue.push({ kind: "goodbye", reason });
     sendQueued(link, this.#o, ctx);
@@ -424,14 +425,14 @@ export class Links {
     if (link.garbage >= MAX_GARBAGE) this.#dismiss(link, "protocol", events, ctx);
   }
 
-  /** `why` it counts as a failed dial, if nobody greeted. */
+  /** Removes a link. If we dialled it and got no hello, it counts as a failed dial with reason `why`. */
   #forget(link: Link, expected: boolean, now: Millis, events: LinkEvent[], why: DialFailure = "unreachable"): void {
     this.#wakeAt = null;
     this.#links.delete(link.id);
     link.parts.reset();
     if (this.#byPeer.get(link.peer) === link) {
       this.#byPeer.delete(link.peer);
-      // The turns begin anew: the lower id dials first.
+      // Restart the grace period, so that the lower id dials first again.
       if (this.#wanted.has(link.peer)) this.#wanted.set(link.peer, now);
       events.push({ kind: "down", peer: link.peer, expected: expected || link.retiring !== null });
     } else if (!link.greeting && link.dialler === "us" && !expected) {

@@ -1,7 +1,6 @@
 /**
- * Messages between two hubs of a group that have no link to each other: handed on by a hub that has. Links are few
- * (`max_connections_per_node`), and one that is cut does not part its ends while the group's graph holds together; nor does
- * one that only seems to be there.
+ * Relays consensus messages between group members that have no working link. Links are limited
+ * (`max_connections_per_node`) and can fail, but members can communicate as long as the group's graph stays connected.
  */
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
@@ -10,18 +9,23 @@ import { DecodeError, decode, encode } from "../wire/codec.ts";
 import { consensusMessages, traceMessages } from "../wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../wire/messages.ts";
 
-/** Who relays knows nothing of the addressee's version: consensus messages are as they came with this one, and later ones go by links alone. */
+/**
+ * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
+ */
 const RELAYED_VERSION = 2;
-/** Beyond this a message goes in circles. */
+/** Hop limit that stops forwarding loops. */
 const MAX_HOPS = 4;
-/** A detour takes this much longer than the way that it avoids, or less: what comes by both is no news of the way. */
+/**
+ * Maximum extra delay of a relayed path. A relayed message this soon after a direct one does not indicate a broken
+ * link.
+ */
 export const DETOUR_MS: DurationMs = 500;
 
 export interface RelayOptions {
   readonly self: HubId;
   readonly catalog: CatalogView;
   readonly metrics: Metrics;
-  /** Linked hubs of the group. */
+  /** Returns this hub's overlay neighbours in the group. */
   readonly neighbours: (group: GroupId) => readonly HubId[];
 }
 
@@ -34,24 +38,24 @@ interface Sender {
   readonly now: Millis;
   send(to: HubId, message: Message): boolean;
   connected(to: HubId): boolean;
-  /** There is a link, on which nothing is heard though something was asked. */
+  /** True if the link to the peer is open but a reply on it is overdue. */
   silent(to: HubId): boolean;
 }
 
 export class Relay {
   readonly #o: RelayOptions;
-  /** Another way is tried each time: the links of others are known only as they were. */
+  /** Rotates among the possible relays, because our knowledge of other hubs' links may be stale. */
   #turn = 0;
-  /** When consensus last came by the link itself, of linked hubs. */
+  /** Time of the last consensus message received directly from each peer. */
   readonly #heardAt = new Map<HubId, Millis>();
-  /** Linked hubs that say by others what they would say by the link: it may not bring them what this hub says. */
+  /** Linked peers that reach us through relays, which suggests that our messages on the link do not arrive. */
   readonly #deaf = new Set<HubId>();
 
   constructor(options: RelayOptions) {
     this.#o = options;
   }
 
-  /** False: no way there is known. */
+  /** Sends the message directly or through a relay. Returns false if no path is known. */
   send(group: GroupId, to: HubId, message: Message, ctx: Sender): boolean {
     const linked = ctx.connected(to);
     const silent = linked && ctx.silent(to);
@@ -61,23 +65,23 @@ export class Relay {
     const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
     const passed = this.#pass(relayed, null, ctx);
     if (!linked || (silent && passed)) return passed;
-    // Where every link is silent it is this hub that does not listen.
+    // Also try the direct link. If all links seem silent, the fault is probably our own.
     return ctx.send(to, message) || passed;
   }
 
-  /** Consensus came from it, by the link. */
+  /** Records a consensus message received directly from a peer. */
   heard(from: HubId, now: Millis): void {
     this.#heardAt.set(from, now);
     this.#deaf.delete(from);
   }
 
-  /** Its link is another, or gone. */
+  /** Resets a peer's state after its link has closed or been replaced. */
   forget(hubId: HubId): void {
     this.#heardAt.delete(hubId);
     this.#deaf.delete(hubId);
   }
 
-  /** @returns what is inside, when it is for this hub. */
+  /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
   receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
     if (relayed.to === this.#o.self) {
       const message = decode(messageCodec, relayed.message, RELAYED_VERSION);
@@ -100,7 +104,7 @@ export class Relay {
     return null;
   }
 
-  /** A linked hub would have used the link, had it heard anything on it. */
+  /** A linked peer uses a relay only if it receives nothing from us on the link. */
   #detoured(from: HubId, ctx: Sender): void {
     const heardAt = this.#heardAt.get(from) ?? Number.NEGATIVE_INFINITY;
     if (ctx.connected(from) && ctx.now - heardAt > DETOUR_MS) this.#deaf.add(from);

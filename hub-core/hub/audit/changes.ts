@@ -1,4 +1,4 @@
-/** What each request changes, in the words of the audit trail. A kind of request that has no line here does not compile. */
+/** Maps each request kind to its audit action. A missing kind is a compile error. */
 import type { Request } from "../requests/requests.ts";
 
 export interface Change {
@@ -7,7 +7,7 @@ export interface Change {
 }
 
 type RequestOf<K extends Request["kind"]> = Extract<Request, { kind: K }>;
-/** Null: it changes nothing, or only says that something goes on as it was. */
+/** Null marks requests that are not audited, such as reads, heartbeats and renewals. */
 type Changes = { readonly [K in Request["kind"]]: ((request: RequestOf<K>) => Change) | null };
 
 const ofCluster = (action: string) => (request: { readonly clusterId: string }) => ({
@@ -91,12 +91,12 @@ const CHANGES: Changes = {
   "vote-statistics": null,
 };
 
-/** An edge may be of a later build than this hub, and ask for what only that one knows. */
+/** False for a request kind that only a newer build of the edge knows. */
 export function isKnown(request: { readonly kind: string }): boolean {
   return Object.hasOwn(CHANGES, request.kind);
 }
 
-/** Null for a request that changes nothing. */
+/** Returns null for a request that is not audited. */
 export function changeOf(request: Request): Change | null {
   const change = CHANGES[request.kind] as ((request: Request) => Change) | null;
   return change?.(request) ?? null;

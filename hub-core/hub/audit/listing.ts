@@ -1,4 +1,4 @@
-/** What this hub knows of all hubs' records, newest first. */
+/** Lists the audit records of all hubs, newest first. */
 import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
@@ -50,7 +50,7 @@ export function listAudited(all: Iterable<Audited>, filter: AuditFilter): Reply<
   });
 }
 
-/** By time, and equal times by what is as good as any. */
+/** Sort key of a record. The number and the hub id break ties in time. */
 type Place = readonly [at: number, number: number, hubId: HubId];
 
 function placeOf({ hubId, record }: Audited): Place {

@@ -1,7 +1,7 @@
 /**
- * From a question that may change something to its record. What has changed is stored with the step that answers; what a group
- * has to agree on first, already with the step that asks it: if this hub ends before the answer, the record says that it was
- * asked for. Refusals leave nothing. Others are told by gossip. Records are few and count alike changes; the log has a line for each.
+ * Creates audit records for write requests. A record is stored in the same step as its change. For a consensus write it
+ * is stored when the request arrives, so it shows the attempt even if the hub crashes. Rejected requests leave no
+ * record. Records spread by gossip and aggregate repeated changes, while the log has one line per change.
  */
 import type { LogFields } from "../../common/log-events.ts";
 import type { Context, Outbox } from "../../common/outbox.ts";
@@ -12,12 +12,15 @@ import type { Asked } from "../contract.ts";
 import type { Caller } from "../requests/requests.ts";
 import { type Change, changeOf } from "./changes.ts";
 
-/** Of one caller and action, so many have a record each within the window; the last of them counts those that follow. */
+/**
+ * The first 8 identical actions of a caller per window get a record each. Later ones only increment the last record's
+ * count.
+ */
 export const SINGLY = 8;
 export const WINDOW_MS: DurationMs = 60_000;
-/** Of what was refused: whoever asks again and again must not push changes out. */
+/** Denied requests are aggregated over a longer window, so that they cannot evict the records of real changes. */
 const REFUSED_WINDOW_MS: DurationMs = 24 * 3_600_000;
-/** Between two words of one record to the others. */
+/** Minimum interval between two publications of the same record. */
 const TELL_EVERY_MS: DurationMs = 5_000;
 const MAX_STREAKS = 1_024;
 
@@ -30,13 +33,13 @@ export interface AuditStore {
 
 interface Entry {
   readonly streak: Streak;
-  /** Its number is 0 until it is stored. */
+  /** The record's number is 0 until it is first stored. */
   record: AuditRecord;
-  /** Asked for, and not answered yet. */
+  /** Number of requests that have not been answered yet. */
   awaited: number;
-  /** Stored as it is now. */
+  /** True if the current version of the record is stored. */
   stored: boolean;
-  /** Earliest. */
+  /** Earliest time of the next publication. */
   tellAt: Millis;
 }
 
@@ -62,10 +65,10 @@ const NOBODY: Pick<Caller, "subject" | "role" | "tokenId" | "requestId"> = {
 export class AuditTrail {
   readonly #self: HubId;
   readonly #store: AuditStore;
-  /** By the id of the question. */
+  /** Unanswered requests, by request id. */
   readonly #pending = new Map<string, Pending>();
   readonly #streaks = new Map<string, Streak>();
-  /** Those of which something is not stored, or not told. */
+  /** Entries with changes that are not yet stored or not yet published. */
   readonly #open = new Set<Entry>();
   #highest = 0;
 
@@ -101,7 +104,7 @@ export class AuditTrail {
     else this.#change(entry, { unsettled: unsettled - 1 });
   }
 
-  /** Everything that this step has changed is durable with it. */
+  /** Stores all changed entries in the current step's transaction. */
   store(out: Outbox): void {
     for (const entry of this.#open) {
       if (entry.stored) continue;
@@ -160,7 +163,7 @@ export class AuditTrail {
     const known = this.#streaks.get(name);
     if (known && now - known.since < windowMs) return known;
     const streak: Streak = { since: now, records: 0, last: null };
-    // The newest stand last.
+    // Reinsert the key, so that the map stays ordered by age.
     this.#streaks.delete(name);
     this.#streaks.set(name, streak);
     const [oldest] = this.#streaks.keys();
@@ -168,7 +171,7 @@ export class AuditTrail {
     return streak;
   }
 
-  /** With the number after the highest, in place of the oldest; anew when its own place has been taken meanwhile. */
+  /** Assigns the next ring buffer slot to an entry that has none, or whose slot has been overwritten. */
   #numbered(entry: Entry): AuditRecord {
     const { number } = entry.record;
     if (number > 0 && this.#highest - number < MAX_AUDITED) return entry.record;
@@ -178,13 +181,13 @@ export class AuditTrail {
     return entry.record;
   }
 
-  /** All that it stood for was refused. */
+  /** Discards an entry whose requests were all rejected. */
   #forget(entry: Entry, out: Outbox): void {
     const { number } = entry.record;
     this.#open.delete(entry);
     entry.streak.records -= 1;
     if (entry.streak.last === entry) entry.streak.last = null;
-    // Its place may be another's by now.
+    // There is nothing to discard if the entry was never stored or its slot has been reused.
     if (number === 0 || this.#highest - number >= MAX_AUDITED) return;
     this.#store.discard(number, out);
     if (number === this.#highest) this.#highest -= 1;
@@ -200,7 +203,7 @@ function isVoid({ count, unsettled }: AuditRecord): boolean {
   return count === 0 && unsettled === 0;
 }
 
-/** What may still be refused is told to nobody. */
+/** An entry is not published while all of its requests could still be rejected. */
 function isNews({ record, awaited }: Entry): boolean {
   return record.count > 0 || record.unsettled > awaited;
 }

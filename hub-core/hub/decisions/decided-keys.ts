@@ -1,4 +1,4 @@
-/** The reserved keys of one group, read anew only when one of them has changed: most writes are of other keys. */
+/** Caches a group's reserved keys and reloads them only when one of them changes. */
 import type { Json } from "../../common/types.ts";
 import type { Consensus } from "../../consensus/index.ts";
 import { RESERVED } from "./keys.ts";
@@ -14,7 +14,7 @@ export class DecidedKeys {
   #seen = -1;
   #keys: readonly Decided[] = [];
 
-  /** The same list as before while nothing under `mpreg/` has changed. */
+  /** Returns the same array as long as no key under `mpreg/` changes. */
   of({ state: { keyValues } }: Consensus): readonly Decided[] {
     const { revision } = keyValues;
     if (revision === this.#seen) return this.#keys;
@@ -23,7 +23,7 @@ export class DecidedKeys {
     return this.#keys;
   }
 
-  /** A revision below the one seen is another log's. */
+  /** A lower revision than before means that the log was replaced. */
   #hasChanged(keyValues: KeyValues): boolean {
     if (this.#seen < 0 || keyValues.revision < this.#seen) return true;
     const changes = keyValues.changes({ prefix: RESERVED, since: this.#seen, limit: 1 });

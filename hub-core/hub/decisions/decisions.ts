@@ -1,4 +1,4 @@
-/** A hub's part in what the federation decides about itself: it judges, it follows, and a coordinator hands it down. */
+/** Votes on federation decisions, applies them to this hub, and copies them into the group that it coordinates. */
 import { type Reply, refused } from "../../common/problem.ts";
 import { type GroupId, type Json, type Millis, type RegionId, unreachable } from "../../common/types.ts";
 import { type HotSettings, hotSettings, reload } from "../../config/hot-settings.ts";
@@ -12,34 +12,37 @@ import { CONFIG_KEY, malformed, REGIONS, regionDecision } from "./keys.ts";
 import { Revocations } from "./revocations.ts";
 
 export interface DecisionsOptions {
-  /** The hub's own, changed in place. */
+  /** The hub's effective configuration, which is updated in place. */
   readonly config: HubConfig;
-  /** As its file says. */
+  /** The configuration as read from the file. */
   readonly file: HubConfig;
   readonly hub: Pick<Hub, "registry" | "groups" | "agreement">;
 }
 
-/** As the federation must have decided of a region that it turns away. */
+/** The decision that we infer for our own region when the global group rejects us. */
 const REMOVED = JSON.stringify({ state: "removed" });
-/** What was not confirmed by then is written again. */
+/** A write that is not committed within this time is retried. */
 const WRITE_TIMEOUT_MS = 10_000;
-/** At once; the rest with the next step. */
+/** Maximum expired revocations deleted per step. */
 const MAX_WRITES = 100;
 const ALWAYS = { expect: null, fence: null } as const;
 
 export class Decisions {
   readonly #o: DecisionsOptions;
   #removed: ReadonlySet<RegionId> = new Set();
-  /** That a decision names. */
+  /** Regions that appear in any decision. */
   #decidedOn: readonly RegionId[] = [];
   readonly revocations = new Revocations();
   readonly #keysOf = new Map<GroupId, DecidedKeys>();
   #followed: readonly Decided[] | null = null;
   #agreed = "{}";
-  /** By a hub of the global group in another region, and no other has spoken to this one since: no log tells it why. */
+  /**
+   * True if the global group has rejected our link and not accepted one since. A removed region cannot learn of its
+   * removal from the log.
+   */
   isRejectedByPeer = false;
   readonly #writing = new Set<string>();
-  /** What was last compared, so that a step in which nothing was decided costs nothing. */
+  /** Inputs of the last comparison, used to skip it while nothing changes. */
   #compared: readonly unknown[] = [];
 
   constructor(options: DecisionsOptions) {
@@ -51,7 +54,9 @@ export class Decisions {
     return this.#removed;
   }
 
-  /** 503 `region_removed` when this hub's own region is: what would have to leave it is not written. */
+  /**
+   * Returns 503 `region_removed` if this hub's region was removed, because its writes could not reach other regions.
+   */
   exclusion(): Reply<never> | null {
     const { region } = this.#o.config.hub;
     if (!this.isRejectedByPeer && !this.#removed.has(region)) return null;
@@ -59,12 +64,12 @@ export class Decisions {
     return refused(503, "region_removed", detail, { region });
   }
 
-  /** The agreed part of the configuration, in the words of the file. */
+  /** The settings changed by ballot, with the key names of the configuration file. */
   get agreed(): Json {
     return JSON.parse(this.#agreed) as Json;
   }
 
-  /** Why this hub votes against it; null: it does not. */
+  /** Returns this hub's reason to vote against the decision, or null to approve it. */
   judge(key: string, value: Json): string | null {
     const wrong = malformed(key, value);
     if (wrong !== null || !key.startsWith(REGIONS)) return wrong;
@@ -80,7 +85,7 @@ export class Decisions {
     }
   }
 
-  /** 422 `region_unknown` for a decision about a region that nothing here names. */
+  /** Returns 422 `region_unknown` for a decision about an unknown region. */
   unknown(key: string): Reply | null {
     if (!key.startsWith(REGIONS)) return null;
     const region = key.slice(REGIONS.length);
@@ -92,7 +97,10 @@ export class Decisions {
     return refused(422, "region_unknown", detail, { regions, errors: [{ path: "key", message: detail }] });
   }
 
-  /** @returns whether anything that was decided has changed. The global group's word counts where this hub is in it. */
+  /**
+   * Applies the current decisions, read from the global group if this hub is a member. Returns true if anything
+   * changed.
+   */
   review(groups: readonly Consensus[], now: Millis): boolean {
     const source = groups.find(({ group }) => group === GLOBAL_GROUP) ?? groups[0];
     if (!source) return false;
@@ -126,7 +134,7 @@ export class Decisions {
     return changed || reloaded;
   }
 
-  /** A coordinator that knows the global group's decisions writes them into its own group's log. */
+  /** Copies the global group's decisions into the regional group, if this hub leads it. */
   #handDown(source: Consensus, groups: readonly Consensus[], now: Millis): boolean {
     const target = groups.find((group) => group !== source);
     if (!target?.raft.leadership?.settled) return false;
@@ -148,7 +156,7 @@ export class Decisions {
     return stale.length + gone.length > 0;
   }
 
-  /** Revocations of tokens that have expired by themselves: the global group's leader takes them out. */
+  /** Deletes the revocations of expired tokens, if this hub leads the global group. */
   #clear(source: Consensus, now: Millis): boolean {
     if (source.group !== GLOBAL_GROUP || !source.raft.leadership?.settled) return false;
     const gone = this.revocations.expired(now).filter((key) => !this.#writing.has(`${source.group} ${key}`));
@@ -172,7 +180,9 @@ export class Decisions {
     return keys.of(consensus);
   }
 
-  /** It could not be let in again either. */
+  /**
+   * Objects to removing a region that the quorum requires, because even undoing the removal would then be impossible.
+   */
   #missed(region: RegionId): string | null {
     if (!isNeeded(this.#o.hub, region)) return null;
     return `without the votes of ${region} the global group could decide nothing more: add a region first, or bring back hubs that are away`;

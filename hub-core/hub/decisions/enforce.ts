@@ -1,4 +1,4 @@
-/** What follows for a hub from a region's removal: its hubs are no members any more, and no link to them stands. */
+/** Enforces a region's removal by expelling its hubs and closing the links to them. */
 import type { HubId, HubIdentity } from "../../common/types.ts";
 import { isGone } from "../../wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
@@ -7,13 +7,13 @@ import type { Hub } from "../hub.ts";
 
 type EnforceParts = Pick<Hub, "agreement" | "decisions" | "groups" | "partFrom" | "registry" | "self">;
 
-/** In every step: a hub of a removed region may speak up until the last of its peers has heard of the removal. */
+/** Runs in every step, because a removed hub can reappear until all its peers have learned of the removal. */
 export function followDecisions(hub: EnforceParts, ctx: StepContext): void {
   const changed = hub.decisions.review(hub.agreement.all(), ctx.now);
   if (hub.decisions.removed.size > 0) expelRemoved(hub, ctx);
   if (!changed) return;
   hub.agreement.catalogChanged(ctx);
-  // How many clusters it takes may be another number now, which its record tells.
+  // Republish the hub record, because `max_clusters` may have changed.
   hub.registry.selfRecords.counted(ctx.now);
 }
 
@@ -31,8 +31,8 @@ function expelRemoved(hub: Pick<Hub, "decisions" | "groups" | "partFrom" | "self
 }
 
 /**
- * A peer says that it shares no group with this hub, which knows better: unless its own region was removed meanwhile, or the hub is
- * there for a parent that is back.
+ * Handles a peer's claim that it shares no group with us. In the global group this means that our region was removed,
+ * unless we are an acting coordinator that has been replaced.
  */
 export function notePeerRejection(
   hub: Pick<Hub, "actingCoordinator" | "decisions" | "find" | "groupFor" | "self">,
@@ -41,7 +41,7 @@ export function notePeerRejection(
   if (!hub.actingCoordinator.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
 }
 
-/** Who wants nothing to do with this hub says nothing on a link but who it is. */
+/** Any message beyond the hello proves that the peer accepts us, so clear the "rejected" flag. */
 export function clearPeerRejection(hub: Pick<Hub, "decisions" | "find" | "groupFor" | "self">, peer: HubId): void {
   if (hub.decisions.isRejectedByPeer && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = false;
 }

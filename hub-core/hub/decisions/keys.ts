@@ -1,7 +1,7 @@
 /**
- * What the federation decides about itself: strong keys of the global group under `mpreg/`, each written by a ballot of its
- * hubs, and copied by every regional coordinator into its own group, so that local hubs have them too. A token is revoked by an
- * admin's word alone: that cannot wait for a vote.
+ * Federation decisions are strong keys of the global group under `mpreg/`, written by ballot. Regional coordinators
+ * copy them into their own groups for the local hubs. Token revocations are urgent, so an admin writes them without a
+ * ballot.
  */
 import { z } from "zod";
 import type { Json } from "../../common/types.ts";
@@ -16,28 +16,31 @@ export const REVOKED = `${RESERVED}revoked/`;
 export const REVOKED_TOKENS = `${REVOKED}tokens/`;
 export const REVOKED_SUBJECTS = `${REVOKED}subjects/`;
 
-/** `force`: also while clusters there are in service. */
+/** `force` removes a region even if it has clusters in service. */
 export const regionDecision = z.strictObject({ state: z.enum(["active", "removed"]), force: z.boolean().optional() });
 
 export const revocation = z.strictObject({
   revoked_at: z.iso.datetime(),
-  /** When the last of the tokens would have expired. */
+  /** Time by which all revoked tokens have expired anyway. */
   expires_at: z.iso.datetime(),
-  /** Of a subject: those issued later are good. */
+  /** When a subject is revoked, its tokens issued after this time remain valid. */
   issued_before_at: z.iso.datetime().optional(),
   reason: z.string().max(256).optional(),
 });
 export type Revocation = z.infer<typeof revocation>;
 
-/** Of the open proposals a group may have. */
+/** Open proposals per group that are reserved for federation decisions. */
 const FOR_DECISIONS = 16;
 
-/** How many may be open for one of `key` to be taken, where `allowed` are: of decisions more than of what needs no admin. */
+/**
+ * Returns the limit on open proposals for `key`. Federation decisions get extra slots, so that ordinary proposals
+ * cannot block them.
+ */
 export function maxOpen(key: string, allowed: number): number {
   return key.startsWith(RESERVED) ? allowed + FOR_DECISIONS : Math.min(allowed, MAX_PENDING - FOR_DECISIONS);
 }
 
-/** Null: it may be voted on. Else why not, for people. */
+/** Returns an error message if this is an invalid federation decision, otherwise null. */
 export function malformed(key: string, value: Json): string | null {
   if (!key.startsWith(RESERVED)) return null;
   if (key === CONFIG_KEY) return complaint(hotSettings, value);
@@ -46,7 +49,7 @@ export function malformed(key: string, value: Json): string | null {
   return complaint(regionDecision, value);
 }
 
-/** Null: it is as the schema says. */
+/** Returns the schema's validation errors as one message, or null if the value is valid. */
 export function complaint(schema: z.ZodType, value: Json): string | null {
   const parsed = schema.safeParse(value);
   if (parsed.success) return null;

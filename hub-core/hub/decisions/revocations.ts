@@ -1,11 +1,11 @@
-/** Tokens that count no more though they have not expired: one by its id, or all that a subject had been issued by a moment. */
+/** Revoked tokens, identified either by token id or by subject and issue time. */
 import { type Reply, refused } from "../../common/problem.ts";
 import type { Millis } from "../../common/types.ts";
 import type { Caller } from "../requests/requests.ts";
 import type { Decided } from "./decided-keys.ts";
 import { REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation, revocation } from "./keys.ts";
 
-/** At the limit one more is refused: who has so many to revoke changes the key that signs them. */
+/** Further revocations are refused. At that scale, rotate the signing key instead. */
 export const MAX_REVOCATIONS = 1_000;
 
 export class Revocations {
@@ -41,7 +41,7 @@ export class Revocations {
     }
   }
 
-  /** 401 `token_revoked`. Of a token that does not say when it was issued, it is taken to have been before. */
+  /** Returns 401 `token_revoked` or null. A token without `iat` counts as issued before the revocation. */
   refusal({ subject, tokenId, issuedAt }: Caller, now: Millis): Reply<never> | null {
     if (this.#keys.size === 0) return null;
     const ofSubject = this.#subjects.get(subject);
@@ -51,7 +51,7 @@ export class Revocations {
     return refused(401, "token_revoked", "this token was revoked: ask for another one");
   }
 
-  /** Whose tokens have all expired by themselves. */
+  /** Returns the keys of revocations whose tokens have all expired. */
   expired(now: Millis): readonly string[] {
     if (this.#nextExpiry > now) return [];
     return [...this.#keys].filter(([, until]) => until <= now).map(([key]) => key);

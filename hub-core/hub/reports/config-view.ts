@@ -1,4 +1,4 @@
-/** The configuration that a hub uses now, as people are shown it. */
+/** Reports the hub's effective configuration. */
 import type { HubId } from "../../common/types.ts";
 import type { HubConfig } from "../../config/hub-config.ts";
 import type { Hub } from "../hub.ts";
@@ -6,7 +6,7 @@ import type { Hub } from "../hub.ts";
 export interface ConfigAnswer {
   readonly hub_id: HubId;
   readonly effective: Record<string, unknown>;
-  /** What of it the federation has agreed on, in the words of the configuration file. */
+  /** The settings changed by ballot, with the key names of the configuration file. */
   readonly agreed: unknown;
 }
 
@@ -14,7 +14,7 @@ export function configOf(hub: Pick<Hub, "config" | "decisions" | "self">): Confi
   return { hub_id: hub.self.hubId, effective: describeConfig(hub.config), agreed: hub.decisions.agreed };
 }
 
-/** What was configured, in the words of the configuration file; there is no secret among it. */
+/** Returns the settings with snake_case names. They contain no secrets. */
 export function describeConfig({
   network,
   gossip,

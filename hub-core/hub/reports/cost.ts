@@ -1,8 +1,8 @@
-/** What this hub would cost on the platform if the next 30 days were like the time since it started. */
+/** Estimates this hub's cost for 30 days by extrapolating its usage since it started. */
 import type { DurationMs } from "../../common/types.ts";
 import { type BillLine, cents, type HubWork, hubUsage, type Meter, PRICES, usdOf } from "../../config/index.ts";
 
-/** Before this much uptime a rate says more about starting than about running. */
+/** Below this uptime, startup work distorts the estimate. */
 const SETTLED_MS = 60_000;
 
 export interface CostEstimate {
@@ -14,7 +14,7 @@ export interface CostEstimate {
   readonly lines: readonly Omit<BillLine, "included">[];
 }
 
-/** At list prices: what is free is free to the account as a whole, and `mpreg plan` knows that. */
+/** Uses list prices. Free allowances apply to the whole account, so only `mpreg plan` includes them. */
 export function estimateCost(observedMs: DurationMs, work: HubWork): CostEstimate {
   const usage = Object.entries(hubUsage(work, observedMs)) as [Meter, number][];
   const lines = usage.map(([meter, amount]) => ({

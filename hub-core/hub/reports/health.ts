@@ -1,6 +1,6 @@
 /**
- * `GET /health`: three checks, each with what it found. Degraded: the hub answers, and something is missing that is being mended, or
- * that others can do. Unhealthy: nobody should be sent here. A hub that is alone as it should be is healthy.
+ * The three checks of `GET /health`. "Degraded" means that the hub still serves requests despite a problem. "Unhealthy"
+ * means that it should get no traffic. A hub that is configured to be alone is healthy.
  */
 import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../common/types.ts";
 import type { Group } from "../group.ts";
@@ -41,7 +41,7 @@ export interface Health {
   readonly build: string | null;
   readonly uptime_ms: number;
   readonly draining: boolean;
-  /** False for a moment after the start: others know more yet. */
+  /** False after a start, until the hub has received the other hubs' records. */
   readonly synced: boolean;
   readonly checks: {
     readonly gossip_protocol: HealthCheck;
@@ -52,7 +52,7 @@ export interface Health {
 
 /** A queue this full will soon drop bulk rumors. */
 const NEARLY_FULL = 0.8;
-/** So long a fault is told after it was noticed, as nothing says that it is over. */
+/** Faults without a clear end are reported for this long after they were last seen. */
 const TOLD_MS: DurationMs = 300_000;
 const PAUSE_TOLD_MS: DurationMs = 10_000;
 
@@ -101,7 +101,7 @@ const secondsSince = (at: Millis, now: Millis): string => `${Math.round((now - a
 
 // ── Gossip ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Both ends are alive and linked, and yet one does not hear what the other says: no other check would notice. */
+/** Reports undecodable frames. No other check would notice them, because the link stays open. */
 function unreadableFaults({ links: { unreadable } }: Pick<Hub, "links">, now: Millis): Fault[] {
   if (unreadable === null || now - unreadable.at >= TOLD_MS) return [];
   const says = `what ${unreadable.peer} said ${secondsSince(unreadable.at, now)} cannot be read: are its build and this one compatible?`;
@@ -140,7 +140,8 @@ function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
     faults.push({ status: "degraded", says: `region ${hub.self.region} was removed from the federation` });
   const cutOff = groups.filter((group) => isCutOff(hub, group));
   if (cutOff.length > 0) {
-    // Who has one group alone can still answer for what it knows; who stands between two and has neither is of no use to either.
+    // An isolated hub of one group can still serve its cached data. A hub that should bridge two groups and reaches
+    // neither is useless.
     const status = cutOff.length === groups.length && groups.length > 1 ? "unhealthy" : "degraded";
     faults.push({ status, says: `no link to anyone in ${cutOff.map(({ id }) => id).join(", ")}` });
   }
@@ -173,7 +174,7 @@ function membershipNote({ id, membership }: Group): string {
   return `${id}: ${alive} alive, ${suspect} suspect, ${failed} failed`;
 }
 
-/** Others are known, and none that lives is linked: a link may be there on which nothing is heard. */
+/** True if the group should have other members but we have no link to a live one. */
 function isCutOff(hub: Pick<Hub, "links" | "self">, { membership, role }: Group): boolean {
   const others = membership.members().filter(({ identity }) => identity.hubId !== hub.self.hubId);
   const expected = role === "up" ? hub.self.parent !== null : others.some(({ state }) => state !== "left");
@@ -187,7 +188,7 @@ function isCutOff(hub: Pick<Hub, "links" | "self">, { membership, role }: Group)
 
 const LOST = "this hub has lost its data, and no other hub has given it back yet";
 
-/** Never worse than degraded: what was known is read all the same, and writes say themselves that they were not applied. */
+/** Consensus faults only degrade the hub, because stale reads still work and failed writes report their own errors. */
 function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "storage">, now: Millis): Fault[] {
   const faults = hub.agreement.all().flatMap((consensus): Fault[] => {
     const { role, leader, quorum } = consensus.status(now);

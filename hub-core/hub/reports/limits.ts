@@ -1,4 +1,4 @@
-/** How much of each limit is in use. docs/LIMITS.md says what happens at each, and which test shows it. */
+/** Reports the usage of each limit. docs/LIMITS.md describes the behaviour at each. */
 import type { HubId, Millis } from "../../common/types.ts";
 import type { Hub } from "../hub.ts";
 import { estimateMemory, type MemoryEstimate } from "./memory.ts";
@@ -13,7 +13,7 @@ export interface Usage {
   readonly max: number;
 }
 
-/** Of an object on the platform. */
+/** The platform's memory limit per isolate. */
 const MEMORY_BYTES = 128 * 1_048_576;
 
 export function limitsOf(hub: LimitsParts, now: Millis): Record<string, Usage> {
@@ -52,7 +52,7 @@ export function childrenOf(hub: Pick<Hub, "groups" | "self">): HubId[] {
     .sort();
 }
 
-/** Of what groups agree on: where this hub is in two, the fuller one. */
+/** Returns the usage of the consensus limits, taking the maximum over this hub's groups. */
 function agreedOf(hub: Pick<Hub, "agreement">): Record<string, Usage> {
   const fullest: Record<string, Usage> = {};
   for (const { state } of hub.agreement.all()) {

@@ -1,25 +1,23 @@
 /**
- * An estimate of the memory that a hub takes, because the platform tells no object how large its heap is. It counts what a hub keeps for
- * long. What passes through comes on top.
- *
- * The weights come from heaps that were measured after a collection: `npm run bench -- memory` for one hub, and
- * `npm run bench -- region-memory` for the hubs of a region, which prints the estimate next to the measured heap.
+ * Estimates a hub's long-lived memory, because the platform does not expose the heap size. The weights were measured
+ * after garbage collection, with `npm run bench -- memory` for one hub and `npm run bench -- region-memory` for a
+ * region. The latter prints the estimate next to the measured heap.
  */
 import type { Usage } from "./limits.ts";
 
 export interface MemoryEstimate {
-  /** Taken by each hub for itself. */
+  /** Bytes that each hub needs for itself. */
   readonly own: number;
-  /** Taken once by all hubs that run in one isolate. */
+  /** Bytes shared by all hubs of one isolate. */
   readonly shared: number;
 }
 
-/** Beside the text of a record or key. */
+/** Memory overhead per record and per key, in addition to its encoded size. */
 const RECORD = { own: 450, shared: 1_000 };
 const STRONG_KEY = { own: 160, shared: 300 };
 export const BYTES_PER_RECORD = RECORD.own + RECORD.shared;
 
-/** `kept`: how much of each limit is used. */
+/** `kept` holds the usage of each limit. */
 export function estimateMemory(kept: Readonly<Record<string, Usage>>): MemoryEstimate {
   let own = 0;
   let shared = 0;

@@ -1,4 +1,4 @@
-/** `GET /metrics`: what was counted, and how things stand. */
+/** Collects the counters, gauges and histograms for `GET /metrics`. */
 
 import type { Labelled, MetricName } from "../../common/metric-catalog/index.ts";
 import type { HistogramSample, Sample } from "../../common/metrics.ts";

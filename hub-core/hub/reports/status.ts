@@ -1,4 +1,4 @@
-/** What a hub says of itself: `GET /health`, `GET /api/status`, `GET /metrics`. */
+/** Builds the response of `GET /api/status`. */
 
 import type { HubId, Millis } from "../../common/types.ts";
 import type { GroupStatus } from "../../consensus/index.ts";
@@ -63,12 +63,12 @@ export function costOf(hub: Pick<Hub, "metrics" | "startedAt">, now: Millis): Co
     alarmsRung: hub.metrics.value("storage_alarms_rung_total"),
     alarmsSet: hub.metrics.value("storage_alarms_set_total"),
     rowsWritten: hub.metrics.value("storage_rows_written_total"),
-    // All is in memory: storage is read when a hub starts.
+    // Reads are negligible, because a hub reads its storage only at startup.
     rowsRead: 0,
   });
 }
 
-// What the hub says of its groups' consensus: in `/api/status`.
+// Returns the consensus status and fault tolerance of each group.
 
 export function consensusOf(
   hub: Pick<Hub, "agreement" | "groups">,
@@ -87,14 +87,14 @@ export function consensusOf(
   ) as Record<string, GroupStatus & { survives: GroupSurvives }>;
 }
 
-// Who coordinates this hub's groups, for `/api/status`.
+// A group's coordinator, as reported by `/api/status`.
 
 export interface CoordinationStatus {
-  /** Null while nobody is known to. */
+  /** Null while no coordinator is known. */
   readonly coordinator: HubId | null;
-  /** It stands in for the parent that the configuration names. */
+  /** True if the coordinator is a child that replaces the configured parent. */
   readonly acting: boolean;
-  /** Of the election; null: by configuration alone. */
+  /** Term in which the coordinator was elected; null if it coordinates by configuration alone. */
   readonly term: number | null;
   readonly since_at: string | null;
   readonly parent: HubId | null;
@@ -110,7 +110,7 @@ export function coordinationOf(
   return Object.fromEntries(entries);
 }
 
-/** As the group's own election says, where this hub takes part in it; else as the catalog says. */
+/** Uses the group's election result if this hub takes part in it, otherwise the catalog. */
 function coordinatorOf(
   { coordination, registry, self }: Pick<Hub, "coordination" | "registry" | "self">,
   parent: HubId | null,

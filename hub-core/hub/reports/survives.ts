@@ -9,15 +9,18 @@ export interface GroupSurvives {
   readonly group: GroupId;
   readonly voters: readonly HubId[];
   readonly required_votes: number;
-  /** Voters that are up. */
+  /** Number of live voters. */
   readonly votes: number;
-  /** Of those, so many may go at once. */
+  /** Number of live voters that can fail at the same time without stopping writes. */
   readonly may_lose: number;
-  /** Null: all of the group are in one region, and go with it. */
+  /** Regions whose loss would cost the quorum; null if the whole group is in one region. */
   readonly regions_at_risk: readonly RegionId[] | null;
 }
 
-/** What a group survives as it is now. `threshold` in millionths; `voters` as its configuration has them, else as it would choose. */
+/**
+ * Returns a group's current fault tolerance. `threshold` is in millionths. `voters` defaults to those that the group
+ * would choose.
+ */
 export function survives(
   { id, membership }: Pick<Group, "id" | "membership">,
   threshold: number,
@@ -43,7 +46,7 @@ export function survives(
   };
 }
 
-/** Whether the global group could decide nothing more without the region's votes: not even that it does without them. */
+/** True if the global group would lose its quorum without this region, and so could not even change its voters. */
 export function isNeeded({ groups, agreement }: Pick<Hub, "groups" | "agreement">, region: RegionId): boolean {
   const group = groups.find(({ id }) => id === GLOBAL_GROUP);
   const configuration = agreement.of(GLOBAL_GROUP)?.raft.state.configuration;

@@ -1,4 +1,4 @@
-/** Which machine answers which request, and the few that take more than one machine. */
+/** Dispatches client requests to the state machines, and handles those that involve several of them. */
 
 import type { LogFields } from "../../common/log-events.ts";
 import type { Context } from "../../common/outbox.ts";
@@ -28,7 +28,7 @@ import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 
 type TestStart = Extract<Request, { kind: "test-message-start" }>;
 
-/** Consensus may take its time, and who waits for news; all else answers at once. */
+/** Consensus requests and long polls reply in a later step. Everything else replies immediately. */
 export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
   const { now } = ctx;
   const isSynced = hub.catchUp.done(now);
@@ -61,7 +61,10 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
   hub.agreement.requested(ctx);
 }
 
-/** A list has what the caller may see, and its pages are full. An Idempotency-Key of others leads to none of their outcomes. */
+/**
+ * Restricts lists to the caller's namespaces before pagination, and scopes idempotency keys so that tenants cannot read
+ * each other's outcomes.
+ */
 function withinNamespaces(request: Request, caller: Caller | undefined): Request {
   const within = caller?.namespaces ?? null;
   if (within === null) return request;
@@ -72,7 +75,7 @@ function withinNamespaces(request: Request, caller: Caller | undefined): Request
   return { ...request, idempotencyKey: `${owner} ${request.idempotencyKey}` };
 }
 
-/** An edge may be of a later build. */
+/** Rejects request kinds that only a newer build of the edge knows. */
 function unknownYet({ self, softwareVersion }: Pick<Hub, "self" | "softwareVersion">, request: Request): Reply | null {
   if (isKnown(request)) return null;
   const detail = `${self.hubId} runs ${softwareVersion}, which does not know this request yet: update it`;
@@ -107,7 +110,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "metrics":
       return tellMetrics(hub, ctx);
     case "mirror":
-      // The edge decides from this very version.
+      // Retain this catalog version for replay, because the edge will route with it.
       hub.decided.mark();
       return answered({
         ...hub.mirror.since(request),
@@ -175,14 +178,14 @@ function awaitNews(
   });
 }
 
-/** Taken before it is stored: the row that this costs is told the next time. */
+/** Reads the metrics and then stores the counters. That write is counted in the next scrape. */
 function tellMetrics(hub: MetricsParts & Pick<Hub, "keptCounts">, ctx: Context): Reply {
   const told = metricsOf(hub, ctx.now);
   hub.keptCounts.keep(ctx);
   return answered(told);
 }
 
-/** With whether this hub knows yet what the others know. */
+/** Routes a request, records the decision for replay and adds the `synced` flag. */
 function route(
   hub: Pick<Hub, "catchUp" | "config" | "decided" | "registry" | "router">,
   request: Extract<Request, { kind: "route" }>,
@@ -225,7 +228,7 @@ function startTest(
   return answered({ message_id: messageId, expected }, 202);
 }
 
-/** Every hub that should get a rumor now, this one included. */
+/** Returns all hubs that should currently receive a rumor, including this one. */
 function reachable(hub: Pick<Hub, "registry" | "self">): HubId[] {
   const others = [...hub.registry.catalog.hubs()]
     .filter(({ hubId, state }) => hubId !== hub.self.hubId && (state === "alive" || state === "suspect"))

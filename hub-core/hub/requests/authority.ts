@@ -1,4 +1,4 @@
-/** What a hub refuses because of who asks: only it knows which tokens were revoked, and to whom a cluster belongs now. */
+/** Authorization checks that need the hub's state, such as token revocations and a cluster's current namespace. */
 import { covers, coversKey, type Namespaces } from "../../common/namespaces.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
@@ -8,13 +8,13 @@ import { isRevocation, MAX_REVOCATIONS } from "../decisions/revocations.ts";
 import type { Hub } from "../hub.ts";
 import type { Caller, Request } from "./requests.ts";
 
-/** Null: it may be answered. */
+/** Returns null if the caller may make the request. */
 export function refusalFor(
   hub: Pick<Hub, "agreement" | "decisions" | "registry">,
   { request, caller }: Asked,
   now: Millis,
 ): Reply | null {
-  // By which an edge finds the way for a request, whoever it is from.
+  // The edge uses `locate` internally to forward any caller's request.
   if (request.kind === "locate") return null;
   const revoked = caller ? hub.decisions.revocations.refusal(caller, now) : null;
   if (revoked) return revoked;
@@ -25,7 +25,7 @@ export function refusalFor(
   );
 }
 
-/** An edge of an older build does not say who asks: then nobody does who may. */
+/** Only admins may change revocations. Requests from older edges, which do not identify the caller, are refused. */
 function misusedRevocation(hub: Pick<Hub, "decisions">, request: Request, caller: Caller | undefined): Reply | null {
   if ((request.kind !== "state-put" && request.kind !== "state-delete") || !isRevocation(request.key)) return null;
   if (caller?.role !== "admin")
@@ -39,7 +39,7 @@ function misusedRevocation(hub: Pick<Hub, "decisions">, request: Request, caller
   return refused(507, "too_many_revocations", detail, { limits: { max_revocations: MAX_REVOCATIONS } });
 }
 
-/** Whoever may not write a key has no say in a ballot about it. */
+/** A caller who may not write a key may not vote on it either. */
 function votedOutside(hub: Pick<Hub, "agreement">, request: Request, caller: Caller | undefined): Reply | null {
   if (request.kind !== "proposal-vote" || !caller) return null;
   const proposals = hub.agreement.all().map(({ state }) => state.proposals.get(request.proposalId));

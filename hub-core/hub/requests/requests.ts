@@ -1,4 +1,4 @@
-/** What an edge may ask of a hub. Each area's requests and answers are defined by the machine that answers them. */
+/** Requests from an edge to a hub. Each state machine defines its own requests and answers. */
 import type { LogQuery } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { DurationMs, HubId, Millis, RegionId } from "../../common/types.ts";
@@ -12,61 +12,61 @@ import type { StateRequest } from "../../state/index.ts";
 
 export type Request = ConsensusRequest | GossipRequest | RegistryRequest | RoutingRequest | StateRequest | HubRequest;
 
-/** Who asks, as the edge found out. */
+/** The caller as authenticated by the edge. */
 export interface Caller {
-  /** Empty: anyone. */
+  /** Empty for an anonymous caller. */
   readonly subject: string;
   readonly role: "viewer" | "operator" | "admin" | null;
-  /** Of their token: `jti` and `iat`, where it says them. */
+  /** The token's `jti` and `iat` claims, if present. */
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
-  /** Whose clusters and keys it may read and change. An edge of an older build does not say. */
+  /** Namespaces whose clusters and keys the caller may access. Edges of older builds omit it. */
   readonly namespaces?: Namespaces;
   readonly requestId: string;
   /** W3C `traceparent`. */
   readonly trace: string | null;
 }
 
-/** As an edge sends it. One of an older build does not say who asks. */
+/** A request as the edge sends it. Edges of older builds omit the caller. */
 export type Question = Request & { readonly caller?: Caller };
 
-/** Answered by the hub itself, from all its machines. */
+/** Requests about the hub as a whole. */
 export type HubRequest =
   | { readonly kind: "health" }
   | { readonly kind: "status" }
   | { readonly kind: "metrics" }
-  /** For an edge that decides itself, at once; or, `waitMs`, for one that is watched through, when there is news: `MirrorAnswer`. */
+  /** Returns catalog changes for an edge's mirror. With `waitMs` it is a long poll. */
   | ({ readonly kind: "mirror"; readonly waitMs?: DurationMs } & MirrorRequest)
-  /** By an edge, from the catalog that it mirrors. */
+  /** Reports routing decisions that an edge made from its mirror, so that they can be replayed. */
   | { readonly kind: "decisions-made"; readonly decisions: readonly MadeDecision[] }
   | { readonly kind: "decision-get"; readonly decisionId: string }
   | { readonly kind: "decision-replay"; readonly decisionId: string }
-  /** As it is in force: `ConfigAnswer`. */
+  /** Returns the effective configuration. */
   | { readonly kind: "config" }
-  /** Hand over all duties, and take none: `DrainAnswer`. */
+  /** Makes the hub hand over its duties and accept no new ones. */
   | { readonly kind: "drain"; readonly idempotencyKey?: string | undefined }
   | { readonly kind: "undrain"; readonly idempotencyKey?: string | undefined }
-  /** Leave the federation, within that time: `Departing`, then `Departed`. */
+  /** Makes the hub leave the federation within `withinMs`. */
   | {
       readonly kind: "shutdown";
       readonly withinMs?: DurationMs;
       readonly keepsDrain?: boolean;
       readonly idempotencyKey?: string | undefined;
     }
-  /** Who changed what, newest first: `AuditPage`. */
+  /** Lists audit records, newest first. */
   | ({ readonly kind: "audit-list" } & AuditFilter)
-  /** What the edge does by way of several questions, or of none, is one change: `null`. */
+  /** Writes one audit record for an edge operation that takes several hub requests, or none. Returns null. */
   | { readonly kind: "audit-note"; readonly action: NotedAction; readonly target: string }
   /** The hub only checks the caller, and answers `null`. The runner keeps the lines, and answers with a `LogPage`. */
   | ({ readonly kind: "log-read" } & LogQuery)
-  /** Where a hub is, as far as anyone here knows: `HubLocation`, or 404 `hub_unknown`. */
+  /** Returns a hub's region and address, or 404 `hub_unknown`. */
   | { readonly kind: "locate"; readonly hubId: HubId };
 
 export type NotedAction = "backup" | "restore" | "introduce" | "refused";
 
 export interface AuditFilter {
   readonly subject?: string | undefined;
-  /** Or what it begins with, up to a dot. */
+  /** An action such as `cluster.drain`, or a prefix such as `cluster`. */
   readonly action?: string | undefined;
   readonly target?: string | undefined;
   readonly hub?: HubId | undefined;
@@ -78,6 +78,6 @@ export interface AuditFilter {
 export interface HubLocation {
   readonly hub_id: HubId;
   readonly region: RegionId;
-  /** Base URL of the edge in front of it, as it says itself. */
+  /** The hub's advertised base URL. */
   readonly address: string;
 }

@@ -1,14 +1,14 @@
 /**
- * What a hub says that has not caught up since its start. It may answer with what it knows. That something does not exist it cannot
- * say, since the records may still be on their way: it refuses with `hub_starting`, and whoever asked goes to another hub.
+ * Adjusts the answers of a hub that is not synced yet. It returns the data that it has, but cannot know that something
+ * does not exist. It answers `hub_starting` instead of 404, so that the edge tries another hub.
  */
 import { type Reply, refused } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
 import type { Request } from "./requests.ts";
 
-/** Nobody else can know these, so waiting would not help. */
+/** Requests about purely local state, for which a 404 is reliable. */
 const KNOWN_HERE_ALONE: ReadonlySet<Request["kind"]> = new Set(["test-message-report"]);
-/** Read from the records of all hubs: without some of them an answer is short, or out of date. */
+/** Requests that read the records of all hubs, so their answers may be incomplete or stale. */
 const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
   "registry-status",
   "cluster-list",
@@ -25,13 +25,13 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
 /** These requests only report the state of a cluster, so any hub may accept them. */
 const HARMLESS: ReadonlySet<Request["kind"]> = new Set(["cluster-heartbeat", "cluster-check"]);
 
-/** For a change of a cluster that may belong to another hub by now. Null: go on. */
+/** Rejects a conditional cluster write, because another hub may own the cluster by now. Returns null to proceed. */
 export function refusalWhileStarting(self: HubId, request: Request): Reply | null {
   const isConditional = "onlyIfSynced" in request && request.onlyIfSynced === true;
   return isConditional && !HARMLESS.has(request.kind) ? starting(self, "Nothing was changed.") : null;
 }
 
-/** `reply`: as this hub would give it if it had caught up. */
+/** Marks a successful `reply` as unsynced, and replaces a 404 with 503 `hub_starting`. */
 export function asFarAsKnown(self: HubId, { kind }: Pick<Request, "kind">, reply: Reply): Reply {
   if (reply.ok) return FROM_ALL_RECORDS.has(kind) ? { ...reply, synced: false } : reply;
   const { status, detail } = reply.problem;

@@ -1,4 +1,4 @@
-/** How fast one caller may change things at this hub, so that a loop gone wild leaves the hub to the others. */
+/** Limits each caller's write rate, so that a runaway client cannot starve the others. */
 import { isoTime } from "../../common/iso-time.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { RateLimit } from "../../common/rate-limit.ts";
@@ -6,10 +6,10 @@ import type { DurationMs, Millis } from "../../common/types.ts";
 import type { LimitsConfig } from "../../config/hub-config.ts";
 import type { Caller, Request } from "./requests.ts";
 
-/** Long enough for a deployment that registers all its clusters at once. */
+/** The burst is large enough for a deployment that registers all its clusters at once. */
 const BURST_MS: DurationMs = 10_000;
 
-/** What changes something costs storage and traffic. What ends or eases trouble is never refused. */
+/** Writes are limited because they cost storage and traffic. Reads, drains and shutdowns never are. */
 const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "cluster-register": true,
   "cluster-heartbeat": true,
@@ -32,9 +32,9 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "state-eventual-delete": true,
   "test-message-start": true,
   "audit-note": true,
-  // The cluster's owner bounds them itself.
+  // The cluster's owner already limits how often it checks.
   "cluster-check": false,
-  // Only what was not known costs anything.
+  // Only observations that improve a prediction cause a write.
   "latency-bounds": false,
   "audit-list": false,
   "log-read": false,
@@ -83,7 +83,10 @@ export class WriteRate {
     this.#rate = new RateLimit({ perSecond: () => limits.maxWritesPerSecond, burstMs: BURST_MS });
   }
 
-  /** Null: go on. Callers are told apart by their tokens' subject, or id where there is none; an older edge tells of neither. */
+  /**
+   * Returns 429, or null to proceed. Callers are identified by token subject or token id. Unidentified callers share
+   * one bucket.
+   */
   refusal({ kind }: Request, caller: Caller | undefined, now: Millis): Reply | null {
     if (!IS_LIMITED[kind]) return null;
     const freesAt = this.#rate.take(caller?.subject || caller?.tokenId || "", now);
@@ -98,7 +101,7 @@ export class WriteRate {
     return this.#rate.cleanUp(now);
   }
 
-  /** Of the busiest caller. */
+  /** Returns the usage of the busiest caller. */
   usage(now: Millis): { readonly used: number; readonly max: number } {
     const max = this.#limits.maxWritesPerSecond;
     return { used: Math.round(this.#rate.used(now) * max), max };
