@@ -7,7 +7,7 @@ import type { TokenKeys } from "./auth/index.ts";
 import type { BodyVariables } from "./http/index.ts";
 import type { Handover, Handovers, Hubs, OtherRegions } from "./hubs/index.ts";
 import type { PlaceFinder } from "./position/index.ts";
-import type { Decided } from "./routing/edge-router.ts";
+import type { Decided, Held } from "./routing/edge-router.ts";
 import type { Telemetry } from "./telemetry/index.ts";
 import type { CatalogFeeds } from "./watch/catalog/feeds.ts";
 
@@ -30,6 +30,8 @@ export interface EdgeBindings {
   readonly otherRegions: OtherRegions;
   /** Makes routing decisions from this isolate's catalog mirror. If null, every decision is made by a hub. */
   readonly decider: ((question: RouteQuestion) => Promise<Decided | null>) | null;
+  /** The mirror that `decider` uses, for DNS. Null if no hub has sent one. */
+  readonly mirrored: () => Promise<Held | null>;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
   /** Reports an unreachable cluster to its hub, which checks it at once. */

@@ -170,6 +170,7 @@ function bindingsOf(about: Surroundings, network: Position, behind: HubClient): 
     handovers,
     otherRegions,
     decider: (question) => router.decide(question, behind),
+    mirrored: () => router.mirrored(behind),
     catalogFeeds,
     doubt: (cluster, owner) => {
       const hubs = () => new Hubs({ candidates: widest, stubOf, telemetry });

@@ -10,6 +10,7 @@ import type { EdgeBindings } from "../../workers/edge-env.ts";
 import { requestIdOf } from "../../workers/http/index.ts";
 import { FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hubs/index.ts";
 import { findWorldPlace, withFederation } from "../../workers/position/index.ts";
+import { EdgeRouter } from "../../workers/routing/edge-router.ts";
 import { continued } from "../../workers/telemetry/index.ts";
 import { quiet } from "../../workers/telemetry/quiet.test-helper.ts";
 import { CatalogFeeds } from "../../workers/watch/catalog/feeds.ts";
@@ -76,6 +77,12 @@ export async function startEdge(
     addressed: null,
     // The hub has a clock of its own, which no mirror would know.
     decider: null,
+    mirrored: () =>
+      new EdgeRouter(deployment.federation.settings).mirrored({
+        ask: async (_first, request) => lone.ask(request),
+        tell: async () => undefined,
+        keep: () => undefined,
+      }),
     catalogFeeds: new CatalogFeeds(),
     doubt: (clusterId) => void lone.ask({ kind: "cluster-check", clusterId }),
     tell: (question) => void lone.ask(question),

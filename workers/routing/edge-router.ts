@@ -33,7 +33,7 @@ export interface HubClient {
   keep(work: Promise<unknown>): void;
 }
 
-interface Held {
+export interface Held {
   /** The follower's mirror. A full resync replaces the object. */
   readonly mirror: Mirror;
   readonly router: Router;
@@ -70,12 +70,8 @@ export class EdgeRouter {
 
   /** Returns null until the first mirror has loaded. */
   async decide(asked: RouteQuestion, hubs: HubClient): Promise<Decided | null> {
-    const { intervalMs } = this.#settings.gossip;
-    const now = Date.now();
-    if (now - this.#askedAt >= intervalMs / REFRESHES) this.#refresh(hubs, now);
-    const isOld = now - (this.#held?.heardAt ?? now) > Math.min(intervalMs, asked.maxAgeMs ?? intervalMs);
-    const patienceMs = this.#askedAt + PATIENCE_MS - now;
-    if (isOld && this.#refreshing && patienceMs > 0) await orLate(this.#refreshing, patienceMs);
+    const refresh = this.#dueRefresh(hubs, asked.maxAgeMs);
+    if (refresh) await refresh;
     const held = this.#held;
     if (held === null) return null;
     const { mirror, router, heardAt, synced, splits } = held;
@@ -89,6 +85,23 @@ export class EdgeRouter {
       this.made.add({ ...made, version: mirror.version }, mirror.hubId, hubs);
     }
     return { reply: withSynced(reply, synced), hubId: mirror.hubId, sure };
+  }
+
+  /** The mirror and its router, for answers that a hub cannot give instead. So it also waits for the first mirror. */
+  async mirrored(hubs: HubClient): Promise<Held | null> {
+    await this.#dueRefresh(hubs, null);
+    if (this.#held === null && this.#refreshing) await orLate(this.#refreshing, GIVE_UP_MS);
+    return this.#held;
+  }
+
+  /** Starts a refresh if one is due. Returns a promise only if the mirror is too old to be used without waiting. */
+  #dueRefresh(hubs: HubClient, maxAgeMs: DurationMs | null): Promise<void> | null {
+    const { intervalMs } = this.#settings.gossip;
+    const now = Date.now();
+    if (now - this.#askedAt >= intervalMs / REFRESHES) this.#refresh(hubs, now);
+    const isOld = now - (this.#held?.heardAt ?? now) > Math.min(intervalMs, maxAgeMs ?? intervalMs);
+    const patienceMs = this.#askedAt + PATIENCE_MS - now;
+    return isOld && this.#refreshing && patienceMs > 0 ? orLate(this.#refreshing, patienceMs) : null;
   }
 
   #refresh(hubs: HubClient, now: Millis): void {
