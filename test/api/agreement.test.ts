@@ -100,7 +100,7 @@ test("a lock, as docs/API.md builds it: a lease, a key that only one creates, an
   expect((await write("PUT", `/api/state/guarded?fence=locks/a@${token}`, 1)).status).toBe(201);
   expect((await write("PUT", `/api/leases/${lease}`)).status).toBe(200);
   const end = () => write("DELETE", `/api/leases/${lease}`, undefined, { "idempotency-key": "end" });
-  // Whoever did not hear the answer asks again.
+  // A client that missed the response retries.
   for (let i = 0; i < 2; i++) expect(await end()).toEqual({ status: 204, etag: null, body: null });
   expect((await write("PUT", `/api/state/guarded?fence=locks/a@${token}`, 2)).status).toBe(412);
 });
@@ -118,7 +118,7 @@ test("a written proposal is decided at once, a ballot when it was voted on", asy
   expect(await write("POST", path, { vote: "no" })).toMatchObject({ status: 409, body: { code: "already_decided" } });
 });
 
-test("keys come page by page, each once", async () => {
+test("keys are paginated without duplicates", async () => {
   for (let i = 0; i < 5; i++) await write("PUT", `/api/state/p/${i}`, i);
   const seen: string[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
@@ -132,7 +132,7 @@ test("keys come page by page, each once", async () => {
   expect(seen).toEqual(["p/0", "p/1", "p/2", "p/3", "p/4"]);
 });
 
-test("GET /api/watch streams what changed since", async () => {
+test("GET /api/watch streams the changes after `since`", async () => {
   await write("PUT", "/api/state/a", 1);
   await write("PUT", "/api/state/b", 2);
   const response = await edge.send("/api/watch?kinds=state&since=1", { role: "viewer" });

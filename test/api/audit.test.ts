@@ -37,7 +37,7 @@ test.each<[string, string, unknown, string, string]>([
   expect(entries).toMatchObject([{ subject: "admin", role: "admin" }]);
 });
 
-test("an admin's request that another role sends is refused, and recorded as that", async () => {
+test("an admin request from a lower role is rejected and recorded as refused", async () => {
   expect((await edge.send("/admin/drain", { method: "POST", role: "operator" })).status).toBe(403);
   expect(await audited()).toMatchObject({
     entries: [{ action: "refused", target: "POST /admin/drain", role: "operator" }],
@@ -46,7 +46,7 @@ test("an admin's request that another role sends is refused, and recorded as tha
   expect((await edge.send("/admin/audit")).status).toBe(401);
 });
 
-test("pages and filters", async () => {
+test("the audit log is paginated and can be filtered", async () => {
   for (const key of ["a", "b", "c"])
     await edge.send(`/api/state/${key}`, { method: "PUT", role: "operator", body: "1" });
   const first = await audited("?limit=2");

@@ -1,4 +1,4 @@
-/** What was agreed on is taken out whole, and put back into an empty federation only. */
+/** Backup and restore of strong keys and federation decisions. */
 import { beforeEach, expect, test } from "vitest";
 import { REVISIONS_SKIPPED } from "../../workers/backup/restore.ts";
 import {
@@ -39,7 +39,7 @@ async function restore(given: unknown, query = "", at = edge, headers = {}) {
   return { status: response.status, body: (await response.json()) as Record<string, unknown> };
 }
 
-/** As it was taken while these keys were there as well. */
+/** Returns the backup with additional keys. */
 async function withKeys(taken: Backup, more: Record<string, unknown>): Promise<Backup> {
   const added = Object.entries(more).map(([key, value]) => ({ key, value }));
   const groups = taken.groups.map((one) => ({ ...one, keys: [...one.keys, ...added] }));
@@ -49,7 +49,7 @@ async function withKeys(taken: Backup, more: Record<string, unknown>): Promise<B
 const keysOf = ({ groups }: Backup) =>
   Object.fromEntries(groups.flatMap((one) => one.keys.map((k) => [k.key, k.value])));
 
-test("backup, loss, restore: the same keys, decisions and values, at versions that nobody has ever seen", async () => {
+test("a restore brings back the same keys, decisions and values, with new versions", async () => {
   const values = { rate: 100, "a/b": { __proto__: null, deep: [1, null, "ü"] }, long: "x".repeat(60_000) };
   for (const [key, value] of Object.entries(values)) await put(key, value);
   const { version } = await put("rate", 101);
@@ -63,13 +63,13 @@ test("backup, loss, restore: the same keys, decisions and values, at versions th
   expect([status, restoredSchema.parse(body).groups]).toMatchObject([200, [{ group: "global", keys: 4, written: 4 }]]);
   expect(keysOf(await backup(fresh))).toEqual(keysOf(taken));
   expect(keysOf(taken)).toMatchObject({ rate: 101, "mpreg/config": { gossip: { fanout: 4 } } });
-  // Who holds a version from before writes nothing with it, whatever is written meanwhile.
+  // A compare-and-set with a version from before the restore must always fail.
   const stale = { method: "PUT", role: "operator", body: "1", headers: { "if-match": `"${version}"` } } as const;
   expect((await fresh.send("/api/state/rate", stale)).status).toBe(412);
   expect((await put("new", 1, "", fresh)).version).toBeGreaterThan(REVISIONS_SKIPPED);
 });
 
-test("a restore that broke off is gone on with; again, it changes nothing", async () => {
+test("an interrupted restore can be resumed, and repeating it changes nothing", async () => {
   for (const key of ["a", "b", "c"]) await put(key, key);
   const taken = await backup();
   const fresh = await startEdge();
@@ -78,7 +78,7 @@ test("a restore that broke off is gone on with; again, it changes nothing", asyn
   expect(await restore(taken, "", fresh)).toMatchObject({ status: 200, body: { groups: [{ keys: 3, written: 0 }] } });
 });
 
-test("decisions come back, each by a ballot of its own, those too about a region that is there no more", async () => {
+test("each decision is restored by a ballot, even one about a region that no longer exists", async () => {
   const decisions = {
     "mpreg/config": { gossip: { fanout: 4 } },
     "mpreg/regions/lost": { state: "removed", force: true },
@@ -90,7 +90,7 @@ test("decisions come back, each by a ballot of its own, those too about a region
   expect(keysOf(await backup(fresh))).toEqual(decisions);
 });
 
-test("what is not empty is left alone, unless everything is to be replaced in so many words", async () => {
+test("a restore into a non-empty federation requires replace=everything", async () => {
   await put("a", 1);
   const taken = await backup();
   await put("a", 2);
@@ -106,7 +106,7 @@ test("what is not empty is left alone, unless everything is to be replaced in so
   expect(keysOf(await backup())).toEqual({ a: 1 });
 });
 
-test("what was decided since the backup is undone when everything is replaced", async () => {
+test("replace=everything undoes decisions made after the backup", async () => {
   const taken = await backup();
   await edge.send("/admin/config", { method: "PUT", role: "admin", body: '{"gossip":{"fanout":4}}' });
   expect((await restore(taken)).status).toBe(409);
@@ -144,14 +144,14 @@ test.each<[string, (taken: Backup) => unknown, number, string]>([
   expect((await backup(fresh)).groups[0]).toMatchObject({ revision: 0, keys: [] });
 });
 
-test("of a backup nothing is read for whoever may not restore it, not even how long it is", async () => {
+test("a restore checks the token before it reads or measures the body", async () => {
   const sent = await edge.send("/admin/restore", { method: "POST", body: "x".repeat(MAX_BACKUP_BYTES + 1) });
   expect(sent.status).toBe(401);
 });
 
-test("a region that was removed is no part of a backup, as nobody may be there to ask", async () => {
+test("a backup skips removed regions", async () => {
   expect((await backup()).federation_groups).toEqual(["global", "us-east"]);
-  // Its only region, which no vote would remove.
+  // A ballot would never remove the federation's only region.
   const removed = {
     key: "mpreg/regions/us-east",
     value: '{"state":"removed"}',
@@ -163,7 +163,7 @@ test("a region that was removed is no part of a backup, as nobody may be there t
   await expect.poll(async () => (await backup()).federation_groups).toEqual(["global"]);
 });
 
-test("keys that go with a lease are left out, and counted", async () => {
+test("leased keys are counted but not backed up", async () => {
   const grant = await edge.send("/api/leases", { method: "POST", role: "operator", body: '{"ttl_ms":60000}' });
   const { lease_id } = (await grant.json()) as { lease_id: string };
   await put("locks/a", "me", `?lease=${lease_id}`);
@@ -171,7 +171,7 @@ test("keys that go with a lease are left out, and counted", async () => {
   expect((await backup()).groups).toMatchObject([{ leased_keys: 1, keys: [{ key: "kept", value: 1 }] }]);
 });
 
-test("both are recorded with who did it, and take an admin", async () => {
+test("backup and restore require an admin and are audited", async () => {
   const taken = await backup();
   await restore(taken);
   const audit = await edge.send("/admin/audit", { role: "admin" });

@@ -1,10 +1,10 @@
-/** Nothing that a client can send breaks the edge, and what is refused changes nothing. Inputs are made from the API's own document. */
+/** Fuzzes every operation of the OpenAPI document. No input may crash the edge, and rejected input changes nothing. */
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { apiDocument, MAX_BODY_BYTES } from "../../workers/app.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
-/** The refusals above 500 that docs/API.md names and that one lonely hub can give. */
+/** The documented 5xx errors that a single hub can return. */
 const NAMED_5XX = new Set(["no_eligible_cluster", "stale", "no_path", "capacity_exhausted"]);
 
 const REGISTRATION = {
@@ -82,7 +82,7 @@ const junkText = fc.oneof(
 );
 const junkJson = fc.oneof(fc.jsonValue(), fc.constantFrom(-1, 1e308, "", "x".repeat(10_000), null, [], {}, true));
 
-/** The good body with one of its values replaced by anything at all, or with something added that nobody knows. */
+/** Mutates a valid body by replacing one value or adding an unknown field. */
 function spoiled(good: unknown): fc.Arbitrary<unknown> {
   const paths = leavesOf(good);
   return fc.oneof(
@@ -156,7 +156,7 @@ test.each(operations.map((each) => [`${each.method.toUpperCase()} ${each.path}`,
       }),
       { numRuns: 60, seed: 20_260_101 },
     );
-    // It has left by now.
+    // The hub has shut down, so start a new one.
     if (path === "/admin/shutdown") edge = await startEdge();
   },
 );
@@ -176,7 +176,7 @@ test.each([
   await expectSound(response, before);
 });
 
-test("bad input is told field by field", async () => {
+test("validation errors are reported per field", async () => {
   const body = JSON.stringify({ ...REGISTRATION, endpoints: [], services: [{ name: "", weight: -1 }], ttl: 5 });
   const response = await edge.send("/api/clusters", { method: "POST", role: "operator", body });
   expect(response.status).toBe(400);
@@ -187,7 +187,7 @@ test("bad input is told field by field", async () => {
   expect(problem.errors.some(({ message }) => message.includes("ttl"))).toBe(true);
 });
 
-test("an unknown path is 404, a known one under another method 405 with those that it has", async () => {
+test("an unknown path is 404, and a wrong method is 405 with the allowed methods", async () => {
   expect(await (await edge.send("/nowhere")).json()).toMatchObject({ status: 404, code: "not_found" });
   const response = await edge.send("/api/clusters", { method: "PATCH" });
   expect(response.status).toBe(405);

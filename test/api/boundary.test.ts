@@ -1,4 +1,4 @@
-/** What an attacker or a slip of the pen sends to the edge, and what it is told. */
+/** The edge's responses to malicious or mistyped input. */
 import { beforeEach, expect, test } from "vitest";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
@@ -37,15 +37,15 @@ test.each([
   expect(edge.catalog()).toMatchObject({ clusters: [] });
 });
 
-test.each(["1", "v2", "1.2", "1.2.3", "1.2.3-rc.1", "2.0.0+build.7"])("version %s is one", async (version) => {
+test.each(["1", "v2", "1.2", "1.2.3", "1.2.3-rc.1", "2.0.0+build.7"])("version %s is accepted", async (version) => {
   expect((await register({ services: [{ name: "checkout", version }] })).status).toBe(201);
 });
 
-test("an @ in a path or a query is no credential", async () => {
+test("an @ in a path or a query is not mistaken for credentials", async () => {
   expect((await register({ endpoints: [{ url: "https://host.example/@team?mail=a@b.example" }] })).status).toBe(201);
 });
 
-test("a hub's id and a region that there is not are refused, with words and with what is known", async () => {
+test("a hub's id and an unknown region are rejected with an explanation", async () => {
   expect(await register({ cluster_id: "global-hub" })).toMatchObject({
     status: 409,
     body: { code: "id_taken", title: "Conflict" },
@@ -56,7 +56,7 @@ test("a hub's id and a region that there is not are refused, with words and with
   });
 });
 
-test("an Idempotency-Key that comes with another body is refused in words", async () => {
+test("reusing an Idempotency-Key with another body is rejected with an explanation", async () => {
   const once = { "idempotency-key": "k-1" };
   expect((await register({}, once)).status).toBe(201);
   expect(await register({ cluster_id: "lyon-1" }, once)).toMatchObject({
@@ -82,7 +82,7 @@ test("only a heartbeat is advised to register again", async () => {
   }
 });
 
-test("a round trip faster than light is not accepted, and that is said", async () => {
+test("a round trip faster than light is ignored and reported", async () => {
   const body = JSON.stringify([
     { from: "NBO", to: "global-hub", rtt_ms: 12.5 },
     { from: "NBO", to: "global-hub", rtt_ms: 250 },
@@ -100,7 +100,7 @@ test("a round trip may begin at a position, in either of its forms", async () =>
   }
 });
 
-test("POST /admin/shutdown without a body: the hub leaves, says so again, and answers for nothing else", async () => {
+test("POST /admin/shutdown needs no body and is idempotent, and the hub then refuses other requests", async () => {
   const leave = () => edge.send("/admin/shutdown", { method: "POST", role: "admin" });
   const first = await leave();
   expect(first.status).toBe(202);
@@ -112,7 +112,7 @@ test("POST /admin/shutdown without a body: the hub leaves, says so again, and an
   expect(await register({})).toMatchObject({ status: 503, body: { code: "hub_left" } });
 });
 
-test("HEAD /peer/{hub_id} without a token is 401, like everything that is no peer", async () => {
+test("HEAD /peer/{hub_id} without a token is 401", async () => {
   expect((await edge.send("/peer/global-hub", { method: "HEAD" })).status).toBe(401);
 });
 

@@ -1,4 +1,4 @@
-/** What browsers are told: which pages may call, and what to make of the answers. */
+/** CORS and security headers. */
 import { createHash } from "node:crypto";
 import { beforeAll, expect, test } from "vitest";
 import { MAX_HEADER_BYTES, MAX_QUERY_PARAMETERS, MAX_URL_BYTES } from "../../workers/http/request-limits.ts";
@@ -34,7 +34,7 @@ test("no page of another origin may call, unless the configuration names it", as
   }
 });
 
-test("where authentication is off, a page of another origin changes nothing either", async () => {
+test("cross-origin writes are rejected even when authentication is off", async () => {
   const off = await startEdge(undefined, `{ authentication: { method: none }, cors: { allowed_origins: ["${APP}"] } }`);
   const undrain = async (origin?: string) =>
     (await off.send("/admin/undrain", { method: "POST", ...(origin && { headers: { origin } }) })).status;
@@ -53,7 +53,7 @@ test("a page of a named origin may use every method, a token, Idempotency-Key an
   }
 });
 
-test("what a page may read of an answer: the request id, versions and what MPREG says in headers, also of a refusal", async () => {
+test("CORS exposes the request id, ETag and MPREG headers, also on errors", async () => {
   for (const path of ["/health", "/api/clusters", "/nowhere"]) {
     const { headers } = await open.send(path, { headers: { origin: APP } });
     expect(headers.get("access-control-allow-origin")).toBe(APP);
@@ -62,7 +62,7 @@ test("what a page may read of an answer: the request id, versions and what MPREG
   }
 });
 
-test("answers load nothing, are framed by nobody, guessed at by nobody and kept by nobody", async () => {
+test("responses carry CSP, X-Frame-Options, nosniff and no-store", async () => {
   for (const path of ["/health", "/api/clusters", "/nowhere", "/openapi.json"]) {
     const { headers } = await plain.send(path, { role: "admin" });
     expect(Object.fromEntries(headers)).toMatchObject({
@@ -72,12 +72,12 @@ test("answers load nothing, are framed by nobody, guessed at by nobody and kept 
       "referrer-policy": "no-referrer",
       "cache-control": "no-store",
     });
-    // Over plain HTTP browsers ignore it, and on a developer's machine it would outlive the visit.
+    // HSTS is not sent over plain HTTP.
     expect(headers.has("strict-transport-security")).toBe(false);
   }
 });
 
-test("the page of operations may show the one style that it has, and load nothing", async () => {
+test("the CSP of /docs allows only its inline style", async () => {
   const answer = await plain.send("/docs");
   const styles = [...(await answer.text()).matchAll(/<style>(.*?)<\/style>/gs)].map(([, style]) => style ?? "");
   const hashes = styles.map((style) => `'sha256-${createHash("sha256").update(style).digest("base64")}'`);
@@ -86,7 +86,7 @@ test("the page of operations may show the one style that it has, and load nothin
   expect(policy).toContain(`default-src 'none'; style-src ${hashes[0]};`);
 });
 
-test("addresses, queries and headers beyond their limits are refused in words", async () => {
+test("oversized URLs, queries and headers are rejected with an explanation", async () => {
   const parameters = Array.from({ length: MAX_QUERY_PARAMETERS + 1 }, (_, i) => `p${i}=1`).join("&");
   const refused = [
     [await plain.send(`/health?${"x".repeat(MAX_URL_BYTES)}`), 414, "uri_too_long"],

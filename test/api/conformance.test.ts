@@ -115,7 +115,7 @@ test("a retry with the same Idempotency-Key gets the first outcome and applies n
   expect(edge.catalog()).toEqual(before);
 });
 
-test("so it is of round trips, and of a hub that drains: a late retry does not drain it again", async () => {
+test("latency reports and drains honour the Idempotency-Key, so a late retry does not drain again", async () => {
   const send = async (path: string, key: string, body?: string) => {
     const headers = { "idempotency-key": key };
     const response = await edge.send(path, { method: "POST", role: "admin", headers, ...(body && { body }) });
@@ -137,8 +137,8 @@ test("so it is of round trips, and of a hub that drains: a late retry does not d
   });
 });
 
-test("every write says that it takes an Idempotency-Key", () => {
-  // What reads, or may be done again: a backup is put back where it broke off, and hubs are introduced as often as one likes.
+test("every write documents the Idempotency-Key header", () => {
+  // These operations only read, or are idempotent anyway.
   const without =
     /^(GET|POST \/(api\/(simulate|decisions)|admin\/(backup|restore|introduce)|peer|proxy)|[A-Z]+ \/proxy)/;
   const operations = Object.entries(apiDocument().paths ?? {}).flatMap(([path, item]) =>
@@ -151,7 +151,7 @@ test("every write says that it takes an Idempotency-Key", () => {
   expect(writes.filter(({ takes }) => !takes.includes("idempotency-key"))).toEqual([]);
 });
 
-test("what the document says of texts and of values in a backup holds for them", () => {
+test("the OpenAPI document correctly describes strings and backup values", () => {
   const document = JSON.stringify(apiDocument());
   const patterns = [...document.matchAll(/"pattern":("(?:[^"\\]|\\.)*")/g)].map(([, text = ""]) => JSON.parse(text));
   expect(patterns.length).toBeGreaterThan(10);
@@ -162,7 +162,7 @@ test("what the document says of texts and of values in a backup holds for them",
   });
 });
 
-test("clusters come page by page, each once", async () => {
+test("clusters are paginated without duplicates", async () => {
   for (let i = 0; i < 5; i++) await register({ ...CLUSTER, cluster_id: `c-${i}` });
   const seen: string[] = [];
   for (let cursor: string | null = ""; cursor !== null; ) {
@@ -186,7 +186,7 @@ test("the position of a route answer says where it came from", async () => {
   expect(await sourceOf("")).toBe("region");
 });
 
-test("a position is taken as programs write numbers", async () => {
+test("coordinates are accepted in the number formats that programs print", async () => {
   await register();
   for (const latitude of [0.12345678901234568, -1e-7, -33.87]) {
     const response = await edge.send(`/api/route?service=checkout&lat=${latitude}&lon=2`);
@@ -214,7 +214,7 @@ test("a test message is reported with its receipts", async () => {
   expect(testMessageReportSchema.parse(await report.json())).toMatchObject({ complete: true, missing: [] });
 });
 
-test("a cluster comes back as it was given, coordinates and metadata to the letter", async () => {
+test("a cluster's coordinates and metadata are returned unchanged", async () => {
   const given = { ...CLUSTER, coordinates: { latitude: 48.8566, longitude: -2.352219 }, metadata: { owner: "team-a" } };
   await register(given);
   const { coordinates, metadata } = given;
@@ -251,7 +251,7 @@ test("a test message asked for again with the same key is the same message", asy
   expect(await other.json()).toMatchObject({ code: "idempotency_key_reused" });
 });
 
-test("metrics that operators watch by name are there before there is anything to count", async () => {
+test("key metrics are exported before their first event", async () => {
   const text = await (await edge.send("/metrics", { role: "viewer" })).text();
   expect(text).toMatch(/^membership_failures_total\{[^}]*\} 0$/m);
   for (const name of ["gossip_message_latency", "consensus_proposal_time"]) {

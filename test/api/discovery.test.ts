@@ -13,7 +13,7 @@ const cluster = {
   services: [{ name: "checkout" }],
 };
 
-test("Prometheus is told of edges, hubs and clusters, each with where its metrics are", async () => {
+test("service discovery lists edges, hubs and clusters with their metrics paths", async () => {
   const edge = await startEdge();
   await edge.send("/api/clusters", { method: "POST", role: "operator", body: JSON.stringify(cluster) });
   const find = async (query: string) => {
@@ -45,7 +45,7 @@ test("Prometheus is told of edges, hubs and clusters, each with where its metric
   expect(await find("")).toEqual(expect.arrayContaining([anEdge, aHub, found]));
 });
 
-test("what is no kind of target is 400, and nobody is told without a token", async () => {
+test("an unknown target kind is 400, and discovery requires a token", async () => {
   const edge = await startEdge();
   expect((await edge.send("/sd/prometheus?kind=planet", { role: "viewer" })).status).toBe(400);
   expect((await edge.send("/sd/prometheus")).status).toBe(401);

@@ -1,4 +1,4 @@
-/** The edge with one real hub behind it, in this process: what a request does can be seen at once. */
+/** An in-process edge with one real hub, so that tests see the effect of a request immediately. */
 import { type JWTHeaderParameters, SignJWT } from "jose";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
@@ -27,7 +27,7 @@ hubs:
   - { id: regional-hub, region: us-east, hub_tier: regional, parent_hub: global-hub }
 `;
 
-/** This process goes on after an answer. */
+/** `waitUntil` is a no-op, because this process outlives every response. */
 const OUTLIVED = { waitUntil: () => undefined, passThroughOnException: () => undefined } as unknown as ExecutionContext;
 
 export type Role = "viewer" | "operator" | "admin";
@@ -35,7 +35,7 @@ export type Role = "viewer" | "operator" | "admin";
 export interface Edge {
   readonly hub: Hub;
   send(
-    /** Or the whole URL, by which the client calls this edge. */
+    /** A path or a full URL. */
     path: string,
     init?: { method?: string; role?: Role; body?: string; headers?: Record<string, string> },
   ): Promise<Response>;
@@ -50,7 +50,7 @@ export async function startEdge(
   limits = "{}",
   proxy = "{}",
 ): Promise<Edge> {
-  // Of the bindings only the text ones are read here; the hub is called directly.
+  // Only the text bindings are needed, because the hub is called directly.
   const env = {
     MPREG_REGION: "us-east",
     MPREG_FEDERATION: `${FEDERATION}security: ${security}\nlimits: ${limits}\nproxy: ${proxy}`,
@@ -59,7 +59,7 @@ export async function startEdge(
   const deployment = readDeployment(env as unknown as Env);
   const config = deployment.hubConfig("global-hub");
   invariant(config !== null, "the federation names its hub");
-  // Named by the federation, and not there: alone, a hub would wait for most of its group before it agrees on anything.
+  // Omit the other configured hubs, or this one would wait for them before it founds its group.
   const lone = new LoneHub({ ...config, seeds: [], named: [] }, now);
   const { hub } = lone;
   const stub = {
@@ -75,7 +75,7 @@ export async function startEdge(
     telemetry,
     handInCounts: async () => undefined,
     addressed: null,
-    // The hub has a clock of its own, which no mirror would know.
+    // No mirror, because it would not share the hub's virtual clock.
     decider: null,
     mirrored: () =>
       new EdgeRouter(deployment.federation.settings).mirrored({
@@ -125,7 +125,7 @@ export async function startEdge(
       return app.fetch(request, asking, OUTLIVED);
     },
     catalog: () => {
-      // Ballots that are open are decided meanwhile, and not by what comes next.
+      // Let open ballots finish now, so that they do not affect the next request.
       lone.rest(3_000);
       const { catalog } = hub.registry;
       const clusters = [...catalog.clusters()].map(({ record }) => record);
@@ -139,7 +139,7 @@ export async function startEdge(
 
 const tokenOf = (role: Role): Promise<string> => signed({ roles: [role], sub: role });
 
-/** As a user has it: good for ten minutes, unless `claims` say something else. */
+/** A user token, valid for ten minutes unless `claims` override that. */
 export function signed(
   claims: Record<string, unknown>,
   header: JWTHeaderParameters = { alg: "HS256" },

@@ -29,7 +29,7 @@ async function asked(path: string, method = "GET", body?: string): Promise<strin
   return text;
 }
 
-/** JSON without spaces, with the names of each object in the order in which eventual keys have them. */
+/** Compact JSON, with object names in the order that eventual keys use. */
 const { document } = fc.letrec<{ document: string }>((tie) => ({
   document: fc.oneof(
     { depthSize: "small", withCrossShrink: true },
@@ -108,7 +108,7 @@ test("proposals and the metadata of clusters keep the digits", async () => {
   expect(await drained.text()).toContain(`"metadata":${metadata}`);
 });
 
-test("a setting that the hubs agree on counts however its numbers are written", async () => {
+test("a runtime setting is accepted in any number notation", async () => {
   const proposal = '{"kind":"ballot","key":"mpreg/config","value":{"gossip":{"interval":2.0}}}';
   const { proposal_id: id } = JSON.parse(await asked("/api/consensus/proposals", "POST", proposal));
   for (let i = 0; i < 20 && !(await asked(`/api/consensus/proposals/${id}`)).includes('"committed"'); i++);

@@ -1,4 +1,4 @@
-/** One real hub on a clock of its own, which goes on with every question. It finds nobody that it dials. */
+/** One real hub on a virtual clock that advances with every request. All its dials fail. */
 import { received, sent } from "../../durable-objects/rpc-message.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import { invariant } from "../../hub-core/common/types.ts";
@@ -8,7 +8,7 @@ import { Hub, type Question } from "../../hub-core/hub/index.ts";
 type HubEvent = Parameters<Hub["step"]>[0];
 
 const ANSWERS_WITHIN_MS = 60_000;
-/** Whoever looks again after a while finds that time has passed. */
+/** Advances the clock, so that polling makes progress. */
 const BETWEEN_QUESTIONS_MS = 500;
 const FOUNDED_WITHIN_MS = 10_000;
 
@@ -24,7 +24,7 @@ export class LoneHub {
     const stored = { identity: null, records: new Map(), peers: [], outcomes: new Map(), logs: new Map() };
     this.hub = new Hub({ config, stored, seed: 7, softwareVersion: "0.0.0" }, now);
     this.#step({ kind: "start" });
-    // Until it has given up the hubs that are not there, and agrees with itself.
+    // Run until the hub has founded its group alone.
     this.rest(FOUNDED_WITHIN_MS);
   }
 
@@ -45,7 +45,7 @@ export class LoneHub {
     return received(structuredClone(sent(reply)));
   }
 
-  /** Until the next timer, or `until`: a hub that has left has none. */
+  /** Advances to the next timer, or to `until`. A hub that has left has no timers. */
   #passTime(until: number): void {
     const [next] = [...this.#timers].sort(([, a], [, b]) => a.at - b.at);
     if (next === undefined || next[1].at > until) {

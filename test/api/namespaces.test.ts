@@ -38,7 +38,7 @@ const cluster = (cluster_id: string, namespace?: string) => ({
 });
 const FORBIDDEN = { status: 403, code: "forbidden" };
 
-test("clusters: its own are registered, listed and drained; others are neither seen nor touched nor taken over", async () => {
+test("a limited token can manage its own clusters, and cannot see, change or take over others", async () => {
   expect((await call("POST", "/api/clusters", cluster("shop-1", "shop"), "operator")).status).toBe(201);
   expect((await call("POST", "/api/clusters", cluster("pay-1", "payments"))).status).toBe(201);
   expect((await call("POST", "/api/clusters/pay-1/drain")).status).toBe(200);
@@ -83,7 +83,7 @@ test("keys: the first segment is the namespace, of reads and writes, strong and 
     });
 });
 
-test("proposals and leases: by the keys that they are about", async () => {
+test("proposals and leases are restricted by the namespaces of their keys", async () => {
   const propose = (key: string, role: Role | "limited") =>
     call(
       "POST",
@@ -113,7 +113,7 @@ test("proposals and leases: by the keys that they are about", async () => {
   }
 });
 
-test("a write names no lease and no fence of others, which would end with it or tell of it", async () => {
+test("a write cannot use a lease or a fence of another namespace", async () => {
   const { lease_id } = (await call("POST", "/api/leases", { ttl_ms: 60_000 }, "neighbour")).value;
   expect((await call("PUT", `/api/state/shop/lock?lease=${lease_id}`, 1, "neighbour")).status).toBe(201);
   expect(await call("PUT", `/api/state/payments/a?lease=${lease_id}`, 1)).toMatchObject(FORBIDDEN);
@@ -142,7 +142,7 @@ test("a list of leases has full pages, and shows a limited token only the leases
   expect((await call("GET", "/api/leases", undefined, "viewer")).value).toMatchObject({ leases });
 });
 
-test("an Idempotency-Key that others use as well brings their outcome to nobody", async () => {
+test("reusing another caller's Idempotency-Key does not reveal that caller's result", async () => {
   const grant = async (who: "limited" | "neighbour") =>
     (await call("POST", "/api/leases", { ttl_ms: 60_000 }, who, { "idempotency-key": "job-1" })).value.lease_id;
   const [theirs, ours] = [await grant("neighbour"), await grant("limited")];
@@ -155,7 +155,7 @@ test("an Idempotency-Key that others use as well brings their outcome to nobody"
   ]);
 });
 
-test("routes and the proxy, where they are closed, lead to its own clusters alone", async () => {
+test("when routes and the proxy need a token, they reach only its namespaces", async () => {
   const ask = async (path: string, headers = {}) => (await call("GET", path, undefined, "limited", headers)).status;
   expect(await ask("/api/route?service=api&namespace=shop")).toBe(404);
   edge = await startEdge(undefined, "{ authorization: { open: [/health] } }");
@@ -171,7 +171,7 @@ test("routes and the proxy, where they are closed, lead to its own clusters alon
   }
 });
 
-test("what concerns the whole federation may be looked at, and not changed", async () => {
+test("a limited token can read federation-wide state but not change it", async () => {
   for (const path of ["/api/status", "/api/registry/status", "/api/topology", "/api/consensus/status"])
     expect((await call("GET", path)).status, path).toBe(200);
   expect(await call("POST", "/api/gossip/test-message", {})).toMatchObject({

@@ -1,4 +1,4 @@
-/** Requests without a body, or with an empty one that is said to be JSON. */
+/** Requests without a body, or with an empty body and a JSON content type. */
 import { beforeEach, expect, test } from "vitest";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
@@ -21,11 +21,11 @@ test.each([
   // Its region's group has no hub here.
   ["POST", "/admin/backup", 404],
   ["POST", "/admin/shutdown", 202],
-] as const)("%s %s does without", async (method, path, status) => {
+] as const)("%s %s needs no body", async (method, path, status) => {
   for (const empty of EMPTY) expect((await edge.send(path, { method, role: "admin", ...empty })).status).toBe(status);
 });
 
-test.each(["/api/state/k", "/admin/config"])("PUT %s takes nothing for no value", async (path) => {
+test.each(["/api/state/k", "/admin/config"])("PUT %s rejects an empty body", async (path) => {
   const before = edge.catalog();
   for (const empty of EMPTY) {
     const response = await edge.send(path, { method: "PUT", role: "admin", ...empty });

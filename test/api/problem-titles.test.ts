@@ -1,4 +1,4 @@
-/** Titles are for people: no status that anything here refuses with is only a number. */
+/** Every error status that the code uses needs a human-readable title. */
 import { expect, test } from "vitest";
 import { problemBody } from "../../workers/http/index.ts";
 import { sourceFiles } from "../house/source-files.ts";
@@ -6,7 +6,7 @@ import { sourceFiles } from "../house/source-files.ts";
 /** `refused(409, …)` in the core, `status: 409` at the edge. */
 const STATUS = /(?:refused\(\s*|status: )([45]\d\d)\b/g;
 
-test("every status that is refused with has a title of words", () => {
+test("every error status has a title", () => {
   const sources = ["hub-core", "workers"].flatMap(sourceFiles).filter(({ path }) => !path.endsWith(".test.ts"));
   const statuses = new Set(sources.flatMap(({ text }) => [...text.matchAll(STATUS)].map((match) => Number(match[1]))));
   expect(statuses).toContain(422);

@@ -11,7 +11,7 @@ let servers: Server[];
 
 beforeEach(async () => {
   const send = globalThis.fetch;
-  // Node wants to hear it of a body that is a stream; the platform's types do not know it.
+  // Node requires `duplex` for a streaming body, but the Workers types do not declare it.
   const streamed = { duplex: "half" } as RequestInit;
   vi.spyOn(globalThis, "fetch").mockImplementation((input, init) => send(input, { ...init, ...streamed }));
   servers = [];
@@ -57,7 +57,7 @@ const says =
     });
   };
 
-test("a request reaches the best cluster with its method, path, query and body, and the answer says who gave it", async () => {
+test("a request reaches the best cluster with its method, path, query and body, and the response names the cluster", async () => {
   await cluster("one", says("one", 201));
   const answer = await edge.send("/proxy/shop/v1/items%2F7?a=1&a=2", written('{"n":1}', "PATCH"));
   expect(answer.status).toBe(201);
@@ -73,7 +73,7 @@ test("a request reaches the best cluster with its method, path, query and body, 
   expect(answer.headers.get("x-mpreg-decision")).toMatch(/./);
 });
 
-test("a cluster that refuses connections is passed over, whatever the method, and is asked last from then on", async () => {
+test("a refused connection fails over for any method, and ejects the cluster", async () => {
   await cluster("dead", "refuses");
   await cluster("alive", says("alive"));
   const first = await edge.send("/proxy/shop", written("{}"));
@@ -86,7 +86,7 @@ test("a cluster that refuses connections is passed over, whatever the method, an
   expect(second.headers.get("x-mpreg-attempts")).toBe("1");
 });
 
-test("a 503 is hidden from who asks, and told to who writes, for the cluster may have acted", async () => {
+test("a 503 fails over for a read, but is returned for a write", async () => {
   await cluster("busy", says("busy", 503));
   await cluster("calm", says("calm"));
   const read = await edge.send("/proxy/shop/");
@@ -95,7 +95,7 @@ test("a 503 is hidden from who asks, and told to who writes, for the cluster may
   expect([write.status, write.headers.get("x-mpreg-cluster")]).toEqual([503, "busy"]);
 });
 
-test("without a cluster that answers, the client is told which was asked last", async () => {
+test("if no cluster responds, the error names the last one tried", async () => {
   await cluster("gone", "refuses");
   const answer = await edge.send("/proxy/shop/");
   expect(answer.status).toBe(502);
@@ -103,7 +103,7 @@ test("without a cluster that answers, the client is told which was asked last", 
   expect((await edge.send("/proxy/nothing/")).status).toBe(404);
 });
 
-test("what a client may say about the choice, it says in headers", async () => {
+test("routing constraints are read from headers", async () => {
   await cluster("one", says("one"));
   await cluster("two", says("two"));
   const excluding = await edge.send("/proxy/shop/", { headers: { "x-mpreg-exclude": "one" } });
@@ -121,7 +121,7 @@ test("bodies of any size stream through, both ways, and end in one attempt when 
   expect((await answer.text()).length).toBe(large.length);
 });
 
-test("a body over the limit is 413, whether it says how long it is or not, and no cluster takes a part for the whole", async () => {
+test("an oversized body is 413 with or without Content-Length, and no cluster accepts a truncated body", async () => {
   edge = await startEdge(undefined, "{}", "{}", "{ max_request_size: 100000 }");
   const heard: boolean[] = [];
   await cluster("one", (request, response) => {
@@ -143,7 +143,7 @@ test("a body over the limit is 413, whether it says how long it is or not, and n
 const chosenFor = async (sticky: string): Promise<string | null> =>
   (await edge.send("/proxy/shop/", { headers: { "x-mpreg-sticky": sticky } })).headers.get("x-mpreg-cluster");
 
-test("ROUTE-31: a cluster that is lost takes only its own clients' keys elsewhere", async () => {
+test("ROUTE-31: losing a cluster moves only the sticky keys that it served", async () => {
   for (const id of ["one", "two", "three"]) await cluster(id, says(id), true);
   const keys = Array.from({ length: 60 }, (_, i) => `client-${i}`);
   const before = await Promise.all(keys.map(chosenFor));
@@ -158,7 +158,7 @@ test("ROUTE-31: a cluster that is lost takes only its own clients' keys elsewher
   });
 });
 
-test("ROUTE-32: a cluster that returns gets few requests at first, by way of the proxy as well", async () => {
+test("ROUTE-32: proxied traffic to a recovered cluster ramps up", async () => {
   for (const id of ["one", "two"]) await cluster(id, says(id), true);
   for (const change of ["drain", "undrain"])
     expect((await edge.send(`/api/clusters/one/${change}`, { method: "POST", role: "operator" })).status).toBe(200);

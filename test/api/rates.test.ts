@@ -1,10 +1,10 @@
-/** Who asks for more than its share is told so, and when to come back. */
+/** Rate limits per caller. */
 import { expect, test } from "vitest";
 import { signed, startEdge } from "./edge-in-process.ts";
 
 test("writes beyond a caller's rate are 429 with a time to try again, and are counted", async () => {
   const edge = await startEdge(undefined, undefined, "{ max_writes_per_second: 1 }");
-  // Between two questions half a second passes, so that half of them are paid for.
+  // The hub's clock advances 500 ms per request, which refills enough for every second request.
   const answers: Response[] = [];
   for (let i = 0; i < 30; i++)
     answers.push(await edge.send("/api/clusters/c1/heartbeat", { method: "PUT", role: "operator", body: "{}" }));
@@ -12,7 +12,7 @@ test("writes beyond a caller's rate are 429 with a time to try again, and are co
   expect(answers.slice(0, 10).map(({ status }) => status)).toEqual(Array(10).fill(404));
   expect(refused.length).toBeGreaterThan(2);
 
-  // Tokens that name nobody are not all one caller.
+  // Tokens without a subject do not share one limit.
   for (let i = 0; i < 10; i++) {
     const headers = { authorization: `Bearer ${await signed({ roles: ["operator"], jti: "another" })}` };
     expect((await edge.send("/api/clusters/c1/heartbeat", { method: "PUT", headers, body: "{}" })).status).toBe(404);

@@ -1,4 +1,4 @@
-/** A token that was revoked, by itself or with all of its subject, counts no more; and it can be taken back. */
+/** Revoking single tokens or whole subjects, and undoing it. */
 import { beforeEach, expect, test } from "vitest";
 import { revocationPageSchema, revocationSchema } from "../../workers/revocations/schemas.ts";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
@@ -22,7 +22,7 @@ async function call(method: string, path: string, token: string | null, body?: o
 
 const revoke = async (body: object) => call("POST", "/admin/revocations", await tokenOf("root", "r"), body);
 
-test("a revoked token is 401 on every route, and open ones go on", async () => {
+test("a revoked token is 401 on every protected route, and open routes still work", async () => {
   const [stolen, other] = [await tokenOf("ada", "t1"), await tokenOf("ada", "t2")];
   const headers = { authorization: `Bearer ${other}` };
   // From here on this edge has the catalog at hand.
@@ -57,7 +57,7 @@ test("a revoked token is 401 on every route, and open ones go on", async () => {
   expect((await call("GET", "/health", stolen)).status).not.toBe(401);
 });
 
-test("all that a subject had been issued until now; what they are issued next is good", async () => {
+test("revoking a subject affects its existing tokens but not later ones", async () => {
   const before = await tokenOf("ada", "t1");
   expect(await revoke({ subject: "ada" })).toMatchObject({ status: 201, value: { subject: "ada" } });
   expect(await call("GET", "/api/status", before)).toMatchObject({ status: 401, code: "token_revoked" });
@@ -65,7 +65,7 @@ test("all that a subject had been issued until now; what they are issued next is
   expect((await call("GET", "/api/status", await tokenOf("bob", "t3"))).status).toBe(200);
 });
 
-test("revocations are listed page by page, and taken back by name", async () => {
+test("revocations are paginated and can be undone by name", async () => {
   const root = await tokenOf("root", "r");
   for (const id of ["a", "b/c", "d e"]) await revoke({ token_id: id });
   expect((await revoke({ token_id: "a" })).status).toBe(200);

@@ -1,4 +1,4 @@
-/** Tokens that are no good: each is refused, its holder told what is wrong, and who has forged one nothing else. */
+/** Invalid tokens are rejected with a reason, except that forged tokens reveal nothing. */
 import { expect, test } from "vitest";
 import { type Edge, signed, startEdge } from "./edge-in-process.ts";
 
@@ -16,7 +16,7 @@ async function status(token: string, at: Edge = edge, path = "/api/status") {
 const unsigned = (header: object): string =>
   `${[header, good].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")}.`;
 
-test("a good one is taken", async () => {
+test("a valid token is accepted", async () => {
   expect(await status(await signed(good))).toMatchObject({ status: 200 });
 });
 
@@ -28,7 +28,7 @@ test.each([
   ["not valid yet", { nbf: now + 300 }, "not valid yet"],
   ["without an end", { exp: undefined }, "needs an exp"],
   ["for longer than any may be", { exp: now + 86_400 }, "token_expiry allows 3600 s"],
-])("one that is %s is 401, and says so", async (_, claims, why) => {
+])("a token that is %s is 401 with the reason", async (_, claims, why) => {
   const refused = await status(await signed({ ...good, ...claims }));
   expect(refused).toMatchObject({ status: 401, body: { code: "unauthenticated" } });
   expect(refused.body.detail).toContain(why);
@@ -36,7 +36,7 @@ test.each([
   expect(JSON.stringify(refused)).not.toContain("https://elsewhere");
 });
 
-test("forged ones are 401, all with the same answer", async () => {
+test("all forged tokens get the same 401", async () => {
   const forged = [
     await signed(good, { alg: "HS256" }, "a key that somebody made up, long enough"),
     await signed(good, { alg: "HS512" }, "a key that somebody made up, long enough for a hash of 512 bits".padEnd(64)),
@@ -66,7 +66,7 @@ test("a verb that a token leaves out is 403, whatever its role", async () => {
   expect(await (await edge.send("/api/session", { headers })).json()).toMatchObject({ role: "viewer" });
 });
 
-test("what the configuration closes takes a viewer; the rest stays open", async () => {
+test("paths that the configuration closes require a viewer, and the rest stay open", async () => {
   const closed = await startEdge(undefined, "{ authorization: { open: [/health] } }");
   for (const path of ["/openapi.json", "/docs", "/api/route?service=x"]) {
     expect((await closed.send(path)).status, path).toBe(401);
@@ -80,7 +80,7 @@ test("without authentication only this machine is served, and every answer says 
   const off = await startEdge(undefined, "{ authentication: { method: none } }");
   const response = await off.send("/api/status");
   expect([response.status, response.headers.get("x-mpreg-authentication")]).toEqual([200, "none"]);
-  // As a page would that has its own name lead here.
+  // Simulates DNS rebinding.
   const rebound = await off.send("http://attacker.example/api/status");
   expect(rebound.status).toBe(403);
   expect(await rebound.json()).toMatchObject({ code: "loopback_only" });

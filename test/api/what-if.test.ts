@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { startEdge } from "./edge-in-process.ts";
 
-test("POST /api/simulate tells what would follow, and nothing has changed after it", async () => {
+test("POST /api/simulate predicts the effect without changing anything", async () => {
   const edge = await startEdge();
   const register = async (cluster_id: string, latitude: number) => {
     const services = [{ name: "checkout", capacity: 10 }];
@@ -40,7 +40,7 @@ test("POST /api/simulate tells what would follow, and nothing has changed after 
   expect(await lost.json()).toMatchObject({ status: 400, errors: [{ path: "demand[0].from" }] });
 });
 
-test("while POST /api/simulate is worked out, an edge answers others", async () => {
+test("an edge serves other requests while it runs a simulation", async () => {
   const edge = await startEdge();
   const demand = Array.from({ length: 1_000 }, (_, i) => ({ from: "IAD", service: `service-${i}`, rps: 1 }));
   const body = JSON.stringify({ fail: ["us-east"], demand });
