@@ -1,4 +1,4 @@
-/** `mpreg agent` as a process of its own, beside a service, under what happens to processes. */
+/** Runs `mpreg agent` as a real process beside a service, and kills, stops and replaces it. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -36,7 +36,7 @@ interface Told {
   readonly hub_id?: string;
 }
 
-/** As docs/AGENT.md has them made. */
+/** A token like the one that docs/AGENT.md recommends. */
 const limitedToken = (claims = {}): Promise<string> =>
   userToken("operator", "agent", { namespaces: ["default"], ...claims });
 
@@ -45,7 +45,7 @@ class AgentProcess {
   readonly exited: Promise<number | null>;
   readonly #process: ChildProcess;
 
-  /** The first of its edges is none. */
+  /** The agent's first edge is unreachable on purpose. */
   constructor(file: string, env: Readonly<Record<string, string>>) {
     this.#process = spawn(process.execPath, [COMMAND, "agent", "--config", file, "--json"], {
       env: { ...process.env, ...env },
@@ -104,7 +104,7 @@ test("AGENT-2: an agent and its service are killed: no route names them any more
   expect(body).toMatchObject({ state: "critical", reason: expect.stringMatching(/^endpoint: cannot connect to http/) });
 });
 
-test("AGENT-2: an agent alone is killed: its cluster is asked, answers, and the next agent goes on with it", async () => {
+test("AGENT-2: when only the agent is killed, its cluster passes the check and the next agent takes over", async () => {
   const service = await Service.start();
   const agent = await AgentProcess.beside(service, "killed-agent");
   await named("killed-agent");
@@ -143,7 +143,7 @@ test("an agent that is told to stop drains its cluster first: no request fails, 
   expect((await call(us, "/api/clusters/leaves", { role: "viewer" })).status).toBe(404);
 });
 
-test("AGENT-4: when its hub drains the agent goes on at the one that has the cluster now", async () => {
+test("AGENT-4: when its hub drains, the agent reconnects to the cluster's new owner", async () => {
   const service = await Service.start();
   const agent = await AgentProcess.beside(service, "moves");
   const owner = async () => (await call(us, "/api/clusters/moves", { role: "viewer" })).body as { hub_id: string };
@@ -158,7 +158,7 @@ test("AGENT-4: when its hub drains the agent goes on at the one that has the clu
   await call(us, `/hubs/${first}/admin/undrain`, { method: "POST", role: "admin" });
 });
 
-test("an agent whose token ends goes on with the one that its file has by then", async () => {
+test("when its token expires, an agent reads the new one from the token file", async () => {
   const service = await Service.start();
   const tokenFile = join(directory, "token");
   await writeFile(tokenFile, await limitedToken({ exp: Math.ceil(Date.now() / 1_000) + 6 }));
@@ -170,7 +170,7 @@ test("an agent whose token ends goes on with the one that its file has by then",
   await named("renewed");
 });
 
-test("an agent comes back when its region does, and its cluster was never gone", async () => {
+test("an agent reconnects when its region returns, and its cluster stays registered", async () => {
   const service = await Service.start();
   const agent = await AgentProcess.beside(service, "waits");
   await us.stop();
@@ -181,7 +181,7 @@ test("an agent comes back when its region does, and its cluster was never gone",
   await named("waits");
 });
 
-test("an agent that was replaced stands by, and takes nothing along when it ends", async () => {
+test("a replaced agent goes on standby, and does not deregister the cluster when it stops", async () => {
   const service = await Service.start();
   const first = await AgentProcess.beside(service, "twice");
   await AgentProcess.beside(service, "twice");
@@ -191,7 +191,7 @@ test("an agent that was replaced stands by, and takes nothing along when it ends
   expect((await routeTo("twice")).status).toBe(200);
 });
 
-test("an agent that stood by goes on when the one that took its place leaves", async () => {
+test("a standby agent takes over when its replacement stops", async () => {
   const service = await Service.start();
   const first = await AgentProcess.beside(service, "taken-back");
   const second = await AgentProcess.beside(service, "taken-back");

@@ -1,4 +1,4 @@
-/** What regions agree on, while they are killed and cut off, on real processes: each test leaves the planet whole. */
+/** Consensus on real processes while regions are killed and partitioned. Each test restores the planet. */
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -32,9 +32,9 @@ const CLUSTERS = 3;
 /** A version of a key is the group's revision of its last change, so it goes up by more than one. */
 const VERSIONS = { rewrite: "higher", recreate: "higher" } as const;
 const COUNTER = "/api/state/halves/counter?consistency=eventual";
-/** A holder that says nothing loses the lock after as long. */
+/** A holder that stops renewing loses the lock after this long. */
 const LEASE_MS = 1_500;
-/** Far below `proposal_timeout`, after which anything is told. */
+/** Far below `proposal_timeout`, so that a timeout cannot pass for a fast answer. */
 const AT_ONCE_MS = 4_000;
 
 let planet: LocalPlanet;
@@ -49,7 +49,7 @@ afterAll(async () => {
   await planet.remove();
 });
 
-test("of many clients at all edges that write on one condition, exactly one does", async () => {
+test("exactly one of many concurrent compare-and-set writes succeeds", async () => {
   const key = "/api/state/races/one";
   let headers: Record<string, string> = { "if-none-match": "*" };
   for (let race = 0; race < 5; race++) {
@@ -71,7 +71,7 @@ test("a lock is a key with a lease: tokens go up with each holder, and one who l
   let before: { edge: string; token: number } | null = null;
   for (let turn = 0; turn < 4; turn++) {
     const edge = clients[turn % 2] as string;
-    // The last holder was killed, so to say: it says nothing any more, and the key goes when its lease does.
+    // The last holder stops renewing, as if it had crashed.
     const { lease, token } = await lock(planet, edge, "locks/a", LEASE_MS);
     tokens.push(token);
     const protectedWrite = (by: string, under: number) =>
@@ -96,7 +96,7 @@ test("a lock is a key with a lease: tokens go up with each holder, and one who l
   });
 });
 
-test("ballots: accepted by the hubs, rejected by their reasons or by operators, all votes told", async () => {
+test("ballots are accepted or rejected by hubs and operators, and list all votes", async () => {
   const accepted = await decided(
     planet,
     "us-east",
@@ -117,7 +117,7 @@ test("ballots: accepted by the hubs, rejected by their reasons or by operators, 
     expect.objectContaining({ vote: "no", reason: expect.stringContaining("1 clusters of eu-west are in service") }),
   );
 
-  // Hubs leave operators a second; on a busy machine one may be later than that.
+  // Operators have one second to vote before the hubs do, which a busy machine may miss.
   const vetoed = await until("an operator votes before its hub", PATIENCE_MS, async () => {
     const id = await propose(planet, "us-east", { kind: "ballot", key: "ballots/b", value: 1, threshold: 1 });
     const path = `/hubs/regional-ap/api/consensus/proposals/${id}/votes`;
@@ -173,7 +173,7 @@ test("a region that the federation removes is gone from the others and from rout
   });
 });
 
-test("of two halves the one with the votes goes on, the other soon says at once that it cannot, and counters add up", async () => {
+test("in a partition the majority keeps writing, the minority fails fast, and counters merge afterwards", async () => {
   const [majority, minority] = [REGIONS.slice(0, 2), REGIONS.slice(2)];
   await cutApart(planet, majority, minority);
   try {
@@ -227,7 +227,7 @@ test("of two halves the one with the votes goes on, the other soon says at once 
   }
 });
 
-test("the leader's region dies under load: others lead, and what was acknowledged is there", async () => {
+test("when the leader's region dies under load, another leads and no acknowledged write is lost", async () => {
   const victim = await leadingRegion(planet, "us-east");
   const edges = REGIONS.filter((region) => region !== victim);
   const acknowledged: string[] = [];
@@ -238,7 +238,7 @@ test("the leader's region dies under load: others lead, and what was acknowledge
     const edge = edges[client % edges.length] as string;
     for (let n = 0; !over; n++) {
       const askedAt = performance.now();
-      // What came to no answer counts for nothing.
+      // Only acknowledged writes are checked.
       const answer = await write(planet, edge, `/api/state/load/${client}/${n}`, { body: n }).catch(() => null);
       if (answer?.status !== 201) await sleep(100);
       else {
@@ -269,7 +269,7 @@ test("the leader's region dies under load: others lead, and what was acknowledge
   }
 });
 
-test("whatever dies and is cut off, what clients see is one store, and nothing acknowledged is lost", async () => {
+test("under kills and partitions the store stays linearizable and loses no acknowledged write", async () => {
   const recorder = new Recorder(() => performance.now());
   let over = false;
   const clients = REGIONS.flatMap((edge, at) => {

@@ -42,7 +42,7 @@ async function write(): Promise<number> {
   return version;
 }
 
-test("backup, the loss of everything, restore: the same keys in every region, and no version from before counts", async () => {
+test("after a total loss, a restore brings back the keys of every region and invalidates old versions", async () => {
   const version = await write();
   const summary = await planet.mpregJson<{ groups: readonly { group: string; keys: number }[] }>("backup", ...sealed);
   expect(Object.fromEntries(summary.groups.map(({ group, keys }) => [group, keys]))).toMatchObject({

@@ -1,6 +1,6 @@
 /**
- * A cluster in a process of its own, so that it can be killed where it stands, or several that die at one moment. Nobody checks them,
- * and their next heartbeat is due in an hour: only those who cannot reach them can tell that they are gone.
+ * Clusters in a separate process that a test can kill. They have no health check and a one-hour TTL, so only failed
+ * proxy requests can reveal their death.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -23,7 +23,7 @@ export interface ClusterPlace {
   readonly region: string;
   readonly latitude: number;
   readonly longitude: number;
-  /** What makes others be asked first, wherever the client is. */
+  /** A routing penalty that ranks the cluster behind the others. */
   readonly costMs: number;
 }
 

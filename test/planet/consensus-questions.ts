@@ -1,4 +1,4 @@
-/** What the tests of agreement ask of a planet: its keys, its leases, its proposals, who leads. */
+/** Helpers for consensus tests: keys, leases, proposals and leaders. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Answer, type LocalPlanet, type Question, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
@@ -18,12 +18,12 @@ interface Proposal {
   readonly votes: readonly { readonly hub_id: string; readonly vote: "yes" | "no"; readonly reason?: string }[];
 }
 
-/** A PUT unless said otherwise. */
+/** The default method is PUT. */
 export function write(planet: LocalPlanet, edge: string, path: string, question: Question = {}): Promise<Answer> {
   return planet.call(edge, path, { method: "PUT", role: "operator", ...question });
 }
 
-/** As an administrator, as decisions about the federation itself need one. */
+/** Uses an admin token, which federation decisions require. */
 export async function propose(planet: LocalPlanet, edge: string, proposal: object): Promise<string> {
   const question = { method: "POST", role: "admin", body: proposal } as const;
   const answer = await write(planet, edge, "/api/consensus/proposals", question);
@@ -31,7 +31,7 @@ export async function propose(planet: LocalPlanet, edge: string, proposal: objec
   return (answer.body as { proposal_id: string }).proposal_id;
 }
 
-/** Asked at the edge, until it is decided. */
+/** Polls the proposal until it is decided. */
 export function decided(planet: LocalPlanet, edge: string, id: string): Promise<Proposal> {
   return until(`${id} is decided`, PATIENCE_MS, async () => {
     const { status, body } = await planet.call(edge, `/api/consensus/proposals/${id}`);
@@ -56,7 +56,7 @@ export async function leadingRegion(planet: LocalPlanet, edge: string): Promise<
   return region.region;
 }
 
-/** All hubs vote, know one leader, and every edge can vouch for what it reads. */
+/** Waits until all hubs vote, agree on the leader, and serve linearizable reads. */
 export async function everyoneAgrees(planet: LocalPlanet, voters: number): Promise<void> {
   const edges = planet.state.regions.map(({ region }) => region);
   await until("all edges know one leader and all voters", PATIENCE_MS, async () => {
@@ -76,7 +76,7 @@ export async function everyoneAgrees(planet: LocalPlanet, voters: number): Promi
   }
 }
 
-/** The name of a region is the name of its own group of hubs as well: both ways of every pair. */
+/** Partitions the two sets of regions in both directions. */
 export async function cutApart(planet: LocalPlanet, some: readonly string[], others: readonly string[]): Promise<void> {
   const pairs = some.flatMap((a) => others.map((b) => [a, b] as const));
   await Promise.all(pairs.map(([a, b]) => planet.changeRoad(a, b, { kind: "cut", reset: false })));
@@ -93,7 +93,7 @@ export interface Held {
   readonly token: number;
 }
 
-/** A lock as it is built from a lease: the key is created with it, by whoever comes first, and its fencing token is what counts. */
+/** Acquires a lock by creating a key with a lease, and returns its fencing token. */
 export async function lock(planet: LocalPlanet, edge: string, key: string, ttlMs: number): Promise<Held> {
   const granted = await write(planet, edge, "/api/leases", { method: "POST", body: { ttl_ms: ttlMs } });
   if (granted.status !== 201) throw new Error(`no lease: ${JSON.stringify(granted)}`);
@@ -123,7 +123,7 @@ export async function listKeys(planet: LocalPlanet, edge: string, prefix: string
   return keys;
 }
 
-/** Some twenty seconds of what can happen to regions and roads, and then all is whole again. */
+/** Injects about twenty seconds of kills and partitions, then heals everything. */
 export async function hurt(planet: LocalPlanet, voters: number): Promise<void> {
   const regions = planet.state.regions.map(({ region }) => region);
   const without = (...gone: readonly string[]): string[] => regions.filter((region) => !gone.includes(region));
@@ -152,7 +152,7 @@ export async function hurt(planet: LocalPlanet, voters: number): Promise<void> {
   await healAll(planet);
   await everyoneAgrees(planet, voters);
 
-  // Too few for a quorum, one of them the leader's.
+  // Isolate the leader in a minority.
   const fourth = await leads();
   const [fifth = ""] = without(fourth);
   await planet.kill(fourth, { clustersLiveOn: true });

@@ -1,4 +1,4 @@
-/** Clusters that nobody checks are killed together under load: their readers do not notice, and soon no edge asks them any more. */
+/** Kills several clusters without health checks under load. No read may fail, and edges must soon stop trying them. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ClusterProcess } from "./cluster-process.ts";
@@ -10,7 +10,7 @@ const SERVICE = "mortal";
 const EDGES = ["us-east", "eu-west", "ap-southeast"];
 const PER_SECOND = 30;
 const ENOUGH_READS = 60;
-/** More than one decision names. */
+/** More clusters than one routing decision lists. */
 const VICTIMS = Array.from({ length: 6 }, (_, i) => `victim-${i}`);
 
 let planet: LocalPlanet;
@@ -22,7 +22,7 @@ beforeAll(async () => {
   await planet.start();
   const dublin = { region: "eu-west", latitude: 53.3, longitude: -6.2, service: SERVICE };
   const ashburn = { region: "us-east", latitude: 39, longitude: -77.5, service: SERVICE };
-  // In one process: a read in whose midst three clusters die one by one is refused, as it may be what kills them.
+  // They share a process and die at once. A read that saw three clusters die in turn would run out of attempts.
   victims = await ClusterProcess.start(planet, ...VICTIMS.map((id, i) => ({ ...dublin, id, costMs: 100 * i })));
   spare = await ClusterProcess.start(planet, { ...ashburn, id: "spare", costMs: 1_000 });
 });
@@ -37,7 +37,7 @@ async function stateAt(edge: string, cluster: string): Promise<unknown> {
   return ((await planet.call(edge, `/api/clusters/${cluster}`)).body as { state?: unknown }).state;
 }
 
-/** Until then an edge has nobody to go on to. */
+/** An edge can fail over only once it knows all clusters. */
 async function knowsAll(edge: string): Promise<boolean> {
   return named(await route(planet, edge, SERVICE, "Dublin")).length === VICTIMS.length + 1;
 }
@@ -54,7 +54,7 @@ test("no read fails, and what the edges cannot reach is critical in every region
     for (const id of VICTIMS)
       await until(`${edge} knows of ${id}`, 60_000, async () => (await stateAt(edge, id)) === "critical");
   }
-  // Edges hear of it within a gossip interval, while clients come.
+  // Edges with traffic see the change within a gossip interval.
   const known = load.reads.length;
   await until("the others serve alone", 60_000, async () => load.reads.length >= known + 2 * ENOUGH_READS);
   await load.stop();

@@ -1,4 +1,4 @@
-/** The planet that `mpreg start` runs when nothing else is said. */
+/** The default planet of `mpreg start`. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** What the pages tell a reader to type, typed, each page at a planet of its own: see test/docs. */
+/** Runs the commands in the documentation, with a separate planet per page. See test/docs. */
 import { mkdtemp, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,7 +35,7 @@ test.each(typed.filter(({ steps }) => steps.length > 0))(
   PAGE_MS,
 );
 
-/** A page quotes what comes in the end: what is still under way is looked at again. */
+/** Pages quote the final output, so a command is repeated while the result is still settling. */
 async function follow(shell: ReadersShell, step: ShellStep, ports: Readonly<Record<string, string>>): Promise<void> {
   const { at, text, failures, printed } = step;
   const here = Object.entries(ports).reduce(

@@ -1,4 +1,4 @@
-/** `npm run example` tells its story, and it is true. */
+/** Checks the output of `npm run example`. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

@@ -71,7 +71,7 @@ async function alive(at: string): Promise<string> {
   return ids.sort().join();
 }
 
-/** A cluster of the global hub's that comes up now: only whoever is joined to the rest hears of it. */
+/** Registers a cluster at the global hub. Only hubs that are connected to the federation receive it. */
 async function register(clusterId: string): Promise<void> {
   const body = {
     cluster_id: clusterId,
@@ -108,7 +108,7 @@ test("COORD-1: the region agrees on who is in it, and its regional hub coordinat
   });
 });
 
-test("COORD-8: after `kill -9` of the regional hub alone, one of its local hubs stands in, and what they answer is fresh", async () => {
+test("COORD-8: after `kill -9` of only the regional hub, a local hub acts as coordinator and answers stay fresh", async () => {
   started.get(REGIONAL)?.process.kill("SIGKILL");
   await started.get(REGIONAL)?.ended;
   await until("a local hub stands in", PATIENCE_MS, async () => {
@@ -119,9 +119,9 @@ test("COORD-8: after `kill -9` of the regional hub alone, one of its local hubs 
   for (const id of LOCALS) await routedFresh(id, "after-the-death");
 });
 
-test("COORD-5: the regional hub that is back has its office again, and nobody stands in", async () => {
+test("COORD-5: a restarted regional hub becomes the coordinator again", async () => {
   start(REGIONAL);
-  // It has to be well for five election time-outs first, and with the timing of these files they are long.
+  // The hub must first be healthy for five election timeouts, which are long in this configuration.
   await until("the regional hub leads again", 2 * PATIENCE_MS, async () => {
     const seen = await Promise.all(Object.keys(SECTIONS).map(coordinatorSeenFrom));
     return seen.every((group) => group?.coordinator === REGIONAL && !group.acting);

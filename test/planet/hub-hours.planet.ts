@@ -1,4 +1,4 @@
-/** The bill that `mpreg plan` makes, against what hubs count on the real runtime, each with clusters that it checks. */
+/** Compares the cost model of `mpreg plan` with the usage that hubs count on the real runtime. */
 import { expect, test } from "vitest";
 import { hubHours } from "../cost/hub-hours.ts";
 
@@ -6,13 +6,13 @@ const HOUR_MS = 3_600_000;
 const HUBS = 8;
 const CLUSTERS_PER_HUB = 4;
 
-test.concurrent("responsive: hubs are awake for good, and the model agrees with the counts within 5 %", async () => {
+test.concurrent("responsive: hubs never hibernate, and the model agrees with the counts within 5 %", async () => {
   const { counted, modelled, monthlyUsd } = await hubHours("responsive", CLUSTERS_PER_HUB, {
     settlesMs: 20_000,
     observedMs: 60_000,
   });
   expect(counted.awakeMs / (HUBS * HOUR_MS)).toBeGreaterThan(0.95);
-  // One a minute: in as short a look there may be one more or less.
+  // There is one alarm a minute, so a short observation may be off by one.
   expect(counted.alarmsSet).toBeLessThanOrEqual(2 * modelled.alarmsSet);
   expect(Math.abs(monthlyUsd.modelled / monthlyUsd.counted - 1)).toBeLessThan(0.05);
 }, 240_000);
@@ -25,7 +25,7 @@ test.concurrent("economy: hubs are free to hibernate nearly all of the time, and
   expect(counted.awakeMs / (HUBS * HOUR_MS)).toBeLessThan(0.05);
   expect(counted.messagesReceived).toBe(0);
   expect(Math.abs(counted.alarmsSet / modelled.alarmsSet - 1)).toBeLessThan(0.05);
-  // A row in as short a look is 20 an hour.
+  // One extra row in this short observation extrapolates to 20 an hour.
   expect(Math.abs(counted.rowsWritten - modelled.rowsWritten) / HUBS).toBeLessThan(40);
   expect(Math.abs(monthlyUsd.modelled / monthlyUsd.counted - 1)).toBeLessThan(0.05);
 }, 480_000);

@@ -11,9 +11,9 @@ import { CONTROL_HEADER } from "../../infra/wan/control-header.ts";
 const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
 const CALL_TIMEOUT_MS = 10_000;
 const POLL_MS = 100;
-/** Those above 32,768 the kernel gives to whoever connects, so that one which was free may be taken a moment later. */
+/** Test ports stay below 32,768, where the kernel's ephemeral range begins. */
 const LOWEST_PORT = 10_000;
-/** From the one that it is given up to 1,100 further. */
+/** A planet uses ports up to 1,100 above its base port. */
 const PORTS_OF_PLANET = 1_200;
 const SLOTS = 18;
 
@@ -155,7 +155,7 @@ export class LocalPlanet {
 
   /** The region's processes as they are now: a region that came back has new ones. */
   async refresh(): Promise<void> {
-    // Not with code 0 while a hub is failed still; its answer is whole all the same.
+    // The exit code is nonzero while a hub is failed, but the output is still complete.
     const { stdout } = await this.mpreg("status", "--json");
     const { regions } = JSON.parse(stdout) as {
       regions: readonly { region: string; pid: number; backend_pid: number }[];
@@ -189,7 +189,7 @@ export class LocalPlanet {
     return (await this.call(where, path)).body as RegistryStatus;
   }
 
-  /** Through the supervisor, because it starts a process again that ends without its knowledge. */
+  /** Kills through the supervisor, which would otherwise restart the process. */
   async kill(id: string, { clustersLiveOn = false } = {}): Promise<void> {
     await this.#control(id, clustersLiveOn ? "kill-runtime" : "kill");
   }
@@ -204,14 +204,14 @@ export class LocalPlanet {
     return (await response.json()) as { pid: number; backend_pid: number };
   }
 
-  /** What `mpreg chaos start` does, without a process of its own. */
+  /** Like `mpreg chaos start`, but in-process. */
   async revive(id: string): Promise<void> {
     const { pid, backend_pid } = await this.#control(id, "start");
     const regions = this.state.regions.map((each) => (each.region === id ? { ...each, pid, backend_pid } : each));
     this.#state = { ...this.state, regions };
   }
 
-  /** What `mpreg chaos` does, without a process of its own, so that a moment can be measured from. */
+  /** Like `mpreg chaos`, but in-process, so that tests know exactly when the fault began. */
   async changeRoad(a: string, b: string, action: PairChange["action"]): Promise<void> {
     const response = await fetch(`${this.state.wan.url}/pairs`, {
       method: "POST",
@@ -235,7 +235,7 @@ export class LocalPlanet {
   }
 }
 
-/** Asks until the answer is something; a call that fails is asked again, and the last reason is told. */
+/** Polls until there is a result. Errors are retried, and a timeout reports the last one. */
 export async function until<T>(
   what: string,
   withinMs: number,

@@ -1,4 +1,4 @@
-/** A node is told to stop while clients wait for it: they get their answers, the other hubs hear that it left, and a cut is told. */
+/** Stops a node while requests are in flight. */
 import { appendFile } from "node:fs/promises";
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -10,7 +10,7 @@ import { PATIENCE_MS } from "./questions.ts";
 
 const STAYING = { id: "global-hub-001", port: 23_380 };
 const GOING = { id: "regional-eu", port: 23_480 };
-/** Longer than a runtime is given to close what nobody waits for. */
+/** Longer than the runtime's grace period for idle connections. */
 const SLOW_MS = 5_000;
 
 let processes: NodeProcesses;
@@ -18,7 +18,7 @@ let goingFile: string;
 let token: string;
 let headers: Record<string, string>;
 let service: Server;
-/** Whoever asks for `/never` gets no answer. */
+/** A request for `/never` gets no response. */
 const asked = new Set<string>();
 
 beforeAll(async () => {
@@ -56,7 +56,7 @@ const seenFrom = async (): Promise<string | undefined> => {
   return ((await response.json()) as RegistryStatus).hubs.find(({ hub_id }) => hub_id === GOING.id)?.state;
 };
 
-/** The node, and what becomes of a client who waits there for `path` of the service. */
+/** Starts a node and a pending proxied request for `path`. */
 async function nodeWithClient(path: string): Promise<{ node: Node; answer: Promise<string> }> {
   const node = processes.start("two", ["--config", goingFile, "--seed", `http://127.0.0.1:${STAYING.port}`]);
   await until("it is ready", PATIENCE_MS, async () => node.events.some(({ event }) => event === "ready"));
@@ -77,7 +77,7 @@ async function nodeWithClient(path: string): Promise<{ node: Node; answer: Promi
   return { node, answer };
 }
 
-test("SIGTERM: who waits gets the answer, who watches holds nobody up, and the hub that stays says `left`", async () => {
+test("SIGTERM completes requests in flight, does not wait for watches, and other hubs see `left`", async () => {
   const { node, answer } = await nodeWithClient("/slow");
   const watched = await fetch(`http://127.0.0.1:${GOING.port}/api/watch?kinds=hubs`, { headers });
   expect(watched.status).toBe(200);
@@ -90,7 +90,7 @@ test("SIGTERM: who waits gets the answer, who watches holds nobody up, and the h
   expect(await seenFrom()).toBe("left");
 });
 
-test("what has no answer after 30 s is cut off, and the exit code tells", { timeout: 120_000 }, async () => {
+test("requests still open after 30 s are cut off, with a nonzero exit code", { timeout: 120_000 }, async () => {
   const { node, answer } = await nodeWithClient("/never");
   node.process.kill("SIGTERM");
   expect(await node.ended).toBe(1);
@@ -99,7 +99,7 @@ test("what has no answer after 30 s is cut off, and the exit code tells", { time
   expect(node.events.at(-2)).toMatchObject({ message: "cut off what was still open after 30 s" });
 });
 
-test("a second signal ends it at once, and the exit code tells", { timeout: 120_000 }, async () => {
+test("a second signal stops the node at once, with a nonzero exit code", { timeout: 120_000 }, async () => {
   const { node, answer } = await nodeWithClient("/never");
   node.process.kill("SIGTERM");
   const isWaiting = async () => JSON.stringify(node.events).includes("wait for their answers");

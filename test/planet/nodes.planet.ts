@@ -47,7 +47,7 @@ test("two nodes that share only a key and an address find each other, and flags 
   }
 });
 
-test("a node on loopback carries requests to private clusters, and one that may not does so under no name either", async () => {
+test("a node on loopback proxies to private clusters, and a restricted node does not, even by host name", async () => {
   const closed = await processes.file("closed", PARENT, CLOSED_PORT, "proxy: { private_endpoints: false }\n");
   processes.start("three", ["--config", closed]);
   const cluster = createServer(({ headers }, response) => void response.end(JSON.stringify(headers)));

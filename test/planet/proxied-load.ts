@@ -1,4 +1,4 @@
-/** Readers of one service, at a steady rate by way of several edges, who repeat nothing themselves. */
+/** Sends proxied reads at a steady rate through several edges, without client retries. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalPlanet } from "./local-planet.ts";
 
@@ -32,7 +32,7 @@ export class ProxiedLoad {
     this.#clients = this.#run(perSecond);
   }
 
-  /** The clients of an edge that is gone are not asked for by this. */
+  /** Stops sending requests through this edge. */
   leave(edge: string): void {
     this.#edges = this.#edges.filter((other) => other !== edge);
   }

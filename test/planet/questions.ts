@@ -1,4 +1,4 @@
-/** What the tests ask of a planet, again and again. */
+/** Common queries of the planet tests. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect } from "vitest";

@@ -1,4 +1,4 @@
-/** Clusters in Frankfurt that nobody gave a region, while the region of Frankfurt is down. */
+/** Clusters in Frankfurt that register without a region while Frankfurt's region is down. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, hubsSeenFrom } from "../hubs/answers.ts";
 import { call, eventually, type Planet, type Region } from "../hubs/region.ts";
@@ -44,7 +44,7 @@ const ownedIn = (id: string, hubs: readonly string[]): Promise<Seen> =>
     60_000,
   );
 
-test("they belong to their region, and return to it", async () => {
+test("clusters are assigned to their region while it is down, and return to it", async () => {
   const [american, european] = [
     ["global-hub", "regional-us", "local-nyc"],
     ["regional-eu", "local-lon"],
@@ -62,7 +62,7 @@ test("they belong to their region, and return to it", async () => {
   );
   await register("meanwhile");
   await ownedIn("before", american);
-  // As its agent does when its connection broke.
+  // An agent also registers again after its connection breaks.
   await register("before");
   for (const id of ["before", "meanwhile"]) expect((await ownedIn(id, american)).region).toBe("eu-west");
   await eu.start();

@@ -1,4 +1,4 @@
-/** Processes that end though nobody asked them to: the planet brings them back by itself, at the same addresses. */
+/** The supervisor restarts crashed processes at the same addresses. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

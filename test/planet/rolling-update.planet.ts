@@ -1,4 +1,4 @@
-/** Every region of a planet is updated while clients go on asking: none of them may notice. */
+/** Updates every region of a planet under load. No request may fail. */
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -29,7 +29,7 @@ afterAll(async () => {
   await planet.remove();
 });
 
-/** Hubs that anyone took for dead, until the end. */
+/** Records every hub that is declared failed. */
 function watchFailures(): { readonly seen: Set<string>; stop(): Promise<void> } {
   const seen = new Set<string>();
   let isOver = false;
@@ -81,7 +81,7 @@ test("under constant load every region gets another build, and not one request f
   }
 });
 
-test("a build that does not get well is put back, and ends the update", { timeout: 200_000 }, async () => {
+test("an unhealthy build is rolled back, and the update stops", { timeout: 200_000 }, async () => {
   const [before] = await builds();
   const { code, stdout } = await planet.mpreg("rolling-update", "--from", BROKEN_BUILD, "--timeout", "10", "--json");
   expect(code).toBe(1);

@@ -1,4 +1,4 @@
-/** That the one command works: a small planet comes up, routes, and goes without a trace. */
+/** Smoke test: a small planet starts, routes and stops cleanly. */
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { isAlive, LocalPlanet, until } from "./local-planet.ts";
@@ -14,7 +14,7 @@ test("mpreg start brings a planet up that routes to the nearest cluster, and mpr
     const answer = await route(planet, null, "checkout", "Jakarta");
     expect(answer.chosen.region).toBe("ap-southeast");
     expectSoundExplanation(answer);
-    // It takes longer than the command takes to begin.
+    // This request must outlast the startup time of `mpreg stop`.
     const inFlight = planet.call(null, "/proxy/checkout/basket?delay_ms=2500");
     expect((await planet.stop()).code).toBe(0);
     expect((await inFlight).status).toBe(200);

@@ -1,7 +1,4 @@
-/**
- * Clients that never stop asking, and forgive nothing: each request is one `fetch`, which keeps connections alive and repeats nothing.
- * Whatever is not the answer that was asked for is a failure.
- */
+/** Continuous load with keep-alive connections and no retries. Every unexpected response counts as a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalPlanet, Question } from "./local-planet.ts";
 
@@ -22,7 +19,7 @@ interface Load {
 }
 
 const PAUSE_MS = 25;
-/** Longer than a runtime is given to close what nobody waits for. */
+/** Longer than the runtime's grace period for idle connections. */
 const SLOW_MS = 15_000;
 const SLOW_CLIENTS = 3;
 const CITIES = ["New York", "London", "Singapore", "Nairobi", "Frankfurt"];
@@ -84,9 +81,9 @@ async function proxied(load: Load): Promise<void> {
   await ask(load, "proxied", "/proxy/checkout/basket", {}, [200]);
 }
 
-/** Carried out once, and so not to be sent again by anyone: whoever cuts it off has failed its client. */
+/** A slow request that cannot be retried, so cutting it off is a visible failure. */
 async function slow(load: Load, n: number, client: number): Promise<void> {
-  // One after the other, so that whenever a region stops somebody has long to wait still.
+  // Stagger the clients, so that a long request is in flight whenever a region stops.
   if (n === 0) await sleep(((client % SLOW_CLIENTS) * SLOW_MS) / SLOW_CLIENTS);
   const path = `/proxy/checkout/order?delay_ms=${SLOW_MS + n * 100}`;
   await ask(load, "slow", path, { method: "POST", body: n }, [200]);
@@ -119,7 +116,7 @@ async function registrations(load: Load, n: number): Promise<void> {
   await sleep(100);
 }
 
-/** Of clusters that were registered before the load began. */
+/** Sends heartbeats for clusters that were registered before the load began. */
 async function heartbeats(load: Load, n: number): Promise<void> {
   const body = { load: (n % 10) / 10 };
   await ask(load, "heartbeat", `/api/clusters/beating-${n % 3}/heartbeat`, { method: "PUT", body }, [200]);

@@ -1,9 +1,9 @@
-/** `mpreg stop` while clients wait: they get their answers first, by whichever way they came, and who watches holds nobody up. */
+/** `mpreg stop` completes requests in flight, but does not wait for watches. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { LocalPlanet, until } from "./local-planet.ts";
 
-/** Longer than what has no client is given to end. */
+/** Longer than the grace period for idle connections. */
 const SLOW_MS = 8_000;
 
 let planet: LocalPlanet;
@@ -19,7 +19,7 @@ interface Health {
   readonly in_flight: number;
 }
 
-/** Of the cluster that all are sent to who ask in `us-east`. */
+/** Requests in flight at the cluster that serves clients in `us-east`. */
 async function inFlight(): Promise<number> {
   const { body } = await planet.call("us-east", "/api/route?service=checkout&from=Ashburn");
   const { url } = (body as { chosen: { url: string } }).chosen;

@@ -9,7 +9,7 @@ import { LocalPlanet, until } from "./local-planet.ts";
 const SMALLEST = join(import.meta.dirname, "../../infra/topologies/smallest.yaml");
 const write = (value: unknown) => ({ method: "PUT", role: "operator", body: value }) as const;
 
-/** A disk of its own takes root. */
+/** Mounting a test disk requires root. */
 function mounted(directory: string): boolean {
   try {
     execFileSync("mount", ["-t", "tmpfs", "-o", "size=80m", "tmpfs", directory], { stdio: "ignore" });
@@ -38,17 +38,17 @@ function fill(file: string): void {
     try {
       for (;;) writeFileSync(file, Buffer.alloc(size), { flag: "a" });
     } catch {
-      // Now it is full, but for what is less than a block of this size.
+      // Less than one block of this size is free now.
     }
   }
 }
 
-test("on a full disk keys are read and writes are refused, and with room again they are taken", async (context) => {
+test("a full disk allows reads and rejects writes until space is freed", async (context) => {
   if (!hasDisk) context.skip("only root can mount a disk of its own");
   expect(await planet.call(null, "/api/state/before", write(1))).toMatchObject({ status: 201 });
   const filler = join(planet.stateDir, "filler");
   fill(filler);
-  // What the planet gives free is taken as well.
+  // Also fill the space that the planet's reserve releases.
   await until(
     "writes are refused",
     10_000,

@@ -1,6 +1,6 @@
 /**
- * A client of strong keys whose every operation is recorded. What did not come to an answer "may have happened"; every other client
- * asks again with the same Idempotency-Key, at the next edge, so that such a write is known to be done once or stays unknown.
+ * A client of strong keys that records its history. An operation without a response has an unknown outcome. Every
+ * second client retries it at the next edge with the same Idempotency-Key.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../hub-core/common/random.ts";
@@ -11,17 +11,17 @@ import type { LocalPlanet, Question } from "./local-planet.ts";
 
 const PATIENCE_MS = 6_000;
 const RETRIES = 3;
-/** After what failed, and between one operation and the next. */
+/** Pauses after a failure and between operations. */
 const REST_MS = 150;
 const PAUSE_MS = 25;
-/** Created once each and never touched again: what was acknowledged is counted by them. */
+/** Prefix of write-once keys, which reveal any lost acknowledged write. */
 export const LEDGER = "ledger/";
 
 export interface ClientOptions {
   readonly planet: LocalPlanet;
   readonly recorder: Recorder;
   readonly name: string;
-  /** The client's own first. */
+  /** Edges to use, starting with the client's own. */
   readonly edges: readonly string[];
   readonly keys: readonly string[];
   readonly asksAgain: boolean;
@@ -31,7 +31,7 @@ export interface ClientOptions {
 export class StrongClient {
   readonly #o: ClientOptions;
   readonly #random: Random;
-  /** As this client last knew each key. */
+  /** The last state of each key that this client saw. */
   readonly #known = new Map<string, Expectation>();
   #written = 0;
 
@@ -110,7 +110,7 @@ export class StrongClient {
   }
 }
 
-/** Nothing listened there: no byte of the request has left. */
+/** Whether the connection was refused, so the request was certainly not sent. */
 function wasNotSent(error: unknown): boolean {
   const { cause } = error as { readonly cause?: { readonly code?: string } };
   return cause?.code === "ECONNREFUSED";
@@ -128,7 +128,7 @@ function questionOf(action: Action, idempotencyKey: string | null): Question & {
   return { path, method: "PUT", headers, body: action.value };
 }
 
-/** Of a history: the keys of the ledger that were acknowledged, and those that may or may not be there. */
+/** Splits a history's ledger keys into acknowledged ones and those with an unknown outcome. */
 export function ledgerOf(history: readonly Operation[]): {
   readonly acknowledged: string[];
   readonly inDoubt: string[];

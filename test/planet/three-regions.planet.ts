@@ -1,4 +1,4 @@
-/** What can happen to regions, on real processes: each test leaves the planet whole. */
+/** Region failures on real processes. Each test restores the planet. */
 import { execFile } from "node:child_process";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -17,7 +17,7 @@ import {
 } from "./questions.ts";
 
 const HUBS = 8;
-/** Of the file, and the one that the first test registers. */
+/** The clusters of the topology file, plus the one that the first test registers. */
 const CLUSTERS = 8;
 const EU_CLUSTERS = ["frankfurt-1", "london-1", "stockholm-1"];
 const EU_HUBS = 3;
@@ -121,7 +121,7 @@ test("a region that is gone with its clusters is named by no route any more", as
 
 test("two regions that were cut apart agree again when the cut heals", async () => {
   await planet.mpregJson("chaos", "cut", "us-east", "ap-southeast");
-  // The third region reaches both sides, so nobody is given up: news and routes go around the cut.
+  // The third region reaches both sides and relays between them, so no hub is declared failed.
   expect((await testMessage(planet, "us-east")).missing).toEqual([]);
   expect((await route(planet, "us-east", "checkout", "Singapore")).chosen.region).toBe("ap-southeast");
   await planet.mpregJson("chaos", "heal", "us-east", "ap-southeast");
@@ -129,7 +129,7 @@ test("two regions that were cut apart agree again when the cut heals", async () 
   expect((await testMessage(planet, "us-east")).missing).toEqual([]);
 });
 
-test("an island is given up by the mainland, and after the heal both know what either side did", async () => {
+test("an isolated region is declared failed, and after the heal both sides have each other's changes", async () => {
   for (const other of ["us-east", "eu-west"]) await planet.mpregJson("chaos", "cut", "ap-southeast", other);
   for (const [region, hub, lost] of [
     ["us-east", "global-hub", "regional-ap"],
@@ -169,7 +169,7 @@ test("a restart keeps what was registered; a stop leaves nothing running", async
   expect((await planet.stop()).code).toBe(0);
   await until("nothing is left", 10_000, () => Promise.resolve(!pids.some(isAlive)));
   await planet.start();
-  // Nobody registers this one again: it was remembered, and answers its checks.
+  // Nothing registers this cluster again, so it must come from storage.
   await until("the cluster of our own is passing", PATIENCE_MS, async () => {
     const { body } = await planet.call("us-east", "/api/clusters/nairobi-1");
     return (body as { state?: string }).state === "passing";
@@ -180,7 +180,7 @@ test("a restart keeps what was registered; a stop leaves nothing running", async
   await until("nothing is left", 10_000, () => Promise.resolve(!again.some(isAlive)));
 });
 
-/** Of all surviving hubs together, until all is as it was; some 250 do. A storm is thousands: every rumor to every peer, again and again. */
+/** Bound on the rumors of all surviving hubs during recovery. About 250 is normal, and a storm has thousands. */
 const MOST_RUMORS = 800;
 
 async function drain(region: string, id: string, action: "drain" | "undrain"): Promise<void> {

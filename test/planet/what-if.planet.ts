@@ -1,4 +1,4 @@
-/** What `POST /api/simulate` foretells of a region's failure, held beside where clients are sent when it has failed. */
+/** Compares the prediction of `POST /api/simulate` with the routes after a real region failure. */
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { LocalPlanet, until } from "./local-planet.ts";
@@ -34,7 +34,7 @@ beforeAll(async () => {
 
 afterAll(() => planet.remove());
 
-test("ROUTE-53: clients of a region that fails go where it was foretold, within ten of a hundred", async () => {
+test("ROUTE-53: the clients of a failed region move as predicted, within 10 percentage points", async () => {
   for (const id of CLUSTERS) {
     const beat = { method: "PUT", role: "operator", body: { load: LOAD } } as const;
     expect((await planet.call(null, `/api/clusters/${id}/heartbeat`, beat)).status).toBe(200);

@@ -1,2 +1,2 @@
-/** The same software, of which the bundler makes another file: a build as good as the one that runs. */
+/** A working build with a different bundle hash. */
 export { default, HubObject } from "../../../workers/index.ts";
