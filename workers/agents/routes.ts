@@ -10,6 +10,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { problems, REQUEST_ID_HEADER, refuseInvalid, sendProblem } from "../http/index.ts";
 
 const getAgent = createRoute({
+  operationId: "connectAgent",
   method: "get",
   path: "/api/agent",
   tags: ["Registry"],

@@ -7,6 +7,7 @@ import { ask } from "../hubs/index.ts";
 import { auditPageSchema, auditQuerySchema } from "./schemas.ts";
 
 const getAudit = createRoute({
+  operationId: "listAuditEntries",
   method: "get",
   path: "/admin/audit",
   tags: ["Administration"],

@@ -32,6 +32,7 @@ const admin = { tags: ["Administration"], middleware: requires("admin") };
 const postBackup = createRoute({
   ...admin,
   middleware: [admin.middleware, mayBeEmpty] as const,
+  operationId: "createBackup",
   method: "post",
   path: "/admin/backup",
   summary: "All strong keys and decisions of the federation, each group as it was at one revision. Not encrypted",
@@ -41,6 +42,7 @@ const postBackup = createRoute({
 
 const postRestore = createRoute({
   ...admin,
+  operationId: "restoreBackup",
   method: "post",
   path: "/admin/restore",
   summary: "Put a backup into an empty federation; again, when it broke off",

@@ -19,6 +19,7 @@ const write = { tags: ["Consensus"], middleware: requires("operator", "namespace
 
 export const getConsensusStatus = createRoute({
   ...read,
+  operationId: "getConsensusStatus",
   method: "get",
   path: "/api/consensus/status",
   summary: "The groups of this hub: who leads, who votes, how far they are",
@@ -28,6 +29,7 @@ export const getConsensusStatus = createRoute({
 
 export const postProposal = createRoute({
   ...write,
+  operationId: "createProposal",
   method: "post",
   path: "/api/consensus/proposals",
   summary: "Propose a value for a key: agreed by the hubs at once, or put to their vote",
@@ -37,6 +39,7 @@ export const postProposal = createRoute({
 
 export const listProposals = createRoute({
   ...read,
+  operationId: "listProposals",
   method: "get",
   path: "/api/consensus/proposals",
   summary: "Proposals of this hub's groups, the newest first, page by page",
@@ -46,6 +49,7 @@ export const listProposals = createRoute({
 
 export const getProposal = createRoute({
   ...read,
+  operationId: "getProposal",
   method: "get",
   path: "/api/consensus/proposals/{id}",
   summary: "One proposal, of whichever group",
@@ -55,6 +59,7 @@ export const getProposal = createRoute({
 
 export const deleteProposal = createRoute({
   ...write,
+  operationId: "withdrawProposal",
   method: "delete",
   path: "/api/consensus/proposals/{id}",
   summary: "Withdraw a proposal that is still pending; one under mpreg/ takes the role admin",
@@ -64,6 +69,7 @@ export const deleteProposal = createRoute({
 
 export const postVote = createRoute({
   ...write,
+  operationId: "castVote",
   method: "post",
   path: "/api/consensus/proposals/{id}/votes",
   summary: "Vote for the hub that the path names, else for the nearest that has a vote",
@@ -73,6 +79,7 @@ export const postVote = createRoute({
 
 export const getVoteStatistics = createRoute({
   ...read,
+  operationId: "getVoteStats",
   method: "get",
   path: "/api/consensus/votes",
   summary: "How each voter has voted so far",

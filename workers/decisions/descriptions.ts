@@ -8,6 +8,7 @@ const admin = { tags: ["Administration"], middleware: requires("admin") };
 
 export const getConfig = createRoute({
   ...admin,
+  operationId: "getConfig",
   method: "get",
   path: "/admin/config",
   summary: "The configuration of a hub as it is in force, and what of it is agreed",
@@ -17,6 +18,7 @@ export const getConfig = createRoute({
 export const putConfig = createRoute({
   ...admin,
   middleware: [admin.middleware, mustNotBeEmpty] as const,
+  operationId: "putConfig",
   method: "put",
   path: "/admin/config",
   summary:

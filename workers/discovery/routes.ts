@@ -12,6 +12,7 @@ import { TARGET_KINDS, type TargetGroup, targetAt } from "./targets.ts";
 const MOST_IN_A_PAGE = 1_000;
 
 const getTargets = createRoute({
+  operationId: "listPrometheusTargets",
   method: "get",
   path: "/sd/prometheus",
   tags: ["Health"],

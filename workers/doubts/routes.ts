@@ -20,6 +20,7 @@ const proven: MiddlewareHandler<EdgeEnv> = async (c, next) => {
 };
 
 const postDoubts = createRoute({
+  operationId: "reportUnreachableClusters",
   method: "post",
   path: "/peer/{hub_id}/doubts",
   tags: ["Peering"],

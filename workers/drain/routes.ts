@@ -21,6 +21,7 @@ const drainSchema = z
   .openapi("Drain");
 
 const postDrain = createRoute({
+  operationId: "drainHub",
   method: "post",
   path: "/admin/drain",
   tags: ["Administration"],
@@ -31,6 +32,7 @@ const postDrain = createRoute({
 });
 
 const postUndrain = createRoute({
+  operationId: "undrainHub",
   method: "post",
   path: "/admin/undrain",
   tags: ["Administration"],

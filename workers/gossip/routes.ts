@@ -8,6 +8,7 @@ import { ask, askAny, writeOptions } from "../hubs/index.ts";
 import { gossipStatsSchema, testMessageReportSchema, testMessageSchema, testMessageStartedSchema } from "./schemas.ts";
 
 const getStats = createRoute({
+  operationId: "getGossipStats",
   method: "get",
   path: "/api/gossip/stats",
   tags: ["Gossip"],
@@ -17,6 +18,7 @@ const getStats = createRoute({
 });
 
 const postTestMessage = createRoute({
+  operationId: "sendTestMessage",
   method: "post",
   path: "/api/gossip/test-message",
   tags: ["Gossip"],
@@ -30,6 +32,7 @@ const postTestMessage = createRoute({
 });
 
 const getTestMessage = createRoute({
+  operationId: "getTestMessage",
   method: "get",
   path: "/api/gossip/test-message/{id}",
   tags: ["Gossip"],

@@ -9,6 +9,7 @@ import { openRequests } from "../open-requests.ts";
 import { healthSchema, statusSchema } from "./schemas.ts";
 
 const getHealth = createRoute({
+  operationId: "getHealth",
   method: "get",
   path: "/health",
   tags: ["Health"],
@@ -25,6 +26,7 @@ const getHealth = createRoute({
 });
 
 const getStatus = createRoute({
+  operationId: "getStatus",
   method: "get",
   path: "/api/status",
   tags: ["Health"],

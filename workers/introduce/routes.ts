@@ -34,6 +34,7 @@ const identitySchema = z
 const introduced = z.object({ introduced: z.int(), hubs: z.array(z.string()) }).openapi("Introduced");
 
 const postIntroduce = createRoute({
+  operationId: "introduceHubs",
   method: "post",
   path: "/admin/introduce",
   tags: ["Administration"],

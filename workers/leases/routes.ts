@@ -14,6 +14,7 @@ const common = { tags: ["State"] };
 const postLease = createRoute({
   ...common,
   middleware: requires("operator", "namespace"),
+  operationId: "grantLease",
   method: "post",
   path: "/api/leases",
   summary: "Grant a lease: keys written with it go when it ends",
@@ -24,6 +25,7 @@ const postLease = createRoute({
 const listLeases = createRoute({
   ...common,
   middleware: requires("viewer"),
+  operationId: "listLeases",
   method: "get",
   path: "/api/leases",
   summary: "The leases of one scope with their keys, page by page",
@@ -34,6 +36,7 @@ const listLeases = createRoute({
 const getLease = createRoute({
   ...common,
   middleware: requires("viewer"),
+  operationId: "getLease",
   method: "get",
   path: "/api/leases/{id}",
   summary: "One lease",
@@ -44,6 +47,7 @@ const getLease = createRoute({
 const putLease = createRoute({
   ...common,
   middleware: requires("operator", "namespace"),
+  operationId: "renewLease",
   method: "put",
   path: "/api/leases/{id}",
   summary: "Renew a lease for its whole time again",
@@ -54,6 +58,7 @@ const putLease = createRoute({
 const deleteLease = createRoute({
   ...common,
   middleware: requires("operator", "namespace"),
+  operationId: "revokeLease",
   method: "delete",
   path: "/api/leases/{id}",
   summary: "End a lease, and its keys",

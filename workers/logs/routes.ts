@@ -7,6 +7,7 @@ import { ask } from "../hubs/index.ts";
 import { logPageSchema, logQuerySchema } from "./schemas.ts";
 
 const getLogs = createRoute({
+  operationId: "listLogLines",
   method: "get",
   path: "/admin/logs",
   tags: ["Administration"],

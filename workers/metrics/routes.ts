@@ -7,6 +7,7 @@ import { problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { EXPOSITION_TYPE, exposition } from "./exposition.ts";
 
 const getMetrics = createRoute({
+  operationId: "getMetrics",
   method: "get",
   path: "/metrics",
   tags: ["Health"],

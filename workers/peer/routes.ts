@@ -11,6 +11,7 @@ import { isPeer } from "./is-peer.ts";
 const params = z.object({ hub_id: z.string() });
 
 const getPeer = createRoute({
+  operationId: "connectPeer",
   method: "get",
   path: "/peer/{hub_id}",
   tags: ["Peering"],
@@ -21,6 +22,7 @@ const getPeer = createRoute({
 });
 
 const postPeer = createRoute({
+  operationId: "postPeerFrames",
   method: "post",
   path: "/peer/{hub_id}",
   tags: ["Peering"],

@@ -43,6 +43,7 @@ export const proxyRoutes = new OpenAPIHono<EdgeEnv>();
 
 for (const method of METHODS) {
   proxyRoutes.openAPIRegistry.registerPath({
+    operationId: `${method}ViaProxy`,
     method,
     path: "/proxy/{service}/{path}",
     tags: ["Routing"],

@@ -19,6 +19,7 @@ const write = { tags: ["Registry"], middleware: requires("operator", "namespace"
 
 export const getRegistryStatus = createRoute({
   ...read,
+  operationId: "getRegistryStatus",
   method: "get",
   path: "/api/registry/status",
   summary: "Every hub of the federation, and the clusters in numbers",
@@ -27,6 +28,7 @@ export const getRegistryStatus = createRoute({
 
 export const postCluster = createRoute({
   ...write,
+  operationId: "registerCluster",
   method: "post",
   path: "/api/clusters",
   summary: "Register a cluster with the nearest hub that has room; the same id again replaces",
@@ -36,6 +38,7 @@ export const postCluster = createRoute({
 
 export const listClusters = createRoute({
   ...read,
+  operationId: "listClusters",
   method: "get",
   path: "/api/clusters",
   summary: "Clusters, filtered, page by page",
@@ -45,6 +48,7 @@ export const listClusters = createRoute({
 
 export const getCluster = createRoute({
   ...read,
+  operationId: "getCluster",
   method: "get",
   path: "/api/clusters/{id}",
   summary: "One cluster",
@@ -54,6 +58,7 @@ export const getCluster = createRoute({
 
 export const deleteCluster = createRoute({
   ...write,
+  operationId: "removeCluster",
   method: "delete",
   path: "/api/clusters/{id}",
   summary: "Graceful leave: gone from every hub's routes, and does not come back",
@@ -64,6 +69,7 @@ export const deleteCluster = createRoute({
 export const putHeartbeat = createRoute({
   ...write,
   middleware: [write.middleware, mayBeEmpty] as const,
+  operationId: "sendHeartbeat",
   method: "put",
   path: "/api/clusters/{id}/heartbeat",
   summary: "Still here, and how loaded",
@@ -77,6 +83,7 @@ export const putHeartbeat = createRoute({
 
 export const postCheck = createRoute({
   ...write,
+  operationId: "checkCluster",
   method: "post",
   path: "/api/clusters/{id}/check",
   summary: "Somebody could not reach it: its hub checks it at once",
@@ -88,6 +95,7 @@ export const postCheck = createRoute({
 
 export const postDrain = createRoute({
   ...write,
+  operationId: "drainCluster",
   method: "post",
   path: "/api/clusters/{id}/drain",
   summary: "No new traffic",
@@ -97,6 +105,7 @@ export const postDrain = createRoute({
 
 export const postUndrain = createRoute({
   ...write,
+  operationId: "undrainCluster",
   method: "post",
   path: "/api/clusters/{id}/undrain",
   summary: "Traffic again, ramped up",
@@ -106,6 +115,7 @@ export const postUndrain = createRoute({
 
 export const postMaintenance = createRoute({
   ...write,
+  operationId: "scheduleMaintenance",
   method: "post",
   path: "/api/clusters/{id}/maintenance",
   summary: "No traffic in a window; refused when the rest could not carry the load",
@@ -115,6 +125,7 @@ export const postMaintenance = createRoute({
 
 export const deleteMaintenance = createRoute({
   ...write,
+  operationId: "endMaintenance",
   method: "delete",
   path: "/api/clusters/{id}/maintenance",
   summary: "End a maintenance window early, or cancel a planned one",

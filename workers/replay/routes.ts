@@ -20,6 +20,7 @@ const madeSchema = z
   .openapi("MadeDecision");
 
 const getDecision = createRoute({
+  operationId: "getDecision",
   method: "get",
   path: "/api/decisions/{id}",
   tags: ["Routing"],
@@ -30,6 +31,7 @@ const getDecision = createRoute({
 });
 
 const postReplay = createRoute({
+  operationId: "replayDecision",
   method: "post",
   path: "/api/decisions/{id}/replay",
   tags: ["Routing"],

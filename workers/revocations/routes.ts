@@ -21,6 +21,7 @@ const admin = { tags: ["Administration"], middleware: requires("admin") };
 
 const postRevocation = createRoute({
   ...admin,
+  operationId: "createRevocation",
   method: "post",
   path: "/admin/revocations",
   summary: "Revoke a token, or all of a subject: every hub refuses them as soon as it has heard",
@@ -34,6 +35,7 @@ const postRevocation = createRoute({
 
 const listRevocations = createRoute({
   ...admin,
+  operationId: "listRevocations",
   method: "get",
   path: "/admin/revocations",
   summary: "What is revoked, as the hub that answers knows it",
@@ -43,6 +45,7 @@ const listRevocations = createRoute({
 
 const deleteRevocation = createRoute({
   ...admin,
+  operationId: "deleteRevocation",
   method: "delete",
   path: "/admin/revocations/{kind}/{id}",
   summary: "Take a revocation back",

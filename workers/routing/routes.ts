@@ -18,6 +18,7 @@ import {
 } from "./schemas.ts";
 
 const getRoute = createRoute({
+  operationId: "getRoute",
   method: "get",
   path: "/api/route",
   tags: ["Routing"],
@@ -28,6 +29,7 @@ const getRoute = createRoute({
 });
 
 const getPaths = createRoute({
+  operationId: "listPaths",
   method: "get",
   path: "/api/paths",
   tags: ["Routing"],
@@ -38,6 +40,7 @@ const getPaths = createRoute({
 });
 
 const getTopology = createRoute({
+  operationId: "getTopology",
   method: "get",
   path: "/api/topology",
   tags: ["Routing"],
@@ -47,6 +50,7 @@ const getTopology = createRoute({
 });
 
 const postLatency = createRoute({
+  operationId: "reportLatency",
   method: "post",
   path: "/api/latency",
   tags: ["Routing"],

@@ -7,6 +7,7 @@ import { askSynced } from "../hubs/index.ts";
 import { serviceSchema, servicesQuerySchema, servicesSchema } from "./schemas.ts";
 
 const listServices = createRoute({
+  operationId: "listServices",
   method: "get",
   path: "/api/services",
   tags: ["Registry"],
@@ -17,6 +18,7 @@ const listServices = createRoute({
 });
 
 const getService = createRoute({
+  operationId: "getService",
   method: "get",
   path: "/api/services/{name}",
   tags: ["Registry"],

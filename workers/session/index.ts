@@ -20,6 +20,7 @@ const sessionSchema = z
   .openapi("Session");
 
 const getSession = createRoute({
+  operationId: "getSession",
   method: "get",
   path: "/api/session",
   tags: ["Health"],

@@ -38,6 +38,7 @@ const departureSchema = z
   .openapi("Departure");
 
 const postShutdown = createRoute({
+  operationId: "shutDownHub",
   method: "post",
   path: "/admin/shutdown",
   tags: ["Administration"],

@@ -27,6 +27,7 @@ const etag = { headers: z.object({ etag: z.string().optional().openapi({ example
 
 export const listKeys = createRoute({
   ...read,
+  operationId: "listKeys",
   method: "get",
   path: "/api/state",
   summary: "Keys under a prefix, page by page",
@@ -36,6 +37,7 @@ export const listKeys = createRoute({
 
 export const listConflicts = createRoute({
   ...read,
+  operationId: "listConflicts",
   method: "get",
   path: "/api/state/conflicts",
   summary: "Concurrent writes of eventual keys that were seen, and the strategy that settled them",
@@ -46,6 +48,7 @@ export const listConflicts = createRoute({
 export const getKey = createRoute({
   ...read,
   middleware: [decodable, requires("viewer")] as const,
+  operationId: "getKey",
   method: "get",
   path: KEY_PATH,
   summary: "One key",
@@ -56,6 +59,7 @@ export const getKey = createRoute({
 export const putKey = createRoute({
   tags: ["State"],
   middleware: [decodable, requires("operator", "namespace"), mustNotBeEmpty] as const,
+  operationId: "putKey",
   method: "put",
   path: KEY_PATH,
   summary: "Write a key, if its version is what you think it is",
@@ -70,6 +74,7 @@ export const putKey = createRoute({
 export const deleteKey = createRoute({
   tags: ["State"],
   middleware: [decodable, requires("operator", "namespace")] as const,
+  operationId: "deleteKey",
   method: "delete",
   path: KEY_PATH,
   summary: "Delete a key, if its version is what you think it is",

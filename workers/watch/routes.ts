@@ -13,6 +13,7 @@ import { streamOf } from "./stream.ts";
 import { watchState } from "./watch-state.ts";
 
 const getWatch = createRoute({
+  operationId: "watch",
   method: "get",
   path: "/api/watch",
   tags: ["Watch"],

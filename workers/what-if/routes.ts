@@ -13,6 +13,7 @@ import { consequencesSchema, suppositionSchema } from "./schemas.ts";
 import { inTurn, unhurried } from "./turns.ts";
 
 const postSimulate = createRoute({
+  operationId: "simulate",
   method: "post",
   path: "/api/simulate",
   tags: ["Routing"],
