@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SOUNDING_EVERY_MS } from "../routing/index.ts";
+import { LATENCY_PROBE_INTERVAL_MS } from "../routing/index.ts";
 import { HubWorld } from "./hub-world.test-helper.ts";
 
 test("ROUTE-48: a hub sounds a cluster of another owner, every hub learns of it, and the owner's own checks go on", () => {
@@ -24,7 +24,7 @@ test("ROUTE-48: a hub sounds a cluster of another owner, every hub learns of it,
       },
     });
   }
-  world.run(2 * SOUNDING_EVERY_MS);
+  world.run(2 * LATENCY_PROBE_INTERVAL_MS);
   const checksOf = (asker: string): string[] =>
     world.trace
       .filter(({ hub }) => hub === asker)

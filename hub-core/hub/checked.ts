@@ -5,14 +5,14 @@ import type { HubEvent } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 
 export function checked(
-  hub: Pick<Hub, "metrics" | "registry" | "soundings">,
+  hub: Pick<Hub, "metrics" | "registry" | "latencyProber">,
   event: Extract<HubEvent, { kind: "checked" }>,
   ctx: Context,
 ): void {
   const { clusterId, token, outcome } = event;
-  const { soundings } = hub;
-  if (!soundings.awaits(token)) return hub.registry.checked(clusterId, token, outcome, ctx);
+  const { latencyProber } = hub;
+  if (!latencyProber.awaits(token)) return hub.registry.checked(clusterId, token, outcome, ctx);
   hub.metrics.count("routing_soundings_total", 1, { outcome: outcome.kind });
-  const told = soundings.checked(token, outcome, ctx);
-  if (told) hub.registry.publish(told.key, told.record, "bulk", ctx.now + REPORT_FRESH_MS, ctx);
+  const publication = latencyProber.checked(token, outcome, ctx);
+  if (publication) hub.registry.publish(publication.key, publication.record, "bulk", ctx.now + REPORT_FRESH_MS, ctx);
 }

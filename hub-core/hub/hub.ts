@@ -15,7 +15,7 @@ import type { LinkEvent, Links } from "../links/index.ts";
 import { MirrorSource, MirrorWaits } from "../mirror/index.ts";
 import { Registry } from "../registry/index.ts";
 import { DecisionLog } from "../replay/index.ts";
-import { Router, Soundings } from "../routing/index.ts";
+import { LatencyProber, Router } from "../routing/index.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import { ActingCoordinator } from "./acting-coordinator.ts";
 import { Agreement } from "./agreement.ts";
@@ -59,7 +59,7 @@ export class Hub {
   readonly eventual: EventualState;
   readonly registry: Registry;
   readonly router: Router;
-  readonly soundings: Soundings;
+  readonly latencyProber: LatencyProber;
   readonly mirror: MirrorSource;
   readonly waits: MirrorWaits<StepContext>;
   readonly decided: DecisionLog;
@@ -159,7 +159,12 @@ export class Hub {
     this.waits = new MirrorWaits(catalog, this.mirror);
     this.decided = new DecisionLog(this.mirror);
     this.router = new Router({ self: this.self, catalog, config: config.limits, metrics: this.metrics, random });
-    this.soundings = new Soundings(this.self, catalog, () => this.router.model, new Beat(config.network.restMs));
+    this.latencyProber = new LatencyProber(
+      this.self,
+      catalog,
+      () => this.router.model,
+      new Beat(config.network.restMs),
+    );
     this.tests = new TestMessages({
       self: this.self,
       random,
@@ -407,6 +412,6 @@ export class Hub {
 
   /** The state machines that are not specific to a group, in tick order. */
   #machines() {
-    return [this.registry, this.eventual, this.tests, this.soundings, this.agreement, this.audit, this.waits];
+    return [this.registry, this.eventual, this.tests, this.latencyProber, this.agreement, this.audit, this.waits];
   }
 }

@@ -1,6 +1,7 @@
 /** Public API of routing. Other modules import only this file. */
 export { vantageKey } from "./latency-column.ts";
 export { REPORT_FRESH_MS } from "./latency-model.ts";
+export { LATENCY_PROBE_INTERVAL_MS, LatencyProber } from "./latency-prober.ts";
 export { latencyRecords } from "./latency-report.ts";
 export {
   type LatencyObservation,
@@ -14,5 +15,4 @@ export {
 } from "./question.ts";
 export { type RouteAnswer, Router, type RouteTarget, type Share } from "./router.ts";
 export { SELECTED_BY } from "./selection.ts";
-export { SOUNDING_EVERY_MS, Soundings } from "./soundings.ts";
 export { onItsSide, partOf } from "./splits.ts";

@@ -13,7 +13,7 @@ import type { LatencyModel } from "./latency-model.ts";
 import type { LatencyPublication } from "./latency-report.ts";
 import { worthMeasuring } from "./measurement-plan.ts";
 
-export const SOUNDING_EVERY_MS: DurationMs = 600_000;
+export const LATENCY_PROBE_INTERVAL_MS: DurationMs = 600_000;
 /** Each hub probes 5 % of the locations. Every pair has two ends, so about 10 % of the pairs get measured. */
 const SHARE_OF_PLACES = 0.05;
 /** Maximum locations considered, because choosing among them takes quadratic time. */
@@ -24,7 +24,7 @@ const GRACE_MS: DurationMs = 1_000;
 /** Avoids collisions with the tokens of health checks, which count up from zero. */
 const FIRST_TOKEN = 2 ** 40;
 
-interface Sounding {
+interface Probe {
   readonly check: Check;
   readonly giveUpAt: Millis;
   readonly left: number;
@@ -37,14 +37,14 @@ interface Place {
   readonly check: { readonly url: string; readonly timeoutMs: DurationMs };
 }
 
-export class Soundings {
+export class LatencyProber {
   readonly #self: HubIdentity;
   readonly #view: CatalogView;
   readonly #model: () => LatencyModel;
   readonly #beat: Beat;
   #nextAt: Millis | null = null;
   #token = FIRST_TOKEN;
-  #underWay: Sounding | null = null;
+  #underWay: Probe | null = null;
 
   constructor(self: HubIdentity, view: CatalogView, model: () => LatencyModel, beat: Beat) {
     this.#self = self;
@@ -60,10 +60,10 @@ export class Soundings {
   /** Starts a probe when one is due. A hash of the hub id staggers the hubs over the interval. */
   tick(ctx: Context): void {
     const { now } = ctx;
-    this.#nextAt ??= this.#beat.from(now + (hash32(this.#self.hubId) / 0x1_0000_0000) * SOUNDING_EVERY_MS);
+    this.#nextAt ??= this.#beat.from(now + (hash32(this.#self.hubId) / 0x1_0000_0000) * LATENCY_PROBE_INTERVAL_MS);
     if (this.#underWay && now >= this.#underWay.giveUpAt) this.#underWay = null;
     if (this.#underWay || now < this.#nextAt) return;
-    this.#nextAt = this.#beat.from(now + SOUNDING_EVERY_MS);
+    this.#nextAt = this.#beat.from(now + LATENCY_PROBE_INTERVAL_MS);
     const place = this.#choose();
     if (place) this.#check(place.clusterId, place.check, SAMPLES, Infinity, ctx);
   }
@@ -107,28 +107,28 @@ export class Soundings {
 
   /** Returns the location to probe next, or null if none is useful or the probe budget is spent. */
   #choose(): Place | null {
-    const told = this.#told();
+    const probed = this.#probedCells();
     const places = this.#places();
-    if (told.size >= Math.ceil(places.length * SHARE_OF_PLACES)) return null;
+    if (probed.size >= Math.ceil(places.length * SHARE_OF_PLACES)) return null;
     const model = this.#model();
     const client = model.client({ ...this.#self.coordinates, source: "region" });
     const beliefs = places.map(({ key, at }) => {
       const belief = model.belief(client, model.site(at));
       // Treat probed locations as known. Otherwise a result that the model ignores would be probed forever.
-      return told.has(key) ? { ...belief, deviation: 0 } : belief;
+      return probed.has(key) ? { ...belief, deviation: 0 } : belief;
     });
     const worth = worthMeasuring(beliefs);
     return worth === null ? null : (places[worth] as Place);
   }
 
   /** Returns the grid cells to which this hub has already published a round-trip time. */
-  #told(): ReadonlySet<string> {
-    const told = new Set<string>();
+  #probedCells(): ReadonlySet<string> {
+    const probed = new Set<string>();
     for (const { record } of this.#view.latencies()) {
       const to = record.from === this.#self.hubId ? this.#view.cluster(record.to) : undefined;
-      if (to) told.add(cellKey(cellOf(to.record.coordinates)));
+      if (to) probed.add(cellKey(cellOf(to.record.coordinates)));
     }
-    return told;
+    return probed;
   }
 
   /**

@@ -4,7 +4,7 @@ import { contextAt } from "../common/context.test-helper.ts";
 import type { Check, Outbox } from "../common/outbox.ts";
 import type { Coordinates } from "../common/types.ts";
 import { LatencyModel } from "./latency-model.ts";
-import { SOUNDING_EVERY_MS, Soundings } from "./soundings.ts";
+import { LATENCY_PROBE_INTERVAL_MS, LatencyProber } from "./latency-prober.ts";
 import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
 
 const SELF = hubView({ hubId: "self", at: { latitude: 0, longitude: 0 } });
@@ -41,22 +41,22 @@ function put(catalog: MemoryCatalog, id: string, at: Coordinates, owner: string)
   catalog.putCluster(clusterView(id, { at, owner, record: { healthCheck } }));
 }
 
-function soundingsOver(catalog: MemoryCatalog): Soundings {
-  const soundings = new Soundings(SELF, catalog, () => LatencyModel.of(catalog), new Beat(0));
-  soundings.tick(contextAt(0, new Checks()));
-  return soundings;
+function soundingsOver(catalog: MemoryCatalog): LatencyProber {
+  const latencyProber = new LatencyProber(SELF, catalog, () => LatencyModel.of(catalog), new Beat(0));
+  latencyProber.tick(contextAt(0, new Checks()));
+  return latencyProber;
 }
 
 /** Every check is answered after 40 ms and a little more each time. @returns the reports, published as they come. */
-function run(soundings: Soundings, catalog: MemoryCatalog, hours: number): { to: string; rttMs: number }[] {
+function run(latencyProber: LatencyProber, catalog: MemoryCatalog, hours: number): { to: string; rttMs: number }[] {
   const reports: { to: string; rttMs: number }[] = [];
   const out = new Checks();
   for (let now = 0; now <= hours * 3_600_000; now += 60_000) {
-    if (soundings.nextDeadline() <= now) soundings.tick(contextAt(now, out));
+    if (latencyProber.nextDeadline() <= now) latencyProber.tick(contextAt(now, out));
     for (let check = out.asked.shift(); check; check = out.asked.shift()) {
-      expect(soundings.awaits(check.token)).toBe(true);
+      expect(latencyProber.awaits(check.token)).toBe(true);
       const outcome = { kind: "answered", status: 200, latencyMs: 40 + (check.token % 7) } as const;
-      const told = soundings.checked(check.token, outcome, contextAt(now, out));
+      const told = latencyProber.checked(check.token, outcome, contextAt(now, out));
       if (!told) continue;
       catalog.putLatency("self", told.record);
       reports.push({ to: told.record.to, rttMs: told.record.rttMs });
@@ -75,42 +75,44 @@ describe("soundings", () => {
 
   test("ROUTE-48: one sounding each interval, of three checks, the least of which is told", () => {
     const catalog = catalogOf(40);
-    const soundings = soundingsOver(catalog);
+    const latencyProber = soundingsOver(catalog);
     const out = new Checks();
-    soundings.tick(contextAt(SOUNDING_EVERY_MS, out));
-    soundings.tick(contextAt(SOUNDING_EVERY_MS, out));
+    latencyProber.tick(contextAt(LATENCY_PROBE_INTERVAL_MS, out));
+    latencyProber.tick(contextAt(LATENCY_PROBE_INTERVAL_MS, out));
     expect(out.asked.length).toBe(1);
     const answers = [90, 33.33, 35];
     const told = answers.map((latencyMs, i) => {
       const check = out.asked[i] as Check;
-      return soundings.checked(
+      return latencyProber.checked(
         check.token,
         { kind: "answered", status: 200, latencyMs },
-        contextAt(SOUNDING_EVERY_MS, out),
+        contextAt(LATENCY_PROBE_INTERVAL_MS, out),
       );
     });
     expect(out.asked.length).toBe(3);
     expect(told.map((one) => one?.record.rttMs)).toEqual([undefined, undefined, 33.3]);
     expect(told[2]?.record).toMatchObject({ from: "self", to: out.asked[0]?.clusterId, coordinates: SELF.coordinates });
-    expect(soundings.nextDeadline()).toBe(2 * SOUNDING_EVERY_MS);
+    expect(latencyProber.nextDeadline()).toBe(2 * LATENCY_PROBE_INTERVAL_MS);
   });
 
   test("ROUTE-48: silence tells nothing, a late answer and a check of somebody else's are not taken", () => {
     const catalog = catalogOf(40);
-    const soundings = soundingsOver(catalog);
+    const latencyProber = soundingsOver(catalog);
     const out = new Checks();
-    soundings.tick(contextAt(SOUNDING_EVERY_MS, out));
+    latencyProber.tick(contextAt(LATENCY_PROBE_INTERVAL_MS, out));
     const [first] = out.asked as [Check];
-    expect(soundings.awaits(1)).toBe(false);
-    expect(soundings.nextDeadline()).toBe(SOUNDING_EVERY_MS + first.timeoutMs + 1_000);
-    soundings.tick(contextAt(soundings.nextDeadline(), out));
-    expect(soundings.awaits(first.token)).toBe(false);
+    expect(latencyProber.awaits(1)).toBe(false);
+    expect(latencyProber.nextDeadline()).toBe(LATENCY_PROBE_INTERVAL_MS + first.timeoutMs + 1_000);
+    latencyProber.tick(contextAt(latencyProber.nextDeadline(), out));
+    expect(latencyProber.awaits(first.token)).toBe(false);
     const answer = { kind: "answered", status: 200, latencyMs: 5 } as const;
-    expect(soundings.checked(first.token, answer, contextAt(SOUNDING_EVERY_MS + 9_000, out))).toBeNull();
+    expect(latencyProber.checked(first.token, answer, contextAt(LATENCY_PROBE_INTERVAL_MS + 9_000, out))).toBeNull();
     expect(out.asked.length).toBe(1);
-    soundings.tick(contextAt(2 * SOUNDING_EVERY_MS, out));
+    latencyProber.tick(contextAt(2 * LATENCY_PROBE_INTERVAL_MS, out));
     const second = out.asked[1] as Check;
-    expect(soundings.checked(second.token, { kind: "refused" }, contextAt(2 * SOUNDING_EVERY_MS, out))).toBeNull();
+    expect(
+      latencyProber.checked(second.token, { kind: "refused" }, contextAt(2 * LATENCY_PROBE_INTERVAL_MS, out)),
+    ).toBeNull();
     expect(out.asked.length).toBe(2);
   });
 
