@@ -3,13 +3,13 @@ import { describe, expect, test } from "vitest";
 import { greatCircleKm } from "../common/great-circle.ts";
 import type { Coordinates } from "../common/types.ts";
 import type { LatencyRecord } from "../wire/catalog.ts";
+import { geographicMs, pathEndOf, pathSourceOf } from "./cable-distance.ts";
 import { factor, solve } from "./cholesky.ts";
 import { arcKm, fibreMs, unitVector } from "./great-circle.ts";
 import { Kriging } from "./kriging.ts";
 import { LatencyModel, REPORT_FRESH_MS } from "./latency-model.ts";
 import { latencyRecords } from "./latency-report.ts";
 import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
-import { geographicMs, groundOf, outlookOf } from "./ways.ts";
 
 const LONDON = { latitude: 51.5, longitude: -0.1 };
 const PARIS = { latitude: 48.85, longitude: 2.35 };
@@ -22,7 +22,7 @@ const places = fc.record({
 });
 
 function geographic(from: Coordinates, to: Coordinates): number {
-  return geographicMs(outlookOf(groundOf(unitVector(from))), groundOf(unitVector(to)));
+  return geographicMs(pathSourceOf(pathEndOf(unitVector(from))), pathEndOf(unitVector(to)));
 }
 
 function report(from: string, to: string, rttMs: number, observedAt = 0): LatencyRecord {

@@ -9,6 +9,7 @@ import { fibreRttMs } from "../common/great-circle.ts";
 import { hash32 } from "../common/random.ts";
 import type { Coordinates, DurationMs, Millis } from "../common/types.ts";
 import type { LatencyRecord } from "../wire/catalog.ts";
+import { geographicMs, type PathEnd, type PathSource, pathEndOf, pathSourceOf } from "./cable-distance.ts";
 import { arcKm, cellKey, cellOf, fibreMs, type UnitVector, unitVector } from "./great-circle.ts";
 import {
   type Affinity,
@@ -21,7 +22,6 @@ import {
 import type { Belief } from "./measurement-plan.ts";
 import { positionOf } from "./position-of.ts";
 import type { Position } from "./question.ts";
-import { type Ground, geographicMs, groundOf, type Outlook, outlookOf } from "./ways.ts";
 
 export const LATENCY_SOURCES = ["measured", "estimated", "geographic"] as const;
 export type LatencySource = (typeof LATENCY_SOURCES)[number];
@@ -41,14 +41,14 @@ export interface Prediction {
 /** The location of a cluster or hub, prepared for predictions. */
 export interface Site {
   readonly cell: string;
-  readonly ground: Ground;
+  readonly end: PathEnd;
   readonly affinity: Affinity | null;
 }
 
 /** The location of a client, prepared for predictions. */
 export interface ClientVantage {
   readonly cell: string;
-  readonly outlook: Outlook;
+  readonly pathSource: PathSource;
   readonly vantage: Vantage | null;
   /** Round-trip times measured from the client's grid cell, by destination cell. */
   readonly measured: ReadonlyMap<string, DurationMs> | null;
@@ -104,18 +104,18 @@ export class LatencyModel {
 
   site(coordinates: Coordinates): Site {
     const cell = cellOf(coordinates);
-    const ground = groundOf(unitVector(cell));
-    const affinity = this.#kriging?.affinity(ground.at) ?? null;
-    return { cell: cellKey(cell), ground, affinity: affinity && isSupported(affinity) ? affinity : null };
+    const end = pathEndOf(unitVector(cell));
+    const affinity = this.#kriging?.affinity(end.at) ?? null;
+    return { cell: cellKey(cell), end, affinity: affinity && isSupported(affinity) ? affinity : null };
   }
 
   /** Prepares predictions for a client, whose position is rounded to its grid cell. */
   client(position: Position): ClientVantage {
-    const { cell, ground, affinity } = this.site(position);
+    const { cell, end, affinity } = this.site(position);
     const vantage = this.#kriging && affinity ? this.#kriging.vantage(affinity) : null;
     return {
       cell,
-      outlook: outlookOf(ground),
+      pathSource: pathSourceOf(end),
       vantage,
       measured: this.#evidence.measured.get(cell) ?? null,
       reports: position.place === undefined ? null : this.#toldFrom(position.place),
@@ -148,9 +148,9 @@ export class LatencyModel {
   predict(client: ClientVantage, site: Site): Prediction {
     const told = client.measured?.get(site.cell);
     if (told !== undefined) return { ms: told, source: "measured" };
-    const ms = geographicMs(client.outlook, site.ground);
+    const ms = geographicMs(client.pathSource, site.end);
     if (!this.#kriging || !client.vantage || !site.affinity) return { ms, source: "geographic" };
-    const least = fibreMs(arcKm(client.outlook.at, site.ground.at));
+    const least = fibreMs(arcKm(client.pathSource.at, site.end.at));
     return { ms: Math.max(least, ms * this.#kriging.slowdown(client.vantage, site.affinity)), source: "estimated" };
   }
 
@@ -161,7 +161,7 @@ export class LatencyModel {
     const learnt = this.#kriging && client.vantage && site.affinity;
     const deviation = learnt
       ? this.#kriging.deviation(client.vantage.from, site.affinity)
-      : priorDeviation(arcKm(client.outlook.at, site.ground.at));
+      : priorDeviation(arcKm(client.pathSource.at, site.end.at));
     return { mean: ms, deviation: ms * deviation };
   }
 
@@ -226,21 +226,21 @@ function evidenceOf(sums: ReadonlyMap<string, Readonly<Sum>>): Evidence {
     .slice(0, MAX_OBSERVATIONS);
   const indexOf = new Map<string, number>();
   const places: UnitVector[] = [];
-  const grounds: Ground[] = [];
+  const pathEnds: PathEnd[] = [];
   const placeOf = (cell: Coordinates): number => {
     const known = indexOf.get(cellKey(cell));
     if (known !== undefined) return known;
     indexOf.set(cellKey(cell), places.length);
-    const ground = groundOf(unitVector(cell));
-    grounds.push(ground);
-    return places.push(ground.at) - 1;
+    const end = pathEndOf(unitVector(cell));
+    pathEnds.push(end);
+    return places.push(end.at) - 1;
   };
   let fingerprint = "";
   const pairs = kept.map(({ key, a, b, us, count }) => {
     const step = Math.round(Math.log2(us / count / 1_000) * STEPS_PER_OCTAVE);
     fingerprint += `${key}=${step};`;
     const ends = { a: placeOf(a), b: placeOf(b) };
-    const priorMs = geographicMs(outlookOf(grounds[ends.a] as Ground), grounds[ends.b] as Ground);
+    const priorMs = geographicMs(pathSourceOf(pathEnds[ends.a] as PathEnd), pathEnds[ends.b] as PathEnd);
     return { ...ends, rttMs: 2 ** (step / STEPS_PER_OCTAVE), priorMs };
   });
   const measured = new Map<string, Map<string, DurationMs>>();

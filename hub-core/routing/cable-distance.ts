@@ -26,18 +26,18 @@ interface Gate {
 }
 
 /** One end of a path, with its nearest waypoints. */
-export interface Ground {
+export interface PathEnd {
   readonly at: UnitVector;
   readonly gates: readonly Gate[];
 }
 
 /** Source end of a path, with its precomputed distance to every waypoint (km). */
-export interface Outlook {
+export interface PathSource {
   readonly at: UnitVector;
   readonly toWaypoint: Float64Array;
 }
 
-export function groundOf(at: UnitVector): Ground {
+export function pathEndOf(at: UnitVector): PathEnd {
   // A larger dot product means a nearer waypoint. Keep only the best few, because sorting all would dominate the cost.
   const nearest: { waypoint: number; cosine: number }[] = [];
   POSITIONS.forEach(([x, y, z], waypoint) => {
@@ -53,7 +53,7 @@ export function groundOf(at: UnitVector): Ground {
   return { at, gates };
 }
 
-export function outlookOf({ at, gates }: Ground): Outlook {
+export function pathSourceOf({ at, gates }: PathEnd): PathSource {
   const toWaypoint = new Float64Array(POSITIONS.length).fill(Infinity);
   for (const { waypoint, km } of gates) {
     const row = BETWEEN[waypoint] as Float64Array;
@@ -65,7 +65,7 @@ export function outlookOf({ at, gates }: Ground): Outlook {
 }
 
 /** Returns the estimated cable distance, which is never shorter than the great circle. */
-export function wayKm(from: Outlook, to: Ground): number {
+export function cableKm(from: PathSource, to: PathEnd): number {
   const straight = arcKm(from.at, to.at);
   let km = straight * (straight <= NEAR_KM ? LAND_DETOUR : FAR_DETOUR);
   for (const gate of to.gates) km = Math.min(km, (from.toWaypoint[gate.waypoint] as number) + gate.km);
@@ -73,8 +73,8 @@ export function wayKm(from: Outlook, to: Ground): number {
 }
 
 /** Estimates the round-trip time in ms from the cable distance alone. */
-export function geographicMs(from: Outlook, to: Ground): number {
-  return fibreMs(wayKm(from, to)) + BASE_MS;
+export function geographicMs(from: PathSource, to: PathEnd): number {
+  return fibreMs(cableKm(from, to)) + BASE_MS;
 }
 
 /** Shortest distances between all waypoints in km (Floyd 1962). */

@@ -2,12 +2,12 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { greatCircleKm } from "../common/great-circle.ts";
 import type { Coordinates } from "../common/types.ts";
+import { cableKm, pathEndOf, pathSourceOf } from "./cable-distance.ts";
 import { WAYPOINTS } from "./cable-map.ts";
 import { unitVector } from "./great-circle.ts";
-import { groundOf, outlookOf, wayKm } from "./ways.ts";
 
 const way = (from: Coordinates, to: Coordinates): number =>
-  wayKm(outlookOf(groundOf(unitVector(from))), groundOf(unitVector(to)));
+  cableKm(pathSourceOf(pathEndOf(unitVector(from))), pathEndOf(unitVector(to)));
 const detour = (from: Coordinates, to: Coordinates): number => way(from, to) / greatCircleKm(from, to);
 
 const LONDON = { latitude: 51.5, longitude: -0.1 };
@@ -30,7 +30,7 @@ test("ROUTE-40: the map names each waypoint once, its corridors lead to waypoint
   const told = WAYPOINTS.flatMap(({ name, onwards }) => onwards.map((other) => [name, other].sort().join(" ")));
   expect(new Set(told).size).toBe(told.length);
   for (const from of WAYPOINTS)
-    expect(outlookOf(groundOf(unitVector(from))).toWaypoint.every(Number.isFinite)).toBe(true);
+    expect(pathSourceOf(pathEndOf(unitVector(from))).toWaypoint.every(Number.isFinite)).toBe(true);
 });
 
 test("ROUTE-40: a way is as long in either direction, and never shorter than the great circle", () => {
