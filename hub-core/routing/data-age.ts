@@ -8,35 +8,35 @@ import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts"
 import type { ClusterRecord, MemberState } from "../wire/catalog.ts";
 
 /** After a start, the first checks are spread over 2 s, and a failed one is retried 1 s later. */
-const FIRST_LOOKS_MS: DurationMs = 3_000;
+const FIRST_CHECKS_MS: DurationMs = 3_000;
 
 /** Returns the last time at which the cluster's record was known to be current. Never later than `now`. */
 export function asOf(view: CatalogView, self: HubIdentity, cluster: ClusterView, now: Millis): Millis {
   const { owner, record } = cluster;
   const cutOffSince = cutOffFrom(view, self, owner) ?? Infinity;
-  const heard = Math.min(now, cutOffSince, heardOf(view, self, owner, now) ?? record.updatedAt);
+  const heard = Math.min(now, cutOffSince, lastContact(view, self, owner, now) ?? record.updatedAt);
   const startedAt = view.hub(owner)?.record?.startedAt ?? 0;
-  const stored = record.updatedAt < startedAt && now - startedAt < firstLooksMs(record);
+  const stored = record.updatedAt < startedAt && now - startedAt < firstChecksMs(record);
   // An unverified record belongs to an adopted cluster that its new owner has not checked yet.
   return stored || !record.verified ? Math.min(heard, record.updatedAt) : heard;
 }
 
 /** Returns the last time at which updates from `owner` could reach this hub, or null if `owner` is unknown. */
-function heardOf(view: CatalogView, self: HubIdentity, owner: HubId, now: Millis): Millis | null {
+function lastContact(view: CatalogView, self: HubIdentity, owner: HubId, now: Millis): Millis | null {
   if (owner === self.hubId) return now;
   const hub = view.hub(owner);
   if (!hub) return null;
   if (!isAlive(hub.state)) return view.hubSince(owner);
-  const isMate = hub.hubId === self.parent || hub.parent === self.hubId || hub.parent === self.parent;
-  if (isMate) return now;
+  const sharesGroup = hub.hubId === self.parent || hub.parent === self.hubId || hub.parent === self.parent;
+  if (sharesGroup) return now;
   const gateway = gatewayOf(view, self);
   // A local hub receives remote updates through its own coordinator. Other hubs receive a local hub's updates through
   // that hub's coordinator or, if it has failed, through the hub that probes the orphaned region.
-  const speaker =
+  const relayId =
     gateway !== self.hubId ? gateway : hub.parent && (view.coordinatorOf(hub.parent)?.hubId ?? hub.parent);
-  const spokesman = speaker === null ? undefined : view.hub(speaker);
-  if (!spokesman || isAlive(spokesman.state)) return now;
-  return gateway !== self.hubId || spokesman.state === "suspect" ? view.hubSince(spokesman.hubId) : now;
+  const relay = relayId === null ? undefined : view.hub(relayId);
+  if (!relay || isAlive(relay.state)) return now;
+  return gateway !== self.hubId || relay.state === "suspect" ? view.hubSince(relay.hubId) : now;
 }
 
 /**
@@ -62,6 +62,6 @@ function isAlive(state: MemberState): boolean {
 }
 
 /** Time that a restarted owner needs to detect and publish a change in the cluster's health. */
-function firstLooksMs({ healthCheck, ttlMs }: ClusterRecord): DurationMs {
-  return healthCheck ? FIRST_LOOKS_MS + 2 * healthCheck.timeoutMs : (ttlMs ?? 0);
+function firstChecksMs({ healthCheck, ttlMs }: ClusterRecord): DurationMs {
+  return healthCheck ? FIRST_CHECKS_MS + 2 * healthCheck.timeoutMs : (ttlMs ?? 0);
 }

@@ -37,7 +37,7 @@ export interface Explanation {
 }
 
 /** The inputs of a decision. They must not change while an explanation refers to them. */
-export interface Grounds {
+export interface DecisionInputs {
   readonly table: CandidateTable;
   readonly verdicts: Verdicts;
   readonly latency: LatencyColumn;
@@ -45,14 +45,14 @@ export interface Grounds {
 }
 
 /** Builds the candidate list lazily, so that explaining does not slow down the decision. */
-export function explain(grounds: Grounds, equal: readonly number[]): Explanation {
+export function explain(inputs: DecisionInputs, equal: readonly number[]): Explanation {
   let rows: readonly ExplainedCandidate[] | null = null;
   return {
     get candidates() {
       if (rows) return rows;
       const among = new Set(equal);
-      rows = grounds.table.candidates.map((_, row) => ({
-        ...explained(grounds, row),
+      rows = inputs.table.candidates.map((_, row) => ({
+        ...explained(inputs, row),
         ...(among.has(row) && { equal: true as const }),
       }));
       return rows;
@@ -61,7 +61,7 @@ export function explain(grounds: Grounds, equal: readonly number[]): Explanation
   };
 }
 
-function explained({ table, verdicts, latency, strategy }: Grounds, row: number): ExplainedCandidate {
+function explained({ table, verdicts, latency, strategy }: DecisionInputs, row: number): ExplainedCandidate {
   const { cluster, offered } = table.candidates[row] as CandidateTable["candidates"][number];
   const cluster_id = cluster.record.clusterId;
   const rule = removedBy(table, verdicts, row);

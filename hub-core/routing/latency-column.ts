@@ -45,13 +45,13 @@ export function buildLatencyColumn(
   client: ClientVantage,
   strategy: Strategy,
 ): LatencyColumn {
-  const told = [...(client.reports ?? [])].flatMap(([id, ms]) => {
+  const reported = [...(client.reports ?? [])].flatMap(([id, ms]) => {
     const row = table.rowOf.get(id);
     return row === undefined ? [] : [{ row, ms }];
   });
-  const slots = sites.length + told.length;
+  const slots = sites.length + reported.length;
   const weight = STRATEGY_WEIGHTS[strategy].latency;
-  const slotOf = told.length === 0 ? null : table.siteOf.slice();
+  const slotOf = reported.length === 0 ? null : table.siteOf.slice();
   const expected = new Float32Array(slots);
   const source = new Uint8Array(slots);
   sites.forEach((site, slot) => {
@@ -59,7 +59,7 @@ export function buildLatencyColumn(
     expected[slot] = term(prediction.ms);
     source[slot] = LATENCY_SOURCES.indexOf(prediction.source);
   });
-  told.forEach(({ row, ms }, i) => {
+  reported.forEach(({ row, ms }, i) => {
     const slot = sites.length + i;
     if (slotOf) slotOf[row] = slot;
     expected[slot] = term(ms);

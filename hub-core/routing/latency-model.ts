@@ -118,7 +118,7 @@ export class LatencyModel {
       pathSource: pathSourceOf(end),
       vantage,
       measured: this.#evidence.measured.get(cell) ?? null,
-      reports: position.place === undefined ? null : this.#toldFrom(position.place),
+      reports: position.place === undefined ? null : this.#reportsFrom(position.place),
     };
   }
 
@@ -126,17 +126,17 @@ export class LatencyModel {
    * Returns the round-trip times reported from `place`. For a hub, its health check timings take precedence. They are
    * collected on demand, because few requests name a hub as their origin.
    */
-  #toldFrom(place: string): ReadonlyMap<string, DurationMs> | null {
+  #reportsFrom(place: string): ReadonlyMap<string, DurationMs> | null {
     const reports = this.#reports.get(place);
     const hub = this.#view.hub(place);
     if (!hub) return reports ?? null;
-    const told = new Map(reports);
+    const reported = new Map(reports);
     for (const check of this.#view.checks()) {
       if (check.owner !== place || check.checkRttMs === null) continue;
       if (!isImpossible(hub.coordinates, check.coordinates, check.checkRttMs))
-        told.set(check.clusterId, check.checkRttMs);
+        reported.set(check.clusterId, check.checkRttMs);
     }
-    return told;
+    return reported;
   }
 
   /** Returns the round-trip time reported for exactly this pair, or null. */
@@ -146,8 +146,8 @@ export class LatencyModel {
 
   /** Predicts from the two locations alone, ignoring reports for individual clusters. */
   predict(client: ClientVantage, site: Site): Prediction {
-    const told = client.measured?.get(site.cell);
-    if (told !== undefined) return { ms: told, source: "measured" };
+    const reported = client.measured?.get(site.cell);
+    if (reported !== undefined) return { ms: reported, source: "measured" };
     const ms = geographicMs(client.pathSource, site.end);
     if (!this.#kriging || !client.vantage || !site.affinity) return { ms, source: "geographic" };
     const least = fibreMs(arcKm(client.pathSource.at, site.end.at));

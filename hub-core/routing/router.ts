@@ -27,7 +27,7 @@ import { type Basis, RoutingTables } from "./routing-tables.ts";
 import { type Selection, selectionOf } from "./selection.ts";
 import { sharesOf } from "./shares.ts";
 import type { SpillReason } from "./spill.ts";
-import { splitOf, type ToldSplit } from "./splits.ts";
+import { type SplitAnswer, splitOf } from "./splits.ts";
 
 /** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
 const SHORTER_PART = 0.8;
@@ -60,7 +60,7 @@ export interface RouteAnswer {
   /** Set if the client's preferred cluster could not take it. */
   readonly spilled?: { readonly from: string; readonly because: SpillReason };
   /** The client's arm, if the service has a traffic split. */
-  readonly split?: ToldSplit;
+  readonly split?: SplitAnswer;
   readonly explain?: Explanation;
 }
 

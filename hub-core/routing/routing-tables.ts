@@ -10,13 +10,13 @@ import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import { breadthOf, type Ranking, rank } from "./decide.ts";
 import { type PathTree, shortestPathTree } from "./dijkstra.ts";
-import type { Grounds } from "./explain.ts";
+import type { DecisionInputs } from "./explain.ts";
 import { cellKey, cellOf } from "./great-circle.ts";
 import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
 import { buildLatencyColumn, columnKey, type LatencyColumn, vantageKey } from "./latency-column.ts";
 import { type ClientVantage, LatencyModel, type Site } from "./latency-model.ts";
 import type { Position, RouteQuestion, Strategy } from "./question.ts";
-import { constraintsKey, judge } from "./rules.ts";
+import { constraintsKey, evaluateRules } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
 
 /** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
@@ -26,7 +26,7 @@ const CELLS_PER_ROW = 10;
 const MAX_SITES = 4_096;
 
 /** The inputs of a decision, with the ranking derived from them. */
-export interface Basis extends Grounds {
+export interface Basis extends DecisionInputs {
   readonly ranking: Ranking;
 }
 
@@ -112,7 +112,7 @@ export class RoutingTables {
       const { validFrom, validUntil } = cached.basis.verdicts;
       if (cached.basis.latency === latency && now >= validFrom && now < validUntil) return { table, ...cached.basis };
     }
-    const verdicts = judge(table, question, now);
+    const verdicts = evaluateRules(table, question, now);
     const basis = { verdicts, latency, strategy, ranking: rank(table, verdicts, latency, strategy, breadth) };
     const { best, tied, stickyTied } = basis.ranking;
     const weight = best.length + tied.length + stickyTied.length + Math.ceil(table.size / 10);

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { versionRange } from "../common/version-range.ts";
 import { buildCandidateTable, type CandidateTable } from "./candidate-table.ts";
-import { type Constraints, judge, RULES, type RuleName, removedBy } from "./rules.ts";
+import { type Constraints, evaluateRules, RULES, type RuleName, removedBy } from "./rules.ts";
 import { type ClusterSpec, clusterView, MemoryCatalog } from "./testing/memory-catalog.ts";
 
 const ANY: Constraints = { version: null, tags: [], namespace: null, jurisdiction: null, exclude: [] };
@@ -15,7 +15,7 @@ function tableOf(spec: ClusterSpec): CandidateTable {
 
 function reason(spec: ClusterSpec, constraints: Partial<Constraints> = {}, now = 0): RuleName | null {
   const table = tableOf(spec);
-  return removedBy(table, judge(table, { ...ANY, ...constraints }, now), 0);
+  return removedBy(table, evaluateRules(table, { ...ANY, ...constraints }, now), 0);
 }
 
 describe("rules remove", () => {
@@ -82,7 +82,9 @@ describe("rules remove", () => {
 
   test("ROUTE-4: verdicts say until when they hold", () => {
     const table = tableOf({ record: { maintenance: { startsAt: 100, endsAt: 200 } } });
-    const spans = [0, 100, 150, 200].map((now) => judge(table, ANY, now)).map((v) => [v.validFrom, v.validUntil]);
+    const spans = [0, 100, 150, 200]
+      .map((now) => evaluateRules(table, ANY, now))
+      .map((v) => [v.validFrom, v.validUntil]);
     expect(spans).toEqual([
       [-Infinity, 100],
       [100, 200],

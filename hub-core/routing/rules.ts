@@ -45,13 +45,13 @@ export interface Verdicts {
 }
 
 /** Evaluates the rules. The state column is copied only if there are maintenance windows or excluded ids. */
-export function judge(table: CandidateTable, constraints: Constraints, now: Millis): Verdicts {
+export function evaluateRules(table: CandidateTable, constraints: Constraints, now: Millis): Verdicts {
   const { traits, windowed, boundaries } = table;
   const next = boundaries.findIndex((at) => at > now);
   const last = next < 0 ? boundaries.length - 1 : next - 1;
   const untouched = windowed.length === 0 && constraints.exclude.length === 0;
   return {
-    byTraits: Uint8Array.from(traits, traitsJudge(constraints)),
+    byTraits: Uint8Array.from(traits, traitsRule(constraints)),
     byState: untouched ? table.stateRule : statesWith(table, constraints, now),
     validFrom: boundaries[last] ?? -Infinity,
     validUntil: next < 0 ? Infinity : (boundaries[next] as Millis),
@@ -83,7 +83,7 @@ function isFull(cluster: Candidate["cluster"], offered: Candidate["offered"]): b
   return offered.capacity === 0 || effectiveLoad(cluster, offered) >= 1;
 }
 
-function traitsJudge(constraints: Constraints): (traits: Traits) => Verdict {
+function traitsRule(constraints: Constraints): (traits: Traits) => Verdict {
   const { version } = constraints;
   const matches = version === null ? () => true : (versionRange(version) ?? (() => false));
   const namespace = constraints.namespace ?? DEFAULT_NAMESPACE;

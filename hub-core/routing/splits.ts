@@ -49,7 +49,7 @@ export function isOn({ arms, arm }: Side, traits: Traits): boolean {
 }
 
 /** The client's arm as it appears in a route response, with the field names of the configuration. */
-export interface ToldSplit {
+export interface SplitAnswer {
   readonly version?: string;
   readonly tags?: readonly string[];
   /** Fraction of the clients that this arm gets. */
@@ -58,7 +58,7 @@ export interface ToldSplit {
   readonly kept: boolean;
 }
 
-export function splitOf({ arms, arm }: Side, kept: boolean): ToldSplit {
+export function splitOf({ arms, arm }: Side, kept: boolean): SplitAnswer {
   const own = arm === null ? undefined : arms[arm];
   if (!own) return { share: Math.round((1 - arms.reduce((sum, { share }) => sum + share, 0)) * PARTS) / PARTS, kept };
   const { version, tags, share } = own;
