@@ -9,9 +9,9 @@ import { invariant, type Millis } from "../common/types.ts";
 import type { Mirror } from "../mirror/index.ts";
 import { Router, type Share } from "../routing/index.ts";
 import { effortOf, type Pace } from "./pace.ts";
-import type { Crowd } from "./traffic.ts";
+import type { ClientGroup } from "./traffic.ts";
 
-export interface Course {
+export interface Distribution {
   readonly shares: readonly Share[];
   /** Concurrent requests that found no eligible cluster with free capacity. */
   readonly unserved: number;
@@ -32,25 +32,25 @@ const NEARLY_FULL = 0.99;
  */
 export function* flow(
   view: Mirror,
-  crowds: readonly Crowd[],
+  groups: readonly ClientGroup[],
   known: Mirror | null,
   pace: Pace,
   now: Millis,
-): Generator<void, Course[]> {
-  yield* tellAll(view, pace, ({ clusterId }, { name }) => {
-    const told = known?.cluster(clusterId)?.record.services.find((service) => service.name === name);
-    return { load: told?.load ?? 0, demand: told?.demand ?? 0 };
+): Generator<void, Distribution[]> {
+  yield* updateLoads(view, pace, ({ clusterId }, { name }) => {
+    const initial = known?.cluster(clusterId)?.record.services.find((service) => service.name === name);
+    return { load: initial?.load ?? 0, demand: initial?.demand ?? 0 };
   });
-  const router = routerOver(view, crowds.length);
+  const router = routerOver(view, groups.length);
   for (let round = 1; ; round++) {
     const sent: (readonly Share[])[] = [];
-    for (const crowd of crowds) {
-      sent.push(router.shares(questionOf(crowd), now));
-      yield* pace.did(effortOf(crowd));
+    for (const group of groups) {
+      sent.push(router.shares(questionOf(group), now));
+      yield* pace.did(effortOf(group));
     }
-    const carried = carriedBy(crowds, sent);
+    const carried = carriedBy(groups, sent);
     const tooMany = new Map<string, number>();
-    const news = yield* tellAll(view, pace, ({ clusterId, state }, service) => {
+    const largestChange = yield* updateLoads(view, pace, ({ clusterId, state }, service) => {
       const { name, capacity, demand } = service;
       if (state !== "passing" && state !== "warning") return service;
       if (capacity === null) return { load: 0, demand: 0 };
@@ -59,7 +59,8 @@ export function* flow(
       if (load > 1) tooMany.set(key, 1 - 1 / load);
       return { load: Math.min(NEARLY_FULL, load), demand: nextDemand(load, demand, known !== null) };
     });
-    if (round === ROUNDS || news < SETTLED) return crowds.map((crowd, i) => courseOf(crowd, sent[i] ?? [], tooMany));
+    if (round === ROUNDS || largestChange < SETTLED)
+      return groups.map((group, i) => distributionOf(group, sent[i] ?? [], tooMany));
   }
 }
 
@@ -72,17 +73,17 @@ function nextDemand(load: number, demand: number, changed: boolean): number {
   return demand === 0 ? asked : (demand + asked) / 2;
 }
 
-function routerOver(view: Mirror, crowds: number): Router {
+function routerOver(view: Mirror, groups: number): Router {
   const self = view.hub(view.hubId);
   invariant(self !== undefined, "a hub is in its own catalog");
-  const config = { maxGraphCacheSize: CACHED_EACH * crowds + [...view.services()].length };
+  const config = { maxGraphCacheSize: CACHED_EACH * groups + [...view.services()].length };
   return new Router({ self, catalog: view, config, metrics: new Metrics(), random: new Random(0) });
 }
 
 /** Requests in flight by cluster and service. */
-function carriedBy(crowds: readonly Crowd[], sent: readonly (readonly Share[])[]): ReadonlyMap<string, number> {
+function carriedBy(groups: readonly ClientGroup[], sent: readonly (readonly Share[])[]): ReadonlyMap<string, number> {
   const carried = new Map<string, number>();
-  crowds.forEach(({ service, inFlight }, i) => {
+  groups.forEach(({ service, inFlight }, i) => {
     for (const { to, part } of sent[i] ?? []) {
       const key = `${to}/${service}`;
       carried.set(key, (carried.get(key) ?? 0) + part * inFlight);
@@ -91,17 +92,17 @@ function carriedBy(crowds: readonly Crowd[], sent: readonly (readonly Share[])[]
   return carried;
 }
 
-function courseOf(
-  { service, inFlight }: Crowd,
+function distributionOf(
+  { service, inFlight }: ClientGroup,
   shares: readonly Share[],
   tooMany: ReadonlyMap<string, number>,
-): Course {
+): Distribution {
   if (shares.length === 0) return { shares, unserved: inFlight };
   const turnedAway = shares.reduce((sum, { to, part }) => sum + part * (tooMany.get(`${to}/${service}`) ?? 0), 0);
   return { shares, unserved: inFlight * turnedAway };
 }
 
-function questionOf({ position, service, namespace }: Crowd): Parameters<Router["shares"]>[0] {
+function questionOf({ position, service, namespace }: ClientGroup): Parameters<Router["shares"]>[0] {
   return {
     service,
     position,
@@ -126,21 +127,21 @@ type Service = ClusterRecord["services"][number];
  * Updates the load and demand of every service, and zeroes the cluster-level load that they already include. Returns
  * the largest change.
  */
-function* tellAll(
+function* updateLoads(
   view: Mirror,
   pace: Pace,
-  told: (record: ClusterRecord, service: Service) => Pick<Service, "load" | "demand">,
+  loadOf: (record: ClusterRecord, service: Service) => Pick<Service, "load" | "demand">,
 ): Generator<void, number> {
-  let news = 0;
+  let largestChange = 0;
   for (const cluster of [...view.clusters()]) {
     const { record } = cluster;
     const services = record.services.map((service) => {
-      const { load, demand } = told(record, service);
-      news = Math.max(news, Math.abs(load - service.load), Math.abs(demand - service.demand));
+      const { load, demand } = loadOf(record, service);
+      largestChange = Math.max(largestChange, Math.abs(load - service.load), Math.abs(demand - service.demand));
       return { ...service, load, demand };
     });
     view.supposeCluster({ ...cluster, record: { ...record, load: 0, rampUntil: null, services } });
     yield* pace.did(services.length);
   }
-  return news;
+  return largestChange;
 }

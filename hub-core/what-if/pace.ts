@@ -2,14 +2,14 @@
  * Makes the simulation yield regularly, so that the edge can serve other requests. One unit of effort is one cluster
  * examined.
  */
-import type { Crowd } from "./traffic.ts";
+import type { ClientGroup } from "./traffic.ts";
 
 /** Effort between two yields, which takes a few milliseconds. */
 const SLICE = 20_000;
 /** Fixed cost per client group, added to one unit per candidate cluster. */
 const EACH = 300;
 
-export function effortOf({ clusters }: Crowd): number {
+export function effortOf({ clusters }: ClientGroup): number {
   return EACH + clusters;
 }
 

@@ -45,13 +45,13 @@ export function presentTraffic(view: CatalogView): Stream[] {
 }
 
 /** Streams with the same location, service and namespace, which are routed identically. */
-export interface Crowd extends Pick<Stream, "position" | "service" | "namespace" | "inFlight"> {
+export interface ClientGroup extends Pick<Stream, "position" | "service" | "namespace" | "inFlight"> {
   readonly streams: readonly Stream[];
   /** Number of clusters that offer the service. It determines the cost of routing this group. */
   readonly clusters: number;
 }
 
-export function crowdsOf(streams: readonly Stream[], view: CatalogView): Crowd[] {
+export function clientGroupsOf(streams: readonly Stream[], view: CatalogView): ClientGroup[] {
   const offering = new Map<string, number>();
   for (const { record } of view.clusters())
     for (const { name } of record.services) offering.set(name, (offering.get(name) ?? 0) + 1);

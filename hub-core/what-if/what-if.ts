@@ -4,10 +4,10 @@ import { answered, type Refusal, type Reply, refused } from "../common/problem.t
 import type { ClusterId, Coordinates, DurationMs, Millis } from "../common/types.ts";
 import { Mirror, type MirrorAnswer } from "../mirror/index.ts";
 import type { Share } from "../routing/index.ts";
-import { type Course, flow } from "./flow.ts";
+import { type Distribution, flow } from "./flow.ts";
 import { effortOf, Pace } from "./pace.ts";
 import { type Supposition, suppose } from "./supposed.ts";
-import { type Crowd, crowdsOf, presentTraffic, type Stream } from "./traffic.ts";
+import { type ClientGroup, clientGroupsOf, presentTraffic, type Stream } from "./traffic.ts";
 
 export interface Latency {
   readonly mean: DurationMs | null;
@@ -84,38 +84,38 @@ export function* whatIf(
   const unknown = suppose(after, supposition);
   if (unknown.length > 0)
     return refused(422, "id_unknown", `no hub, cluster or region is named ${unknown.join(", ")}`, { unknown });
-  const crowds = crowdsOf(streams ?? presentTraffic(before), after);
-  const effort = crowds.reduce((sum, crowd) => sum + effortOf(crowd), 0);
-  if (effort > MOST_EFFORT) return tooLarge(crowds.length, effort);
+  const groups = clientGroupsOf(streams ?? presentTraffic(before), after);
+  const effort = groups.reduce((sum, group) => sum + effortOf(group), 0);
+  if (effort > MOST_EFFORT) return tooLarge(groups.length, effort);
   const pace = new Pace();
-  const past = yield* flow(before, crowds, null, pace, now);
-  const future = yield* flow(after, crowds, before, pace, now);
+  const past = yield* flow(before, groups, null, pace, now);
+  const future = yield* flow(after, groups, before, pace, now);
   const moves: Consequences["moves"][number][] = [];
-  for (const [i, crowd] of crowds.entries()) {
-    const more = movesOf(crowd, past[i], future[i]);
-    if (moves.length + more.length > MOST_MOVES) return tooMuchToTell();
+  for (const [i, group] of groups.entries()) {
+    const more = movesOf(group, past[i], future[i]);
+    if (moves.length + more.length > MOST_MOVES) return tooManyMoves();
     moves.push(...more);
-    yield* pace.did(effortOf(crowd));
+    yield* pace.did(effortOf(group));
   }
   return answered({
     catalog_version: version,
     moves,
     filled: filled(before, after),
     unserved: { before: unservedOf(past), after: unservedOf(future) },
-    latency_ms: { before: latencyOf(crowds, past), after: latencyOf(crowds, future) },
+    latency_ms: { before: latencyOf(groups, past), after: latencyOf(groups, future) },
   });
 }
 
 function movesOf(
-  { streams, service }: Crowd,
-  past: Course | undefined,
-  future: Course | undefined,
+  { streams, service }: ClientGroup,
+  past: Distribution | undefined,
+  future: Distribution | undefined,
 ): Consequences["moves"] {
   const [was, will] = [partsOf(past), partsOf(future)];
   if (partMoved(was, will) <= MOVED) return [];
   // List the same clusters before and after. Otherwise a cluster omitted from one list would appear to be new.
   const named = new Set([...largest(was), ...largest(will)]);
-  const [before, after] = [was, will].map((parts) => told(parts, named)) as [Parts, Parts];
+  const [before, after] = [was, will].map((parts) => reported(parts, named)) as [Parts, Parts];
   const by = { before: past?.shares[0]?.by ?? null, after: future?.shares[0]?.by ?? null };
   return streams.map(({ from, position: { latitude, longitude }, inFlight }) => {
     return { from, position: { latitude, longitude }, service, in_flight: rounded(inFlight), before, after, by };
@@ -124,8 +124,8 @@ function movesOf(
 
 type Parts = Readonly<Record<ClusterId, number>>;
 
-function partsOf(course: Course | undefined): ReadonlyMap<ClusterId, number> {
-  return new Map(course?.shares.map(({ to, part }) => [to, part]));
+function partsOf(distribution: Distribution | undefined): ReadonlyMap<ClusterId, number> {
+  return new Map(distribution?.shares.map(({ to, part }) => [to, part]));
 }
 
 /** Fraction of the traffic that moves. The sum of differences counts each move twice, as a loss and as a gain. */
@@ -142,18 +142,18 @@ function largest(parts: ReadonlyMap<ClusterId, number>): ClusterId[] {
   return sorted.slice(0, MOST_NAMED).flatMap(([id, part]) => (part > most * NEGLIGIBLE ? [id] : []));
 }
 
-function told(parts: ReadonlyMap<ClusterId, number>, named: ReadonlySet<ClusterId>): Parts {
+function reported(parts: ReadonlyMap<ClusterId, number>, named: ReadonlySet<ClusterId>): Parts {
   const all = [...named].map((id) => [id, Number((parts.get(id) ?? 0).toPrecision(3))] as const);
   return Object.fromEntries(all.filter(([, part]) => part > 0));
 }
 
-function tooLarge(crowds: number, effort: number): Refusal {
-  const limit = Math.floor((crowds * MOST_EFFORT) / effort);
-  const detail = `clients of ${crowds} places and services, with so many clusters to choose from, are more than an edge works out: ask about up to ${limit}, in "demand"`;
+function tooLarge(groups: number, effort: number): Refusal {
+  const limit = Math.floor((groups * MOST_EFFORT) / effort);
+  const detail = `clients of ${groups} places and services, with so many clusters to choose from, are more than an edge works out: ask about up to ${limit}, in "demand"`;
   return refused(422, "question_too_large", detail, { limit });
 }
 
-function tooMuchToTell(): Refusal {
+function tooManyMoves(): Refusal {
   const detail = `clients of more than ${MOST_MOVES} clusters and services would move: ask about those that matter, in "demand"`;
   return refused(422, "question_too_large", detail, { limit: MOST_MOVES });
 }
@@ -172,16 +172,16 @@ function filled(before: Mirror, after: Mirror): Consequences["filled"] {
   return found.sort((a, b) => b.load_after - a.load_after || (a.cluster_id < b.cluster_id ? -1 : 1));
 }
 
-function unservedOf(courses: readonly Course[]): number {
-  return rounded(courses.reduce((sum, { unserved }) => sum + unserved, 0));
+function unservedOf(distributions: readonly Distribution[]): number {
+  return rounded(distributions.reduce((sum, { unserved }) => sum + unserved, 0));
 }
 
-function latencyOf(crowds: readonly Crowd[], courses: readonly Course[]): Latency {
+function latencyOf(groups: readonly ClientGroup[], distributions: readonly Distribution[]): Latency {
   const inFlightBy = new Map<DurationMs, number>();
-  courses.forEach(({ shares }, i) => {
+  distributions.forEach(({ shares }, i) => {
     for (const { ms, part } of shares) {
       const about = Math.round(ms * LATENCY_STEPS) / LATENCY_STEPS;
-      inFlightBy.set(about, (inFlightBy.get(about) ?? 0) + part * (crowds[i]?.inFlight ?? 0));
+      inFlightBy.set(about, (inFlightBy.get(about) ?? 0) + part * (groups[i]?.inFlight ?? 0));
     }
   });
   const all = [...inFlightBy].sort(([a], [b]) => a - b);
