@@ -2,17 +2,17 @@
 import type { HubId } from "../common/types.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import { Mirror } from "./mirror.ts";
-import type { MirrorAnswer, MirrorRequest, WholePart } from "./mirror-source.ts";
+import type { MirrorAnswer, MirrorRequest, SnapshotPart } from "./mirror-source.ts";
 import { PackedClusters } from "./packed-clusters.ts";
 
-const FIRST: WholePart = { version: 0, number: 0 };
+const FIRST: SnapshotPart = { version: 0, number: 0 };
 
 export class Follower {
   #mirror: Mirror | null = null;
   /**
    * The mirror being loaded and the next snapshot part it needs. `lacks` is null when only recent changes are missing.
    */
-  #coming: { readonly mirror: Mirror; readonly lacks: WholePart | null } | null = null;
+  #coming: { readonly mirror: Mirror; readonly lacks: SnapshotPart | null } | null = null;
 
   /** The catalog as of the last completed sync, or null before the first one. */
   get mirror(): Mirror | null {

@@ -97,12 +97,12 @@ export function hubItem(hub: HubView, since: number): Item {
     state,
     incarnation,
     since,
-    record: record && calm(record),
+    record: record && withoutVolatileFields(record),
   };
 }
 
 /** Clears the fields that change often and do not affect routing. */
-function calm(record: HubRecord): HubRecord {
+function withoutVolatileFields(record: HubRecord): HubRecord {
   return { ...record, clusters: 0, load: 0, logs: [], leads: [] };
 }
 

@@ -16,22 +16,22 @@ import {
 
 export interface MirrorRequest {
   /** The edge's current catalog version, or null if it has no catalog yet. */
-  readonly standing: MirrorStanding | null;
+  readonly standing: MirrorPosition | null;
   /** Highest protocol version that the edge can read. Edges and hubs run different builds during a deployment. */
   readonly protocolVersion: number;
   /** The snapshot part to send. If absent, the snapshot is sent in one piece. */
-  readonly part?: WholePart;
+  readonly part?: SnapshotPart;
 }
 
 /** Identifies one part of a snapshot. Snapshots are split so that neither side blocks for long. */
-export interface WholePart {
+export interface SnapshotPart {
   /** Catalog version of the snapshot; 0 when requesting the first part. */
   readonly version: number;
   readonly number: number;
 }
 
 /** Identifies the catalog that an edge holds, by hub and version. */
-export interface MirrorStanding {
+export interface MirrorPosition {
   readonly hubId: HubId;
   readonly version: number;
 }
@@ -49,7 +49,7 @@ export interface MirrorAnswer {
    * Set if `whole` is only one part of the snapshot. The edge requests the remaining parts, then the changes since the
    * first.
    */
-  readonly part?: WholePart & { readonly isLast: boolean };
+  readonly part?: SnapshotPart & { readonly isLast: boolean };
 }
 
 const JOURNAL_ENTRIES = 4_096;
@@ -63,10 +63,10 @@ export const PART_CLUSTERS = 1_024;
 
 interface Parts {
   readonly version: number;
-  readonly spoken: number;
+  readonly protocol: number;
   readonly clusters: readonly ClusterId[];
   /** The encoded parts, each cached on its first request. */
-  readonly told: Uint8Array<ArrayBuffer>[];
+  readonly encoded: Uint8Array<ArrayBuffer>[];
 }
 
 /** A catalog item tracked for changes. Clusters are not tracked here, because the catalog journals them itself. */
@@ -87,7 +87,8 @@ export class MirrorSource {
   readonly #journal: ChangeJournal<string>;
   #held = new Map<string, Held>();
   #reviewedAt = -1;
-  #whole: { readonly version: number; readonly spoken: number; readonly bytes: Uint8Array<ArrayBuffer> } | null = null;
+  #whole: { readonly version: number; readonly protocol: number; readonly bytes: Uint8Array<ArrayBuffer> } | null =
+    null;
 
   #parts: Parts | null = null;
 
@@ -100,18 +101,18 @@ export class MirrorSource {
   since({ standing, protocolVersion: wanted, part }: MirrorRequest): MirrorAnswer {
     this.#review();
     const { version, networkVersion, changedAt } = this.#catalog;
-    const spoken = Math.min(wanted, NEWEST_VERSION);
+    const protocol = Math.min(wanted, NEWEST_VERSION);
     const about = { version, network_version: networkVersion, changed_at: changedAt };
-    const answer = { hub_id: this.#self, protocol_version: spoken, ...about };
+    const answer = { hub_id: this.#self, protocol_version: protocol, ...about };
     const isFollowing = standing?.hubId === this.#self && standing.version <= version;
-    const known = isFollowing ? this.#changes(standing.version, spoken) : null;
+    const known = isFollowing ? this.#changes(standing.version, protocol) : null;
     if (known) return { ...answer, whole: null, changes: known };
-    if (part) return { ...answer, ...this.#part(part, spoken) };
-    const whole = this.#whole?.spoken === spoken ? this.#whole : null;
-    const later = whole && this.#changes(whole.version, spoken);
+    if (part) return { ...answer, ...this.#part(part, protocol) };
+    const whole = this.#whole?.protocol === protocol ? this.#whole : null;
+    const later = whole && this.#changes(whole.version, protocol);
     if (whole && later && later.length <= whole.bytes.length * STALE_PART)
       return { ...answer, whole: whole.bytes, changes: later };
-    this.#whole = { version, spoken, bytes: encodeItems(this.#all(), spoken) };
+    this.#whole = { version, protocol, bytes: encodeItems(this.#all(), protocol) };
     return { ...answer, whole: this.#whole.bytes, changes: new Uint8Array() };
   }
 
@@ -119,23 +120,23 @@ export class MirrorSource {
    * Encodes parts lazily. A part can be newer than the snapshot's version, but applying the changes since that version
    * makes the mirror consistent.
    */
-  #part(wanted: WholePart, spoken: number): Pick<MirrorAnswer, "version" | "whole" | "changes" | "part"> {
+  #part(wanted: SnapshotPart, protocol: number): Pick<MirrorAnswer, "version" | "whole" | "changes" | "part"> {
     const number = wanted.version === this.#parts?.version ? wanted.number : 0;
-    const parts = number > 0 && this.#parts?.spoken === spoken ? this.#parts : this.#firstOfParts(spoken);
-    const { version, clusters, told } = parts;
+    const parts = number > 0 && this.#parts?.protocol === protocol ? this.#parts : this.#firstOfParts(protocol);
+    const { version, clusters, encoded } = parts;
     const isLast = (number + 1) * PART_CLUSTERS >= clusters.length;
-    told[number] ??= encodeItems(this.#itemsOf(parts, number), spoken);
-    return { version, whole: told[number], changes: new Uint8Array(), part: { version, number, isLast } };
+    encoded[number] ??= encodeItems(this.#itemsOf(parts, number), protocol);
+    return { version, whole: encoded[number], changes: new Uint8Array(), part: { version, number, isLast } };
   }
 
   /** Starts a snapshot, or reuses a recent one so that edges that start together share the work. */
-  #firstOfParts(spoken: number): Parts {
-    const held = this.#parts?.spoken === spoken ? this.#parts : null;
-    const later = held && this.#changes(held.version, spoken);
+  #firstOfParts(protocol: number): Parts {
+    const held = this.#parts?.protocol === protocol ? this.#parts : null;
+    const later = held && this.#changes(held.version, protocol);
     if (held && later && later.length <= held.clusters.length * STALE_BYTES_EACH) return held;
     const { version } = this.#catalog;
     const clusters = Array.from(this.#catalog.clusters(), ({ record }) => record.clusterId);
-    this.#parts = { version, spoken, clusters, told: [] };
+    this.#parts = { version, protocol, clusters, encoded: [] };
     return this.#parts;
   }
 
@@ -148,11 +149,14 @@ export class MirrorSource {
   }
 
   /** Returns the changes since `version`, or null if the journal does not reach back that far. */
-  #changes(version: number, spoken: number): Uint8Array<ArrayBuffer> | null {
+  #changes(version: number, protocol: number): Uint8Array<ArrayBuffer> | null {
     const clusters = this.#catalog.changedSince(version);
     const others = this.#journal.since(version);
     if (!clusters || !others) return null;
-    return encodeItems([...others.map((key) => this.#other(key)), ...clusters.map((id) => this.#cluster(id))], spoken);
+    return encodeItems(
+      [...others.map((key) => this.#other(key)), ...clusters.map((id) => this.#cluster(id))],
+      protocol,
+    );
   }
 
   #cluster(id: ClusterId): Item {

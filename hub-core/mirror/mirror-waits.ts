@@ -9,7 +9,7 @@ interface Waiting<Context> {
   readonly finish: (answer: MirrorAnswer, ctx: Context) => void;
   /** Earliest time at which a change may be sent. */
   due: Millis;
-  looked: number;
+  checkedVersion: number;
 }
 
 /** Changes within this interval are batched into one answer. */
@@ -29,14 +29,21 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
 
   submit(request: MirrorRequest, waitMs: DurationMs, ctx: Context, finish: Waiting<Context>["finish"]): void {
     const answer = this.#source.since(request);
-    if (hasNews(answer) || this.#waiting.length >= MAX_WAITING) return finish(answer, ctx);
-    this.#waiting.push({ request, until: ctx.now + waitMs, finish, due: ctx.now + GATHER_MS, looked: answer.version });
+    if (hasChanges(answer) || this.#waiting.length >= MAX_WAITING) return finish(answer, ctx);
+    this.#waiting.push({
+      request,
+      until: ctx.now + waitMs,
+      finish,
+      due: ctx.now + GATHER_MS,
+      checkedVersion: answer.version,
+    });
   }
 
   nextDeadline(): Millis {
     const { version } = this.#catalog;
     return this.#waiting.reduce(
-      (next, { until, due, looked }) => Math.min(next, looked === version ? until : Math.min(due, until)),
+      (next, { until, due, checkedVersion }) =>
+        Math.min(next, checkedVersion === version ? until : Math.min(due, until)),
       Number.POSITIVE_INFINITY,
     );
   }
@@ -45,11 +52,11 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
     const { now } = ctx;
     const { version } = this.#catalog;
     this.#waiting = this.#waiting.filter((one) => {
-      if (now < one.until && (now < one.due || one.looked === version)) return true;
+      if (now < one.until && (now < one.due || one.checkedVersion === version)) return true;
       const answer = this.#source.since(one.request);
-      if (now < one.until && !hasNews(answer)) {
+      if (now < one.until && !hasChanges(answer)) {
         one.due = now + GATHER_MS;
-        one.looked = version;
+        one.checkedVersion = version;
         return true;
       }
       one.finish(answer, ctx);
@@ -65,6 +72,6 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
   }
 }
 
-function hasNews({ whole, changes }: MirrorAnswer): boolean {
+function hasChanges({ whole, changes }: MirrorAnswer): boolean {
   return whole !== null || changes.length > 0;
 }

@@ -5,7 +5,7 @@ import { type ClusterId, type HubId, type Millis, type RegionId, unreachable } f
 import type { LatencyRecord, LinksRecord, SummaryRecord } from "../wire/catalog.ts";
 import { type ClusterStore, HeldClusters } from "./held-clusters.ts";
 import { decodeItems, type Item, latencyName } from "./items.ts";
-import type { MirrorAnswer, MirrorStanding } from "./mirror-source.ts";
+import type { MirrorAnswer, MirrorPosition } from "./mirror-source.ts";
 
 const JOURNAL_ENTRIES = 4_096;
 
@@ -42,7 +42,7 @@ export class Mirror implements CatalogView {
     for (const item of decodeItems(whole ?? NOTHING, protocol_version)) this.#take(item);
   }
 
-  get standing(): MirrorStanding {
+  get standing(): MirrorPosition {
     return { hubId: this.hubId, version: this.#version };
   }
 
