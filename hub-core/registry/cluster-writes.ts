@@ -60,7 +60,7 @@ export class ClusterWrites {
         owned.remove(clusterId, ctx);
         return answered(null, 204);
       case "cluster-check":
-        owned.doubt(clusterId, ctx);
+        owned.suspect(clusterId, ctx);
         return answered(null, 202);
       case "cluster-drain":
         owned.setDraining(clusterId, true, ctx);

@@ -19,25 +19,25 @@ function fixture(cluster: object) {
   const ask = (kind: "cluster-check" | "cluster-heartbeat", at = node) =>
     at.registry.request({ kind, clusterId: "a" }, contextAt(world.now, world.outbox(at)));
   const state = () => world.registry("h").catalog.cluster("a")?.record.state;
-  return { world, node, state, doubt: () => ask("cluster-check"), heartbeat: () => ask("cluster-heartbeat") };
+  return { world, node, state, suspect: () => ask("cluster-check"), heartbeat: () => ask("cluster-heartbeat") };
 }
 
 test("REG-78: a cluster that somebody could not reach is checked at once, and critical within half a second", () => {
-  const { world, doubt, state } = fixture(SLOWLY_CHECKED);
+  const { world, suspect, state } = fixture(SLOWLY_CHECKED);
   world.run(10_000);
   world.outcome = () => REFUSED;
-  expect(doubt()).toMatchObject({ ok: true, status: 202 });
+  expect(suspect()).toMatchObject({ ok: true, status: 202 });
   world.run(500);
   expect(state()).toBe("critical");
 });
 
 test("REG-78: however many lie about a cluster that is well, it stays, and costs one check a second", () => {
-  const { world, node, doubt, state } = fixture(SLOWLY_CHECKED);
+  const { world, node, suspect, state } = fixture(SLOWLY_CHECKED);
   world.run(10_000);
   const told = () => node.published.filter(({ key }) => key === "cluster/a").length;
   const [before, checks] = [told(), node.checks.length];
   for (let i = 0; i < 1_000; i++) {
-    doubt();
+    suspect();
     world.run(10);
   }
   expect(state()).toBe("passing");
@@ -47,10 +47,10 @@ test("REG-78: however many lie about a cluster that is well, it stays, and costs
 });
 
 test("REG-78: a doubt during a check that still passed is looked into after it", () => {
-  const { world, doubt, state } = fixture(SLOWLY_CHECKED);
+  const { world, suspect, state } = fixture(SLOWLY_CHECKED);
   world.run(10_000);
-  doubt();
-  doubt();
+  suspect();
+  suspect();
   world.run(20);
   world.outcome = () => REFUSED;
   world.run(1_500);
@@ -58,14 +58,14 @@ test("REG-78: a doubt during a check that still passed is looked into after it",
 });
 
 test("REG-79: without a health check its endpoint is asked, long before its heartbeat runs out, until it answers", () => {
-  const { world, node, doubt, state } = fixture({ ttlMs: 600_000 });
+  const { world, node, suspect, state } = fixture({ ttlMs: 600_000 });
   expect(node.checks).toEqual([]);
   world.outcome = () => NOT_FOUND;
-  doubt();
+  suspect();
   world.run(60_000);
   expect([state(), node.checks.length]).toEqual(["passing", 1]);
   world.outcome = () => REFUSED;
-  doubt();
+  suspect();
   world.run(500);
   expect(state()).toBe("critical");
   world.outcome = () => OK;
@@ -77,11 +77,11 @@ test("REG-79: without a health check its endpoint is asked, long before its hear
 });
 
 test("REG-79: one that only this hub cannot reach is lost once, and then its heartbeats count alone", () => {
-  const { world, doubt, heartbeat, state } = fixture({ ttlMs: 20_000 });
+  const { world, suspect, heartbeat, state } = fixture({ ttlMs: 20_000 });
   world.outcome = () => REFUSED;
   const states = [];
   for (let i = 0; i < 60; i++) {
-    doubt();
+    suspect();
     world.run(1_000);
     states.push(state());
     if (i % 5 === 4) heartbeat();
@@ -91,10 +91,10 @@ test("REG-79: one that only this hub cannot reach is lost once, and then its hea
 });
 
 test("REG-79: a cluster that starts again and says so before it is asked is no such one", () => {
-  const { world, doubt, heartbeat, state } = fixture({ ttlMs: 600_000 });
+  const { world, suspect, heartbeat, state } = fixture({ ttlMs: 600_000 });
   for (const _ of [1, 2]) {
     world.outcome = () => REFUSED;
-    doubt();
+    suspect();
     world.run(1_500);
     expect(state()).toBe("critical");
     world.outcome = () => OK;
@@ -106,13 +106,13 @@ test("REG-79: a cluster that starts again and says so before it is asked is no s
 
 test("REG-79: a cluster of which one endpoint is dead stays for the others, and is lost with the last", () => {
   const endpoints = ["a", "b", "c"].map((name) => ({ url: `http://${name}` }));
-  const { world, doubt, state } = fixture({ ttlMs: 600_000, endpoints });
+  const { world, suspect, state } = fixture({ ttlMs: 600_000, endpoints });
   world.outcome = (_, url) => (url === "http://c" ? OK : REFUSED);
-  doubt();
+  suspect();
   world.run(3_000);
   expect(state()).toBe("passing");
   world.outcome = () => REFUSED;
-  doubt();
+  suspect();
   world.run(1_000);
   expect(state()).toBe("critical");
 });

@@ -8,7 +8,7 @@ import type { HubConfig, RegistryConfig } from "../config/hub-config.ts";
 import type { ClusterRecord, ClusterState, OfferedService, Priority } from "../wire/catalog.ts";
 import { ClusterHealth, isIllOtherwise, isWorse, type Verdict, type Wellness } from "./cluster-health.ts";
 import { ClusterLoad } from "./cluster-load.ts";
-import { EndpointDoubt } from "./endpoint-doubt.ts";
+import { EndpointProbe } from "./endpoint-probe.ts";
 import { FlapDamper } from "./flap-damper.ts";
 import type { LoadPacer } from "./load-pacer.ts";
 import { hasSameEnds, isRttNews } from "./round-trip.ts";
@@ -69,10 +69,10 @@ export class OwnedCluster {
   #nextCheckAt: Millis = Number.POSITIVE_INFINITY;
   #check: { readonly token: number; readonly startedAt: Millis; readonly giveUpAt: Millis } | null = null;
   #excused = 0;
-  #endpoint: EndpointDoubt;
+  #endpoint: EndpointProbe;
   /** True if the cluster was reported unreachable after the current check began. */
-  #doubted = false;
-  #doubtCheckAt: Millis = Number.NEGATIVE_INFINITY;
+  #suspected = false;
+  #suspectCheckAt: Millis = Number.NEGATIVE_INFINITY;
   #heldUntil: Millis = Number.POSITIVE_INFINITY;
   #toldAt: Millis;
   #rttToldAt: Millis = Number.NEGATIVE_INFINITY;
@@ -98,7 +98,7 @@ export class OwnedCluster {
     this.#health = new ClusterHealth(config, record);
     this.#verified = record.verified;
     this.#load = new ClusterLoad(record, now);
-    this.#endpoint = new EndpointDoubt(record.endpoints.length);
+    this.#endpoint = new EndpointProbe(record.endpoints.length);
     this.#services = record.services;
     // Records of the previous protocol version have no `draining` field, only the state.
     this.#draining = record.draining || record.state === "draining";
@@ -156,7 +156,7 @@ export class OwnedCluster {
     else if (moved) this.#health.moved();
     if (moved) this.#check = null;
     this.#nextCheckAt = record.healthCheck ? now : Number.POSITIVE_INFINITY;
-    this.#endpoint = new EndpointDoubt(record.endpoints.length);
+    this.#endpoint = new EndpointProbe(record.endpoints.length);
     this.#heardAt = now;
     this.#health.heartbeat();
     this.#expectHeartbeat(now);
@@ -181,12 +181,12 @@ export class OwnedCluster {
   }
 
   /** Handles a report that the cluster is unreachable by checking it early, at most once per second. */
-  doubt(now: Millis): void {
+  suspect(now: Millis): void {
     if (this.checkUrl === null || this.#endpoint.isOutOfReach) return;
-    this.#doubted = this.#check !== null;
-    if (this.#doubted) return;
-    this.#nextCheckAt = Math.min(this.#nextCheckAt, Math.max(now, this.#doubtCheckAt + RECHECK_MS));
-    this.#doubtCheckAt = this.#nextCheckAt;
+    this.#suspected = this.#check !== null;
+    if (this.#suspected) return;
+    this.#nextCheckAt = Math.min(this.#nextCheckAt, Math.max(now, this.#suspectCheckAt + RECHECK_MS));
+    this.#suspectCheckAt = this.#nextCheckAt;
   }
 
   setDraining(draining: boolean, directedAt: Millis): void {
@@ -235,9 +235,9 @@ export class OwnedCluster {
     this.#verified ||= outcome.kind === "answered" || !this.#health.undecided;
     if (outcome.kind === "answered") this.#heardAt = now;
     const soon = outcome.kind === "refused" ? RECHECK_REFUSED_MS : RECHECK_MS;
-    const isSettled = !(this.#health.undecided || this.#doubted);
+    const isSettled = !(this.#health.undecided || this.#suspected);
     const wait = isSettled ? intervalMs : Math.min(soon, intervalMs);
-    this.#doubted = false;
+    this.#suspected = false;
     const dueAt = now + Math.max(1, Math.round(this.#random.jitter(wait, CHECK_JITTER)));
     this.#nextCheckAt = isSettled ? this.#beat.upTo(dueAt, now + intervalMs / 2) : dueAt;
     return true;

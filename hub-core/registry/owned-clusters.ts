@@ -117,8 +117,8 @@ export class OwnedClusters {
   }
 
   /** Checks a cluster early because it was reported unreachable. */
-  doubt(id: ClusterId, ctx: Context): void {
-    this.#clusters.get(id)?.doubt(ctx.now);
+  suspect(id: ClusterId, ctx: Context): void {
+    this.#clusters.get(id)?.suspect(ctx.now);
     this.#o.metrics.count("registry_doubts_total", 1);
     this.#work(ctx);
   }

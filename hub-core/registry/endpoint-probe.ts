@@ -9,11 +9,11 @@ const LEAST_SILENCES = 2;
 /** Probing more endpoints in sequence would take too long. */
 const MAX_ENDPOINTS = 4;
 /** Statuses with which a gateway reports an unreachable backend. Cloudflare also uses 520 and above. */
-const NOBODY_THERE: ReadonlySet<number> = new Set([502, 504]);
+const GATEWAY_ERRORS: ReadonlySet<number> = new Set([502, 504]);
 
 export type Finding = "answers" | "undecided" | "silent" | "out-of-reach";
 
-export class EndpointDoubt {
+export class EndpointProbe {
   readonly #endpoints: number;
   #silences = 0;
   #contradicted = false;
@@ -58,5 +58,5 @@ export class EndpointDoubt {
 }
 
 function isSilence(outcome: CheckOutcome): boolean {
-  return outcome.kind !== "answered" || outcome.status >= 520 || NOBODY_THERE.has(outcome.status);
+  return outcome.kind !== "answered" || outcome.status >= 520 || GATEWAY_ERRORS.has(outcome.status);
 }
