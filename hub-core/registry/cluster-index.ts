@@ -52,20 +52,20 @@ export class ClusterIndex {
   }
 
   /** True if the hub's losing record contains a later client request than the winning record of the same lifetime. */
-  knowsBetter(hub: HubId, clusterId: ClusterId): boolean {
+  shouldReclaim(hub: HubId, clusterId: ClusterId): boolean {
     const claims = this.#claims.get(clusterId) ?? [];
     const own = claims.find(({ origin }) => origin === hub)?.body;
     const best = claims[0]?.body;
-    return own?.kind === "cluster" && best?.kind === "cluster" && isAskedLater(own, best);
+    return own?.kind === "cluster" && best?.kind === "cluster" && hasLaterRequest(own, best);
   }
 
   /**
    * Returns the claim of the same lifetime with the latest client request, if that is later than the one in `record`.
    */
-  askedLater(record: ClusterRecord): { readonly origin: HubId; readonly body: ClusterRecord } | undefined {
+  claimWithLaterRequest(record: ClusterRecord): { readonly origin: HubId; readonly body: ClusterRecord } | undefined {
     let latest: { readonly origin: HubId; readonly body: ClusterRecord } | undefined;
     for (const { origin, body } of this.#claims.get(record.clusterId) ?? []) {
-      if (body.kind === "cluster" && isAskedLater(body, latest?.body ?? record)) latest = { origin, body };
+      if (body.kind === "cluster" && hasLaterRequest(body, latest?.body ?? record)) latest = { origin, body };
     }
     return latest;
   }
@@ -116,7 +116,7 @@ export function beats(a: Claim, b: Claim): boolean {
 
 const RANK = { tombstone: 0, cluster: 1, withdrawn: 2 } as const;
 
-function isAskedLater(a: ClusterRecord, b: ClusterRecord): boolean {
+function hasLaterRequest(a: ClusterRecord, b: ClusterRecord): boolean {
   // 0 means unknown: the record passed through a hub of an older version, which drops this field.
   if (b.directedAt === 0) return false;
   return a.directedAt > b.directedAt && endOfLifetime(a.incarnation) === endOfLifetime(b.incarnation);

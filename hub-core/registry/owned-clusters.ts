@@ -6,7 +6,7 @@ import { type ClusterId, type DurationMs, invariant, type Millis } from "../comm
 import type { HubConfig } from "../config/hub-config.ts";
 import { type ClusterRecord, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
-import { asLastAsked } from "./last-asked.ts";
+import { withLatestRequest } from "./latest-request.ts";
 import { endOfLifetime, startOfLifetime } from "./lifetime.ts";
 import { LoadPacer } from "./load-pacer.ts";
 import { OverflowTraffic } from "./overflow-traffic.ts";
@@ -101,7 +101,7 @@ export class OwnedClusters {
   /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
   take(offered: ClusterRecord, ctx: Context): void {
     invariant(!this.has(offered.clusterId) && this.hasRoom, "a cluster is taken once, and only with room");
-    const record = asLastAsked(offered, this.#o.catalog, this.#o.config.hub);
+    const record = withLatestRequest(offered, this.#o.catalog, this.#o.config.hub);
     const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
     // An orphan's last known state stays unverified until its first check or heartbeat.
     const orphan = this.#o.catalog.cluster(record.clusterId)?.vouched !== true;

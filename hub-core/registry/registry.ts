@@ -418,7 +418,7 @@ export class Registry {
     const { hubId } = this.#o.self;
     for (const clusterId of this.#catalog.takeLost()) {
       const rival = claims.winner(clusterId)?.origin ?? null;
-      const better = claims.knowsBetter(hubId, clusterId);
+      const better = claims.shouldReclaim(hubId, clusterId);
       if (better) this.#owned.reclaim(clusterId, ctx);
       else this.#owned.release(clusterId, ctx);
       ctx.log("info", better ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });

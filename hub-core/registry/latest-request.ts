@@ -7,8 +7,8 @@ import type { ClusterRecord } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import { formAt } from "./store-view.ts";
 
-export function asLastAsked(record: ClusterRecord, catalog: Catalog, self: HubIdentity): ClusterRecord {
-  const later = catalog.claims.askedLater(record);
+export function withLatestRequest(record: ClusterRecord, catalog: Catalog, self: HubIdentity): ClusterRecord {
+  const later = catalog.claims.claimWithLaterRequest(record);
   if (!later) return record;
   const asked = { ...later.body, incarnation: record.incarnation };
   if (formAt(self, catalog.hub(later.origin)) === "whole") return asked;
