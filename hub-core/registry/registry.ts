@@ -28,13 +28,13 @@ import {
 } from "../wire/catalog.ts";
 import { Adoption } from "./adoption.ts";
 import { clusterAnswer, registryStatus } from "./answers.ts";
+import { AssignmentReceiver } from "./assignment-receiver.ts";
 import { type Assign, type Assigned, Assignments } from "./assignments.ts";
 import { AuditRecords } from "./audit-records.ts";
 import { Catalog } from "./catalog.ts";
 import { ClusterWrites } from "./cluster-writes.ts";
 import { Evacuation } from "./evacuation.ts";
 import { HandBack } from "./hand-back.ts";
-import { HandedOver } from "./handed-over.ts";
 import { HubStatePublisher } from "./hub-state-publisher.ts";
 import type { KeyedWrite } from "./idempotency.ts";
 import { IdempotentWrites } from "./idempotent-writes.ts";
@@ -93,7 +93,7 @@ export class Registry {
   readonly #adoption: Adoption;
   readonly #handBack: HandBack;
   readonly #evacuation: Evacuation;
-  readonly #handedOver: HandedOver;
+  readonly #assignmentReceiver: AssignmentReceiver;
   readonly #hubStatePublisher: HubStatePublisher;
   readonly #orphanProber: OrphanRegionProber;
   readonly #upkeep: Upkeep;
@@ -150,7 +150,7 @@ export class Registry {
     this.#adoption = new Adoption({ self, config, catalog, owned, assignments, succession, metrics, draining });
     this.#handBack = new HandBack({ self, config, catalog, owned, assignments });
     this.#evacuation = new Evacuation({ self, catalog, owned, assignments, metrics, draining });
-    this.#handedOver = new HandedOver({ self, catalog, owned, assignments, metrics, draining });
+    this.#assignmentReceiver = new AssignmentReceiver({ self, catalog, owned, assignments, metrics, draining });
     const { adoptAfterMs, tombstoneTtlMs } = config.registry;
     this.#hubStatePublisher = new HubStatePublisher({
       self,
@@ -289,7 +289,7 @@ export class Registry {
     }
     switch (message.kind) {
       case "assign":
-        this.#handedOver.accept(message, ctx);
+        this.#assignmentReceiver.accept(message, ctx);
         break;
       case "assigned": {
         const taken = this.#assignments.answered(message, ctx.now);

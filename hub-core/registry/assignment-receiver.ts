@@ -7,7 +7,7 @@ import type { Assign, Assignments } from "./assignments.ts";
 import type { Catalog } from "./catalog.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 
-export interface HandedOverOptions {
+export interface AssignmentReceiverOptions {
   readonly self: HubIdentity;
   readonly catalog: Catalog;
   readonly owned: OwnedClusters;
@@ -16,10 +16,10 @@ export interface HandedOverOptions {
   draining(): boolean;
 }
 
-export class HandedOver {
-  readonly #o: HandedOverOptions;
+export class AssignmentReceiver {
+  readonly #o: AssignmentReceiverOptions;
 
-  constructor(options: HandedOverOptions) {
+  constructor(options: AssignmentReceiverOptions) {
     this.#o = options;
   }
 
