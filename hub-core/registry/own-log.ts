@@ -127,7 +127,7 @@ export class OwnLog {
     const draft: Rumor = { origin: this.#o.self, seq: Number.MAX_SAFE_INTEGER, key, priority, expiresAt, body };
     invariant(!isUncarried(draft), "a hub says nothing that nobody takes");
     if (!this.#makeRoom(key, body, ctx)) return false;
-    if (isStateKey(key) && !this.#o.store.stateShare.hasRoom(draft, this.newest(key))) return false;
+    if (isStateKey(key) && !this.#o.store.stateQuota.hasRoom(draft, this.newest(key))) return false;
     const rumor: Rumor = { ...draft, seq: this.#next() };
     this.#o.store.putOwn(rumor, ctx.now);
     if (durable) ctx.persist({ table: "record", key, bytes: storedBytes(rumor) });

@@ -195,7 +195,7 @@ test("REG-6: a new key past the limit is rejected, counted and not seen; a known
   expect(store.covers("a", 3, "cluster/z")).toBe(false);
   expect(store.apply(rumor("a", 4, cluster("y", 2)), "p", NOW)).toBe("applied");
   expect(metrics.value("registry_rumors_rejected_total", { limit: "records" })).toBe(1);
-  expect(store.catalogShare.records).toBe(2);
+  expect(store.catalogQuota.records).toBe(2);
 });
 
 test("REG-6: more origins than the limit are rejected, unless one is empty", () => {
@@ -218,7 +218,7 @@ test("REG-7: expired records go, and one that arrives expired only takes its key
   store.apply(rumor("a", 2, cluster("y")), "p", NOW);
   expect(store.nextExpiry).toBe(NOW + 10);
   store.expire(NOW + 10, () => false);
-  expect(store.catalogShare.records).toBe(1);
+  expect(store.catalogQuota.records).toBe(1);
   expect(
     store.apply(rumor("a", 3, { kind: "withdrawn", incarnation: 0 }, { key: "cluster/y", expiresAt: 5 }), "p", NOW),
   ).toBe("applied");

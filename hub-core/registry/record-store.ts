@@ -25,7 +25,7 @@ import {
   MAX_STATE_RECORDS,
 } from "./limits.ts";
 import { OriginLog } from "./origin-log.ts";
-import { Share } from "./share.ts";
+import { Quota } from "./quota.ts";
 import { sharedRumor } from "./shared-rumors.ts";
 import { VectorDigest } from "./vector-digest.ts";
 
@@ -55,9 +55,9 @@ export class RecordStore implements RumorStore {
   readonly #o: StoreOptions;
   readonly #logs = new Map<HubId, OriginLog>();
   readonly #digest = new VectorDigest();
-  readonly catalogShare = new Share({ records: MAX_RECORDS, bytes: MAX_RECORD_BYTES_KEPT });
-  readonly stateShare = new Share({ records: MAX_STATE_RECORDS, bytes: MAX_STATE_BYTES });
-  readonly auditShare = new Share({ records: MAX_AUDIT_RECORDS, bytes: MAX_AUDIT_BYTES });
+  readonly catalogQuota = new Quota({ records: MAX_RECORDS, bytes: MAX_RECORD_BYTES_KEPT });
+  readonly stateQuota = new Quota({ records: MAX_STATE_RECORDS, bytes: MAX_STATE_BYTES });
+  readonly auditQuota = new Quota({ records: MAX_AUDIT_RECORDS, bytes: MAX_AUDIT_BYTES });
   /** For each log whose gaps were abandoned, the sequence number up to which it is really complete. */
   readonly #givenUp = new Map<HubId, number>();
   readonly #journal = new ChangeJournal<HubId>(JOURNAL_ENTRIES, 0);
@@ -180,17 +180,17 @@ export class RecordStore implements RumorStore {
       return this.drop(origin, key, now) ? "applied" : "stale";
     }
     if (isStateKey(key)) {
-      if (!this.stateShare.hasRoom(rumor, known)) return this.#reject("state");
+      if (!this.stateQuota.hasRoom(rumor, known)) return this.#reject("state");
       if (!this.#o.listener.admits(rumor, now)) return this.#reject("clock");
     } else if (isAuditKey(key)) {
-      if (!this.auditShare.hasRoom(rumor, known)) {
+      if (!this.auditQuota.hasRoom(rumor, known)) {
         this.#reject("audit");
         // Skip the record instead of leaving a gap. Audit records of dead hubs are kept, so space may never become
         // free.
         this.#see(origin, log, seq);
         return "stale";
       }
-    } else if (!this.catalogShare.hasRoom(rumor, known) || (!known && log.catalogSize >= this.#o.maxRecordsPerOrigin)) {
+    } else if (!this.catalogQuota.hasRoom(rumor, known) || (!known && log.catalogSize >= this.#o.maxRecordsPerOrigin)) {
       return this.#reject("records");
     }
     this.#put(origin, log, rumor, now);
@@ -233,7 +233,7 @@ export class RecordStore implements RumorStore {
   drop(origin: HubId, key: string, now: Millis): boolean {
     const dropped = this.#logs.get(origin)?.drop(key);
     if (!dropped) return false;
-    this.#shareOf(key).dropped(dropped);
+    this.#quotaOf(key).dropped(dropped);
     this.#changed(origin);
     this.#o.listener.changed(origin, key, null, now);
     return true;
@@ -303,9 +303,9 @@ export class RecordStore implements RumorStore {
     return [...this.#logs].filter(([, log]) => log.hasGap).map(([origin]) => origin);
   }
 
-  #shareOf(key: string): Share {
-    if (isAuditKey(key)) return this.auditShare;
-    return isStateKey(key) ? this.stateShare : this.catalogShare;
+  #quotaOf(key: string): Quota {
+    if (isAuditKey(key)) return this.auditQuota;
+    return isStateKey(key) ? this.stateQuota : this.catalogQuota;
   }
 
   #log(origin: HubId): OriginLog {
@@ -322,7 +322,7 @@ export class RecordStore implements RumorStore {
     if (this.#logs.size < MAX_ORIGINS) return new OriginLog();
     for (const [origin, log] of this.#logs) {
       if (!log.isSpent || origin === this.#o.self) continue;
-      for (const rumor of log.rumors()) this.auditShare.dropped(rumor);
+      for (const rumor of log.rumors()) this.auditQuota.dropped(rumor);
       this.#digest.moved(origin, log.completeUpTo, 0);
       this.#logs.delete(origin);
       return new OriginLog();
@@ -334,9 +334,9 @@ export class RecordStore implements RumorStore {
     const rumor = sharedRumor(given);
     this.#logs.set(origin, log);
     const before = log.newest(rumor.key);
-    const share = this.#shareOf(rumor.key);
-    if (before) share.dropped(before);
-    share.put(rumor);
+    const quota = this.#quotaOf(rumor.key);
+    if (before) quota.dropped(before);
+    quota.put(rumor);
     log.put(rumor);
     this.#changed(origin);
     if (rumor.expiresAt !== null) this.#nextExpiry = Math.min(this.#nextExpiry, rumor.expiresAt);

@@ -22,12 +22,12 @@ export function usageOf(parts: {
   const { owned, store, idempotentWrites } = parts;
   return {
     clusters: { used: owned.size, max: owned.capacity },
-    records: { used: store.catalogShare.records, max: MAX_RECORDS },
-    record_bytes: { used: store.catalogShare.bytes, max: MAX_RECORD_BYTES_KEPT },
-    state_records: { used: store.stateShare.records, max: MAX_STATE_RECORDS },
-    state_bytes: { used: store.stateShare.bytes, max: MAX_STATE_BYTES },
-    audit_records: { used: store.auditShare.records, max: MAX_AUDIT_RECORDS },
-    audit_bytes: { used: store.auditShare.bytes, max: MAX_AUDIT_BYTES },
+    records: { used: store.catalogQuota.records, max: MAX_RECORDS },
+    record_bytes: { used: store.catalogQuota.bytes, max: MAX_RECORD_BYTES_KEPT },
+    state_records: { used: store.stateQuota.records, max: MAX_STATE_RECORDS },
+    state_bytes: { used: store.stateQuota.bytes, max: MAX_STATE_BYTES },
+    audit_records: { used: store.auditQuota.records, max: MAX_AUDIT_RECORDS },
+    audit_bytes: { used: store.auditQuota.bytes, max: MAX_AUDIT_BYTES },
     origins: { used: store.origins, max: MAX_ORIGINS },
     idempotency_keys: { used: idempotentWrites.keys, max: MAX_IDEMPOTENCY_KEYS },
   };

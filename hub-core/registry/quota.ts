@@ -2,17 +2,17 @@
 import { type Rumor, rumor as rumorCodec } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 
-export interface ShareLimits {
+export interface QuotaLimits {
   readonly records: number;
   readonly bytes: number;
 }
 
-export class Share {
-  readonly #max: ShareLimits;
+export class Quota {
+  readonly #max: QuotaLimits;
   #records = 0;
   #bytes = 0;
 
-  constructor(max: ShareLimits) {
+  constructor(max: QuotaLimits) {
     this.#max = max;
   }
 

@@ -59,7 +59,7 @@ test("STATE-23: records of state do not crowd out the catalog, nor it them", () 
     expect(apply(recordKeys.cluster(id), clusterRecord({ clusterId: id }))).toBe("applied");
   expect(apply(recordKeys.cluster("c3"), clusterRecord({ clusterId: "c3" }))).toBe("rejected");
   expect(apply(recordKeys.state("1", "another"), word("x"))).toBe("applied");
-  expect([store.catalogShare.records, store.stateShare.records]).toEqual([2, 11]);
+  expect([store.catalogQuota.records, store.stateQuota.records]).toEqual([2, 11]);
 });
 
 test("STATE-23: past its share of bytes or records a new word is rejected, and one that makes room is taken", () => {
@@ -67,15 +67,15 @@ test("STATE-23: past its share of bytes or records a new word is rejected, and o
   const large = word("x".repeat(20_000));
   let taken = 0;
   while (apply(recordKeys.state("1", `k${taken}`), large) === "applied") taken += 1;
-  expect(store.stateShare.bytes).toBeLessThanOrEqual(MAX_STATE_BYTES);
-  expect(store.stateShare.bytes).toBeGreaterThan(MAX_STATE_BYTES - 21_000);
+  expect(store.stateQuota.bytes).toBeLessThanOrEqual(MAX_STATE_BYTES);
+  expect(store.stateQuota.bytes).toBeGreaterThan(MAX_STATE_BYTES - 21_000);
   expect(metrics.value("registry_rumors_rejected_total", { limit: "state" })).toBe(1);
   expect(apply(recordKeys.state("1", "k0"), { kind: "state", contribution: null, saidIn: 1 })).toBe("applied");
   expect(apply(recordKeys.state("1", "new"), large)).toBe("applied");
   const small = replica();
   for (let i = 0; i < MAX_STATE_RECORDS; i++) small.apply(recordKeys.state("1", `k${i}`), word(""));
   expect(small.apply(recordKeys.state("1", "one more"), word(""))).toBe("rejected");
-  expect(small.store.stateShare.records).toBe(MAX_STATE_RECORDS);
+  expect(small.store.stateQuota.records).toBe(MAX_STATE_RECORDS);
 });
 
 test("STATE-22: a withdrawal of a word of state is the work of a hub that cannot carry it, and is not taken", () => {
@@ -93,7 +93,7 @@ test("REG-6: a record that would make the catalog heavier than it may be is reje
     clusterRecord({ clusterId: id, metadata: { text: "x".repeat(length) } });
   let taken = 0;
   while (apply(recordKeys.cluster(`c${taken}`), heavy(`c${taken}`, 8_000)) === "applied") taken += 1;
-  expect(taken).toBe(Math.floor(MAX_RECORD_BYTES_KEPT / (store.catalogShare.bytes / taken)));
+  expect(taken).toBe(Math.floor(MAX_RECORD_BYTES_KEPT / (store.catalogQuota.bytes / taken)));
   for (const id of ["c0", "c1"]) expect(apply(recordKeys.cluster(id), heavy(id, 0))).toBe("applied");
   expect(apply(recordKeys.cluster("late"), heavy("late", 8_000))).toBe("applied");
 });
@@ -101,12 +101,12 @@ test("REG-6: a record that would make the catalog heavier than it may be is reje
 test("AUDIT-4: audit records do not crowd out the catalog; each has its place, and no other", () => {
   const { store, apply, metrics } = replica();
   for (let i = 1; i <= 1_000; i++) expect(apply(recordKeys.audit(i), audited(i))).toBe("applied");
-  expect([store.auditShare.records, store.catalogShare.records]).toEqual([MAX_AUDITED, 0]);
+  expect([store.auditQuota.records, store.catalogQuota.records]).toEqual([MAX_AUDITED, 0]);
   expect(apply("audit/7", audited(8))).toBe("rejected");
   expect(metrics.value("registry_rumors_rejected_total", { limit: "key" })).toBe(1);
   expect(apply(recordKeys.cluster("c1"), clusterRecord({ clusterId: "c1" }))).toBe("applied");
   store.forget("a", 0);
-  expect([store.auditShare.records, store.auditShare.bytes, store.origins]).toEqual([0, 0, 0]);
+  expect([store.auditQuota.records, store.auditQuota.bytes, store.origins]).toEqual([0, 0, 0]);
 });
 
 test("AUDIT-3: a full share passes over a record, counts it, and leaves no gap in the log that it came in", () => {
@@ -117,7 +117,7 @@ test("AUDIT-3: a full share passes over a record, counts it, and leaves no gap i
     const origin = `dead-${Math.floor(i / MAX_AUDITED)}`;
     apply(recordKeys.audit(i), audited(i, target), origin);
   }
-  expect(store.auditShare.bytes).toBeLessThanOrEqual(MAX_AUDIT_BYTES);
+  expect(store.auditQuota.bytes).toBeLessThanOrEqual(MAX_AUDIT_BYTES);
   const first = store.apply(rumorOf(1, recordKeys.audit(1), audited(1, target)), "peer", 0);
   const second = store.apply(rumorOf(2, recordKeys.cluster("c1"), clusterRecord({ clusterId: "c1" })), "peer", 0);
   expect([first, second, store.completeTo("late")]).toEqual(["stale", "applied", 2]);
