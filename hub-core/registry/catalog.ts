@@ -200,7 +200,7 @@ export class Catalog implements CatalogView {
         this.#claim(origin, body.clusterId, body, now);
         return this.#touched(body.deletedAt, now);
       case "hub-state":
-        this.directory.setWord(origin, body.hubId, body, now);
+        this.directory.setReport(origin, body.hubId, body, now);
         return this.#touched(body.since, now);
       case "links":
         this.#links.set(origin, body);
@@ -227,7 +227,7 @@ export class Catalog implements CatalogView {
     if (key.startsWith(CLUSTER_PREFIX))
       this.#claim(origin, key.slice(CLUSTER_PREFIX.length), withdrawal?.incarnation ? withdrawal : null, now);
     else if (key.startsWith(HUB_STATE_PREFIX))
-      this.directory.setWord(origin, key.slice(HUB_STATE_PREFIX.length), null, now);
+      this.directory.setReport(origin, key.slice(HUB_STATE_PREFIX.length), null, now);
     else if (key.startsWith(LATENCY_PREFIX)) this.#networkVersion += this.#latencies.delete(`${origin}|${key}`) ? 1 : 0;
     else if (key === recordKeys.hub) this.directory.setRecord(origin, null, now);
     else if (key === recordKeys.links) this.#networkVersion += this.#links.delete(origin) ? 1 : 0;

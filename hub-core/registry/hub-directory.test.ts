@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 
 test("REG-20: of a hub in an own group membership says how it is, whatever others say", () => {
-  directory.setWord("g", "r", { ...word(9, "failed", 5), hubId: "r" }, 1);
+  directory.setReport("g", "r", { ...word(9, "failed", 5), hubId: "r" }, 1);
   expect(state("r")).toBe("alive");
   directory.setMember(hub("r", "regional", "there", "g"), 1, "suspect", 2);
   expect(state("r")).toBe("suspect");
@@ -30,35 +30,35 @@ test("REG-20: of a hub in an own group membership says how it is, whatever other
 
 test("REG-20: of another hub its parent says, and nobody else while the parent lives", () => {
   expect(state()).toBe("alive");
-  directory.setWord("x", "l", word(3, "failed", 9), 1);
+  directory.setReport("x", "l", word(3, "failed", 9), 1);
   expect(state()).toBe("alive");
-  directory.setWord("r", "l", word(3, "left", 1), 2);
+  directory.setReport("r", "l", word(3, "left", 1), 2);
   expect(state()).toBe("left");
 });
 
 test("REG-20: when its parent is gone the latest word of anyone counts, and the parent's again on its return", () => {
-  directory.setWord("x", "l", word(3, "failed", 9), 1);
-  directory.setWord("y", "l", word(3, "alive", 8), 1);
+  directory.setReport("x", "l", word(3, "failed", 9), 1);
+  directory.setReport("y", "l", word(3, "alive", 8), 1);
   const parent = hub("r", "regional", "there", "g");
   directory.setMember(parent, 1, "failed", 10);
   expect(state()).toBe("failed");
-  directory.setWord("y", "l", word(3, "alive", 11), 11);
+  directory.setReport("y", "l", word(3, "alive", 11), 11);
   expect(state()).toBe("alive");
-  directory.setWord("x", "l", word(3, "failed", 11), 12);
+  directory.setReport("x", "l", word(3, "failed", 11), 12);
   expect(state()).toBe("failed");
   directory.setMember(parent, 2, "alive", 13);
   expect(state()).toBe("alive");
 });
 
 test("REG-20: a word about an earlier incarnation is over", () => {
-  directory.setWord("r", "l", word(3, "failed", 1), 1);
+  directory.setReport("r", "l", word(3, "failed", 1), 1);
   expect(state()).toBe("failed");
   directory.setRecord("l", hubRecord({ tier: "local", region: "there", parent: "r", incarnation: 4 }), 2);
   expect(state()).toBe("alive");
 });
 
 test("REG-20: a hub is the judge of itself, and of nobody nothing is said", () => {
-  directory.setWord("g", "self", { ...word(9, "failed", 1), hubId: "self" }, 1);
+  directory.setReport("g", "self", { ...word(9, "failed", 1), hubId: "self" }, 1);
   expect(directory.view("self")).toMatchObject({ state: "alive", incarnation: 7 });
   expect(directory.view("nobody")).toBeUndefined();
   expect(directory.isGone("nobody")).toBe(true);
@@ -66,8 +66,8 @@ test("REG-20: a hub is the judge of itself, and of nobody nothing is said", () =
 
 test("a change is told once, and none when nothing changed", () => {
   changes.length = 0;
-  directory.setWord("r", "l", word(3, "failed", 1), 1);
-  directory.setWord("r", "l", word(3, "failed", 1), 2);
+  directory.setReport("r", "l", word(3, "failed", 1), 1);
+  directory.setReport("r", "l", word(3, "failed", 1), 2);
   expect(changes).toEqual(["l"]);
   directory.setRecord("l", null, 3);
   expect(changes).toEqual(["l", "l"]);
@@ -77,8 +77,8 @@ test("a change is told once, and none when nothing changed", () => {
 test("records that name each other as parents do not send words round in circles", () => {
   directory.setRecord("a", hubRecord({ tier: "local", parent: "b" }), 1);
   directory.setRecord("b", hubRecord({ tier: "local", parent: "a" }), 1);
-  directory.setWord("x", "a", { ...word(1, "failed", 1), hubId: "a" }, 2);
-  directory.setWord("x", "b", { ...word(1, "failed", 1), hubId: "b" }, 2);
+  directory.setReport("x", "a", { ...word(1, "failed", 1), hubId: "a" }, 2);
+  directory.setReport("x", "b", { ...word(1, "failed", 1), hubId: "b" }, 2);
   expect([state("a"), state("b")]).toEqual(["failed", "failed"]);
   directory.setRecord("c", hubRecord({ tier: "local", parent: "c" }), 3);
   expect(state("c")).toBe("alive");
@@ -93,10 +93,10 @@ test("children are those that name the hub as their parent", () => {
 });
 
 test("ROUTE-49: a hub that learns late who died before knows since when, if anyone says it", () => {
-  directory.setWord("r", "l", word(3, "failed", 40), 1_000);
+  directory.setReport("r", "l", word(3, "failed", 40), 1_000);
   expect(directory.changedAt("l")).toBe(1_000);
   expect(directory.stateSince("l")).toBe(40);
-  directory.setWord("r", "l", word(3, "alive", 1_500), 1_501);
+  directory.setReport("r", "l", word(3, "alive", 1_500), 1_501);
   expect(directory.stateSince("l")).toBe(1_500);
   expect(directory.stateSince("nobody")).toBe(0);
 });

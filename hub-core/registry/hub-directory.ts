@@ -22,7 +22,7 @@ interface Known {
   guest: Member | null;
   record: HubRecord | null;
   /** Reports about this hub's state, by reporting hub. */
-  readonly words: Map<HubId, HubStateRecord>;
+  readonly reports: Map<HubId, HubStateRecord>;
   view: HubView | null;
   /** When the view's state last changed, by this hub's clock. */
   changedAt: Millis;
@@ -76,8 +76,8 @@ export class HubDirectory {
     if (!known?.view) return 0;
     const { state, incarnation } = known.view;
     let since = known.changedAt;
-    for (const word of known.words.values()) {
-      if (word.state === state && word.incarnation === incarnation) since = Math.min(since, word.since);
+    for (const report of known.reports.values()) {
+      if (report.state === state && report.incarnation === incarnation) since = Math.min(since, report.since);
     }
     return since;
   }
@@ -110,7 +110,7 @@ export class HubDirectory {
   }
 
   /** True if a hub other than `parent` coordinates its group. */
-  hasStandIn(parent: HubId): boolean {
+  hasActingCoordinator(parent: HubId): boolean {
     const coordinator = this.coordinatorOf(parent);
     return coordinator !== null && coordinator.hubId !== parent;
   }
@@ -153,17 +153,17 @@ export class HubDirectory {
     for (const parent of led) this.#reviewChildren(parent, now);
   }
 
-  setWord(from: HubId, about: HubId, word: HubStateRecord | null, now: Millis): void {
+  setReport(from: HubId, about: HubId, report: HubStateRecord | null, now: Millis): void {
     const known = this.#at(about);
-    if (word) known.words.set(from, word);
-    else known.words.delete(from);
+    if (report) known.reports.set(from, report);
+    else known.reports.delete(from);
     this.#review(about, now);
   }
 
   #at(id: HubId): Known {
     let known = this.#known.get(id);
     if (!known) {
-      known = { member: null, guest: null, record: null, words: new Map(), view: null, changedAt: 0 };
+      known = { member: null, guest: null, record: null, reports: new Map(), view: null, changedAt: 0 };
       this.#known.set(id, known);
     }
     return known;
@@ -172,8 +172,8 @@ export class HubDirectory {
   #review(id: HubId, now: Millis): void {
     const known = this.#at(id);
     const before = known.view;
-    const after = this.#judge(id, known);
-    if (!after && !known.member && !known.guest && !known.record && known.words.size === 0) this.#known.delete(id);
+    const after = this.#viewOf(id, known);
+    if (!after && !known.member && !known.guest && !known.record && known.reports.size === 0) this.#known.delete(id);
     if (sameView(before, after)) return;
     known.view = after;
     if (before?.state !== after?.state) known.changedAt = now;
@@ -202,9 +202,9 @@ export class HubDirectory {
     return leader !== undefined && hub !== undefined && TIERS.indexOf(leader.tier) < TIERS.indexOf(hub.tier);
   }
 
-  #judge(id: HubId, known: Known): HubView | null {
+  #viewOf(id: HubId, known: Known): HubView | null {
     const { record } = known;
-    const member = fitter(known);
+    const member = effectiveMember(known);
     const identity = member?.identity ?? (record && identityOf(id, record));
     if (!identity) return null;
     if (id === this.#self.hubId) return { ...identity, state: "alive", incarnation: this.#incarnation, record };
@@ -212,29 +212,29 @@ export class HubDirectory {
       return { ...identity, state: "left", incarnation: record?.incarnation ?? member?.incarnation ?? 0, record };
     }
     if (member) return { ...identity, state: member.state, incarnation: member.incarnation, record };
-    const word = this.#word(identity, known);
-    const incarnation = Math.max(word?.incarnation ?? 0, record?.incarnation ?? 0);
-    return { ...identity, state: word?.state ?? "alive", incarnation, record };
+    const report = this.#report(identity, known);
+    const incarnation = Math.max(report?.incarnation ?? 0, record?.incarnation ?? 0);
+    return { ...identity, state: report?.state ?? "alive", incarnation, record };
   }
 
-  #word(hub: HubIdentity, { words, record }: Known): HubStateRecord | undefined {
+  #report(hub: HubIdentity, { reports, record }: Known): HubStateRecord | undefined {
     const parent = hub.parent !== null && this.#leads(hub.parent, hub) ? hub.parent : null;
     const elected = parent === null ? null : this.#coordinators.newest(parent, () => true);
     const coordinates = elected?.hubId === hub.hubId;
     // Ignore reports about an earlier incarnation, self-reports, and a replaced parent's reports about its successor.
-    const current = ([from, word]: readonly [HubId, HubStateRecord]) =>
-      word.incarnation >= (record?.incarnation ?? 0) && from !== hub.hubId && !(coordinates && from === parent);
-    const speaker = coordinates ? null : this.#speaker(parent, elected?.hubId ?? null);
-    if (speaker === null) return [...words].filter(current).sort(latestFirst)[0]?.[1];
-    const word = words.get(speaker);
-    return word && current([speaker, word]) ? word : undefined;
+    const current = ([from, report]: readonly [HubId, HubStateRecord]) =>
+      report.incarnation >= (record?.incarnation ?? 0) && from !== hub.hubId && !(coordinates && from === parent);
+    const reporter = coordinates ? null : this.#reporter(parent, elected?.hubId ?? null);
+    if (reporter === null) return [...reports].filter(current).sort(latestFirst)[0]?.[1];
+    const report = reports.get(reporter);
+    return report && current([reporter, report]) ? report : undefined;
   }
 
   /**
    * Returns the hub whose reports about the parent's children apply. The coordinator's own state is resolved without
    * it, which avoids a cycle.
    */
-  #speaker(parent: HubId | null, elected: HubId | null): HubId | null {
+  #reporter(parent: HubId | null, elected: HubId | null): HubId | null {
     if (parent === null) return null;
     if (elected !== null && !this.isGone(elected)) return elected;
     return this.isGone(parent) ? null : parent;
@@ -242,13 +242,13 @@ export class HubDirectory {
 }
 
 /** A hub that is alive in either group counts as alive. */
-function fitter({ member, guest }: Known): Member | null {
+function effectiveMember({ member, guest }: Known): Member | null {
   if (!guest || isGone(guest.state)) return member;
   if (!member) return guest;
   return isGone(member.state) && guest.incarnation >= member.incarnation ? guest : member;
 }
 
-const GRAVITY: Readonly<Record<MemberState, number>> = { joining: 0, alive: 1, suspect: 2, failed: 3, left: 4 };
+const SEVERITY: Readonly<Record<MemberState, number>> = { joining: 0, alive: 1, suspect: 2, failed: 3, left: 4 };
 
 function latestFirst(
   [originA, a]: readonly [HubId, HubStateRecord],
@@ -257,7 +257,7 @@ function latestFirst(
   return (
     b.incarnation - a.incarnation ||
     b.since - a.since ||
-    GRAVITY[b.state] - GRAVITY[a.state] ||
+    SEVERITY[b.state] - SEVERITY[a.state] ||
     (originA > originB ? -1 : 1)
   );
 }

@@ -41,40 +41,40 @@ export class HubStatePublisher {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;
     this.#seenHubs = catalog.hubsVersion;
-    this.#speak(ctx);
+    this.#publishAll(ctx);
   }
 
   tick(ctx: Context): void {
-    if (this.#wakeAt <= ctx.now) this.#speak(ctx);
+    if (this.#wakeAt <= ctx.now) this.#publishAll(ctx);
   }
 
-  #speak(ctx: Context): void {
+  #publishAll(ctx: Context): void {
     this.#wakeAt = Number.POSITIVE_INFINITY;
-    this.#speakOfGuests(ctx);
+    this.#publishGuests(ctx);
     for (const hubId of this.#subjects()) {
       const { catalog } = this.#o;
       const view = catalog.hub(hubId);
       if (!view) continue;
       if (catalog.directory.isMember(hubId)) {
         if (view.state === "alive" || view.state === "failed" || view.state === "left") {
-          this.#say(hubId, view.incarnation, view.state, ctx);
+          this.#publish(hubId, view.incarnation, view.state, ctx);
         }
         continue;
       }
       // The child is known from before our restart and has not rejoined the group since.
       const dueAt = this.#startedAt + this.#o.childGraceMs;
-      if (ctx.now >= dueAt) this.#say(hubId, view.incarnation, "failed", ctx);
+      if (ctx.now >= dueAt) this.#publish(hubId, view.incarnation, "failed", ctx);
       else this.#wakeAt = Math.min(this.#wakeAt, dueAt);
     }
   }
 
   /** Publishes the states of acting coordinators, because the global group is the first to notice their failure. */
-  #speakOfGuests(ctx: Context): void {
+  #publishGuests(ctx: Context): void {
     const { self, catalog, succession } = this.#o;
     const { parent, tier } = self;
-    if (tier === "local" || (tier === "regional" && (parent === null || !succession.standsInFor(parent)))) return;
+    if (tier === "local" || (tier === "regional" && (parent === null || !succession.actsFor(parent)))) return;
     for (const { identity, incarnation, state } of catalog.directory.guests()) {
-      if (state === "alive" || state === "failed") this.#say(identity.hubId, incarnation, state, ctx);
+      if (state === "alive" || state === "failed") this.#publish(identity.hubId, incarnation, state, ctx);
     }
   }
 
@@ -87,7 +87,7 @@ export class HubStatePublisher {
     const { directory } = catalog;
     const subjects = new Set(directory.childrenOf(self.hubId));
     const { parent } = self;
-    if (parent !== null && succession.standsInFor(parent)) {
+    if (parent !== null && succession.actsFor(parent)) {
       // Report only on the global hub. The group above reports on any other parent.
       if (catalog.hub(parent)?.parent === null) subjects.add(parent);
       for (const sibling of directory.childrenOf(parent)) subjects.add(sibling);
@@ -99,25 +99,25 @@ export class HubStatePublisher {
     return subjects;
   }
 
-  #say(hubId: HubId, incarnation: number, state: HubStateRecord["state"], ctx: Context): void {
+  #publish(hubId: HubId, incarnation: number, state: HubStateRecord["state"], ctx: Context): void {
     const { self, catalog, log } = this.#o;
-    const said = wordOf(log, hubId);
+    const said = publishedStateOf(log, hubId);
     // Publish "alive" once for each child, because peers may still hold a failure report from before we lost our
     // storage.
     const isNews = said
       ? said.state !== state || (state !== "alive" && said.incarnation !== incarnation)
       : state !== "alive" || catalog.hub(hubId)?.parent === self.hubId;
     if (!isNews) return;
-    sayOf(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx);
+    publishHubState(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx);
   }
 }
 
-export function wordOf(log: OwnLog, hubId: HubId): HubStateRecord | undefined {
+export function publishedStateOf(log: OwnLog, hubId: HubId): HubStateRecord | undefined {
   const body = log.newest(recordKeys.hubState(hubId))?.body;
   return body?.kind === "hub-state" ? body : undefined;
 }
 
-export function sayOf(log: OwnLog, body: HubStateRecord, ctx: Context): void {
+export function publishHubState(log: OwnLog, body: HubStateRecord, ctx: Context): void {
   const key = recordKeys.hubState(body.hubId);
   log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
 }

@@ -8,7 +8,7 @@ import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import { isGone, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
-import { sayOf, wordOf } from "./hub-state-publisher.ts";
+import { publishedStateOf, publishHubState } from "./hub-state-publisher.ts";
 import type { OwnLog } from "./own-log.ts";
 import type { Succession } from "./succession.ts";
 
@@ -99,9 +99,9 @@ export class OrphanRegionProber {
     visits.nextAt = now + (settled ? REVISIT_MS : visits.silent ? 0 : SECOND_LOOK_MS);
     if (!settled) return;
     const state = answered ? "alive" : "failed";
-    const said = wordOf(this.#o.log, hubId);
+    const said = publishedStateOf(this.#o.log, hubId);
     if (view.state === state && (said ? said.state === state : true)) return;
-    sayOf(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, ctx);
+    publishHubState(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, ctx);
   }
 
   #begun(visits: Visits, now: Millis): void {
@@ -129,7 +129,7 @@ export class OrphanRegionProber {
     for (const regional of [...catalog.hubs()].filter(isOrphaning)) {
       if (
         regional.hubId === self.hubId ||
-        catalog.directory.hasStandIn(regional.hubId) ||
+        catalog.directory.hasActingCoordinator(regional.hubId) ||
         succession.proberOf(regional) !== self.hubId
       )
         continue;

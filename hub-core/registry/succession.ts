@@ -29,7 +29,7 @@ export class Succession {
    * True if this hub replaces `parent`, either by election or, without a coordinator, as the live child with the lowest
    * id.
    */
-  standsInFor(parent: HubId): boolean {
+  actsFor(parent: HubId): boolean {
     if (this.#self.parent !== parent) return false;
     const { hubId } = this.#self;
     const coordinator = this.#catalog.directory.coordinatorOf(parent);
@@ -72,7 +72,7 @@ export class Succession {
     if (regional === null) return false;
     const coordinator = this.#catalog.directory.coordinatorOf(regional);
     if (coordinator) return coordinator.hubId === this.#self.hubId;
-    if (upGroupOf(this.#self) === region) return this.standsInFor(regional);
+    if (upGroupOf(this.#self) === region) return this.actsFor(regional);
     const view = this.#catalog.hub(regional);
     return view !== undefined && this.isRegionGone(region) && this.proberOf(view) === this.#self.hubId;
   }
