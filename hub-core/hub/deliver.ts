@@ -136,14 +136,14 @@ export function handleLinkEvent(hub: DeliverParts, event: LinkEvent, ctx: StepCo
     }
     case "dial-failed": {
       groupLookup.groupOfPeer(event.peer)?.membership.dialFailed(event.peer, event.reason, ctx);
-      return hub.registry.visited(event.peer, false, ctx);
+      return hub.registry.probed(event.peer, false, ctx);
     }
     case "refused":
       if (event.reason === "not-in-group") return notePeerRejection(hub, event.peer);
       return groupLookup.groupOfPeer(event.peer)?.membership.linkRefused(event.peer, ctx.now);
     case "answered": {
       groupLookup.groupFor(event.hub)?.membership.heard(event.hub.hubId, ctx);
-      return hub.registry.visited(event.hub.hubId, true, ctx);
+      return hub.registry.probed(event.hub.hubId, true, ctx);
     }
     case "message":
       clearPeerRejection(hub, event.from);

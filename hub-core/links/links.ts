@@ -298,8 +298,8 @@ export class Links {
 
   #greet(link: Link, hello: MessageOf<"hello">, events: LinkEvent[], ctx: LinkContext): void {
     const judgement = judge(this.#o, link, hello, ctx);
-    const isVisit = link.dialler === "us" && (judgement.kind === "candidate" || judgement.kind === "stranger");
-    if (isVisit) events.push({ kind: "answered", hub: hello.hub });
+    const isProbe = link.dialler === "us" && (judgement.kind === "candidate" || judgement.kind === "stranger");
+    if (isProbe) events.push({ kind: "answered", hub: hello.hub });
     switch (judgement.kind) {
       case "welcome":
         return this.#welcome(link, judgement.greeting, events, ctx);

@@ -220,7 +220,7 @@ test("REG-23: a single missed visit fails nobody", () => {
   world.run(DETECTED + 10);
   const prober = ["g", "r1"].find((id) => world.registry(id).nextDeadline() < world.now + 10_000 && id === "r1") ?? "g";
   const node = world.node(prober);
-  node.registry.visited("r2-l1", false, contextAt(world.now, world.outbox(node)));
+  node.registry.probed("r2-l1", false, contextAt(world.now, world.outbox(node)));
   world.run(100);
   expect(world.registry("g").catalog.hub("r2-l1")?.state).toBe("alive");
 });

@@ -325,7 +325,7 @@ export class World {
     this.#later(LINK_MS, () => {
       if (!answers()) return;
       from.dialling.delete(to);
-      if (from.up) from.registry.visited(to, this.node(to).up, contextAt(this.now, this.outbox(from)));
+      if (from.up) from.registry.probed(to, this.node(to).up, contextAt(this.now, this.outbox(from)));
     });
     this.#later(DIAL_TIMEOUT_MS, () => from.dialling.delete(to));
     return true;

@@ -22,7 +22,7 @@ export interface OrphanRegionProberOptions {
   readonly withdrawnTtlMs: DurationMs;
 }
 
-interface Visits {
+interface Probes {
   misses: number;
   /** Start of the current series of unanswered probes; null if the last probe was answered. */
   missingSince: Millis | null;
@@ -34,17 +34,17 @@ interface Visits {
   underWay: boolean;
 }
 
-const SECOND_LOOK_MS = 500;
+const RETRY_MS = 500;
 /** Retry delay when the limit on concurrent dials prevents a probe. */
 const NO_DIAL_MS = 250;
-const REVISIT_MS = 5_000;
+const PROBE_INTERVAL_MS = 5_000;
 const MISSES_TO_FAIL = 2;
 /** A dial that takes longer than this to fail counts as a timeout instead of a refusal. */
 const REFUSED_WITHIN_MS = 1_000;
 
 export class OrphanRegionProber {
   readonly #o: OrphanRegionProberOptions;
-  readonly #visits = new Map<HubId, Visits>();
+  readonly #probes = new Map<HubId, Probes>();
   #seenHubs = -1;
 
   constructor(options: OrphanRegionProberOptions) {
@@ -53,7 +53,7 @@ export class OrphanRegionProber {
 
   nextDeadline(): Millis {
     let next = Number.POSITIVE_INFINITY;
-    for (const { nextAt } of this.#visits.values()) next = Math.min(next, nextAt);
+    for (const { nextAt } of this.#probes.values()) next = Math.min(next, nextAt);
     return next;
   }
 
@@ -62,41 +62,41 @@ export class OrphanRegionProber {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;
     this.#seenHubs = catalog.hubsVersion;
-    const wards = this.#wards();
-    for (const hubId of wards) {
-      if (!this.#visits.has(hubId)) {
-        this.#visits.set(hubId, { ...UNVISITED, startedAt: ctx.now, nextAt: ctx.now });
+    const orphans = this.#orphans();
+    for (const hubId of orphans) {
+      if (!this.#probes.has(hubId)) {
+        this.#probes.set(hubId, { ...NO_MISSES, startedAt: ctx.now, nextAt: ctx.now });
       }
     }
-    for (const hubId of this.#visits.keys()) if (!wards.has(hubId)) this.#visits.delete(hubId);
-    this.#takeBack(wards, ctx);
+    for (const hubId of this.#probes.keys()) if (!orphans.has(hubId)) this.#probes.delete(hubId);
+    this.#withdrawReports(orphans, ctx);
   }
 
   tick(ctx: Context): void {
     const { now } = ctx;
-    for (const [hubId, visits] of this.#visits) {
-      if (visits.nextAt > now) continue;
-      if (visits.underWay) {
-        visits.silent = true;
-        this.visited(hubId, false, ctx);
+    for (const [hubId, probes] of this.#probes) {
+      if (probes.nextAt > now) continue;
+      if (probes.underWay) {
+        probes.silent = true;
+        this.probed(hubId, false, ctx);
       }
-      if (!visits.underWay && visits.nextAt <= now) {
-        if (ctx.dial(hubId)) this.#begun(visits, now);
-        else visits.nextAt = now + NO_DIAL_MS;
+      if (!probes.underWay && probes.nextAt <= now) {
+        if (ctx.dial(hubId)) this.#begun(probes, now);
+        else probes.nextAt = now + NO_DIAL_MS;
       }
     }
   }
 
-  visited(hubId: HubId, answered: boolean, ctx: Context): void {
+  probed(hubId: HubId, answered: boolean, ctx: Context): void {
     const { now } = ctx;
-    const visits = this.#visits.get(hubId);
+    const probes = this.#probes.get(hubId);
     const view = this.#o.catalog.hub(hubId);
-    if (!visits?.underWay || !view) return;
-    visits.underWay = false;
-    if (answered) Object.assign(visits, UNVISITED);
-    else this.#missed(visits, now);
-    const settled = answered || this.#isGone(visits, now);
-    visits.nextAt = now + (settled ? REVISIT_MS : visits.silent ? 0 : SECOND_LOOK_MS);
+    if (!probes?.underWay || !view) return;
+    probes.underWay = false;
+    if (answered) Object.assign(probes, NO_MISSES);
+    else this.#missed(probes, now);
+    const settled = answered || this.#isGone(probes, now);
+    probes.nextAt = now + (settled ? PROBE_INTERVAL_MS : probes.silent ? 0 : RETRY_MS);
     if (!settled) return;
     const state = answered ? "alive" : "failed";
     const said = publishedStateOf(this.#o.log, hubId);
@@ -104,28 +104,28 @@ export class OrphanRegionProber {
     publishHubState(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, ctx);
   }
 
-  #begun(visits: Visits, now: Millis): void {
-    visits.underWay = true;
-    visits.startedAt = now;
-    visits.missingSince ??= now;
-    visits.nextAt = now + this.#o.pauseToleranceMs / MISSES_TO_FAIL;
+  #begun(probes: Probes, now: Millis): void {
+    probes.underWay = true;
+    probes.startedAt = now;
+    probes.missingSince ??= now;
+    probes.nextAt = now + this.#o.pauseToleranceMs / MISSES_TO_FAIL;
   }
 
-  #missed(visits: Visits, now: Millis): void {
-    visits.misses += 1;
-    if (now - visits.startedAt >= REFUSED_WITHIN_MS) visits.silent = true;
+  #missed(probes: Probes, now: Millis): void {
+    probes.misses += 1;
+    if (now - probes.startedAt >= REFUSED_WITHIN_MS) probes.silent = true;
   }
 
-  #isGone({ misses, silent, missingSince }: Visits, now: Millis): boolean {
+  #isGone({ misses, silent, missingSince }: Probes, now: Millis): boolean {
     if (misses < MISSES_TO_FAIL || missingSince === null) return false;
     return !silent || now - missingSince >= this.#o.pauseToleranceMs;
   }
 
   /** Returns the local hubs of the orphaned regions for which this hub is responsible. */
-  #wards(): Set<HubId> {
+  #orphans(): Set<HubId> {
     const { self, catalog, succession } = this.#o;
-    const wards = new Set<HubId>();
-    if (self.tier === "local") return wards;
+    const orphans = new Set<HubId>();
+    if (self.tier === "local") return orphans;
     for (const regional of [...catalog.hubs()].filter(isOrphaning)) {
       if (
         regional.hubId === self.hubId ||
@@ -134,17 +134,17 @@ export class OrphanRegionProber {
       )
         continue;
       for (const child of catalog.directory.childrenOf(regional.hubId)) {
-        if (catalog.hub(child)?.state !== "left") wards.add(child);
+        if (catalog.hub(child)?.state !== "left") orphans.add(child);
       }
     }
-    return wards;
+    return orphans;
   }
 
   /** Withdraws our reports about hubs whose region has a coordinator again. */
-  #takeBack(wards: ReadonlySet<HubId>, ctx: Context): void {
+  #withdrawReports(orphans: ReadonlySet<HubId>, ctx: Context): void {
     const { self, catalog, log, withdrawnTtlMs } = this.#o;
     for (const { body } of log.rumors()) {
-      if (body.kind !== "hub-state" || wards.has(body.hubId) || catalog.directory.isMember(body.hubId)) continue;
+      if (body.kind !== "hub-state" || orphans.has(body.hubId) || catalog.directory.isMember(body.hubId)) continue;
       const view = catalog.hub(body.hubId);
       const parent = view?.parent ?? null;
       if (parent === null || parent === self.hubId) continue;
@@ -161,7 +161,7 @@ export class OrphanRegionProber {
   }
 }
 
-const UNVISITED = { misses: 0, missingSince: null, silent: false, underWay: false } as const;
+const NO_MISSES = { misses: 0, missingSince: null, silent: false, underWay: false } as const;
 
 function isOrphaning(hub: HubView): boolean {
   return hub.tier === "regional" && (hub.state === "suspect" || isGone(hub.state));

@@ -277,8 +277,8 @@ export class Registry {
   }
 
   /** Reports the result of probing a hub outside our groups. */
-  visited(hubId: HubId, wasAnswered: boolean, ctx: Context): void {
-    this.#orphanProber.visited(hubId, wasAnswered, ctx);
+  probed(hubId: HubId, wasAnswered: boolean, ctx: Context): void {
+    this.#orphanProber.probed(hubId, wasAnswered, ctx);
     this.#settle(ctx);
   }
 
