@@ -78,7 +78,7 @@ export class ActingCoordinator {
     for (const { id, membership } of this.#hub.groups) {
       membership.admitFor(held.find(({ group }) => group === id)?.parent ?? this.#hub.self.hubId);
     }
-    this.#say(held, ctx);
+    this.#publishRoles(held, ctx);
   }
 
   nextDeadline(now: Millis): Millis {
@@ -99,7 +99,7 @@ export class ActingCoordinator {
     const { comparedAt } = place.group.gossip;
     if (!place.inService && comparedAt !== null && now >= comparedAt + ARRIVAL_MS) {
       place.inService = true;
-      this.#say(this.#hub.coordination.held(now), ctx);
+      this.#publishRoles(this.#hub.coordination.held(now), ctx);
     }
     const isOver = place.leavesAt !== null && (now >= place.leavesAt || isReplaced(place, this.#hub));
     if (isOver) this.#leave(place, ctx);
@@ -143,11 +143,11 @@ export class ActingCoordinator {
     this.#hub.setGroups(this.#hub.groups.filter((other) => other !== group));
     this.#hub.registry.guestsGone(ctx);
     ctx.log("info", "stands_in_no_more", { group: leadership.group, for: leadership.parent, term: leadership.term });
-    this.#say(this.#hub.coordination.held(ctx.now), ctx);
+    this.#publishRoles(this.#hub.coordination.held(ctx.now), ctx);
   }
 
   /** Publishes our coordinator roles in the hub record. An acting role is published only once it is in service. */
-  #say(held: readonly Standing[], ctx: StepContext): void {
+  #publishRoles(held: readonly Standing[], ctx: StepContext): void {
     const leads = held.flatMap((standing) => leadershipOf(this.#hub, standing) ?? []);
     const standing = (each: Leadership) => each.parent === this.#hub.self.hubId || each.above === null;
     this.#hub.registry.setLeads(

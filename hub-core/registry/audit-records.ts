@@ -37,7 +37,7 @@ export class AuditRecords {
     this.#log.keep(recordKeys.audit(number), null, out);
   }
 
-  tell(record: AuditRecord, ctx: Context): void {
+  publish(record: AuditRecord, ctx: Context): void {
     const body = { kind: "audit", ...record } as const;
     const key = recordKeys.audit(record.number);
     this.#log.publish({ key, body, priority: "normal", expiresAt: null, durable: true }, ctx);

@@ -21,11 +21,11 @@ const LEAST_STEP = 0.01;
 export class ClusterLoad {
   #load: number;
   #inFlight: number;
-  readonly #full = new FullStop();
+  readonly #full = new SaturationDelay();
   readonly #services: readonly {
     readonly name: string;
     load: number;
-    readonly full: FullStop;
+    readonly full: SaturationDelay;
     readonly demand: Demand;
   }[];
 
@@ -35,17 +35,17 @@ export class ClusterLoad {
     this.#services = services.map((service) => ({
       name: service.name,
       load: service.load,
-      full: new FullStop(),
+      full: new SaturationDelay(),
       demand: new Demand(service.demand, now),
     }));
   }
 
   report({ load, inFlight, services = {} }: LoadReport, now: Millis): void {
-    if (load !== undefined) this.#load = this.#full.told(load, now);
+    if (load !== undefined) this.#load = this.#full.filter(load, now);
     this.#inFlight = inFlight ?? this.#inFlight;
     for (const service of this.#services) {
-      const said = Object.hasOwn(services, service.name) ? services[service.name]?.load : undefined;
-      if (said !== undefined) service.load = service.full.told(said, now);
+      const reported = Object.hasOwn(services, service.name) ? services[service.name]?.load : undefined;
+      if (reported !== undefined) service.load = service.full.filter(reported, now);
     }
   }
 
@@ -70,26 +70,26 @@ export class ClusterLoad {
   }
 
   /** True if load or demand has changed too much to wait for the periodic refresh. */
-  hasMoved(told: ClusterRecord): boolean {
+  hasMoved(published: ClusterRecord): boolean {
     const far = (was: number, is: number) => Math.abs(was - is) >= LOAD_STEP - 1e-9;
     const farAsked = (was: number, is: number) => Math.abs(was - is) >= DEMAND_STEP;
-    return this.#differs(told, far, farAsked);
+    return this.#differs(published, far, farAsked);
   }
 
   /** A load of 1 stops new clients (REG-91), so it cannot wait for a batch. */
-  hasBecomeFull(told: ClusterRecord): boolean {
+  hasBecomeFull(published: ClusterRecord): boolean {
     const filled: Differs = (was, is) => was < 1 && is >= 1;
-    return this.#differs(told, filled, () => false);
+    return this.#differs(published, filled, () => false);
   }
 
-  isUntold(told: ClusterRecord): boolean {
+  isUnpublished(published: ClusterRecord): boolean {
     const differs = (was: number, is: number) => Math.abs(was - is) >= LEAST_STEP;
-    return told.inFlight !== this.#inFlight || this.#differs(told, differs, differs);
+    return published.inFlight !== this.#inFlight || this.#differs(published, differs, differs);
   }
 
-  #differs(told: ClusterRecord, load: Differs, demand: Differs): boolean {
-    if (load(told.load, this.#load)) return true;
-    return told.services.some((service, i) => {
+  #differs(published: ClusterRecord, load: Differs, demand: Differs): boolean {
+    if (load(published.load, this.#load)) return true;
+    return published.services.some((service, i) => {
       const now = this.#services[i];
       return load(service.load, now?.load ?? 0) || demand(service.demand, now?.demand.value ?? 0);
     });
@@ -113,11 +113,11 @@ const NEARLY = 0.99;
  * then return together. A busy cluster that fills up is first published as nearly full, so that it spills only the
  * excess.
  */
-class FullStop {
+class SaturationDelay {
   #busyAt: Millis = Number.NEGATIVE_INFINITY;
   #fullSince: Millis | null = null;
 
-  told(load: number, now: Millis): number {
+  filter(load: number, now: Millis): number {
     if (load < 1) {
       if (load >= BUSY || this.#fullSince !== null) this.#busyAt = now;
       this.#fullSince = null;

@@ -101,13 +101,13 @@ export class HubStatePublisher {
 
   #publish(hubId: HubId, incarnation: number, state: HubStateRecord["state"], ctx: Context): void {
     const { self, catalog, log } = this.#o;
-    const said = publishedStateOf(log, hubId);
+    const published = publishedStateOf(log, hubId);
     // Publish "alive" once for each child, because peers may still hold a failure report from before we lost our
     // storage.
-    const isNews = said
-      ? said.state !== state || (state !== "alive" && said.incarnation !== incarnation)
+    const shouldPublish = published
+      ? published.state !== state || (state !== "alive" && published.incarnation !== incarnation)
       : state !== "alive" || catalog.hub(hubId)?.parent === self.hubId;
-    if (!isNews) return;
+    if (!shouldPublish) return;
     publishHubState(log, { kind: "hub-state", hubId, incarnation, state, since: ctx.now }, ctx);
   }
 }

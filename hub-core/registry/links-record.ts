@@ -42,18 +42,18 @@ export class LinkTrips {
 }
 
 /** True if the measurements should be published. `wakes` means that publishing would wake hibernating hubs. */
-export function isNews(
-  told: LinksRecord | undefined,
+export function shouldPublish(
+  published: LinksRecord | undefined,
   measured: readonly MeasuredLink[],
   now: Millis,
   wakes: boolean,
 ): boolean {
-  if (!told) return true;
-  const age = now - told.updatedAt;
+  if (!published) return true;
+  const age = now - published.updatedAt;
   if (age < SPACING_MS) return false;
   if (age >= REFRESH_AFTER_MS) return measured.length > 0;
-  const before = new Map(told.links.map((link) => [link.peer, link]));
-  if (measured.length !== told.links.length || measured.some(({ peer }) => !before.has(peer))) return true;
+  const before = new Map(published.links.map((link) => [link.peer, link]));
+  if (measured.length !== published.links.length || measured.some(({ peer }) => !before.has(peer))) return true;
   const driftAfterMs = wakes ? RESTING_DRIFT_AFTER_MS : DRIFT_AFTER_MS;
   return measured.some((link) => {
     const old = before.get(link.peer);

@@ -99,8 +99,8 @@ export class OrphanRegionProber {
     probes.nextAt = now + (settled ? PROBE_INTERVAL_MS : probes.silent ? 0 : RETRY_MS);
     if (!settled) return;
     const state = answered ? "alive" : "failed";
-    const said = publishedStateOf(this.#o.log, hubId);
-    if (view.state === state && (said ? said.state === state : true)) return;
+    const published = publishedStateOf(this.#o.log, hubId);
+    if (view.state === state && (published ? published.state === state : true)) return;
     publishHubState(this.#o.log, { kind: "hub-state", hubId, incarnation: view.incarnation, state, since: now }, ctx);
   }
 

@@ -19,7 +19,7 @@ import type { RecordStore } from "./record-store.ts";
 /** Sequence numbers are reserved in blocks, so that most changes need no extra storage write. */
 export const SEQ_BLOCK = 1_000;
 /** Sequence number of a record that is stored but not published. It is published after the next start. */
-const UNTOLD = 0;
+const UNPUBLISHED = 0;
 /** Wire version used for records on disk. The previous build must be able to read it, so that a rollback works. */
 const STORED_VERSION = 3;
 /**
@@ -109,8 +109,8 @@ export class OwnLog {
     for (const key of unreadable) ctx.log("error", "stored_record_unreadable", { key });
     this.forget(unreadable, ctx);
     this.#o.metrics.count("registry_stored_records_unreadable_total", unreadable.length);
-    for (const rumor of stored) if (rumor.seq !== UNTOLD) this.#o.store.putOwn(rumor, ctx.now);
-    for (const rumor of stored) if (rumor.seq === UNTOLD) this.publish({ ...rumor, durable: true }, ctx);
+    for (const rumor of stored) if (rumor.seq !== UNPUBLISHED) this.#o.store.putOwn(rumor, ctx.now);
+    for (const rumor of stored) if (rumor.seq === UNPUBLISHED) this.publish({ ...rumor, durable: true }, ctx);
   }
 
   newest(key: string): Rumor | undefined {
@@ -138,9 +138,9 @@ export class OwnLog {
 
   /** Stores a record without publishing it. A null `body` reverts storage to the last published record. */
   keep(key: string, body: RecordBody | null, out: Outbox): void {
-    const told = this.newest(key);
-    const draft = { origin: this.#o.self, seq: UNTOLD, key, priority: "normal", expiresAt: null } as const;
-    const stands = body === null ? told : { ...draft, body };
+    const published = this.newest(key);
+    const draft = { origin: this.#o.self, seq: UNPUBLISHED, key, priority: "normal", expiresAt: null } as const;
+    const stands = body === null ? published : { ...draft, body };
     out.persist({ table: "record", key, bytes: stands ? storedBytes(stands) : null });
   }
 

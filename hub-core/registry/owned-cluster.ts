@@ -11,7 +11,7 @@ import { ClusterLoad } from "./cluster-load.ts";
 import { EndpointProbe } from "./endpoint-probe.ts";
 import { FlapDamper } from "./flap-damper.ts";
 import type { LoadPacer } from "./load-pacer.ts";
-import { hasSameEnds, isRttNews } from "./round-trip.ts";
+import { hasSameEnds, shouldPublishRtt } from "./round-trip.ts";
 
 export interface HeartbeatReport {
   readonly load?: number | undefined;
@@ -74,8 +74,8 @@ export class OwnedCluster {
   #suspected = false;
   #suspectCheckAt: Millis = Number.NEGATIVE_INFINITY;
   #heldUntil: Millis = Number.POSITIVE_INFINITY;
-  #toldAt: Millis;
-  #rttToldAt: Millis = Number.NEGATIVE_INFINITY;
+  #publishedAt: Millis;
+  #rttPublishedAt: Millis = Number.NEGATIVE_INFINITY;
   #storedAt: Millis;
   /**
    * True from a restart of the hub until the next heartbeat. The stored load may be outdated and is ignored. Other hubs
@@ -105,7 +105,7 @@ export class OwnedCluster {
     this.#maintenance = record.maintenance;
     this.#directedAt = record.directedAt;
     this.#heardAt = now;
-    this.#toldAt = now;
+    this.#publishedAt = now;
     this.#storedAt = now;
     this.#expectHeartbeat(now);
     const isSilent = isForGood(record) && record.state === "critical";
@@ -171,8 +171,8 @@ export class OwnedCluster {
     const { services } = report;
     if (services) {
       this.#services = this.#services.map((service) => {
-        const said = Object.hasOwn(services, service.name) ? services[service.name] : undefined;
-        return said?.healthy === undefined ? service : { ...service, healthy: said.healthy };
+        const reported = Object.hasOwn(services, service.name) ? services[service.name] : undefined;
+        return reported?.healthy === undefined ? service : { ...service, healthy: reported.healthy };
       });
     }
     this.#health.heartbeat();
@@ -284,15 +284,15 @@ export class OwnedCluster {
     const shown = this.#show(verdict, now);
     if (shown) return this.#announce(shown, now, "urgent");
     if (this.#verified !== this.record.verified) return this.#announce(this.record, now, "urgent");
-    if (isIllOtherwise(verdict, this.record) && now >= this.#toldAt + REASON_REFRESH_MS) {
+    if (isIllOtherwise(verdict, this.record) && now >= this.#publishedAt + REASON_REFRESH_MS) {
       return this.#announce({ ...this.record, reason: verdict.reason }, now, "normal");
     }
     this.#scheduleLoad(pacer, now);
-    const isNews =
+    const shouldPublish =
       this.#isFirstLoad ||
-      this.#rttToTell(now) !== this.record.checkRttMs ||
+      this.#rttToPublish(now) !== this.record.checkRttMs ||
       (this.#loadDueAt !== null && now >= this.#loadDueAt);
-    return isNews ? this.#announce(this.record, now, "bulk") : null;
+    return shouldPublish ? this.#announce(this.record, now, "bulk") : null;
   }
 
   /** Returns the current record for publication, even if nothing has changed. */
@@ -323,8 +323,8 @@ export class OwnedCluster {
   }
 
   get #loadRefreshAt(): Millis {
-    const isUnpublished = this.#isLoadUnknown || this.#load.isUntold(this.record);
-    return isUnpublished ? this.#toldAt + LOAD_REFRESH_MS : Number.POSITIVE_INFINITY;
+    const isUnpublished = this.#isLoadUnknown || this.#load.isUnpublished(this.record);
+    return isUnpublished ? this.#publishedAt + LOAD_REFRESH_MS : Number.POSITIVE_INFINITY;
   }
 
   #scheduleLoad(pacer: LoadPacer, now: Millis): void {
@@ -387,9 +387,9 @@ export class OwnedCluster {
 
   #announce(record: ClusterRecord, now: Millis, priority: Priority): Announcement {
     const loaded = this.#load.over(record);
-    const checkRttMs = this.#rttToTell(now);
+    const checkRttMs = this.#rttToPublish(now);
     const rttMoved = checkRttMs !== this.record.checkRttMs;
-    if (rttMoved) this.#rttToldAt = now;
+    if (rttMoved) this.#rttPublishedAt = now;
     // Store a changed round-trip time too, because the first measurements after a restart are too high.
     const durable =
       priority !== "bulk" ||
@@ -405,7 +405,7 @@ export class OwnedCluster {
       // An adopted cluster keeps the previous owner's timestamp until it is verified.
       updatedAt: this.#verified ? now : record.updatedAt,
     };
-    this.#toldAt = now;
+    this.#publishedAt = now;
     this.#isLoadUnknown = false;
     this.#isFirstLoad = false;
     this.#loadDueAt = null;
@@ -413,10 +413,10 @@ export class OwnedCluster {
     return { record: this.record, priority, durable };
   }
 
-  #rttToTell(now: Millis): DurationMs | null {
-    const told = this.record.checkRttMs;
+  #rttToPublish(now: Millis): DurationMs | null {
+    const published = this.record.checkRttMs;
     const measured = this.#health.checkRttMs;
-    if (!isRttNews(told, measured, this.#rttToldAt, now, this.#beat.rests)) return told;
+    if (!shouldPublishRtt(published, measured, this.#rttPublishedAt, now, this.#beat.rests)) return published;
     return measured;
   }
 

@@ -94,7 +94,7 @@ export class OwnedClusters {
     invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
     const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
     const settled = cluster.settle(now, this.#lateAt, this.#pacer, (service) => this.#overflowTraffic.of(service, now));
-    this.#tell(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, ctx);
+    this.#publish(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, ctx);
     this.#work(ctx);
   }
 
@@ -108,7 +108,7 @@ export class OwnedClusters {
     const askable = record.healthCheck !== null || record.ttlMs !== null;
     const verified = !(orphan && askable);
     const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);
-    this.#tell({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
+    this.#publish({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
     this.#work(ctx);
   }
 
@@ -148,7 +148,7 @@ export class OwnedClusters {
   reclaim(id: ClusterId, ctx: Context): void {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is claimed again");
-    this.#tell(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, ctx.now), ctx);
+    this.#publish(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, ctx.now), ctx);
   }
 
   /** Withdraws our record, because another hub's claim has won. */
@@ -243,18 +243,18 @@ export class OwnedClusters {
   #settle(cluster: OwnedCluster, ctx: Context): void {
     this.#wakeAt = null;
     const before = cluster.record.state;
-    const news = cluster.settle(ctx.now, this.#lateAt, this.#pacer, (service) =>
+    const announcement = cluster.settle(ctx.now, this.#lateAt, this.#pacer, (service) =>
       this.#overflowTraffic.of(service, ctx.now),
     );
-    if (!news) return;
-    this.#tell(news, ctx);
-    if (news.record.state === before) return;
-    const { clusterId, state, reason } = news.record;
+    if (!announcement) return;
+    this.#publish(announcement, ctx);
+    if (announcement.record.state === before) return;
+    const { clusterId, state, reason } = announcement.record;
     ctx.log("info", "cluster_state_changed", { cluster_id: clusterId, from: before, to: state, reason });
     this.#o.metrics.count("registry_cluster_transitions_total", 1, { to: state });
   }
 
-  #tell({ record, priority, durable }: Announcement, ctx: Context): void {
+  #publish({ record, priority, durable }: Announcement, ctx: Context): void {
     const key = recordKeys.cluster(record.clusterId);
     this.#o.log.publish({ key, body: record, priority, expiresAt: null, durable }, ctx);
   }

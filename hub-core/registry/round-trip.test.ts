@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isRttNews, RESTING_RTT_SPACING_MS, RoundTrip, RTT_SPACING_MS } from "./round-trip.ts";
+import { RESTING_RTT_SPACING_MS, RoundTrip, RTT_SPACING_MS, shouldPublishRtt } from "./round-trip.ts";
 
 test("REG-48: busy machines only add to a round trip, and what they add is not told", () => {
   const trip = new RoundTrip(null);
@@ -32,18 +32,18 @@ test("REG-48: what was known before a restart outweighs every check of a busy st
 });
 
 test("REG-48: a shorter way is news at once, a longer one not more often than its spacing", () => {
-  expect(isRttNews(null, 10, 0, 0, false)).toBe(true);
-  expect(isRttNews(30, 10, 0, 1, false)).toBe(true);
-  expect(isRttNews(10, 30, 0, RTT_SPACING_MS - 1, false)).toBe(false);
-  expect(isRttNews(10, 30, 0, RTT_SPACING_MS, false)).toBe(true);
-  expect(isRttNews(10, 11.9, 0, RTT_SPACING_MS, false)).toBe(false);
-  expect(isRttNews(200, 230, 0, RTT_SPACING_MS, false)).toBe(false);
-  expect(isRttNews(200, 170, 0, RTT_SPACING_MS, false)).toBe(false);
-  expect(isRttNews(10, null, 0, RTT_SPACING_MS, false)).toBe(false);
+  expect(shouldPublishRtt(null, 10, 0, 0, false)).toBe(true);
+  expect(shouldPublishRtt(30, 10, 0, 1, false)).toBe(true);
+  expect(shouldPublishRtt(10, 30, 0, RTT_SPACING_MS - 1, false)).toBe(false);
+  expect(shouldPublishRtt(10, 30, 0, RTT_SPACING_MS, false)).toBe(true);
+  expect(shouldPublishRtt(10, 11.9, 0, RTT_SPACING_MS, false)).toBe(false);
+  expect(shouldPublishRtt(200, 230, 0, RTT_SPACING_MS, false)).toBe(false);
+  expect(shouldPublishRtt(200, 170, 0, RTT_SPACING_MS, false)).toBe(false);
+  expect(shouldPublishRtt(10, null, 0, RTT_SPACING_MS, false)).toBe(false);
 });
 
 test("REG-48: where hubs rest neither is, but for the first that is known", () => {
-  expect(isRttNews(null, 10, 0, 0, true)).toBe(true);
-  expect(isRttNews(30, 10, 0, RESTING_RTT_SPACING_MS - 1, true)).toBe(false);
-  expect(isRttNews(30, 10, 0, RESTING_RTT_SPACING_MS, true)).toBe(true);
+  expect(shouldPublishRtt(null, 10, 0, 0, true)).toBe(true);
+  expect(shouldPublishRtt(30, 10, 0, RESTING_RTT_SPACING_MS - 1, true)).toBe(false);
+  expect(shouldPublishRtt(30, 10, 0, RESTING_RTT_SPACING_MS, true)).toBe(true);
 });

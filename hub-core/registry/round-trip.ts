@@ -11,8 +11,8 @@ const SAMPLES = 16;
 /** Minimum number of samples for an estimate. */
 const ENOUGH = 4;
 /** A change is published only if it could affect routing, which takes at least 2 ms and 20 %. */
-const NEWS_MS: DurationMs = 2;
-const NEWS_SHARE = 0.2;
+const MIN_CHANGE_MS: DurationMs = 2;
+const MIN_CHANGE_SHARE = 0.2;
 /** Minimum interval before publishing an increase, which is often caused by temporary load. */
 export const RTT_SPACING_MS: DurationMs = 30_000;
 /** Minimum interval for any change when hubs hibernate, because each publication wakes them all. */
@@ -57,16 +57,18 @@ export function hasSameEnds(a: Trip, b: Trip): boolean {
  * True if `measured` differs enough from the published value. `wakes` means that publishing would wake hibernating
  * hubs.
  */
-export function isRttNews(
-  told: DurationMs | null,
+export function shouldPublishRtt(
+  published: DurationMs | null,
   measured: DurationMs | null,
-  toldAt: Millis,
+  publishedAt: Millis,
   now: Millis,
   wakes: boolean,
 ): boolean {
   if (measured === null) return false;
-  if (told === null) return true;
-  const difference = Math.abs(measured - told);
-  const spaced = wakes ? now - toldAt >= RESTING_RTT_SPACING_MS : measured < told || now - toldAt >= RTT_SPACING_MS;
-  return spaced && difference >= NEWS_MS && difference >= NEWS_SHARE * told;
+  if (published === null) return true;
+  const difference = Math.abs(measured - published);
+  const spaced = wakes
+    ? now - publishedAt >= RESTING_RTT_SPACING_MS
+    : measured < published || now - publishedAt >= RTT_SPACING_MS;
+  return spaced && difference >= MIN_CHANGE_MS && difference >= MIN_CHANGE_SHARE * published;
 }

@@ -8,7 +8,7 @@ import type { HubConfig } from "../config/hub-config.ts";
 import { type HubRecord, type Leadership, type LinksRecord, recordKeys, type SummaryRecord } from "../wire/catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import type { Catalog } from "./catalog.ts";
-import { isNews, LinkTrips, linksRecord, type MeasuredLink } from "./links-record.ts";
+import { LinkTrips, linksRecord, type MeasuredLink, shouldPublish } from "./links-record.ts";
 import type { OwnLog } from "./own-log.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import { sameSummary, summaryOf } from "./summary.ts";
@@ -45,13 +45,13 @@ export class SelfRecords {
   #logs: HubRecord["logs"] = [];
   #leads: readonly Leadership[] = [];
   #hubAt: Millis = Number.POSITIVE_INFINITY;
-  #hubToldAt: Millis = Number.NEGATIVE_INFINITY;
+  #hubPublishedAt: Millis = Number.NEGATIVE_INFINITY;
   #summaryAt: Millis = Number.POSITIVE_INFINITY;
   #summarisedAt: Millis = Number.NEGATIVE_INFINITY;
   #seenVersion = -1;
   #links: LinksRecord | undefined;
   readonly #trips = new LinkTrips();
-  #toldRoom = true;
+  #publishedHasRoom = true;
 
   constructor(options: SelfRecordsOptions) {
     this.#o = options;
@@ -110,7 +110,7 @@ export class SelfRecords {
    * Schedules an update after the cluster count has changed. Becoming full or no longer full is published immediately.
    */
   counted(now: Millis): void {
-    const turned = this.#o.owned.hasRoom !== this.#toldRoom;
+    const turned = this.#o.owned.hasRoom !== this.#publishedHasRoom;
     this.#hubAt = Math.min(this.#hubAt, turned ? now : now + COALESCE_MS);
   }
 
@@ -119,12 +119,12 @@ export class SelfRecords {
    * through an older hub, which drops fields that it does not know.
    */
   mistaken(now: Millis): void {
-    this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubToldAt + MISTAKEN_SPACING_MS));
+    this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubPublishedAt + MISTAKEN_SPACING_MS));
   }
 
   setLinks(looked: readonly MeasuredLink[], ctx: Context): void {
     const measured = this.#trips.of(looked);
-    if (!isNews(this.#links, measured, ctx.now, this.#o.config.network.restMs > 0)) return;
+    if (!shouldPublish(this.#links, measured, ctx.now, this.#o.config.network.restMs > 0)) return;
     this.#links = linksRecord(measured, ctx.now);
     const { log } = this.#o;
     log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
@@ -164,8 +164,8 @@ export class SelfRecords {
     const { now } = ctx;
     const { self, config, owned, log, incarnation, softwareVersion } = this.#o;
     const { tombstoneTtlMs } = config.registry;
-    this.#toldRoom = owned.hasRoom;
-    this.#hubToldAt = now;
+    this.#publishedHasRoom = owned.hasRoom;
+    this.#hubPublishedAt = now;
     this.#hubAt = now + tombstoneTtlMs / RENEWALS_PER_TTL;
     const body: HubRecord = {
       kind: "hub",
@@ -198,8 +198,8 @@ export class SelfRecords {
     this.#summarisedAt = ctx.now;
     const { self, catalog, log } = this.#o;
     const body = summaryOf(catalog, self.region, ctx.now);
-    const said = log.newest(recordKeys.summary)?.body;
-    if (said?.kind === "summary" && sameSummary(said satisfies SummaryRecord, body)) return;
+    const published = log.newest(recordKeys.summary)?.body;
+    if (published?.kind === "summary" && sameSummary(published satisfies SummaryRecord, body)) return;
     log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, ctx);
     this.#seenVersion = catalog.version;
   }

@@ -8,7 +8,7 @@ import type { Hub } from "../hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
 import type { AuditFilter, Caller, Request } from "../requests/requests.ts";
 import type { AuditEntry, AuditPage } from "./listing.ts";
-import { type AuditStore, AuditTrail, SINGLY, WINDOW_MS } from "./trail.ts";
+import { type AuditStore, AuditTrail, RECORDS_PER_WINDOW, WINDOW_MS } from "./trail.ts";
 
 let world: HubWorld;
 
@@ -118,14 +118,14 @@ test("AUDIT-4: many changes of one caller are few records, which count them all"
     (world.hubs.get("l-east-1") as Hub).metrics.value("registry_records_published_total", { kind: "audit" });
   for (let i = 0; i < 200; i++) ask("l-east-1", count(`hits-${i % 50}`), ada, 10);
   world.run(6_000);
-  expect(told()).toBeLessThanOrEqual(SINGLY + 2);
+  expect(told()).toBeLessThanOrEqual(RECORDS_PER_WINDOW + 2);
   const mine = entries("g");
-  expect(mine).toHaveLength(SINGLY);
+  expect(mine).toHaveLength(RECORDS_PER_WINDOW);
   expect(mine.reduce((sum, entry) => sum + entry.count, 0)).toBe(200);
-  expect(mine[0]).toMatchObject({ count: 200 - SINGLY + 1, target: "hits-49" });
+  expect(mine[0]).toMatchObject({ count: 200 - RECORDS_PER_WINDOW + 1, target: "hits-49" });
   world.run(WINDOW_MS);
   ask("l-east-1", count("later"));
-  expect(entries("g")).toHaveLength(SINGLY + 1);
+  expect(entries("g")).toHaveLength(RECORDS_PER_WINDOW + 1);
 });
 
 test("AUDIT-4: who is refused again and again, all day, pushes no change out", () => {
@@ -133,7 +133,7 @@ test("AUDIT-4: who is refused again and again, all day, pushes no change out", (
   const refusal: Request = { kind: "audit-note", action: "refused", target: "GET /admin/config" };
   for (let i = 0; i < 2 * MAX_AUDITED; i++) ask("l-east-1", refusal, { ...ada, subject: "poller" }, WINDOW_MS / 4);
   const told = entries("l-east-1", { limit: 1_000 });
-  expect(told.map(({ subject }) => subject)).toEqual([...Array(SINGLY).fill("poller"), "ada"]);
+  expect(told.map(({ subject }) => subject)).toEqual([...Array(RECORDS_PER_WINDOW).fill("poller"), "ada"]);
   expect(told.reduce((sum, entry) => sum + entry.count, 0)).toBe(2 * MAX_AUDITED + 1);
 });
 
@@ -152,7 +152,7 @@ test("AUDIT-4: what is refused late leaves the place alone that a later change h
     of: () => [],
     keep: ({ number }) => kept.set(number % MAX_AUDITED, number),
     discard: (number) => kept.delete(number % MAX_AUDITED),
-    tell: () => {},
+    publish: () => {},
   };
   const trail = new AuditTrail("h", store);
   const out = {} as Outbox;
@@ -171,14 +171,14 @@ test("AUDIT-4: what is refused late leaves the place alone that a later change h
 });
 
 test("AUDIT-7: the log has each change, those too that the records only count, and none that was refused", () => {
-  for (let i = 0; i < 3 * SINGLY; i++) ask("l-east-1", count(`hits-${i}`), ada, 10);
+  for (let i = 0; i < 3 * RECORDS_PER_WINDOW; i++) ask("l-east-1", count(`hits-${i}`), ada, 10);
   ask("r-east", put("rate", { expect: { version: 9 } }));
   ask("r-east", put("rate"));
   const logged = ["l-east-1", "r-east"].flatMap(effectsOf).flatMap((effect) => {
     return effect.kind === "log" && effect.event === "change_made" ? [effect.fields] : [];
   });
   expect(logged.map(({ target }) => target)).toEqual(
-    [...Array(3 * SINGLY).keys()].map((i) => `hits-${i}`).concat("east:rate"),
+    [...Array(3 * RECORDS_PER_WINDOW).keys()].map((i) => `hits-${i}`).concat("east:rate"),
   );
   const who = { subject: "ada", role: "operator", token_id: "t-1", request_id: "r-1" };
   expect(logged.at(-1)).toEqual({ action: "state.put", target: "east:rate", outcome: "done", ...who });

@@ -16,19 +16,19 @@ import { type Change, changeOf } from "./changes.ts";
  * The first 8 identical actions of a caller per window get a record each. Later ones only increment the last record's
  * count.
  */
-export const SINGLY = 8;
+export const RECORDS_PER_WINDOW = 8;
 export const WINDOW_MS: DurationMs = 60_000;
 /** Denied requests are aggregated over a longer window, so that they cannot evict the records of real changes. */
 const REFUSED_WINDOW_MS: DurationMs = 24 * 3_600_000;
 /** Minimum interval between two publications of the same record. */
-const TELL_EVERY_MS: DurationMs = 5_000;
+const PUBLISH_EVERY_MS: DurationMs = 5_000;
 const MAX_STREAKS = 1_024;
 
 export interface AuditStore {
   of(hubId: HubId): Iterable<AuditRecord>;
   keep(record: AuditRecord, out: Outbox): void;
   discard(number: number, out: Outbox): void;
-  tell(record: AuditRecord, ctx: Context): void;
+  publish(record: AuditRecord, ctx: Context): void;
 }
 
 interface Entry {
@@ -40,7 +40,7 @@ interface Entry {
   /** True if the current version of the record is stored. */
   stored: boolean;
   /** Earliest time of the next publication. */
-  tellAt: Millis;
+  publishAt: Millis;
 }
 
 interface Streak {
@@ -94,7 +94,7 @@ export class AuditTrail {
     const { entry, change, caller } = pending;
     const isUnknown = !reply.ok && reply.problem.code === "outcome_unknown";
     if (reply.ok || isUnknown)
-      ctx.log("info", "change_made", { ...told(pending), outcome: isUnknown ? "unknown" : "done" });
+      ctx.log("info", "change_made", { ...logFields(pending), outcome: isUnknown ? "unknown" : "done" });
     const { count, unsettled, at } = entry.record;
     entry.awaited -= 1;
     if (reply.ok) {
@@ -116,15 +116,15 @@ export class AuditTrail {
 
   nextDeadline(): Millis {
     let next = Number.POSITIVE_INFINITY;
-    for (const entry of this.#open) if (isNews(entry)) next = Math.min(next, entry.tellAt);
+    for (const entry of this.#open) if (shouldPublish(entry)) next = Math.min(next, entry.publishAt);
     return next;
   }
 
   tick(ctx: Context): void {
     for (const entry of this.#open) {
-      if (!isNews(entry) || entry.tellAt > ctx.now) continue;
-      this.#store.tell(this.#numbered(entry), ctx);
-      entry.tellAt = ctx.now + TELL_EVERY_MS;
+      if (!shouldPublish(entry) || entry.publishAt > ctx.now) continue;
+      this.#store.publish(this.#numbered(entry), ctx);
+      entry.publishAt = ctx.now + PUBLISH_EVERY_MS;
       entry.stored = true;
       this.#open.delete(entry);
     }
@@ -140,7 +140,7 @@ export class AuditTrail {
     const { subject, role, tokenId, requestId } = caller;
     const windowMs = action === "refused" ? REFUSED_WINDOW_MS : WINDOW_MS;
     const streak = this.#streakOf(`${action} ${subject}`, windowMs, now);
-    if (streak.last && streak.records >= SINGLY) return streak.last;
+    if (streak.last && streak.records >= RECORDS_PER_WINDOW) return streak.last;
     const record: AuditRecord = {
       number: 0,
       action: cut(action),
@@ -155,7 +155,7 @@ export class AuditTrail {
       unsettled: 0,
     };
     streak.records += 1;
-    streak.last = { streak, record, awaited: 0, stored: false, tellAt: 0 };
+    streak.last = { streak, record, awaited: 0, stored: false, publishAt: 0 };
     return streak.last;
   }
 
@@ -175,7 +175,7 @@ export class AuditTrail {
   #numbered(entry: Entry): AuditRecord {
     const { number } = entry.record;
     if (number > 0 && this.#highest - number < MAX_AUDITED) return entry.record;
-    for (const told of this.#store.of(this.#self)) this.#highest = Math.max(this.#highest, told.number);
+    for (const published of this.#store.of(this.#self)) this.#highest = Math.max(this.#highest, published.number);
     this.#highest += 1;
     entry.record = { ...entry.record, number: this.#highest };
     return entry.record;
@@ -194,7 +194,7 @@ export class AuditTrail {
   }
 }
 
-function told({ change, caller }: Pending): LogFields {
+function logFields({ change, caller }: Pending): LogFields {
   const { subject, role, tokenId, requestId } = caller;
   return { ...change, subject, role, token_id: tokenId, request_id: requestId };
 }
@@ -204,7 +204,7 @@ function isVoid({ count, unsettled }: AuditRecord): boolean {
 }
 
 /** An entry is not published while all of its requests could still be rejected. */
-function isNews({ record, awaited }: Entry): boolean {
+function shouldPublish({ record, awaited }: Entry): boolean {
   return record.count > 0 || record.unsettled > awaited;
 }
 
