@@ -75,7 +75,7 @@ export class AgentSockets {
     if (!known) return false;
     this.#o.metrics.count("federation_socket_messages_total");
     const text = typeof data === "string" ? data : new TextDecoder().decode(data);
-    this.#perform(this.#agentSessions.heard(known.agent, text, Date.now()));
+    this.#perform(this.#agentSessions.received(known.agent, text, Date.now()));
     return true;
   }
 
@@ -118,7 +118,7 @@ export class AgentSockets {
             .ask({ ...act.request, caller })
             .then((reply) => this.#perform(this.#agentSessions.answered(act, reply)));
           break;
-        case "say":
+        case "send":
           if (!trySend(socket, act.text)) this.ended(socket);
           break;
         case "keep":

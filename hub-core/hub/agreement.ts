@@ -106,7 +106,7 @@ export class Agreement {
   receive(from: HubId, message: ConsensusMessage, ctx: StepContext): void {
     const consensus = this.of(message.group);
     const { identity, registry } = this.#o;
-    if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.mistaken(ctx.now);
+    if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.correctReplicaId(ctx.now);
     consensus?.receive(from, message, this.#contextFor(consensus, ctx));
     this.#tell(ctx);
   }

@@ -33,7 +33,7 @@ const RETRY_MS = 1_000;
 
 export class Adoption {
   readonly #o: AdoptionOptions;
-  #seenNews = 0;
+  #seenOrphans = 0;
   #seenHubs = 0;
   #wakeAt: Millis = Number.POSITIVE_INFINITY;
   #lastBatchAt: Millis = Number.NEGATIVE_INFINITY;
@@ -54,9 +54,9 @@ export class Adoption {
 
   /** Call after every catalog change. Returns quickly if no hub or orphaned cluster has changed. */
   review(now: Millis): void {
-    const { orphanNews, hubsVersion } = this.#o.catalog;
-    if (orphanNews === this.#seenNews && hubsVersion === this.#seenHubs) return;
-    this.#seenNews = orphanNews;
+    const { orphansVersion, hubsVersion } = this.#o.catalog;
+    if (orphansVersion === this.#seenOrphans && hubsVersion === this.#seenHubs) return;
+    this.#seenOrphans = orphansVersion;
     this.#seenHubs = hubsVersion;
     this.#plan(now);
   }

@@ -33,11 +33,11 @@ export const agentMessageSchema = z.discriminatedUnion("type", [
 ]);
 type AgentMessage = z.output<typeof agentMessageSchema>;
 
-export type Heard =
+export type ParsedMessage =
   | { readonly ok: true; readonly message: AgentMessage }
   | { readonly ok: false; readonly seq: number | null; readonly errors: readonly { path: string; message: string }[] };
 
-export function readAgentMessage(text: string): Heard {
+export function readAgentMessage(text: string): ParsedMessage {
   const value = parsed(text);
   const read = agentMessageSchema.safeParse(value);
   if (read.success) return withExactMetadata(read.data, text);
@@ -49,7 +49,7 @@ export function readAgentMessage(text: string): Heard {
 }
 
 /** Parses the metadata again without rounding its numbers. Schema validation needed ordinary JavaScript numbers. */
-function withExactMetadata(message: AgentMessage, text: string): Heard {
+function withExactMetadata(message: AgentMessage, text: string): ParsedMessage {
   if (message.type !== "register" || message.cluster.metadata === undefined) return { ok: true, message };
   const { metadata } = (parseExactly(text) as unknown as { readonly cluster: typeof message.cluster }).cluster;
   const fault = jsonFault(metadata, METADATA_BYTES);

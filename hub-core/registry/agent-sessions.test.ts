@@ -8,7 +8,7 @@ const fresh = { clusterId: null, expiresAt: null };
 
 function sessionsOf(maxAgents = 10) {
   const sessions = new AgentSessions(maxAgents);
-  const says = (agent: number, message: unknown, now = 0) => sessions.heard(agent, JSON.stringify(message), now);
+  const says = (agent: number, message: unknown, now = 0) => sessions.received(agent, JSON.stringify(message), now);
   const register = (agent: number, cluster = CLUSTER) => {
     const [asking] = says(agent, { type: "register", seq: 1, cluster });
     return sessions.answered(asking as unknown as Asking, REGISTERED);
@@ -17,9 +17,9 @@ function sessionsOf(maxAgents = 10) {
 }
 
 const kinds = (acts: readonly AgentAct[]) => acts.map(({ kind }) => kind);
-const told = (acts: readonly AgentAct[]) =>
+const answer = (acts: readonly AgentAct[]) =>
   acts.flatMap((act) =>
-    act.kind === "say" ? [JSON.parse(act.text) as { seq: number; status: number; body: unknown }] : [],
+    act.kind === "send" ? [JSON.parse(act.text) as { seq: number; status: number; body: unknown }] : [],
   );
 const closings = (acts: readonly AgentAct[]) =>
   acts.flatMap((act) => (act.kind === "close" ? [[act.agent, act.code]] : []));
@@ -30,7 +30,7 @@ test("AGENT-1: messages are the requests of the HTTP API, and answers have the s
   expect(says(1, { type: "register", seq: 1, cluster: { ...CLUSTER, ttl_ms: 5_000 } })).toMatchObject([
     { kind: "ask", request: { kind: "cluster-register", cluster: { clusterId: "a", ttlMs: 5_000 } } },
   ]);
-  expect(told(register(1))).toEqual([{ seq: 1, status: 201, body: REGISTERED.ok && REGISTERED.value }]);
+  expect(answer(register(1))).toEqual([{ seq: 1, status: 201, body: REGISTERED.ok && REGISTERED.value }]);
   const ask = (message: object) => (says(1, message)[0] as unknown as Asking).request;
   expect(ask({ type: "heartbeat", load: 0.5, in_flight: 3 })).toMatchObject({ clusterId: "a", load: 0.5, inFlight: 3 });
   expect(ask({ type: "drain" })).toEqual({ kind: "cluster-drain", clusterId: "a" });
@@ -42,7 +42,7 @@ test("AGENT-1: metadata keeps the digits that the agent sent", () => {
   const { sessions, says } = sessionsOf();
   sessions.opened(1, fresh);
   const registering = (metadata: string) =>
-    sessions.heard(
+    sessions.received(
       1,
       JSON.stringify({ type: "register", seq: 1, cluster: { ...CLUSTER, metadata: 0 } }).replace(
         '"metadata":0',
@@ -53,10 +53,10 @@ test("AGENT-1: metadata keeps the digits that the agent sent", () => {
   expect(JSON.stringify(registering('{"account":1234567890123456789,"price":2.10}'))).toContain(
     '"metadata":{"account":1234567890123456789,"price":2.10}',
   );
-  expect(told(registering(`{"n":1.${"0".repeat(20_000)}}`))).toMatchObject([
+  expect(answer(registering(`{"n":1.${"0".repeat(20_000)}}`))).toMatchObject([
     { seq: 1, status: 400, body: { errors: [{ path: "cluster.metadata" }] } },
   ]);
-  expect(told(says(1, { type: "register", seq: 1, cluster: { ...CLUSTER, metadata: 5 } }))).toMatchObject([
+  expect(answer(says(1, { type: "register", seq: 1, cluster: { ...CLUSTER, metadata: 5 } }))).toMatchObject([
     { status: 400 },
   ]);
 });
@@ -64,22 +64,22 @@ test("AGENT-1: metadata keeps the digits that the agent sent", () => {
 test("AGENT-1: what is no message is refused with what is wrong in it, and reaches nobody", () => {
   const { sessions, says } = sessionsOf();
   sessions.opened(1, fresh);
-  expect(told(sessions.heard(1, "{", 0))).toMatchObject([
+  expect(answer(sessions.received(1, "{", 0))).toMatchObject([
     { seq: null, status: 400, body: { code: "invalid_request" } },
   ]);
   const wrong = says(1, { type: "register", seq: 7, cluster: { ...CLUSTER, services: [] } });
-  expect(told(wrong)).toMatchObject([{ seq: 7, status: 400, body: { errors: [{ path: "cluster.services" }] } }]);
-  expect(told(says(1, { type: "dance" }))).toMatchObject([{ status: 400 }]);
-  expect(sessions.heard(2, "{}", 0)).toEqual([]);
+  expect(answer(wrong)).toMatchObject([{ seq: 7, status: 400, body: { errors: [{ path: "cluster.services" }] } }]);
+  expect(answer(says(1, { type: "dance" }))).toMatchObject([{ status: 400 }]);
+  expect(sessions.received(2, "{}", 0)).toEqual([]);
 });
 
 test("AGENT-1: a socket speaks for the one cluster that it has registered", () => {
   const { sessions, says, register } = sessionsOf();
   sessions.opened(1, fresh);
-  expect(told(says(1, { type: "heartbeat" }))).toMatchObject([{ status: 409, body: { code: "not_registered" } }]);
+  expect(answer(says(1, { type: "heartbeat" }))).toMatchObject([{ status: 409, body: { code: "not_registered" } }]);
   register(1);
   const another = says(1, { type: "register", cluster: { ...CLUSTER, cluster_id: "b" } });
-  expect(told(another)).toMatchObject([{ status: 409, body: { code: "socket_taken" } }]);
+  expect(answer(another)).toMatchObject([{ status: 409, body: { code: "socket_taken" } }]);
 });
 
 test("AGENT-2: the end of a socket has its cluster checked, and nothing else is concluded from it", () => {
@@ -120,7 +120,7 @@ test("AGENT-4: an agent whose cluster is another hub's is told which, and comes 
     asking as unknown as Asking,
     refused(421, "redirect", "…", { hub_id: "h2", region: "r" }),
   );
-  expect(told(acts)).toMatchObject([{ seq: 5, status: 421, body: { code: "redirect", hub_id: "h2" } }]);
+  expect(answer(acts)).toMatchObject([{ seq: 5, status: 421, body: { code: "redirect", hub_id: "h2" } }]);
   expect(closings(acts)).toEqual([[1, 4421]]);
   expect(sessions.closed(1)).toBeNull();
   sessions.opened(2, fresh);
@@ -144,7 +144,7 @@ test("AGENT-4: a hub that has left lets also those agents go that say nothing, a
   sessions.opened(2, fresh);
   register(1);
   const acts = sessions.dismissed();
-  expect(told(acts)).toMatchObject([1, 2].map(() => ({ seq: null, status: 503, body: { code: "hub_left" } })));
+  expect(answer(acts)).toMatchObject([1, 2].map(() => ({ seq: null, status: 503, body: { code: "hub_left" } })));
   expect(closings(acts)).toEqual([
     [1, 1012],
     [2, 1012],
@@ -157,7 +157,7 @@ test("AGENT-5: messages are bounded in size and rate, and sockets in number, whe
   const { sessions, says, register } = sessionsOf(2);
   sessions.opened(1, fresh);
   register(1);
-  expect(closings(sessions.heard(1, " ".repeat(65_537), 0))).toEqual([[1, 1009]]);
+  expect(closings(sessions.received(1, " ".repeat(65_537), 0))).toEqual([[1, 1009]]);
   const flood = Array.from({ length: 200 }, () => says(1, { type: "heartbeat" }));
   expect(flood.filter((acts) => kinds(acts).includes("ask")).length).toBeLessThanOrEqual(100);
   expect(closings(flood.at(-1) ?? [])).toEqual([[1, 1008]]);
@@ -173,9 +173,9 @@ test("AGENT-6: what a socket speaks for outlives the hub's memory, and ends with
   const next = new AgentSessions(10);
   for (const session of kept) next.opened(9, session);
   const heartbeat = JSON.stringify({ type: "heartbeat", seq: 3 });
-  expect(next.heard(9, heartbeat, 999)).toMatchObject([{ kind: "ask", request: { clusterId: "a" } }]);
-  const late = next.heard(9, heartbeat, 1_000);
-  expect(told(late)).toMatchObject([{ seq: 3, status: 401 }]);
+  expect(next.received(9, heartbeat, 999)).toMatchObject([{ kind: "ask", request: { clusterId: "a" } }]);
+  const late = next.received(9, heartbeat, 1_000);
+  expect(answer(late)).toMatchObject([{ seq: 3, status: 401 }]);
   expect(closings(late)).toEqual([[9, 4401]]);
   expect(says(2, {})).toEqual([]);
 });

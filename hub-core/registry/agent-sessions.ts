@@ -29,7 +29,7 @@ export interface Asking {
 export type AgentAct =
   /** Submit the request with the agent's credentials and pass the reply to `answered`. */
   | ({ readonly kind: "ask" } & Asking)
-  | { readonly kind: "say"; readonly agent: AgentId; readonly text: string }
+  | { readonly kind: "send"; readonly agent: AgentId; readonly text: string }
   | { readonly kind: "keep"; readonly agent: AgentId; readonly session: AgentSession }
   /** Close the socket and then call `closed`. */
   | { readonly kind: "close"; readonly agent: AgentId; readonly code: number; readonly reason: string };
@@ -67,35 +67,35 @@ export class AgentSessions {
     return [close(silent, CLOSE.full, `this hub has ${this.#maxAgents} agents already`)];
   }
 
-  heard(agent: AgentId, text: string, now: Millis): AgentAct[] {
+  received(agent: AgentId, text: string, now: Millis): AgentAct[] {
     const session = this.#sessions.get(agent);
     if (!session) return [];
     if (text.length > MAX_AGENT_MESSAGE_CHARS)
       return [close(agent, CLOSE.tooLarge, `a message has ${MAX_AGENT_MESSAGE_CHARS} characters at most`)];
     if (this.#rate.take(String(agent), now) !== null)
       return [close(agent, CLOSE.tooFast, `${MESSAGES_PER_SECOND} messages a second at most`)];
-    const heard = readAgentMessage(text);
-    if (!heard.ok) {
-      const [first] = heard.errors;
+    const parsed = readAgentMessage(text);
+    if (!parsed.ok) {
+      const [first] = parsed.errors;
       const detail = first ? `${first.path || "message"}: ${first.message}` : "not a message";
-      return [say(agent, heard.seq, refused(400, "invalid_request", detail, { errors: heard.errors }))];
+      return [send(agent, parsed.seq, refused(400, "invalid_request", detail, { errors: parsed.errors }))];
     }
-    const { message } = heard;
+    const { message } = parsed;
     const number = message.seq ?? null;
     if (session.expiresAt !== null && now >= session.expiresAt) {
       const refusal = refused(401, "unauthenticated", "the token has expired: connect again with a new one");
-      return [say(agent, number, refusal), close(agent, CLOSE.token, "the token has expired")];
+      return [send(agent, number, refusal), close(agent, CLOSE.token, "the token has expired")];
     }
     const { clusterId } = session;
     const about = message.type === "register" ? message.cluster.cluster_id : clusterId;
     if (about === null) {
       return [
-        say(agent, number, refused(409, "not_registered", "register the cluster first: nothing else is known of it")),
+        send(agent, number, refused(409, "not_registered", "register the cluster first: nothing else is known of it")),
       ];
     }
     if (clusterId !== null && about !== clusterId) {
       const detail = `this socket speaks for ${clusterId}: open another one for ${about}`;
-      return [say(agent, number, refused(409, "socket_taken", detail))];
+      return [send(agent, number, refused(409, "socket_taken", detail))];
     }
     return [{ kind: "ask", agent, seq: number, request: requestIn(message, about) }];
   }
@@ -103,18 +103,18 @@ export class AgentSessions {
   answered({ agent, seq, request }: Asking, reply: Reply): AgentAct[] {
     const session = this.#sessions.get(agent);
     if (!session) return [];
-    const told = say(agent, seq, reply);
+    const answer = send(agent, seq, reply);
     const to = redirectedTo(reply);
-    if (to !== null) return [told, ...this.#silence(agent), close(agent, CLOSE.redirect, `ask ${to}`)];
+    if (to !== null) return [answer, ...this.#silence(agent), close(agent, CLOSE.redirect, `ask ${to}`)];
     if (!reply.ok) {
       const { code } = reply.problem;
-      if (code === "hub_left") return [told, ...this.#dismiss(agent)];
-      if (code === "token_revoked") return [told, close(agent, CLOSE.token, "the token was revoked")];
-      return [told];
+      if (code === "hub_left") return [answer, ...this.#dismiss(agent)];
+      if (code === "token_revoked") return [answer, close(agent, CLOSE.token, "the token was revoked")];
+      return [answer];
     }
-    if (request.kind === "cluster-remove") return [told, ...this.#silence(agent), close(agent, CLOSE.left, "left")];
-    if (request.kind !== "cluster-register") return [told];
-    return [...this.#replaced(agent, request.cluster.clusterId), this.#keep(agent, request.cluster.clusterId), told];
+    if (request.kind === "cluster-remove") return [answer, ...this.#silence(agent), close(agent, CLOSE.left, "left")];
+    if (request.kind !== "cluster-register") return [answer];
+    return [...this.#replaced(agent, request.cluster.clusterId), this.#keep(agent, request.cluster.clusterId), answer];
   }
 
   /**
@@ -130,7 +130,7 @@ export class AgentSessions {
   /** Disconnects all agents when the hub leaves, so that they reconnect elsewhere before their next heartbeat. */
   dismissed(): AgentAct[] {
     const left = refused(503, "hub_left", "this hub has left: connect again");
-    return [...this.#sessions.keys()].flatMap((agent) => [say(agent, null, left), ...this.#dismiss(agent)]);
+    return [...this.#sessions.keys()].flatMap((agent) => [send(agent, null, left), ...this.#dismiss(agent)]);
   }
 
   #dismiss(agent: AgentId): AgentAct[] {
@@ -157,8 +157,8 @@ export class AgentSessions {
   }
 }
 
-function say(agent: AgentId, seq: number | null, reply: Reply): AgentAct {
-  return { kind: "say", agent, text: answerText(seq, reply) };
+function send(agent: AgentId, seq: number | null, reply: Reply): AgentAct {
+  return { kind: "send", agent, text: answerText(seq, reply) };
 }
 
 function close(agent: AgentId, code: number, reason: string): AgentAct {

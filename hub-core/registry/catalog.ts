@@ -60,7 +60,7 @@ export class Catalog implements CatalogView {
   #changedAt: Millis = 0;
   #hubsVersion = 0;
   #presenceVersion = 0;
-  #orphanNews = 0;
+  #orphansVersion = 0;
   #sortedIds: readonly ClusterId[] | null = null;
 
   /** The version is derived from the incarnation, so it keeps increasing across restarts. */
@@ -103,8 +103,8 @@ export class Catalog implements CatalogView {
   }
 
   /** Increases whenever a cluster may have lost its owner. */
-  get orphanNews(): number {
-    return this.#orphanNews;
+  get orphansVersion(): number {
+    return this.#orphansVersion;
   }
 
   get clusterCount(): number {
@@ -247,7 +247,7 @@ export class Catalog implements CatalogView {
     if (this.#views.has(clusterId) !== (record !== undefined)) this.#sortedIds = null;
     if (after && record) {
       const gone = this.directory.isGone(after.origin);
-      if (gone) this.#orphanNews += 1;
+      if (gone) this.#orphansVersion += 1;
       const vouched = !gone && record.verified;
       this.#views.set(clusterId, { owner: after.origin, record, vouched });
     } else this.#views.delete(clusterId);
@@ -258,7 +258,7 @@ export class Catalog implements CatalogView {
 
   #revouch(owner: HubId): void {
     const gone = this.directory.isGone(owner);
-    if (gone) this.#orphanNews += 1;
+    if (gone) this.#orphansVersion += 1;
     for (const clusterId of this.claims.ownedBy(owner)) {
       const view = this.#views.get(clusterId);
       const vouched = !gone && view?.record.verified === true;

@@ -10,10 +10,10 @@ import type { RegistryConfig } from "../config/hub-config.ts";
 import type { ClusterRecord, OfferedService } from "../wire/catalog.ts";
 import { RoundTrip } from "./round-trip.ts";
 
-export type Wellness = "passing" | "warning" | "critical";
+export type HealthState = "passing" | "warning" | "critical";
 
 export interface Verdict {
-  readonly state: Wellness;
+  readonly state: HealthState;
   readonly reason: string;
 }
 
@@ -22,7 +22,7 @@ type Thresholds = Pick<RegistryConfig, "unhealthyThreshold" | "healthyThreshold"
 /** A check that takes more than this fraction of its timeout results in a warning. */
 const SLOW_SHARE = 0.5;
 
-const SEVERITY: Readonly<Record<Wellness, number>> = { passing: 0, warning: 1, critical: 2 };
+const SEVERITY: Readonly<Record<HealthState, number>> = { passing: 0, warning: 1, critical: 2 };
 
 export class ClusterHealth {
   readonly #thresholds: Thresholds;
@@ -39,7 +39,7 @@ export class ClusterHealth {
   constructor(thresholds: Thresholds, record: ClusterRecord) {
     this.#thresholds = thresholds;
     this.#address = record.healthCheck?.url ?? "";
-    this.#checks = { state: wellnessOf(record), reason: record.reason };
+    this.#checks = { state: healthStateOf(record), reason: record.reason };
     this.#rtt = new RoundTrip(record.checkRttMs);
     // Without health checks, treat a critical state as a missed heartbeat, so that a heartbeat or an endpoint probe can
     // clear it.
@@ -115,22 +115,22 @@ export class ClusterHealth {
     const sick = services.filter(({ healthy }) => !healthy);
     const verdicts: Verdict[] = [this.#checks];
     if (this.#heartbeatMissed !== null) verdicts.push({ state: "critical", reason: this.#heartbeatMissed });
-    if (sick.length > 0) verdicts.push(sickness(sick, services.length));
+    if (sick.length > 0) verdicts.push(servicesVerdict(sick, services.length));
     return verdicts.reduce((worst, next) => (SEVERITY[next.state] > SEVERITY[worst.state] ? next : worst));
   }
 }
 
-export function isWorse(a: Wellness, b: Wellness): boolean {
+export function isWorse(a: HealthState, b: HealthState): boolean {
   return SEVERITY[a] > SEVERITY[b];
 }
 
 /** True if the cluster is still in its published unhealthy state, but for a different reason. */
-export function isIllOtherwise({ state, reason }: Verdict, published: ClusterRecord): boolean {
+export function hasNewReason({ state, reason }: Verdict, published: ClusterRecord): boolean {
   return state !== "passing" && state === published.state && reason !== published.reason;
 }
 
 /** Returns the health implied by a record. Draining and maintenance count as passing. */
-function wellnessOf({ state }: ClusterRecord): Wellness {
+function healthStateOf({ state }: ClusterRecord): HealthState {
   return state === "warning" || state === "critical" ? state : "passing";
 }
 
@@ -145,7 +145,7 @@ function judge(outcome: CheckOutcome, address: string, timeoutMs: DurationMs): V
   return isSlow ? { state: "warning", reason: "check: slow" } : { state: "passing", reason: "check: passing" };
 }
 
-function sickness(sick: readonly OfferedService[], all: number): Verdict {
+function servicesVerdict(sick: readonly OfferedService[], all: number): Verdict {
   const names = sick.map(({ name }) => name).join(", ");
   // 80 UTF-16 code units take at most 240 bytes in UTF-8.
   const reason = `unhealthy: ${names}`.slice(0, 80);

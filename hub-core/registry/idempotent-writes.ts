@@ -39,7 +39,7 @@ export class IdempotentWrites {
   answer(write: ClusterWrite, ctx: Context): Reply {
     const first = this.#idempotency.recall(write, ctx.now);
     if (first && !this.#leadsNowhere(first)) return first;
-    const reply = this.#answerAnew(write, ctx);
+    const reply = this.#apply(write, ctx);
     this.#idempotency.record(write, reply, ctx);
     return reply;
   }
@@ -60,7 +60,7 @@ export class IdempotentWrites {
     return reply && !this.#leadsNowhere(reply) ? reply : undefined;
   }
 
-  #answerAnew(write: ClusterWrite, ctx: Context): Reply {
+  #apply(write: ClusterWrite, ctx: Context): Reply {
     const reply = this.#o.writes.answer(write, ctx);
     if (write.kind === "cluster-register") {
       if (redirectedTo(reply) !== null) this.#recentRedirects.note(write.cluster.clusterId, reply, ctx.now);

@@ -19,14 +19,14 @@ export interface LogRecoveryOptions {
   readonly replica: number;
   readonly withdrawnTtlMs: DurationMs;
   /** How long the hub requests its own log from its peers. */
-  readonly doubtMs: DurationMs;
+  readonly recoveryMs: DurationMs;
 }
 
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
 const MAX_ECHOES = 4_096;
 const GATHER_MS = 500;
 /** Makes the next tick start the recovery, because the store's callback has no timestamp. */
-const DOUBT_AT_ONCE = 0;
+const START_AT_NEXT_TICK = 0;
 
 export class LogRecovery {
   readonly #o: LogRecoveryOptions;
@@ -41,7 +41,7 @@ export class LogRecovery {
 
   /** Starts the recovery, because a peer has records from before this hub lost its storage. */
   remembered(): void {
-    if (this.#vouchAt === Number.POSITIVE_INFINITY) this.#vouchAt = DOUBT_AT_ONCE;
+    if (this.#vouchAt === Number.POSITIVE_INFINITY) this.#vouchAt = START_AT_NEXT_TICK;
   }
 
   nextDeadline(): Millis {
@@ -70,8 +70,8 @@ export class LogRecovery {
     const { now } = ctx;
     const restored = this.#dueAt <= now;
     if (restored) this.#recover(ctx);
-    if (this.#vouchAt === DOUBT_AT_ONCE) {
-      this.#vouchAt = now + this.#o.doubtMs;
+    if (this.#vouchAt === START_AT_NEXT_TICK) {
+      this.#vouchAt = now + this.#o.recoveryMs;
       this.#o.store.vouchForOwn(false);
     } else if (this.#vouchAt <= now) {
       this.#vouchAt = Number.POSITIVE_INFINITY;

@@ -6,7 +6,7 @@ import { partKept } from "../common/fullness.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 
 /** The result is cached for this long, because computing it scans all clusters of the service. */
-const LOOK_EVERY_MS: DurationMs = 2_000;
+const CACHE_MS: DurationMs = 2_000;
 const MAX_SERVICES = 1_000;
 
 export class OverflowTraffic {
@@ -19,14 +19,14 @@ export class OverflowTraffic {
 
   of(service: string, now: Millis): boolean {
     const known = this.#known.get(service);
-    if (known && now - known.at < LOOK_EVERY_MS) return known.there;
-    const there = this.#look(service, now);
+    if (known && now - known.at < CACHE_MS) return known.there;
+    const there = this.#scan(service, now);
     if (this.#known.size >= MAX_SERVICES) this.#known.clear();
     this.#known.set(service, { at: now, there });
     return there;
   }
 
-  #look(service: string, now: Millis): boolean {
+  #scan(service: string, now: Millis): boolean {
     for (const cluster of this.#catalog.clustersOffering(service)) if (passesOn(cluster, service, now)) return true;
     return false;
   }

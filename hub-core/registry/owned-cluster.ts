@@ -6,7 +6,7 @@ import type { Random } from "../common/random.ts";
 import { type DurationMs, type Millis, unreachable } from "../common/types.ts";
 import type { HubConfig, RegistryConfig } from "../config/hub-config.ts";
 import type { ClusterRecord, ClusterState, OfferedService, Priority } from "../wire/catalog.ts";
-import { ClusterHealth, isIllOtherwise, isWorse, type Verdict, type Wellness } from "./cluster-health.ts";
+import { ClusterHealth, type HealthState, hasNewReason, isWorse, type Verdict } from "./cluster-health.ts";
 import { ClusterLoad } from "./cluster-load.ts";
 import { EndpointProbe } from "./endpoint-probe.ts";
 import { FlapDamper } from "./flap-damper.ts";
@@ -108,7 +108,7 @@ export class OwnedCluster {
     this.#publishedAt = now;
     this.#storedAt = now;
     this.#expectHeartbeat(now);
-    const isSilent = isForGood(record) && record.state === "critical";
+    const isSilent = isStatic(record) && record.state === "critical";
     if (record.healthCheck || isSilent) this.#nextCheckAt = now + Math.floor(random.float() * checkWithinMs);
   }
 
@@ -284,7 +284,7 @@ export class OwnedCluster {
     const shown = this.#show(verdict, now);
     if (shown) return this.#announce(shown, now, "urgent");
     if (this.#verified !== this.record.verified) return this.#announce(this.record, now, "urgent");
-    if (isIllOtherwise(verdict, this.record) && now >= this.#publishedAt + REASON_REFRESH_MS) {
+    if (hasNewReason(verdict, this.record) && now >= this.#publishedAt + REASON_REFRESH_MS) {
       return this.#announce({ ...this.record, reason: verdict.reason }, now, "normal");
     }
     this.#scheduleLoad(pacer, now);
@@ -359,7 +359,7 @@ export class OwnedCluster {
     });
     let { state } = old;
     if (wanted.state !== old.state) {
-      const byHealth = isWellness(wanted.state) && isWellness(old.state);
+      const byHealth = isHealthState(wanted.state) && isHealthState(old.state);
       if (!byHealth) state = wanted.state;
       else if (isWorse(wanted.state, old.state) || mayImprove) {
         state = wanted.state;
@@ -428,7 +428,7 @@ export class OwnedCluster {
   #abandonedAt(): Millis {
     const { deregisterAfterMs } = this.#config;
     // Never deregister a cluster without heartbeats or checks. It may be healthy and only unreachable from this hub.
-    const mayGo = deregisterAfterMs > 0 && !isForGood(this.record);
+    const mayGo = deregisterAfterMs > 0 && !isStatic(this.record);
     if (!mayGo || this.#criticalSince === null) return Number.POSITIVE_INFINITY;
     return Math.max(this.#criticalSince, this.#heardAt) + deregisterAfterMs;
   }
@@ -437,7 +437,7 @@ export class OwnedCluster {
 const NEVER: Maintenance = { startsAt: Number.POSITIVE_INFINITY, endsAt: Number.POSITIVE_INFINITY };
 
 /** True for a static registration, which has neither heartbeats nor health checks and will not be repeated. */
-function isForGood({ ttlMs, healthCheck }: ClusterRecord): boolean {
+function isStatic({ ttlMs, healthCheck }: ClusterRecord): boolean {
   return ttlMs === null && !healthCheck;
 }
 
@@ -446,7 +446,7 @@ export function carries(state: ClusterState): boolean {
   return state === "passing" || state === "warning";
 }
 
-function isWellness(state: ClusterState): state is Wellness {
+function isHealthState(state: ClusterState): state is HealthState {
   return state !== "draining" && state !== "maintenance";
 }
 

@@ -22,7 +22,7 @@ export function redirectedTo(reply: Reply): HubId | null {
 
 /** Gossip normally delivers the cluster's record within this time. */
 const REMEMBERED_MS: DurationMs = 10_000;
-const MAX_SENT_ON = 1_000;
+const MAX_REDIRECTS = 1_000;
 
 export class RecentRedirects {
   /** Redirects in insertion order, oldest first. */
@@ -32,7 +32,7 @@ export class RecentRedirects {
     this.#redirects.delete(clusterId);
     this.#redirects.set(clusterId, { reply, at: now });
     for (const [oldest, { at }] of this.#redirects) {
-      if (this.#redirects.size <= MAX_SENT_ON && now - at < REMEMBERED_MS) break;
+      if (this.#redirects.size <= MAX_REDIRECTS && now - at < REMEMBERED_MS) break;
       this.#redirects.delete(oldest);
     }
   }

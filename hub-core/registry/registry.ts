@@ -78,7 +78,7 @@ export interface RegistryOptions {
 /** Time for a child to reconnect after its parent restarts. */
 const CHILD_GRACE_MS = 10_000;
 /** Anti-entropy rounds during which a hub that lost its log requests it from its peers. */
-const DOUBT_ROUNDS = 3;
+const RECOVERY_ROUNDS = 3;
 
 export class Registry {
   readonly #o: RegistryOptions;
@@ -168,8 +168,8 @@ export class Registry {
       withdrawnTtlMs: tombstoneTtlMs,
     });
     this.#upkeep = new Upkeep({ self: self.hubId, config, store, catalog, log });
-    const doubtMs = DOUBT_ROUNDS * config.gossip.antiEntropyIntervalMs;
-    this.#recovery = new LogRecovery({ ...options, log, store, owned, withdrawnTtlMs: tombstoneTtlMs, doubtMs });
+    const recoveryMs = RECOVERY_ROUNDS * config.gossip.antiEntropyIntervalMs;
+    this.#recovery = new LogRecovery({ ...options, log, store, owned, withdrawnTtlMs: tombstoneTtlMs, recoveryMs });
     const writes = new ClusterWrites({ self, config, catalog, owned, metrics, draining });
     this.idempotentWrites = new IdempotentWrites({ catalog, writes, storedOutcomes: options.storedOutcomes });
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId);

@@ -28,7 +28,7 @@ export interface SelfRecordsOptions {
 const COALESCE_MS = 500;
 const SUMMARY_SPACING_MS = 5_000;
 /** Minimum interval between republications that correct a peer's outdated replica id for this hub. */
-const MISTAKEN_SPACING_MS = 5_000;
+const CORRECTION_SPACING_MS = 5_000;
 /**
  * The hub record expires after the tombstone TTL, so that dead hubs are forgotten. A live hub renews it this often per
  * TTL.
@@ -118,8 +118,8 @@ export class SelfRecords {
    * Republishes the hub record because a peer has an outdated replica id for us. The record may have reached that peer
    * through an older hub, which drops fields that it does not know.
    */
-  mistaken(now: Millis): void {
-    this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubPublishedAt + MISTAKEN_SPACING_MS));
+  correctReplicaId(now: Millis): void {
+    this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubPublishedAt + CORRECTION_SPACING_MS));
   }
 
   setLinks(looked: readonly MeasuredLink[], ctx: Context): void {

@@ -26,7 +26,7 @@ export class Upkeep {
   /** When this hub first saw each dead hub as gone. The times are not stored, so a restart resets them. */
   readonly #goneSince = new Map<HubId, Millis>();
   #seenPresence = -1;
-  #lookedAt: Millis = 0;
+  #scannedAt: Millis = 0;
   #ripeAt: Millis = Number.POSITIVE_INFINITY;
 
   constructor(options: UpkeepOptions) {
@@ -55,13 +55,13 @@ export class Upkeep {
   nextDeadline(): Millis {
     const { store } = this.#o;
     const ripe = Math.min(store.nextExpiry, this.#ripeAt);
-    return ripe === Number.POSITIVE_INFINITY ? ripe : Math.max(ripe, this.#lookedAt + this.#spacing());
+    return ripe === Number.POSITIVE_INFINITY ? ripe : Math.max(ripe, this.#scannedAt + this.#spacing());
   }
 
   tick(ctx: Context): void {
     const { now } = ctx;
     if (this.nextDeadline() > now) return;
-    this.#lookedAt = now;
+    this.#scannedAt = now;
     const { store, catalog, config, log } = this.#o;
     log.forget(
       store.expire(now, (rumor) => this.#isNeeded(rumor)),
