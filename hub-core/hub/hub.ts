@@ -40,7 +40,7 @@ import { LinkMonitor } from "./link-monitor.ts";
 import { openLinks } from "./link-setup.ts";
 import { answer, answerNow } from "./requests/answer.ts";
 import { WriteRate } from "./requests/write-rate.ts";
-import { StorageStanding } from "./storage-standing.ts";
+import { StorageStatus } from "./storage-status.ts";
 import { Wake } from "./wake.ts";
 
 /** Handling a notice can raise more notices. Exceeding this number indicates an infinite loop. */
@@ -72,7 +72,7 @@ export class Hub {
   readonly departure: Departure = new Departure(this);
   readonly writeRate: WriteRate;
   readonly keptCounts: KeptCounts;
-  readonly storage: StorageStanding;
+  readonly storage: StorageStatus;
   /** Set if this hub was restarted after a crash. */
   readonly crashed: Crash | null;
   readonly startedAt: Millis;
@@ -103,7 +103,7 @@ export class Hub {
     this.startedAt = now;
     this.catchUp = new CatchUp(this, stored.identity === null);
     this.crashed = options.crashed ?? null;
-    this.storage = new StorageStanding(stored.isLost ?? false);
+    this.storage = new StorageStatus(stored.isLost ?? false);
     this.keptCounts = new KeptCounts(this.metrics, stored.counts ?? null, now);
     this.#now = now;
     this.#instance = random.uint32();

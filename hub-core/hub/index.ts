@@ -11,4 +11,4 @@ export { isRevocation } from "./decisions/revocations.ts";
 export { Hub } from "./hub.ts";
 export type { MetricsSnapshot } from "./reports/metrics.ts";
 export type { Caller, HubLocation, NotedAction, Question, Request } from "./requests/requests.ts";
-export { needsRoom } from "./storage-standing.ts";
+export { needsRoom } from "./storage-status.ts";

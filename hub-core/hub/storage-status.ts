@@ -21,7 +21,7 @@ export function needsRoom({ kind }: Pick<Request, "kind">): boolean {
   return NEEDS_ROOM.has(kind);
 }
 
-export class StorageStanding {
+export class StorageStatus {
   /** True if the hub's earlier storage was lost. */
   readonly isLost: boolean;
   /** Describes the shortage, such as "the disk under hub-a is full"; null if there is space. */
