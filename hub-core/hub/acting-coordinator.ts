@@ -63,7 +63,7 @@ export class ActingCoordinator {
   }
 
   /** Returns the election claim to present to peers in `group`, or in an unknown group. Null in our own groups. */
-  rightWith(group: Group | undefined): Leadership | null {
+  claimFor(group: Group | undefined): Leadership | null {
     return this.#place && (group === undefined || group === this.#place.group) ? this.#place.leadership : null;
   }
 

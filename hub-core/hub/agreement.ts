@@ -100,7 +100,7 @@ export class Agreement {
 
   start(ctx: StepContext): void {
     for (const consensus of this.all()) consensus.start(this.#contextFor(consensus, ctx));
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   receive(from: HubId, message: ConsensusMessage, ctx: StepContext): void {
@@ -108,7 +108,7 @@ export class Agreement {
     const { identity, registry } = this.#o;
     if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.correctReplicaId(ctx.now);
     consensus?.receive(from, message, this.#contextFor(consensus, ctx));
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   /** Passes a membership change to the group's consensus. */
@@ -120,7 +120,7 @@ export class Agreement {
     // The hub may have restarted and know no leader, and a quiesced leader would not contact it otherwise.
     if (alive) consensus.met(hubId, groupContext);
     consensus.rosterChanged(groupContext);
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   /** A closed link suggests that the peer is down, so a replica that depends on the peer checks on it. */
@@ -130,12 +130,12 @@ export class Agreement {
       const known = consensus.raft.state.leader === hubId || consensus.raft.leadership?.matchOf(hubId) !== undefined;
       if (known) consensus.doubt(hubId, !open, this.#contextFor(consensus, ctx));
     }
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   catalogChanged(ctx: StepContext): void {
     for (const consensus of this.all()) consensus.rosterChanged(this.#contextFor(consensus, ctx));
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   /** A draining hub transfers its leadership to an up-to-date follower. */
@@ -144,7 +144,7 @@ export class Agreement {
       if (draining) consensus.handOver(this.#contextFor(consensus, ctx));
       else consensus.mayLead();
     }
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   /** Drains the hub and ends all watches, so that clients resume them at another hub. */
@@ -157,7 +157,7 @@ export class Agreement {
     for (const consensus of this.all()) {
       if (consensus.nextDeadline() <= ctx.now) consensus.tick(this.#contextFor(consensus, ctx));
     }
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   nextDeadline(): Millis {
@@ -190,7 +190,7 @@ export class Agreement {
     if (this.#asked.size === 0) return;
     for (const consensus of this.#asked) consensus.settle(this.#contextFor(consensus, ctx));
     this.#asked.clear();
-    this.#tell(ctx);
+    this.#publishChanges(ctx);
   }
 
   status(now: Millis) {
@@ -253,7 +253,7 @@ export class Agreement {
     });
   }
 
-  #tell(ctx: StepContext): void {
+  #publishChanges(ctx: StepContext): void {
     this.#publishLogs(ctx);
     for (const { group, led } of this.all()) {
       const told = this.#led.get(group);

@@ -26,7 +26,7 @@ export class CatchUp {
   /** Time since which no log has been missing. */
   #completeSince: Millis | null = null;
   /** Hubs whose complete log has been received at least once. */
-  readonly #heard = new Set<HubId>();
+  readonly #received = new Set<HubId>();
   #nextAt: Millis = Number.NEGATIVE_INFINITY;
   #pauseMs = FIRST_PAUSE_MS;
   readonly #isFirstRun: boolean;
@@ -55,7 +55,7 @@ export class CatchUp {
   #isComplete(now: Millis): boolean {
     const others = this.#expected(now);
     if (others.size === 0) return true;
-    if (!hasCompared(this.#hub) || ![...others].every((other) => this.#hasHeard(other))) {
+    if (!hasCompared(this.#hub) || ![...others].every((other) => this.#hasLogOf(other))) {
       this.#completeSince = null;
       return false;
     }
@@ -64,22 +64,22 @@ export class CatchUp {
   }
 
   #expected(now: Millis): Set<HubId> {
-    const heardOf = [...this.#hub.registry.catalog.hubs()];
+    const inCatalog = [...this.#hub.registry.catalog.hubs()];
     const mayNotExist = this.#isFirstRun && now - this.#hub.startedAt >= FIRST_RUN_PATIENCE_MS;
-    const all = mayNotExist ? heardOf : [...heardOf, ...this.#hub.known()];
+    const all = mayNotExist ? inCatalog : [...inCatalog, ...this.#hub.known()];
     const others = new Set([...all.map(({ hubId }) => hubId), ...(mayNotExist ? [] : this.#hub.config.named)]);
     others.delete(this.#hub.self.hubId);
     return others;
   }
 
-  #hasHeard(other: HubId): boolean {
+  #hasLogOf(other: HubId): boolean {
     const { registry } = this.#hub;
-    if (this.#heard.has(other)) return true;
+    if (this.#received.has(other)) return true;
     const view = registry.catalog.hub(other);
     // Peers may already have dropped all records of a dead hub.
     const isForgotten = view !== undefined && view.record === null && isGone(view.state);
-    if (isForgotten || registry.hasLogOf(other)) this.#heard.add(other);
-    return this.#heard.has(other);
+    if (isForgotten || registry.hasLogOf(other)) this.#received.add(other);
+    return this.#received.has(other);
   }
 }
 

@@ -12,7 +12,7 @@ import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import type { ConsensusRequest } from "../consensus/index.ts";
 import { isConsensusRequest, isWrite } from "../consensus/index.ts";
 import type { HubEvent } from "./contract.ts";
-import { hasHandedOver, missedBy } from "./draining.ts";
+import { groupsToHandOver, hasHandedOver } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 import type { Request } from "./requests/requests.ts";
@@ -160,7 +160,7 @@ export class Departure {
 
 function unfinished(hub: Pick<Hub, "agreement" | "registry">): Unfinished {
   const requests = hub.agreement.all().reduce((sum, { inFlight }) => sum + inFlight, 0);
-  return { requests, clusters: hub.registry.clustersOwned, groups: missedBy(hub) };
+  return { requests, clusters: hub.registry.clustersOwned, groups: groupsToHandOver(hub) };
 }
 
 function logged({ groups, ...counts }: Unfinished) {

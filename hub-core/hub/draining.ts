@@ -36,16 +36,16 @@ export function setDraining(
     draining,
     clusters: hub.registry.clustersOwned,
     coordinates: hub.coordination.held(ctx.now).map(({ group }) => group),
-    groups: draining ? missedBy(hub) : [],
+    groups: draining ? groupsToHandOver(hub) : [],
     handed_over: draining && hasHandedOver(hub),
   });
 }
 
-export function missedBy({ agreement }: Pick<Hub, "agreement">): GroupId[] {
+export function groupsToHandOver({ agreement }: Pick<Hub, "agreement">): GroupId[] {
   return agreement.all().flatMap(({ isMissed, group }) => (isMissed ? [group] : []));
 }
 
 /** Clusters that fit on no other hub do not block the handover. */
 export function hasHandedOver(hub: Pick<Hub, "agreement" | "registry">): boolean {
-  return missedBy(hub).length === 0 && !hub.registry.evacuates;
+  return groupsToHandOver(hub).length === 0 && !hub.registry.evacuates;
 }

@@ -33,7 +33,7 @@ export class GroupLookup {
   groupFor(hub: HubIdentity, standsIn: Leadership | null = this.#roleOf(hub.hubId)): Group | undefined {
     if (this.#o.isRemoved(hub)) return undefined;
     const own = this.groups.find((group) => isIn(group, hub.hubId, hub.parent));
-    if (own || !standsIn || standsIn.parent !== hub.parent || this.#isOutdone(hub.hubId, standsIn)) return own;
+    if (own || !standsIn || standsIn.parent !== hub.parent || this.#isSuperseded(hub.hubId, standsIn)) return own;
     return this.groups.find((group) => isIn(group, standsIn.parent, standsIn.above));
   }
 
@@ -83,7 +83,7 @@ export class GroupLookup {
   }
 
   /** True if membership or the catalog shows another coordinator with a higher term. */
-  #isOutdone(id: HubId, { parent, term }: Leadership): boolean {
+  #isSuperseded(id: HubId, { parent, term }: Leadership): boolean {
     const inGroup = this.groups
       .flatMap(({ membership }) => membership.members())
       .some(

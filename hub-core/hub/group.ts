@@ -62,7 +62,7 @@ export function openGroup(
       group: id,
       self,
       standsIn,
-      meets: (hub) => hub.hubId === self.hubId || (groupOfKin(self, hub) ?? id) === id,
+      meets: (hub) => hub.hubId === self.hubId || (configuredGroup(self, hub) ?? id) === id,
       seeds: new Set(seeds.map(({ hubId }) => hubId)),
       incarnation: parts.incarnation(),
       instance: parts.instance,
@@ -88,7 +88,7 @@ export function openGroup(
 }
 
 /** Returns the configured group that two hubs share, or null. */
-function groupOfKin(self: HubIdentity, hub: HubIdentity): GroupId | null {
+function configuredGroup(self: HubIdentity, hub: HubIdentity): GroupId | null {
   const { hubId, parent } = self;
   if (parent !== null && (hub.hubId === parent || hub.parent === parent)) return upGroupOf(self);
   return hub.parent === hubId ? downGroupOf(self) : null;

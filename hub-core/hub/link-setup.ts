@@ -40,7 +40,7 @@ export function openLinks({ config, identity, groupLookup, actingCoordinator, ..
     rttMs: (peer) => groupLookup.groupOfPeer(peer)?.membership.linkQuality(peer)?.rttMs,
     related: (hub, standsIn) => groupLookup.groupFor(hub, standsIn) !== undefined,
     mayStandIn: (hub) => groupLookup.mayStandIn(hub),
-    standsIn: (hub) => actingCoordinator().rightWith(groupLookup.groupFor(hub)),
+    standsIn: (hub) => actingCoordinator().claimFor(groupLookup.groupFor(hub)),
     find: (id) => groupLookup.find(id),
   });
 }

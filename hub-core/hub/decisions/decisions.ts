@@ -6,7 +6,7 @@ import type { HubConfig } from "../../config/hub-config.ts";
 import type { Consensus } from "../../consensus/index.ts";
 import { GLOBAL_GROUP, type OperationOf } from "../../wire/log.ts";
 import type { Hub } from "../hub.ts";
-import { isNeeded } from "../reports/survives.ts";
+import { isRequiredForQuorum } from "../reports/survives.ts";
 import { type Decided, DecidedKeys } from "./decided-keys.ts";
 import { CONFIG_KEY, malformed, REGIONS, regionDecision } from "./keys.ts";
 import { Revocations } from "./revocations.ts";
@@ -77,7 +77,7 @@ export class Decisions {
     const { state, force } = regionDecision.parse(value);
     switch (state) {
       case "removed":
-        return this.#missed(region) ?? (force ? null : this.#stillServing(region));
+        return this.#quorumObjection(region) ?? (force ? null : this.#stillServing(region));
       case "active":
         return this.#noRoomFor(region);
       default:
@@ -183,8 +183,8 @@ export class Decisions {
   /**
    * Objects to removing a region that the quorum requires, because even undoing the removal would then be impossible.
    */
-  #missed(region: RegionId): string | null {
-    if (!isNeeded(this.#o.hub, region)) return null;
+  #quorumObjection(region: RegionId): string | null {
+    if (!isRequiredForQuorum(this.#o.hub, region)) return null;
     return `without the votes of ${region} the global group could decide nothing more: add a region first, or bring back hubs that are away`;
   }
 

@@ -43,14 +43,14 @@ export function maxOpen(key: string, allowed: number): number {
 /** Returns an error message if this is an invalid federation decision, otherwise null. */
 export function malformed(key: string, value: Json): string | null {
   if (!key.startsWith(RESERVED)) return null;
-  if (key === CONFIG_KEY) return complaint(hotSettings, value);
+  if (key === CONFIG_KEY) return schemaError(hotSettings, value);
   if (!key.startsWith(REGIONS)) return `there is no decision named ${key}: known are ${CONFIG_KEY} and ${REGIONS}{id}`;
   if (!identifier.safeParse(key.slice(REGIONS.length)).success) return `${key} does not name a region`;
-  return complaint(regionDecision, value);
+  return schemaError(regionDecision, value);
 }
 
 /** Returns the schema's validation errors as one message, or null if the value is valid. */
-export function complaint(schema: z.ZodType, value: Json): string | null {
+export function schemaError(schema: z.ZodType, value: Json): string | null {
   const parsed = schema.safeParse(value);
   if (parsed.success) return null;
   return parsed.error.issues.map(({ path, message }) => `${path.join(".") || "value"}: ${message}`).join("; ");

@@ -53,12 +53,12 @@ export interface Health {
 /** A queue this full will soon drop bulk rumors. */
 const NEARLY_FULL = 0.8;
 /** Faults without a clear end are reported for this long after they were last seen. */
-const TOLD_MS: DurationMs = 300_000;
-const PAUSE_TOLD_MS: DurationMs = 10_000;
+const REPORTED_FOR_MS: DurationMs = 300_000;
+const PAUSE_REPORTED_FOR_MS: DurationMs = 10_000;
 
 interface Fault {
   readonly status: Exclude<CheckStatus, "healthy">;
-  readonly says: string;
+  readonly message: string;
 }
 
 export function healthOf(hub: HealthParts, now: Millis): Health {
@@ -89,7 +89,7 @@ function checksOf(hub: HealthParts, now: Millis): Health["checks"] {
 }
 
 function verdict(faults: readonly Fault[], notes: readonly string[]): HealthCheck {
-  return { status: worst(faults), details: [...faults.map(({ says }) => says), ...notes].join("; ") };
+  return { status: worst(faults), details: [...faults.map(({ message }) => message), ...notes].join("; ") };
 }
 
 function worst(all: readonly { readonly status: CheckStatus }[]): CheckStatus {
@@ -103,9 +103,9 @@ const secondsSince = (at: Millis, now: Millis): string => `${Math.round((now - a
 
 /** Reports undecodable frames. No other check would notice them, because the link stays open. */
 function unreadableFaults({ links: { unreadable } }: Pick<Hub, "links">, now: Millis): Fault[] {
-  if (unreadable === null || now - unreadable.at >= TOLD_MS) return [];
-  const says = `what ${unreadable.peer} said ${secondsSince(unreadable.at, now)} cannot be read: are its build and this one compatible?`;
-  return [{ status: "degraded", says }];
+  if (unreadable === null || now - unreadable.at >= REPORTED_FOR_MS) return [];
+  const message = `what ${unreadable.peer} said ${secondsSince(unreadable.at, now)} cannot be read: are its build and this one compatible?`;
+  return [{ status: "degraded", message }];
 }
 
 function gossipFaults(hub: Pick<Hub, "groups" | "links" | "self">): Fault[] {
@@ -114,10 +114,10 @@ function gossipFaults(hub: Pick<Hub, "groups" | "links" | "self">): Fault[] {
     const { overdue } = gossip.stats();
     const filled = gossip.longestQueue / gossip.queueLimit;
     const faults: Fault[] = [];
-    if (filled >= 1) faults.push({ status: "unhealthy", says: `${id}: a queue is full` });
-    else if (filled >= NEARLY_FULL) faults.push({ status: "degraded", says: `${id}: a queue is nearly full` });
-    if (overdue > 0) faults.push({ status: "degraded", says: `${id}: ${overdue} rumors are not confirmed in time` });
-    if (isCutOff(hub, group)) faults.push({ status: "degraded", says: `${id}: news reaches nobody` });
+    if (filled >= 1) faults.push({ status: "unhealthy", message: `${id}: a queue is full` });
+    else if (filled >= NEARLY_FULL) faults.push({ status: "degraded", message: `${id}: a queue is nearly full` });
+    if (overdue > 0) faults.push({ status: "degraded", message: `${id}: ${overdue} rumors are not confirmed in time` });
+    if (isCutOff(hub, group)) faults.push({ status: "degraded", message: `${id}: news reaches nobody` });
     return faults;
   });
 }
@@ -132,22 +132,22 @@ function gossipNote({ id, gossip }: Group): string {
 function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
   const faults = [...refusalFaults(hub), ...otherGlobalFaults(hub, now)];
   const { clonedAt, groups } = hub;
-  if (clonedAt !== null && now - clonedAt < TOLD_MS) {
-    const says = `another run of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
-    faults.push({ status: "unhealthy", says });
+  if (clonedAt !== null && now - clonedAt < REPORTED_FOR_MS) {
+    const message = `another run of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
+    faults.push({ status: "unhealthy", message });
   }
   if (hub.decisions.exclusion())
-    faults.push({ status: "degraded", says: `region ${hub.self.region} was removed from the federation` });
+    faults.push({ status: "degraded", message: `region ${hub.self.region} was removed from the federation` });
   const cutOff = groups.filter((group) => isCutOff(hub, group));
   if (cutOff.length > 0) {
     // An isolated hub of one group can still serve its cached data. A hub that should bridge two groups and reaches
     // neither is useless.
     const status = cutOff.length === groups.length && groups.length > 1 ? "unhealthy" : "degraded";
-    faults.push({ status, says: `no link to anyone in ${cutOff.map(({ id }) => id).join(", ")}` });
+    faults.push({ status, message: `no link to anyone in ${cutOff.map(({ id }) => id).join(", ")}` });
   }
   const pausedAt = Math.max(...groups.map(({ membership }) => membership.ownTime.pausedAt));
-  if (now - pausedAt < PAUSE_TOLD_MS)
-    faults.push({ status: "degraded", says: `this hub stood still until ${secondsSince(pausedAt, now)}` });
+  if (now - pausedAt < PAUSE_REPORTED_FOR_MS)
+    faults.push({ status: "degraded", message: `this hub stood still until ${secondsSince(pausedAt, now)}` });
   return faults;
 }
 
@@ -157,16 +157,16 @@ function refusalFaults({ groups }: Pick<Hub, "groups">): Fault[] {
     const refusal = role === "up" ? membership.status().refusal : null;
     if (refusal === null) return [];
     const setting = id === "global" ? "max_regional_hubs" : "max_child_hubs";
-    const says = `${parent} refused this hub because its limits.${setting} of ${refusal.limit} is reached. Raise that limit, or shut down another hub below it`;
-    return [{ status: "unhealthy", says }];
+    const message = `${parent} refused this hub because its limits.${setting} of ${refusal.limit} is reached. Raise that limit, or shut down another hub below it`;
+    return [{ status: "unhealthy", message }];
   });
 }
 
 function otherGlobalFaults({ otherGlobal }: Pick<Hub, "otherGlobal">, now: Millis): Fault[] {
-  if (otherGlobal === null || now - otherGlobal.at >= TOLD_MS) return [];
+  if (otherGlobal === null || now - otherGlobal.at >= REPORTED_FOR_MS) return [];
   const { hubId } = otherGlobal;
-  const says = `${hubId} is a global hub too, and a federation has only one. To join it, delete this hub's state and start it with --hub-tier regional --parent-hub ${hubId}`;
-  return [{ status: "degraded", says }];
+  const message = `${hubId} is a global hub too, and a federation has only one. To join it, delete this hub's state and start it with --hub-tier regional --parent-hub ${hubId}`;
+  return [{ status: "degraded", message }];
 }
 
 function membershipNote({ id, membership }: Group): string {
@@ -192,18 +192,18 @@ const LOST = "this hub has lost its data, and no other hub has given it back yet
 function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "storage">, now: Millis): Fault[] {
   const faults = hub.agreement.all().flatMap((consensus): Fault[] => {
     const { role, leader, quorum } = consensus.status(now);
-    const says = (what: string): Fault => ({ status: "degraded", says: `${consensus.group}: ${what}` });
-    if (role === "none") return [says(hub.storage.isLost ? LOST : "not formed yet")];
-    if (quorum.have < quorum.need) return [says(`no quorum, ${quorum.have} of ${quorum.need} votes`)];
-    return leader === null ? [says("no leader")] : [];
+    const message = (what: string): Fault => ({ status: "degraded", message: `${consensus.group}: ${what}` });
+    if (role === "none") return [message(hub.storage.isLost ? LOST : "not formed yet")];
+    if (quorum.have < quorum.need) return [message(`no quorum, ${quorum.have} of ${quorum.need} votes`)];
+    return leader === null ? [message("no leader")] : [];
   });
   const { crashed, storage } = hub;
   if (storage.shortage !== null)
-    faults.push({ status: "degraded", says: `${storage.shortage}, and writes are refused` });
-  if (crashed?.cause === "storage" && now - crashed.at < TOLD_MS)
+    faults.push({ status: "degraded", message: `${storage.shortage}, and writes are refused` });
+  if (crashed?.cause === "storage" && now - crashed.at < REPORTED_FOR_MS)
     faults.push({
       status: "degraded",
-      says: `storage failed ${secondsSince(crashed.at, now)}, and the hub began anew`,
+      message: `storage failed ${secondsSince(crashed.at, now)}, and the hub began anew`,
     });
   return faults;
 }

@@ -47,7 +47,10 @@ export function survives(
 }
 
 /** True if the global group would lose its quorum without this region, and so could not even change its voters. */
-export function isNeeded({ groups, agreement }: Pick<Hub, "groups" | "agreement">, region: RegionId): boolean {
+export function isRequiredForQuorum(
+  { groups, agreement }: Pick<Hub, "groups" | "agreement">,
+  region: RegionId,
+): boolean {
   const group = groups.find(({ id }) => id === GLOBAL_GROUP);
   const configuration = agreement.of(GLOBAL_GROUP)?.raft.state.configuration;
   if (!group || !configuration) return false;

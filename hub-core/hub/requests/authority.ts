@@ -3,7 +3,7 @@ import { covers, coversKey, type Namespaces } from "../../common/namespaces.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
 import type { Asked } from "../contract.ts";
-import { complaint, RESERVED, revocation } from "../decisions/keys.ts";
+import { RESERVED, revocation, schemaError } from "../decisions/keys.ts";
 import { isRevocation, MAX_REVOCATIONS } from "../decisions/revocations.ts";
 import type { Hub } from "../hub.ts";
 import type { Caller, Request } from "./requests.ts";
@@ -31,7 +31,7 @@ function misusedRevocation(hub: Pick<Hub, "decisions">, request: Request, caller
   if (caller?.role !== "admin")
     return refused(403, "key_reserved", "Tokens are revoked by an admin: POST /admin/revocations");
   if (request.kind === "state-delete") return null;
-  const wrong = complaint(revocation, request.value);
+  const wrong = schemaError(revocation, request.value);
   if (wrong !== null) return refused(400, "invalid_decision", `${request.key}: ${wrong}`);
   const { revocations } = hub.decisions;
   if (revocations.has(request.key) || revocations.size < MAX_REVOCATIONS) return null;
