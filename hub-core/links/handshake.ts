@@ -7,14 +7,14 @@ import { negotiate, STAND_IN_SINCE } from "../wire/versions.ts";
 import type { Greeting, Link } from "./link.ts";
 import type { LinkOutbox, LinksOptions } from "./link-types.ts";
 
-export type Judgement =
+export type HelloResult =
   | { readonly kind: "welcome"; readonly greeting: Greeting }
   /** The peer is accepted only if its next message shows that it is an acting coordinator. */
   | { readonly kind: "candidate"; readonly greeting: Greeting }
   | { readonly kind: "stranger"; readonly greeting: Greeting }
   | { readonly kind: "unfit" };
 
-export function judge(o: LinksOptions, link: Link, hello: MessageOf<"hello">, out: LinkOutbox): Judgement {
+export function evaluateHello(o: LinksOptions, link: Link, hello: MessageOf<"hello">, out: LinkOutbox): HelloResult {
   const version = negotiate(o.versions, { oldest: hello.oldestVersion, newest: hello.newestVersion });
   const reason = contradiction(link, hello.hub);
   if (reason !== null || version === null) {

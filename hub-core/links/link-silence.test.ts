@@ -7,7 +7,7 @@ import type { LinkId } from "../hub/contract.ts";
 import { encodeFrames } from "../wire/frame.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import { newLink } from "./link.ts";
-import { asked, isSilent, Patience, silenceAfter } from "./link-silence.ts";
+import { asked, isSilent, ReplyTimeout, silenceAfter } from "./link-silence.ts";
 import type { LinkEvent, LinkOutbox, LinksOptions } from "./link-types.ts";
 import { Links } from "./links.ts";
 
@@ -155,7 +155,7 @@ describe("LINK-22: a link is closed when a request on it stays unanswered for lo
   });
 
   test("the next link to the same peer gets twice the time, up to half a minute more, until ten minutes have passed", () => {
-    const patience = new Patience(3_000);
+    const patience = new ReplyTimeout(3_000);
     const waits = [0, 1, 2, 3, 4, 5].map((at) => {
       const wait = patience.with("b", 80, at);
       patience.closed("b", at);

@@ -41,12 +41,12 @@ const MOST_ADDED_MS: DurationMs = 30_000;
 const FORGIVEN_AFTER_MS: DurationMs = 600_000;
 const MAX_PEERS = 1_024;
 
-export function longestPatience(leastMs: DurationMs): DurationMs {
+export function longestReplyTimeout(leastMs: DurationMs): DurationMs {
   return leastMs + MOST_ADDED_MS;
 }
 
 /** How long a request may stay unanswered before its link is closed. */
-export class Patience {
+export class ReplyTimeout {
   readonly #leastMs: DurationMs;
   readonly #closed = new Map<HubId, { readonly times: number; readonly at: Millis }>();
 
@@ -57,7 +57,7 @@ export class Patience {
 
   with(peer: HubId, rttMs: DurationMs | undefined, now: Millis): DurationMs {
     const least = this.#leastMs;
-    return Math.min(least * 2 ** this.#timesClosed(peer, now), longestPatience(least)) + silenceAfter(rttMs);
+    return Math.min(least * 2 ** this.#timesClosed(peer, now), longestReplyTimeout(least)) + silenceAfter(rttMs);
   }
 
   closed(peer: HubId, now: Millis): void {

@@ -28,8 +28,8 @@ export class LinkTimes {
   }
 
   /** Returns when to close a link whose peer has not answered since `askedAt`. */
-  answeredBy(askedAt: Millis, patienceMs: DurationMs): Millis {
-    return this.#beat.from(askedAt + patienceMs);
+  answeredBy(askedAt: Millis, timeoutMs: DurationMs): Millis {
+    return this.#beat.from(askedAt + timeoutMs);
   }
 
   readUntil(replacedAt: Millis): Millis {

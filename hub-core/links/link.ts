@@ -92,6 +92,6 @@ export function survivor(self: HubId, held: Link, newcomer: Link): Link {
   return held.dialler === lowerDials ? held : newcomer;
 }
 
-export function longestUnheard(links: readonly Link[]): Link | undefined {
+export function longestIdle(links: readonly Link[]): Link | undefined {
   return [...links].sort((a, b) => a.lastHeardAt - b.lastHeardAt || (a.peer < b.peer ? -1 : 1))[0];
 }

@@ -10,10 +10,10 @@ import { DecodeError } from "../wire/codec.ts";
 import { decodeFrame } from "../wire/frame.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import { Dials, dial } from "./dials.ts";
-import { admitted, credentials, judge, refuseSilent } from "./handshake.ts";
-import { canRead, type GoodbyeReason, type Greeting, type Link, longestUnheard, newLink, survivor } from "./link.ts";
+import { admitted, credentials, evaluateHello, refuseSilent } from "./handshake.ts";
+import { canRead, type GoodbyeReason, type Greeting, type Link, longestIdle, newLink, survivor } from "./link.ts";
 import { sendQueued } from "./link-frames.ts";
-import { asked, isSilent, Patience } from "./link-silence.ts";
+import { asked, isSilent, ReplyTimeout } from "./link-silence.ts";
 import { LinkTimes } from "./link-times.ts";
 import type { LinkId } from "./link-types.ts";
 import {
@@ -40,7 +40,7 @@ const MAX_EXCUSED = 2;
 export class Links {
   readonly #o: LinksOptions;
   readonly #times: LinkTimes;
-  readonly #patience: Patience;
+  readonly #replyTimeout: ReplyTimeout;
   readonly #links = new Map<LinkId, Link>();
   /** The established link to each peer. */
   readonly #byPeer = new Map<HubId, Link>();
@@ -55,7 +55,7 @@ export class Links {
   constructor(options: LinksOptions) {
     this.#o = options;
     this.#times = new LinkTimes(options.network);
-    this.#patience = new Patience(options.pauseToleranceMs);
+    this.#replyTimeout = new ReplyTimeout(options.pauseToleranceMs);
     this.dials = new Dials(options.self.hubId, options.random);
   }
 
@@ -200,7 +200,7 @@ export class Links {
   #expectAnswer(link: Link, now: Millis): void {
     const { peer } = link;
     this.#wakeAt = null;
-    link.closeAt = this.#times.answeredBy(now, this.#patience.with(peer, this.#o.rttMs(peer), now));
+    link.closeAt = this.#times.answeredBy(now, this.#replyTimeout.with(peer, this.#o.rttMs(peer), now));
   }
 
   #answered(link: Link): void {
@@ -219,7 +219,7 @@ export class Links {
       this.#expectAnswer(link, now);
       return;
     }
-    this.#patience.closed(link.peer, now);
+    this.#replyTimeout.closed(link.peer, now);
     this.#o.metrics.count("federation_links_silent_total");
     ctx.log("warn", "link_silent", { peer: link.peer });
     ctx.closeLink(link.id, 1002, "no answer");
@@ -297,22 +297,22 @@ export class Links {
   }
 
   #greet(link: Link, hello: MessageOf<"hello">, events: LinkEvent[], ctx: LinkContext): void {
-    const judgement = judge(this.#o, link, hello, ctx);
-    const isProbe = link.dialler === "us" && (judgement.kind === "candidate" || judgement.kind === "stranger");
+    const result = evaluateHello(this.#o, link, hello, ctx);
+    const isProbe = link.dialler === "us" && (result.kind === "candidate" || result.kind === "stranger");
     if (isProbe) events.push({ kind: "answered", hub: hello.hub });
-    switch (judgement.kind) {
+    switch (result.kind) {
       case "welcome":
-        return this.#welcome(link, judgement.greeting, events, ctx);
+        return this.#welcome(link, result.greeting, events, ctx);
       case "candidate":
-        link.candidate = judgement.greeting;
-        link.queue.push(...credentials(this.#o, judgement.greeting));
+        link.candidate = result.greeting;
+        link.queue.push(...credentials(this.#o, result.greeting));
         return;
       case "stranger":
         return this.#dismiss(link, "not-in-group", events, ctx);
       case "unfit":
         return this.#dismiss(link, "protocol", events, ctx);
       default:
-        return unreachable(judgement);
+        return unreachable(result);
     }
   }
 
@@ -379,7 +379,7 @@ export class Links {
    */
   #makeRoom(newcomer: Link, events: LinkEvent[], ctx: LinkContext): boolean {
     if (this.#byPeer.size < this.#o.network.maxConnections) return true;
-    const spare = longestUnheard([...this.#byPeer.values()].filter((link) => !this.#wanted.has(link.peer)));
+    const spare = longestIdle([...this.#byPeer.values()].filter((link) => !this.#wanted.has(link.peer)));
     if (!spare) {
       this.#o.metrics.count("federation_links_refused_total", 1, { reason: "over-limit" });
       ctx.log("debug", "link_over_limit", { peer: newcomer.peer, limit: this.#o.network.maxConnections });

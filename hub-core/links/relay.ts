@@ -49,7 +49,7 @@ export class Relay {
   /** Time of the last consensus message received directly from each peer. */
   readonly #heardAt = new Map<HubId, Millis>();
   /** Linked peers that reach us through relays, which suggests that our messages on the link do not arrive. */
-  readonly #deaf = new Set<HubId>();
+  readonly #oneWay = new Set<HubId>();
 
   constructor(options: RelayOptions) {
     this.#o = options;
@@ -60,7 +60,7 @@ export class Relay {
     const linked = ctx.connected(to);
     const silent = linked && ctx.silent(to);
     if (messageSince(message.kind) > RELAYED_VERSION) return linked && ctx.send(to, message);
-    if (linked && !silent && !this.#deaf.has(to)) return ctx.send(to, message);
+    if (linked && !silent && !this.#oneWay.has(to)) return ctx.send(to, message);
     const bytes = encode(messageCodec, message, RELAYED_VERSION);
     const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
     const passed = this.#pass(relayed, null, ctx);
@@ -72,13 +72,13 @@ export class Relay {
   /** Records a consensus message received directly from a peer. */
   heard(from: HubId, now: Millis): void {
     this.#heardAt.set(from, now);
-    this.#deaf.delete(from);
+    this.#oneWay.delete(from);
   }
 
   /** Resets a peer's state after its link has closed or been replaced. */
   forget(hubId: HubId): void {
     this.#heardAt.delete(hubId);
-    this.#deaf.delete(hubId);
+    this.#oneWay.delete(hubId);
   }
 
   /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
@@ -107,15 +107,15 @@ export class Relay {
   /** A linked peer uses a relay only if it receives nothing from us on the link. */
   #detoured(from: HubId, ctx: Sender): void {
     const heardAt = this.#heardAt.get(from) ?? Number.NEGATIVE_INFINITY;
-    if (ctx.connected(from) && ctx.now - heardAt > DETOUR_MS) this.#deaf.add(from);
+    if (ctx.connected(from) && ctx.now - heardAt > DETOUR_MS) this.#oneWay.add(from);
   }
 
   #pass(relayed: MessageOf<"group-relay">, cameBy: HubId | null, ctx: Sender): boolean {
-    const ways = this.#o
+    const relays = this.#o
       .neighbours(relayed.group)
       .filter((hubId) => hubId !== cameBy && hubId !== relayed.from && ctx.connected(hubId) && !ctx.silent(hubId));
-    const direct = ways.filter((hubId) => this.#links(hubId).has(relayed.to));
-    const choice = direct.length > 0 ? direct : ways;
+    const direct = relays.filter((hubId) => this.#links(hubId).has(relayed.to));
+    const choice = direct.length > 0 ? direct : relays;
     this.#turn += 1;
     const next = choice[this.#turn % choice.length];
     if (next === undefined) return false;

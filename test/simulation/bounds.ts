@@ -3,7 +3,7 @@ import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
 import { timingOf } from "../../hub-core/hub/agreement.ts";
 import { dialTimeout } from "../../hub-core/hub/link-setup.ts";
-import { longestPatience, silenceAfter } from "../../hub-core/links/link-silence.ts";
+import { longestReplyTimeout, silenceAfter } from "../../hub-core/links/link-silence.ts";
 import { DETOUR_MS } from "../../hub-core/links/relay.ts";
 
 /** The most that a message takes to cross a group over its links, relays and repairs included. */
@@ -54,7 +54,7 @@ export function silentLinkBound(config: HubConfig): DurationMs {
   const { probeIntervalMs, pauseToleranceMs } = config.membership;
   const { maxConnections, restMs } = config.network;
   const probes = 2 * maxConnections * probeIntervalMs;
-  return probes + longestPatience(pauseToleranceMs) + restMs + dialTimeout(config) + SPREAD_MS;
+  return probes + longestReplyTimeout(pauseToleranceMs) + restMs + dialTimeout(config) + SPREAD_MS;
 }
 
 /**
