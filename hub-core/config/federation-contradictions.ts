@@ -2,10 +2,10 @@
 import { nearestOf } from "./edit-distance.ts";
 import type { FederationFileInput, Jurisdiction, LocationHint } from "./federation-file.ts";
 import { MAX_HUBS } from "./hub-config.ts";
+import { isUnknown } from "./placeholders.ts";
 import type { Contradiction } from "./read-file.ts";
 import { sectionContradictions } from "./section-contradictions.ts";
 import type { Settings } from "./settings.ts";
-import { isUnknown } from "./stand-ins.ts";
 
 export function federationContradictions(input: FederationFileInput, settings: Settings): Contradiction[] {
   return [

@@ -24,7 +24,7 @@ export interface ProfileValues {
   >;
 }
 
-const SEED: ProfileValues = {
+const DEFAULTS: ProfileValues = {
   network: { restMs: 0 },
   gossip: { intervalMs: 1_000, coalesceMs: 3, antiEntropyIntervalMs: 30_000 },
   membership: {
@@ -88,6 +88,6 @@ export function profileValues(profile: Profile | null): ProfileValues {
     case "economy":
       return ECONOMY;
     case null:
-      return SEED;
+      return DEFAULTS;
   }
 }

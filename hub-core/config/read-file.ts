@@ -6,11 +6,11 @@ import { z } from "zod";
 import { type ConfigError, dotted, type Parsed, shown } from "./config-error.ts";
 import { type FileKind, kindOfKeys, wrongKind } from "./file-kind.ts";
 import { type Override, withOverrides } from "./overrides.ts";
+import { FILLINGS, filledIn, isUnknown } from "./placeholders.ts";
 import { located, type Origin, schemaErrors, valueAt } from "./schema-errors.ts";
 import { type Path, schemaAt } from "./schema-walk.ts";
-import { FILLINGS, filledIn, isUnknown } from "./stand-ins.ts";
 import type { Environment } from "./variables.ts";
-import { withKeysAsMeant } from "./written-keys.ts";
+import { withNormalizedKeys } from "./written-keys.ts";
 import { readYaml } from "./yaml-source.ts";
 
 /** A conflict between values that are each valid on their own. */
@@ -41,7 +41,7 @@ export function readFile<S extends z.ZodType>(
   const unusable = source.unusable.map(({ error }) => error);
   if (unusable.length > MAX_ERRORS) return { ok: false, errors: unusable.slice(0, MAX_ERRORS) };
   const waiting = source.unusable.map(({ path }) => path).filter((path) => schemaAt(schema, path) !== undefined);
-  const written = withKeysAsMeant(source.value, source.earlier);
+  const written = withNormalizedKeys(source.value, source.earlier);
   const input = withOverrides(filledIn(schema, written, waiting, 1), overrides, schema);
   const result = z.safeParse(schema, input);
   const issues = result.error?.issues ?? [];

@@ -9,7 +9,7 @@ interface Authentication {
  * `earlier` holds secrets as the first release parsed them, by path. They are added as previous keys, because existing
  * tokens and hubs that are not updated yet still use them.
  */
-export function withKeysAsMeant(file: unknown, earlier: ReadonlyMap<string, string>): unknown {
+export function withNormalizedKeys(file: unknown, earlier: ReadonlyMap<string, string>): unknown {
   const { security, ...rest } = (file ?? {}) as { readonly security?: { readonly authentication?: Authentication } };
   const written = security?.authentication;
   if (typeof written !== "object" || written === null) return file;

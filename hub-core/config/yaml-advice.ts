@@ -45,12 +45,12 @@ const REPAIRS: readonly Repair[] = [
 ];
 
 /** Returns null if no known repair makes the text parse. */
-export function causeOf(text: string, isWell: (text: string) => boolean): Cause | null {
+export function causeOf(text: string, parses: (text: string) => boolean): Cause | null {
   let repairedText = text;
   for (const { pattern, repaired, reason } of REPAIRS) {
     const before = repairedText;
     repairedText = before.replace(pattern, repaired);
-    if (repairedText === before || !isWell(repairedText)) continue;
+    if (repairedText === before || !parses(repairedText)) continue;
     const [first = null] = text.matchAll(pattern);
     return first && { offset: first.index, reason: reason(first[0]) };
   }

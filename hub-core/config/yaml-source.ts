@@ -61,8 +61,8 @@ export function readYaml(text: string, env: Environment | null, schema: z.core.$
     ...NOTHING,
     errors: faults.map(({ offset, reason }) => notYaml(at(offset), reason)),
   });
-  if (!isWell(parsed)) {
-    const cause = causeOf(text, (repaired) => isWell(parse(repaired, new LineCounter())));
+  if (!parses(parsed)) {
+    const cause = causeOf(text, (repaired) => parses(parse(repaired, new LineCounter())));
     if (cause) return refused([cause]);
   }
   if (errors.length > 0) return refused(errors);
@@ -142,7 +142,7 @@ function isEmpty(contents: unknown): boolean {
 /**
  * A document that parses as one scalar counts as broken, because it may be a mapping with non-ASCII colons or spaces.
  */
-function isWell(parsed: ParsedText | null): boolean {
+function parses(parsed: ParsedText | null): boolean {
   return parsed !== null && parsed.errors.length === 0 && !isScalar(parsed.document.contents);
 }
 

@@ -19,7 +19,7 @@ export function filledIn(root: z.core.$ZodType, value: unknown, holes: readonly 
   return holes.reduce<unknown>((whole, hole, i) => {
     const schema = schemaAt(root, hole);
     const leftOut = schema === undefined || (filling === 0 && isOptional(root, hole));
-    return replaced(whole, hole, leftOut ? undefined : standIn(schema, filling, String(i)));
+    return replaced(whole, hole, leftOut ? undefined : placeholder(schema, filling, String(i)));
   }, value);
 }
 
@@ -30,7 +30,7 @@ function isOptional(root: z.core.$ZodType, path: Path): boolean {
 }
 
 /** `name` makes the placeholders of different holes distinct. */
-function standIn(schema: z.core.$ZodType, filling: number, name: string): unknown {
+function placeholder(schema: z.core.$ZodType, filling: number, name: string): unknown {
   if (schema instanceof z.ZodNumber) {
     const { minValue: least, maxValue: most } = schema;
     const fitting = [least, most, (Number(least) + Number(most)) / 2].filter((n) => z.safeParse(schema, n).success);
@@ -40,13 +40,14 @@ function standIn(schema: z.core.$ZodType, filling: number, name: string): unknow
   if (schema instanceof z.ZodBoolean) return filling % 2 === 0;
   if (schema instanceof z.ZodURL) return `https://${UNKNOWN}${name}.example`;
   if (schema instanceof z.ZodString) return `${UNKNOWN}${name}`;
-  if (schema instanceof z.ZodArray) return [standIn(schema.element, filling, `${name}.0`)];
-  if (schema instanceof z.ZodTuple) return schema.def.items.map((item, i) => standIn(item, filling, `${name}.${i}`));
+  if (schema instanceof z.ZodArray) return [placeholder(schema.element, filling, `${name}.0`)];
+  if (schema instanceof z.ZodTuple)
+    return schema.def.items.map((item, i) => placeholder(item, filling, `${name}.${i}`));
   if (!(schema instanceof z.ZodObject)) return undefined;
   const required = Object.entries(schema.shape as Record<string, z.core.$ZodType>).filter(
     ([, of]) => !(of instanceof z.ZodOptional),
   );
-  return Object.fromEntries(required.map(([key, of]) => [key, standIn(of, filling, `${name}.${key}`)]));
+  return Object.fromEntries(required.map(([key, of]) => [key, placeholder(of, filling, `${name}.${key}`)]));
 }
 
 /**
