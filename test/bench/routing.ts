@@ -16,7 +16,7 @@ import { breadthOf, rank } from "../../hub-core/routing/decide.ts";
 import type { RouteQuestion } from "../../hub-core/routing/question.ts";
 import { Router } from "../../hub-core/routing/router.ts";
 import { RoutingTables } from "../../hub-core/routing/routing-tables.ts";
-import { judge } from "../../hub-core/routing/rules.ts";
+import { evaluateRules } from "../../hub-core/routing/rules.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
 import { plainQuestion } from "../../hub-core/routing/testing/question.ts";
 import { median, printReport, quantile, thisMachine } from "./table.ts";
@@ -129,7 +129,7 @@ function measureKernel(catalog: MemoryCatalog): { bare: Spread; ranked: Spread; 
   if (!basis) throw new Error("somebody offers the service");
   const { table, latency } = basis;
   const rankAgain = (i: number): unknown => {
-    const verdicts = judge(table, { ...QUESTION, version: `^1.2.${i % 4}` }, 0);
+    const verdicts = evaluateRules(table, { ...QUESTION, version: `^1.2.${i % 4}` }, 0);
     return rank(table, verdicts, latency, "best", breadthOf(QUESTION.limit));
   };
   const scoreOnly = (): unknown => bareLoop(table.siteOf, latency.terms, table.fixed.best);

@@ -37,7 +37,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "keeps a link on which its peer does not answer",
     file: "hub-core/links/links.ts",
-    find: "link.closeAt = this.#times.answeredBy(now, this.#patience.with(peer, this.#o.rttMs(peer), now));",
+    find: "link.closeAt = this.#times.answeredBy(now, this.#replyTimeout.with(peer, this.#o.rttMs(peer), now));",
     replace: "link.closeAt = Number.POSITIVE_INFINITY;",
     scenario: ["--hubs", "8", "--minutes", "2", "--every", "4", "--exactly", "--faults", "mute-link"],
     withinSeeds: 6,
@@ -178,7 +178,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "gives a cluster up to an adopter that does not know what was asked of it",
     file: "hub-core/registry/registry.ts",
-    find: "const better = claims.knowsBetter(hubId, clusterId);",
+    find: "const better = claims.shouldReclaim(hubId, clusterId);",
     replace: "const better = claims.latestDirection(clusterId) < 0;",
     scenario: ["--hubs", "9", "--minutes", "2", "--exactly", "--faults", "isolation,partition", "--clusters", "20"],
     withinSeeds: 6,
