@@ -4,7 +4,7 @@ import { Coalescer } from "./coalescer.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test("the first tells for all, and the next batch begins after it", async () => {
+test("the first request flushes for all, and then a new batch begins", async () => {
   const coalescer = new Coalescer(100);
   const tell = vi.fn(async () => {});
   const first = coalescer.begin(0, tell);
@@ -16,7 +16,7 @@ test("the first tells for all, and the next batch begins after it", async () => 
   expect(coalescer.begin(101, tell)).not.toBeNull();
 });
 
-test("where the platform ended the request that was to tell, another one does", () => {
+test("another request flushes if the platform cancelled the first", () => {
   const coalescer = new Coalescer(100);
   const tell = vi.fn(async () => {});
   void coalescer.begin(0, tell);

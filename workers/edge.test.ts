@@ -80,7 +80,7 @@ async function register(url: string, headers: Record<string, string> = {}) {
 
 const redirectTo = (hub: string, region: string): Reply => refused(421, "redirect", "", { hub_id: hub, region });
 
-test("a redirect is a new search: back to an edge that has passed the request on, and from there on again", async () => {
+test("a redirect may return to an edge that has already forwarded the request", async () => {
   says = (hub, nth) => {
     if (hub === "global-hub") return redirectTo("regional-eu", "eu-west");
     return nth === 1 ? redirectTo("global-hub", "us-east") : answered({ cluster_id: "c1", hub_id: hub }, 201);
@@ -102,7 +102,7 @@ test("redirects without end are 503 with a time to try again", async () => {
   expect(asked).toHaveLength(4);
 });
 
-test("a redirect to a hub that nobody finds is not said to be the hub that the client named", async () => {
+test("a redirect to an unknown hub is not reported as hub_unknown", async () => {
   says = (_, __, { kind }) =>
     kind === "locate" ? refused(404, "hub_unknown", "no such hub") : redirectTo("atlantis", "eu-west");
   const { status, headers, body } = await register("https://us.example/api/clusters");
@@ -110,7 +110,7 @@ test("a redirect to a hub that nobody finds is not said to be the hub that the c
   expect(headers.get("retry-after")).toBe("1");
 });
 
-test("headers by which edges talk count for nothing when a client writes them", async () => {
+test("forwarding headers from a client are ignored", async () => {
   const forged = new Headers();
   await new Handovers("planet", ["a key of the client's own"]).write(forged, "global-hub", {
     passed: ["eu-west/regional-eu", "a", "b"],
@@ -131,7 +131,7 @@ test("headers by which edges talk count for nothing when a client writes them", 
   }
 });
 
-test("an edge's word counts: how often a write was sent on, and where the client is", async () => {
+test("a signed handover carries the redirect count and the client's position", async () => {
   const headers = new Headers();
   const client = { latitude: -1.29, longitude: 36.82 };
   const handovers = new Handovers("planet", [PEER_KEY]);
@@ -156,7 +156,7 @@ security: { authentication: { method: none } }`,
   return handle(new Request(address, init), env, ctx);
 }
 
-test("without authentication a strange page does not reach another region's hub either, and the console here does", async () => {
+test("without authentication, the console can reach another region's hub but a foreign page cannot", async () => {
   vi.mocked(fetch).mockImplementation((input, init) => {
     const { url, method, headers } = new Request(input, { ...init, body: null });
     return withoutTokens(url, { method, headers });

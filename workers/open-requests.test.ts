@@ -20,7 +20,7 @@ test("a request is open until its answer begins, or fails; the oldest says since
   expect([open.count, open.oldest]).toEqual([0, null]);
 });
 
-test("what the platform dropped with its client is forgotten, and holds nobody up for ever", () => {
+test("a request that the platform dropped expires", () => {
   const open = new OpenRequests();
   const dropped = () => new Promise<never>(() => undefined);
   for (let i = 0; i < 10; i++) void open.during(dropped);

@@ -25,16 +25,19 @@ test("every route declares one permission", () => {
 const ROLES = [null, "viewer", "operator", "admin"] as const;
 const RANK = { public: 0, viewer: 1, operator: 2, admin: 3, peer: 4 };
 
-test.each(permissions)("$name lets through whom it says: $says", async ({ method, path, says: [says = "peer"] }) => {
-  world.says = () => refused(404, "not_here", "it was let through");
-  const url = path.replace(/:\w+(\{.*\})?/g, "x");
-  for (const [rank, role] of ROLES.entries()) {
-    const { status } = await world.send(url, { method, role });
-    const refusal = role === null || says === "peer" ? 401 : 403;
-    if (rank < RANK[says]) expect(status, String(role)).toBe(refusal);
-    else expect([401, 403], String(role)).not.toContain(status);
-  }
-});
+test.each(permissions)(
+  "$name enforces its declared permission: $says",
+  async ({ method, path, says: [says = "peer"] }) => {
+    world.says = () => refused(404, "not_here", "it was let through");
+    const url = path.replace(/:\w+(\{.*\})?/g, "x");
+    for (const [rank, role] of ROLES.entries()) {
+      const { status } = await world.send(url, { method, role });
+      const refusal = role === null || says === "peer" ? 401 : 403;
+      if (rank < RANK[says]) expect(status, String(role)).toBe(refusal);
+      else expect([401, 403], String(role)).not.toContain(status);
+    }
+  },
+);
 
 test("the document says of each operation which role it takes", () => {
   const operations = Object.entries(apiDocument().paths ?? {}).flatMap(([path, item]) =>

@@ -5,7 +5,7 @@ import { edgeWorld } from "../edge-world.test-helper.ts";
 const world = edgeWorld();
 const connect = () => world.send("/api/agent", { headers: { upgrade: "websocket" } });
 
-test("a hub that still runs a build without agents is told as such, and when to come again", async () => {
+test("a hub without agent support gives 503 with Retry-After", async () => {
   const response = await connect();
   expect({ status: response.status, body: await response.json() }).toMatchObject({
     status: 503,

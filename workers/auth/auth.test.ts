@@ -78,7 +78,7 @@ test("a token of this federation says who it is, what they may do, and which tok
   });
 });
 
-test("times: what a token must say of its own, and what clocks may be off by", async () => {
+test("time claims are validated, with clock tolerance", async () => {
   const now = Math.floor(Date.now() / 1_000);
   const judged = async (claims: Record<string, unknown>) => reasonFor(await token(claims));
   expect(await judged({ exp: now - 1 })).toBe("the token has expired");
@@ -92,7 +92,7 @@ test("times: what a token must say of its own, and what clocks may be off by", a
   expect(await judged({ iat: now - 3_000, exp: now + 3_000 })).toContain("token_expiry");
 });
 
-test("a program's token may last, where the federation says so and it can do little", async () => {
+test("a limited token may have the configured service lifetime", async () => {
   const to = { ...rules, serviceTokenExpiryMs: 90 * 86_400_000 };
   const iat = Math.floor(Date.now() / 1_000);
   const judged = async (claims: object, days = 90) =>
@@ -105,7 +105,7 @@ test("a program's token may last, where the federation says so and it can do lit
     expect(await judged(claims), JSON.stringify(claims)).toContain("; token_expiry allows 3600 s at most");
 });
 
-test("where roles count for nothing every token is an admin's, and none may last", async () => {
+test("without RBAC every token is an admin's, so none gets the service lifetime", async () => {
   const to = { ...rules, rbacEnabled: false, serviceTokenExpiryMs: 90 * 86_400_000 };
   const iat = Math.floor(Date.now() / 1_000);
   for (const claims of [{ roles: ["viewer"] }, { namespaces: ["payments"] }, { verbs: "read" }]) {
@@ -125,13 +125,13 @@ test("a token is for its issuer's federation, and for its audience where there i
   expect(await reasonFor(await token({ aud: ["shop", "mpreg"] }), keysWith(), strict)).toBe("good");
 });
 
-test("a limit that cannot be read is not taken for none", async () => {
+test("a malformed restriction is rejected instead of ignored", async () => {
   for (const namespaces of [{ all: true }, ["a/b"], ["*a"], ["a b"], Array(65).fill("a")])
     expect(await reasonFor(await token({ namespaces })), JSON.stringify(namespaces)).toContain("namespaces");
   for (const verbs of [7, ["read", "own"]]) expect(await reasonFor(await token({ verbs }))).toContain("verbs");
 });
 
-test("whoever has forged a token learns only that it is not signed here", async () => {
+test("a forged token gets only a signature error", async () => {
   const { publicKey, privateKey } = await generateKeyPair("RS256", { extractable: true });
   const { n = "" } = await exportJWK(publicKey);
   const withPublic = keysWith({ jwks: await published(publicKey, "RS256", "r") });
@@ -175,7 +175,7 @@ test.each(["RS256", "ES256", "EdDSA"])("%s: by the issuer's published key, with 
   expect(await reasonFor(await token({}, other.privateKey, { alg, kid: "now" }), issuer)).toContain("not signed");
 });
 
-test("a secret is changed without refusing anyone: the one before counts until it is taken out", async () => {
+test("the previous secret stays valid until it is removed", async () => {
   const old = await token({}, KEY);
   const next = "the secret that takes the place of the first";
   expect(await reasonFor(old, keysWith({ secretKey: next }))).toContain("not signed");
@@ -199,7 +199,7 @@ test("a key counts with a line break at its end and without, whichever side has 
   expect(await reasonFor(await token({}, twoLines), before)).toBe("good");
 });
 
-test("an issuer's keys are fetched once, again for a key that is new, and count on while it is away", async () => {
+test("an issuer's keys are cached, refetched for a new key, and kept during an outage", async () => {
   vi.useFakeTimers({ toFake: ["Date"] });
   vi.spyOn(console, "warn").mockReturnValue();
   const [first, second] = [await generateKeyPair("ES256"), await generateKeyPair("ES256")];
@@ -227,7 +227,7 @@ test("an issuer's keys are fetched once, again for a key that is new, and count 
   pass(3_600);
   for (let i = 0; i < 3; i++) expect(await judged(first, "1")).toBe("good");
   expect(fetched).toHaveBeenCalledTimes(3);
-  // What the issuer has withdrawn meanwhile counts no more once it is back.
+  // Once the issuer is back, a withdrawn key stops working.
   answer = await published(second.publicKey, "ES256", "2");
   pass(31);
   expect(await judged(first, "1")).toContain("not signed");
@@ -247,7 +247,7 @@ test("a token that was found good ends soon after its issuer has withdrawn the k
   expect(await reasonFor(jwt, issuer)).toContain("not signed");
 });
 
-test("whether a token is good cannot be told while no key of its issuer is known", async () => {
+test("a token cannot be verified until its issuer's keys have been fetched", async () => {
   vi.spyOn(console, "warn").mockReturnValue();
   const fetched = vi.spyOn(globalThis, "fetch").mockResolvedValue(new Response("down", { status: 502 }));
   const { privateKey } = await generateKeyPair("ES256");

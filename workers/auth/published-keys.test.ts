@@ -37,7 +37,7 @@ const keysOf = () => {
   };
 };
 
-test("an issuer that is away is asked once in 30 s, whatever key ids clients make up, and its keys go on counting", async () => {
+test("an unreachable issuer is tried once in 30 s, regardless of key ids, and its cached keys stay valid", async () => {
   const isFound = keysOf();
   expect(await isFound("known")).toBe(true);
   isAway = true;

@@ -5,7 +5,7 @@ import { edgeWorld } from "../edge-world.test-helper.ts";
 
 const world = edgeWorld();
 
-test("another region's edge is asked in JSON, and named so, also for a client that has sent no body", async () => {
+test("a forwarded backup request has a JSON body and content type, even if the client sent none", async () => {
   world.says = () => answered({ keys: [], changes: [], next_cursor: null, revision: 1 });
   await world.send("/admin/backup", { method: "POST", role: "admin" });
   const [url, init] = vi.mocked(fetch).mock.calls[0] ?? [];
@@ -13,7 +13,7 @@ test("another region's edge is asked in JSON, and named so, also for a client th
   expect(new Headers(init?.headers).get("content-type")).toBe("application/json");
 });
 
-test("a hub of another region gives one as well, with the groups that are not of its region", async () => {
+test("a backup through a hub of another region also includes all groups", async () => {
   world.says = () => answered({ keys: [], changes: [], next_cursor: null, revision: 1 });
   const ask = (group: string) =>
     world.send("/hubs/regional-eu/admin/backup", { method: "POST", role: "admin", json: { groups: [group] } });

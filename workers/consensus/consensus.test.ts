@@ -30,7 +30,7 @@ test("without a hub and a group a proposal is global, whichever hubs live here",
   ]);
 });
 
-test("all that a proposal may say reaches the hub of its group; pending is 202", async () => {
+test("all fields of a proposal reach its group's hub, and pending is 202", async () => {
   world.says = () => answered({}, 202);
   const said = {
     group: "eu-west",
@@ -93,7 +93,7 @@ test.each([
   [{ expect: 3 }, "expect"],
   [{ timeout_ms: 0 }, "timeout_ms"],
   [{ value: undefined }, "value"],
-])("no proposal: %j", async (wrong, path) => {
+])("an invalid proposal is rejected: %j", async (wrong, path) => {
   const response = await propose(wrong);
   expect(response.status).toBe(400);
   expect(((await response.json()) as { errors: { path: string }[] }).errors[0]?.path).toBe(path);
@@ -121,7 +121,7 @@ test("status, lists and statistics come from the hub that is in most groups, or 
   ]);
 });
 
-test("the status of one group is that of its members, and of a group that there is not it is none", async () => {
+test("a group's status comes from its members, and an unknown group is an error", async () => {
   world.says = () => answered({ groups: { global: { term: 1 }, "us-east": { term: 2 } } });
   const status = async (path: string) => (await world.send(path)).json();
   expect(await status("/api/consensus/status?group=us-east")).toEqual({ groups: { "us-east": { term: 2 } } });
@@ -139,12 +139,12 @@ test("a proposal that nobody here knows is looked for in the other regions", asy
   expect(hubs()).toEqual(["regional-us", "global-hub", "local-us", "regional-eu"]);
 });
 
-test("one that nobody knows is 404, with those that did not say", async () => {
+test("an unknown proposal is 404 and lists the hubs that did not answer", async () => {
   world.says = () => unknownProposal;
   expect(await (await world.send("/api/consensus/proposals/p1")).json()).toMatchObject({
     status: 404,
     code: "proposal_unknown",
-    // Its edge is none of this world's.
+    // This hub's edge does not exist in the fixture.
     silent: ["regional-ap"],
   });
 });
@@ -155,7 +155,7 @@ test("a named hub is asked alone for a proposal", async () => {
   expect(hubs()).toEqual(["local-us"]);
 });
 
-test("a vote reaches the hub that is named, in whatever region, and no other: not even one that it sends to", async () => {
+test("a vote goes only to the addressed hub, in any region, and follows no redirect", async () => {
   for (const hub of ["local-us", "regional-eu"]) {
     world.asked.length = 0;
     world.says = () => refused(403, "not_a_voter", "no vote in this group");
@@ -174,11 +174,11 @@ test("a vote reaches the hub that is named, in whatever region, and no other: no
   }
 });
 
-/** As hubs that know it tell of a proposal whose voters these are. */
+/** A hub's reply for a proposal with these voters. */
 const known = (hub: string, ...voters: string[]) => answered({ proposal_id: "p1", group: "g", from: hub, voters });
 const votes = () => world.asked.filter(({ question }) => question.kind === "proposal-vote").map(({ hub }) => hub);
 
-test("without a name the nearest hub with a vote gives it; one that does not know of it yet leaves it to the next, one that is dead does not", async () => {
+test("by default the nearest voter votes, and the next one only if that hub does not know the proposal yet", async () => {
   const two = ["regional-us", "global-hub"];
   world.says = (hub) => (hub === "local-us" ? unknownProposal : known(hub, ...two));
   const response = await vote("");
@@ -199,7 +199,7 @@ test("a hub that knows the proposal and has no vote is not asked, while another 
   expect(votes()).toEqual(["global-hub"]);
 });
 
-test("where no hub has a vote, one that knows the proposal says so, however many do not", async () => {
+test("if no hub here is a voter, the error comes from one that knows the proposal", async () => {
   world.localHubs = ["local-us-2", "local-us-3", "local-us-4"];
   const noVoter = refused(403, "not_a_voter", "no vote in this group");
   world.says = (hub, { kind }) => {
@@ -212,7 +212,7 @@ test("where no hub has a vote, one that knows the proposal says so, however many
   expect((await vote("")).status).toBe(404);
 });
 
-test("while its proposal is looked for in other regions, a vote is given there for nobody", async () => {
+test("searching other regions for the proposal casts no vote there", async () => {
   world.says = (hub, { kind }) =>
     hub === "regional-eu" && kind === "proposal-get" ? known(hub, "regional-eu") : unknownProposal;
   await vote("");
@@ -254,13 +254,13 @@ test("a proposal is withdrawn in its group, wherever that is, by an operator", a
   expect((await withdraw("/hubs/local-us")).status).toBe(404);
 });
 
-test("what the federation decides about itself only an admin withdraws", async () => {
+test("only an admin can withdraw a federation decision", async () => {
   world.says = () => answered({ proposal_id: "p1", group: "global", key: "mpreg/config" });
   expect((await withdraw()).status).toBe(403);
   expect(world.asked.map(({ question }) => question.kind)).toEqual(["proposal-get", "audit-note"]);
 });
 
-test("what is decided already is 409", async () => {
+test("withdrawing a decided proposal is 409", async () => {
   world.says = () => refused(409, "already_decided", "committed", { state: "committed" });
   expect(await (await vote("/hubs/global-hub")).json()).toMatchObject({ status: 409, code: "already_decided" });
 });

@@ -4,7 +4,7 @@ import { edgeWorld } from "../edge-world.test-helper.ts";
 
 const world = edgeWorld();
 
-test("how a ballot stands is asked of other regions too, and no second one is opened there", async () => {
+test("polling a ballot in another region does not open a second ballot", async () => {
   const proposal = { proposal_id: "p1", state: "pending", votes: [] };
   world.says = (hub, { kind }) => {
     if (kind === "proposal-create") return answered(proposal, 202);

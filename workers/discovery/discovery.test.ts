@@ -3,7 +3,7 @@ import { edgeWorld } from "../edge-world.test-helper.ts";
 
 const world = edgeWorld();
 
-test("while no hub answers, Prometheus is told of the hubs that there should be, and keeps the clusters that it has", async () => {
+test("while no hub responds, discovery lists the configured hubs and fails for clusters", async () => {
   world.hubsAway = true;
   const response = await world.send("/sd/prometheus?kind=hub");
   expect(response.status).toBe(200);

@@ -12,7 +12,7 @@ function fixture() {
   return { told, add };
 }
 
-test("what is doubted together is told together, to each owner its own, and once a second at most", async () => {
+test("reports are batched per owner, and sent at most once a second", async () => {
   const { told, add } = fixture();
   expect([add("a"), add("b"), add("c", "other"), add("a")]).toEqual([true, false, false, false]);
   await vi.advanceTimersByTimeAsync(999);
@@ -21,7 +21,7 @@ test("what is doubted together is told together, to each owner its own, and once
   expect(add("a")).toBe(true);
 });
 
-test("when the request that was to tell has ended, another one tells", async () => {
+test("another request flushes if the first was cancelled", async () => {
   const { told, add } = fixture();
   add("a");
   vi.clearAllTimers();

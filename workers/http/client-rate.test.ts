@@ -3,7 +3,7 @@ import { clientOf, clientRefusal, networkOf } from "./client-rate.ts";
 
 const from = (address: string): Headers => new Headers({ "cf-connecting-ip": address });
 
-test("without the platform's counter an isolate counts for itself, each client for itself", async () => {
+test("without the rate limit binding, each isolate counts per client", async () => {
   const limits = { maxRequestsPerClient: 20 };
   const answers = [];
   for (let i = 0; i < 30; i++) answers.push(await clientRefusal(from("192.0.2.1"), limits, undefined, 0));
@@ -17,7 +17,7 @@ test("without the platform's counter an isolate counts for itself, each client f
   expect(await clientRefusal(from("192.0.2.1"), limits, undefined, 500)).toBeNull();
 });
 
-test("with the platform's counter that one decides", async () => {
+test("the rate limit binding is used if present", async () => {
   const asked: string[] = [];
   const counter = { limit: async ({ key }: { key: string }) => ({ success: asked.push(key) < 2 }) };
   const limits = { maxRequestsPerClient: 1 };

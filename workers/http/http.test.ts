@@ -20,7 +20,7 @@ test("a problem has the members of RFC 9457 and the stable code, which what it c
   });
 });
 
-test("bad input is told by errors also where no schema has refused it, unless who did says more", () => {
+test("every bad input problem has `errors`, which the caller can override", () => {
   const errorsOf = (code: string, extra?: object) =>
     problemBody({ status: 400, code, detail: "d", ...(extra && { extra: { ...extra } }) }).errors;
   expect(errorsOf("invalid_json")).toEqual([{ path: "body", message: "d" }]);

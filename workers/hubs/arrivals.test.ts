@@ -3,7 +3,7 @@ import { answered } from "../../hub-core/common/problem.ts";
 import { Arrivals } from "./arrivals.ts";
 import type { HubStub } from "./hub-stub.ts";
 
-test("ROUTE-70: a hub that is still being loaded is asked nothing, and answers as soon as it is there", async () => {
+test("ROUTE-70: a hub gets no requests until it has loaded", async () => {
   vi.useFakeTimers();
   try {
     let isLoaded = (): void => undefined;

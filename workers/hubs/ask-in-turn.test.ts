@@ -15,13 +15,13 @@ const put = (path: string, headers: Record<string, string> = {}) =>
 /** Where time must pass. */
 const putAndWait = (path: string) => world.sendAndWait(path, { method: "PUT", json: 1 });
 
-test("what is global is asked of the hubs of that group, those that live here first", async () => {
+test("global requests go to the group's hubs, starting in this region", async () => {
   world.says = written;
   expect((await put("/api/state/k")).status).toBe(201);
   expect(hubs()).toEqual(["regional-us"]);
 });
 
-test("what is a region's is asked of that region's hubs, wherever they are", async () => {
+test("regional requests go to that region's hubs", async () => {
   world.says = written;
   const response = await put("/api/state/k?scope=region:eu-west");
   expect(await response.json()).toMatchObject({ by: "regional-eu" });
@@ -29,17 +29,17 @@ test("what is a region's is asked of that region's hubs, wherever they are", asy
   expect(world.asked[0]?.question).toMatchObject({ kind: "state-put", group: "eu-west" });
 });
 
-test("hubs that the federation does not name are found by what the others have heard", async () => {
+test("unconfigured hubs are found through the catalog", async () => {
   world.says = written;
   const response = await put("/api/state/k?scope=region:ap-south");
-  // Its edge is none of this world's, and does not answer.
+  // This hub's edge does not exist in the fixture.
   expect({ status: response.status, body: await response.json() }).toMatchObject({
     status: 504,
     body: { code: "outcome_unknown", hubs: ["regional-ap"] },
   });
 });
 
-test("a group that nobody has heard of is refused, with those that there are", async () => {
+test("an unknown group is rejected with the list of groups", async () => {
   const response = await put("/api/state/k?scope=region:mars");
   expect({ status: response.status, body: await response.json() }).toMatchObject({
     status: 404,
@@ -70,13 +70,13 @@ test("the key goes along to another region", async () => {
 
 const after = (ms: number, reply: Reply) => new Promise<Reply>((resolve) => setTimeout(() => resolve(reply), ms));
 
-test("a read goes to the next as well when a hub is slow, which is not given up: the first answer counts", async () => {
+test("a slow read is hedged, and the first reply wins", async () => {
   world.says = (hub) => after(hub === "regional-us" ? 5_000 : 6_000, written(hub));
   expect(await (await world.sendAndWait("/api/state/k")).json()).toMatchObject({ by: "regional-us" });
   expect(hubs()).toEqual(["regional-us", "global-hub"]);
 });
 
-test("a write waits for a hub that is slow, so that not applied can be said for certain", async () => {
+test("a write waits for a slow hub instead of being hedged", async () => {
   world.says = () => after(9_900, noQuorum);
   expect((await putAndWait("/api/state/k")).status).toBe(503);
   expect(hubs()).toEqual(["regional-us"]);
@@ -87,7 +87,7 @@ test("a write whose hub does not answer in its time is given to the next, which 
   expect(await (await putAndWait("/api/state/k")).json()).toMatchObject({ by: "global-hub" });
 });
 
-test("a write that nobody answers for is 504 when that time is over, with the key to repeat it by", async () => {
+test("an unanswered write is 504 with the key for a retry", async () => {
   world.says = () => "silent";
   const before = Date.now();
   const response = await putAndWait("/api/state/k");
@@ -101,7 +101,7 @@ test("a write that nobody answers for is 504 when that time is over, with the ke
   expect(Date.now() - before).toBeLessThan(27_000);
 });
 
-test("no quorum is told as such while no other hub was asked, and not applied is then certain", async () => {
+test("no_quorum from the only hub that was asked is returned as such", async () => {
   world.says = () => noQuorum;
   const response = await put("/api/state/k");
   expect({ status: response.status, body: await response.json() }).toMatchObject({
@@ -112,7 +112,7 @@ test("no quorum is told as such while no other hub was asked, and not applied is
   expect(hubs()).toEqual(["regional-us"]);
 });
 
-test("after a hub that did not say, no quorum at the next is no longer certain", async () => {
+test("no_quorum after an unanswered attempt becomes an unknown outcome", async () => {
   world.says = (hub) => (hub === "regional-us" ? "dead" : noQuorum);
   const response = await put("/api/state/k");
   expect({ status: response.status, body: await response.json() }).toMatchObject({
@@ -121,7 +121,7 @@ test("after a hub that did not say, no quorum at the next is no longer certain",
   });
 });
 
-test("a hub's own word that it does not know reaches the client, with the key", async () => {
+test("a hub's own outcome_unknown reaches the client, with the key", async () => {
   world.says = () => refused(504, "outcome_unknown", "leader lost", { term: 7 });
   const body = await (await put("/api/state/k")).json();
   expect(body).toMatchObject({ detail: expect.stringContaining("leader lost"), term: 7, idempotency_key: keys()[0] });
@@ -147,7 +147,7 @@ test("a read that no hub can answer says why", async () => {
   });
 });
 
-test("that a hub has no quorum is told of a read without waiting for those that are out of reach", async () => {
+test("a read returns no_quorum without waiting for unreachable hubs", async () => {
   world.says = (hub) => (hub === "regional-us" ? noQuorum : "silent");
   const started = Date.now();
   expect(await (await world.sendAndWait("/api/state/k")).json()).toMatchObject({ status: 503, code: "no_quorum" });
@@ -155,7 +155,7 @@ test("that a hub has no quorum is told of a read without waiting for those that 
   expect(hubs()).toEqual(["regional-us", "global-hub", "regional-eu"]);
 });
 
-test("the hub that the path names is asked alone, and followed where it sends", async () => {
+test("only the addressed hub is asked, and its redirects are followed", async () => {
   world.says = (hub) =>
     hub === "local-us" ? refused(421, "redirect", "", { hub_id: "regional-eu", region: "eu-west" }) : written(hub);
   expect(await (await put("/hubs/local-us/api/state/k")).json()).toMatchObject({ by: "regional-eu" });
@@ -167,7 +167,7 @@ test("the hub that the path names is asked alone, and followed where it sends", 
   expect(hubs()).toEqual(["global-hub"]);
 });
 
-test("where nobody was reached nothing was written, and that is said", async () => {
+test("a write that reached no hub is reported as not applied", async () => {
   world.down.add("eu-west");
   const write = await put("/api/state/k?scope=region:eu-west");
   expect(await write.json()).toMatchObject({

@@ -57,7 +57,7 @@ test.each(REQUESTS)(
   },
 );
 
-test("ROUTE-70: where all hubs have just started, nothing is said to be unknown, and the client is told when to come back", async () => {
+test("ROUTE-70: while all hubs start, the response is 503 with Retry-After instead of 404", async () => {
   world.says = () => starting;
   expect(await answerOf("/api/clusters/c")).toMatchObject({
     status: 503,

@@ -35,7 +35,7 @@ function world() {
   return { calls, kept, broken, ask: (hub: string, question: HubRequest) => stubs(hub).ask(question) };
 }
 
-test("who asks alone does not wait, not even when it asks again at once", async () => {
+test("a lone request is not delayed, even right after another", async () => {
   const { ask, calls } = world();
   expect(await ask("a", put("k"))).toEqual(answered({ question: put("k") }));
   expect(await ask("a", put("l"))).toEqual(answered({ question: put("l") }));
@@ -45,7 +45,7 @@ test("who asks alone does not wait, not even when it asks again at once", async 
   ]);
 });
 
-test("those who ask while a call is under way go together in the next, and each has its own answer", async () => {
+test("requests during an RPC share the next one, and each gets its own reply", async () => {
   const { ask, calls, kept } = world();
   const keys = ["first", "b", "c", "d"];
   const replies = Promise.all(keys.map((key) => ask("a", put(key))));
@@ -58,7 +58,7 @@ test("those who ask while a call is under way go together in the next, and each 
   expect(kept).toHaveLength(2);
 });
 
-test("a call takes so many and no more; the rest goes in another", async () => {
+test("requests beyond the batch limit go into another RPC", async () => {
   const { ask, calls } = world();
   const keys = Array.from({ length: 2 * MAX_QUESTIONS + 3 }, (_, at) => `k${at}`);
   const replies = Promise.all(keys.map((key) => ask("a", put(key))));
@@ -76,14 +76,14 @@ test("hubs, groups, reads and writes do not wait for each other, and most questi
   expect(calls).toHaveLength(7);
 });
 
-test("a hub that breaks breaks for all who asked with that call, and for none after it", async () => {
+test("a failed RPC fails its whole batch but no later request", async () => {
   const { ask, broken, kept } = world();
   broken.add("a");
   const asked = ["k", "l", "m"].map((key) => ask("a", put(key)));
   const ends = Promise.allSettled(asked);
   await vi.advanceTimersByTimeAsync(GATHER_MS);
   expect((await ends).map(({ status }) => status)).toEqual(["rejected", "rejected", "rejected"]);
-  // The platform logs what it keeps and what rejects: that is told to those who asked, and to nobody else.
+  // Promises passed to `waitUntil` must not reject, or the platform would log them.
   await Promise.all(kept);
   broken.clear();
   vi.advanceTimersByTime(GATHER_MS);
@@ -93,7 +93,7 @@ test("a hub that breaks breaks for all who asked with that call, and for none af
 test("when the request that was to make a call has ended, the next one makes it", async () => {
   const { ask, calls } = world();
   const first = ask("a", put("first"));
-  // A clock that never rings, as that of a request which the platform has ended.
+  // A timer that never fires, as in a cancelled request.
   vi.spyOn(globalThis, "setTimeout").mockReturnValue(0 as never);
   void ask("a", put("lost"));
   await first;

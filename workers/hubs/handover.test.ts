@@ -13,7 +13,7 @@ async function written(by = ours, to = "hub-paris"): Promise<Headers> {
   return headers;
 }
 
-test("what an edge of the federation says is believed, for the hub it names and for a minute", async () => {
+test("a handover is valid for its target hub for one minute", async () => {
   const headers = await written();
   expect(await ours.read(headers, "hub-paris", NOW + 59_000)).toEqual(SAID);
   expect(await ours.read(headers, "hub-paris", NOW + 71_000)).toEqual(FROM_CLIENT);
@@ -21,7 +21,7 @@ test("what an edge of the federation says is believed, for the hub it names and 
   expect(await ours.read(headers, null, NOW)).toEqual(FROM_CLIENT);
 });
 
-test("nobody else is believed: another key, another federation, a peer's token, any text", async () => {
+test("a handover with a wrong key, federation, type or format is ignored", async () => {
   const others = [
     await written(new Handovers("planet", [`${KEY}!`])),
     await written(new Handovers("elsewhere", [KEY])),
@@ -39,7 +39,7 @@ test("nobody else is believed: another key, another federation, a peer's token, 
   for (const headers of others) expect(await ours.read(headers, "hub-paris", NOW)).toEqual(FROM_CLIENT);
 });
 
-test("an edge's word opens no link between hubs", async () => {
+test("a handover token is not accepted as a peer token", async () => {
   const paris = new PeerTokens({
     federation: "planet",
     keys: [KEY],
@@ -50,7 +50,7 @@ test("an edge's word opens no link between hubs", async () => {
   expect((await paris.verify((await written()).get(HANDOVER_HEADER) ?? "", NOW)).ok).toBe(false);
 });
 
-test("without a key nothing is said and nothing believed, and the client's own words go no further", async () => {
+test("without a key, the handover header is removed and never trusted", async () => {
   const keyless = new Handovers("planet", []);
   const headers = new Headers({ [HANDOVER_HEADER]: "the client's own words" });
   await keyless.write(headers, "hub-paris", SAID, NOW);

@@ -79,7 +79,7 @@ test("asking each leaves out those that do not answer", async () => {
   expect((await hubs.askEach({ kind: "metrics" })).map(({ hubId }) => hubId)).toEqual(["a", "c"]);
 });
 
-test("a hub that was restarted under a question is asked again, unless it may have carried it out already", async () => {
+test("a request interrupted by a hub restart is retried only if that is safe", async () => {
   const { hubs, asked } = fixture({ a: "is restarted", b: "answers" });
   expect((await hubs.askAt("a", { kind: "health" })).reply.ok).toBe(true);
   expect(asked).toEqual(["a", "a"]);

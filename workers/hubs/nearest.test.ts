@@ -19,7 +19,7 @@ test("equal distances are settled by id, so that every edge asks alike", () => {
   expect(nearestFirst(hubs, at(10, 10))).toEqual(["a", "b", "c"]);
 });
 
-test("about hubs elsewhere the hubs that see most are asked first", () => {
+test("the highest tier is asked first about remote hubs", () => {
   const hubs = (["local", "global", "regional"] as const).map((tier) => ({ id: tier, tier, coordinates: at(0, 0) }));
   expect(widestFirst(hubs)).toEqual(["global", "regional", "local"]);
 });

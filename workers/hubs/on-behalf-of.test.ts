@@ -3,7 +3,7 @@ import { edgeWorld } from "../edge-world.test-helper.ts";
 
 const world = edgeWorld();
 
-test("hubs are told who asks, what of, and on which trace", async () => {
+test("hub requests carry the caller and the trace", async () => {
   const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
   await world.send("/api/topology", { headers: { "x-request-id": "r-1", traceparent: trace } });
   const ofTrace = expect.stringMatching(/^00-0af7651916cd43dd8448eb211c80319c-(?!b7ad6b7169203331)[0-9a-f]{16}-01$/);

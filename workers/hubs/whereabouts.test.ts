@@ -37,7 +37,7 @@ test("a hub that the federation names in another region is behind that region's 
 });
 
 test.each(["regional-us", "local-newcomer"])(
-  "%s lives in no deployment that is named: it is where it says",
+  "%s is not in the configuration, so its advertised address is used",
   async (hub) => {
     expect(await look(hub, told("https://node.example:8443/"))).toEqual({
       found: { hub, region: "us-east", url: "https://node.example:8443" },
@@ -46,7 +46,7 @@ test.each(["regional-us", "local-newcomer"])(
   },
 );
 
-test("a hub that nobody has heard of is nowhere", async () => {
+test("an unknown hub has no destination", async () => {
   expect((await look("atlantis", refused(404, "hub_unknown", "no such hub"))).found).toBeNull();
 });
 

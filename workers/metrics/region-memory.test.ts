@@ -12,7 +12,7 @@ const hub = (own: number, shared: number): MetricsSnapshot => ({
   ],
 });
 
-test("what the hubs of a region share counts once, as much as the fullest hub has of it", () => {
+test("shared memory is counted once, at the largest reported size", () => {
   expect(regionMemory([hub(20, 30), hub(30, 40), hub(10, 0)])).toMatchObject({ used: ISOLATE_BYTES + 100, hubs: 3 });
   expect(regionMemory([])).toMatchObject({ used: ISOLATE_BYTES, hubs: 0 });
 });

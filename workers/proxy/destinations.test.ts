@@ -67,7 +67,7 @@ async function destinations<T>(
 const ids = (targets: readonly { readonly cluster_id: string }[]): string =>
   targets.map((one) => one.cluster_id).join();
 
-test("when those that were named cannot be reached there are others, but none that the client would not have", async () => {
+test("further decisions find other clusters within the client's constraints", async () => {
   const clusters = { a: "1.0.0", b: "1.0.0", c: "1.0.0", d: "1.0.0", e: "1.0.0", f: "1.0.0" };
   await destinations(clusters, { question: { exclude: ["b"] } }, async (to, asked, env) => {
     expect([ids(to.named), to.decisionId]).toEqual(["a,c,d", "first"]);
@@ -79,7 +79,7 @@ test("when those that were named cannot be reached there are others, but none th
   });
 });
 
-test("a decision that names fewer than it may has named all: nobody is asked for more", async () => {
+test("a decision below its limit is complete, so no further one is made", async () => {
   await destinations({ a: "1.0.0", b: "1.0.0" }, {}, async (to, asked) => {
     expect(await to.others(["a", "b"])).toEqual([]);
     expect([asked.length, to.decisionId]).toEqual([1, "first"]);
@@ -101,7 +101,7 @@ test("a client stays on its side of a split while anybody is there, and then goe
   expect(sides).toEqual(new Set(["a,c,d", "b"]));
 });
 
-test("the platform fetches names alone: clusters under a bare address are for clients themselves", async () => {
+test("on Cloudflare the proxy skips clusters with IP literals", async () => {
   const url = (id: string) => (id === "a" ? "http://203.0.113.7:8080" : `https://${id}.example`);
   await destinations({ a: "1.0.0", b: "1.0.0" }, { url }, async (to) => expect(ids(to.named)).toBe("b"));
 });

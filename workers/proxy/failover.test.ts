@@ -64,7 +64,7 @@ test("a read whose first cluster is slow is answered by the second, and the firs
   expect(ends.sort()).toEqual(["a late", "b answered"]);
 });
 
-test("the first answers in time, or after all before the second, and keeps its client", async () => {
+test("the first cluster's response is used if it arrives before the hedge's", async () => {
   const quick = fixture({ a: 90, b: 10 });
   expect(await quick.ask()).toMatchObject({ by: "a", attempts: 1 });
   const slow = fixture({ a: 150, b: 100 });
@@ -87,7 +87,7 @@ test("writes, bodies and requests past the budget are never hedged", async () =>
   }
 });
 
-test("what never reached a cluster goes to the next however many retries there were, and what may have does not", async () => {
+test("unsent requests fail over regardless of the retry budget, but others do not", async () => {
   const budget = new RetryBudget(0, 0);
   expect(await fixture({ a: "refuses", b: 10 }, { budget }).ask()).toMatchObject({ by: "b", answered: true });
   const silent = fixture({ a: "silent", b: 10 }, { budget, hedgeAfterMs: null, timeoutMs: 100 });
@@ -102,7 +102,7 @@ test("when both fail the next is asked, and when one of two fails the other is w
   expect(await dead.ask()).toMatchObject({ by: "c", attempts: 3 });
 });
 
-test("a cluster that is silent while others answer is ejected, and tried again at nobody's expense", async () => {
+test("a hanging cluster is ejected, and its trial request is hedged", async () => {
   const { ask, about, ends } = fixture({ a: "silent", b: 10, c: 10 });
   for (let i = 0; i < 5; i++) await ask();
   expect(await ask()).toMatchObject({ by: "b", attempts: 1 });
@@ -135,7 +135,7 @@ test("a cluster that takes longer than the others comes back after its trial", a
   expect(await ask()).toMatchObject({ by: "a", attempts: 1 });
 });
 
-test("a body of unknown length may take its time, and a cluster that is silent once it has it all may not", async () => {
+test("the timeout for a body of unknown length runs from its last chunk", async () => {
   let movedAt = Date.now();
   const moving = setInterval(() => (movedAt = Date.now()), 1_000);
   setTimeout(() => clearInterval(moving), 60_500);
@@ -164,7 +164,7 @@ test("a large body whose length is known has its time to come and to be worked o
   expect(await ask()).toMatchObject({ answered: true, tookMs: 5_000 });
 });
 
-test("a read does not go on and on past clusters that let it wait to find out that nobody is there", async () => {
+test("slow connection failures do not extend a read's deadline", async () => {
   const clusters = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`c${i}`, 3_000]));
   const send = (): Promise<never> =>
     new Promise((_, reject) => setTimeout(() => reject(new Error("connect: Connection refused")), 3_000));
@@ -173,7 +173,7 @@ test("a read does not go on and on past clusters that let it wait to find out th
   expect([answered, tookMs <= 33_000]).toEqual([false, true]);
 });
 
-test("an answer that a cache gave is told apart: it took no way to the cluster", async () => {
+test("a cached response is marked as such", async () => {
   const cached: boolean[] = [];
   for (const headers of [{ age: "0" }, {}]) {
     const send = async () => new Response("x", { headers });
@@ -182,7 +182,7 @@ test("an answer that a cache gave is told apart: it took no way to the cluster",
   expect(cached).toEqual([true, false]);
 });
 
-test("all who wait for a cluster that hangs get their answer from another, and the budget is kept for those whom all are slow to", async () => {
+test("hedging past a hanging cluster costs no retry budget", async () => {
   const budget = new RetryBudget(0, 0);
   const more = { budget, hedgeAfterMs: null, outliers: new Outliers() };
   const hangs = fixture({ a: "silent", b: 10 }, more);
@@ -206,31 +206,31 @@ function world(behaviour: Behaviour, more: Partial<Attempting> = {}) {
   return { ...fixture(behaviour, { others, ...more }, 3), decisions };
 }
 
-test("who could not be reached does not count as an attempt, and when nobody who was named could, others are", async () => {
+test("unreachable clusters do not count as attempts, and a new decision replaces them", async () => {
   const dead = { a: "refuses", b: "refuses", c: "refuses", d: "refuses", e: "refuses", f: "refuses" } as const;
   for (const method of ["GET", "POST"]) {
     const { ask, decisions } = world({ ...dead, g: 10 }, { method });
     expect(await ask()).toMatchObject({ by: "g", attempts: 7 });
-    // From now on they are known, and nobody is kept by them.
+    // The dead clusters are now known and skipped.
     expect(await ask()).toMatchObject({ by: "g", attempts: 1 });
     expect(decisions).toEqual([["d", "e", "f"], ["g"], ["g"]]);
   }
 });
 
-test("where nobody is left to be reached, clients are soon told", async () => {
+test("a request fails quickly if no cluster is reachable", async () => {
   const dead = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`c${i}`, "refuses"] as const));
   const { ask, decisions } = world(dead);
   expect(await ask()).toMatchObject({ answered: false, attempts: 15 });
   expect(decisions).toHaveLength(4);
 });
 
-test("a request that breaks or overloads its clusters is given to no more of them than it may", async () => {
+test("a request that fails at its clusters stops at the attempt limit", async () => {
   const { ask, decisions } = world({ a: "is busy", b: "breaks", c: "refuses", d: "breaks", e: 10 });
   expect(await ask()).toMatchObject({ by: "d", attempts: 4, answered: false });
   expect(decisions).toEqual([["d", "e"]]);
 });
 
-test("a body that streams goes on to another cluster as long as nothing of it is gone", async () => {
+test("a streamed body fails over as long as it is unread", async () => {
   const payload = (stream: ReadableStream) =>
     ({ kind: "stream", stream, broken: null, length: 9, movedAt: () => 0, isTooLarge: () => false }) as const;
   const whole = fixture({ a: "refuses", b: 10 }, { method: "POST", payload: payload(new ReadableStream()) });
@@ -241,7 +241,7 @@ test("a body that streams goes on to another cluster as long as nothing of it is
   expect(await partly.ask()).toMatchObject({ by: "a", attempts: 1, answered: false });
 });
 
-test("when the client has gone, the clusters are let go, no other is asked, and nothing is held against them", async () => {
+test("a client disconnect cancels all attempts without blaming the clusters", async () => {
   for (const more of [{}, { method: "PUT" }, { hedgeAfterMs: null }, { isUpgrade: true }]) {
     const client = new AbortController();
     const { ask, asked, cancelled, ends, about } = fixture(
@@ -258,7 +258,7 @@ test("when the client has gone, the clusters are let go, no other is asked, and 
   }
 });
 
-test("a client that goes while the next cluster is looked for is not asked for", async () => {
+test("no attempt starts if the client disconnects during a new decision", async () => {
   const client = new AbortController();
   const others: Attempting["others"] = async () => {
     client.abort();
@@ -280,7 +280,7 @@ test("a write that a cluster may have got is given to no other", async () => {
   }
 });
 
-test("however many clusters hang, the client is told so when its time is over, and a read finds the one that does not", async () => {
+test("hanging clusters share one deadline, and a read still finds a working one", async () => {
   const hanging = { a: "silent", b: "silent", c: "silent" } as const;
   for (const method of ["GET", "PUT"])
     expect(await fixture(hanging, { method, hedgeAfterMs: null }).ask()).toMatchObject({
@@ -291,7 +291,7 @@ test("however many clusters hang, the client is told so when its time is over, a
   expect(await found.ask()).toMatchObject({ by: "c", attempts: 3, tookMs: 22_510 });
 });
 
-test("long polls without news say nothing about a cluster, unless it answers nobody while others answer", async () => {
+test("an idle long poll counts against a cluster only if that cluster answers nothing while others do", async () => {
   const outliers = new Outliers();
   const poll = (others = {}) => fixture({ a: "silent", ...others }, { outliers, hedgeAfterMs: null });
   const polls = poll();

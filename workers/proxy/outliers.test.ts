@@ -24,7 +24,7 @@ test("a cluster that refuses is asked last, for longer each time, until a reques
   expect(outliers.asked("a", 6_010)).toBeNull();
 });
 
-test("who has just answered is sound, until something goes wrong or a second is over", () => {
+test("a cluster is trusted for one second after a response, unless it fails", () => {
   const outliers = new Outliers();
   expect(outliers.isSound("a", 0)).toBe(false);
   outliers.note("a", "answered", 0);
@@ -36,7 +36,7 @@ test("who has just answered is sound, until something goes wrong or a second is 
   expect(outliers.isSound("a", 50)).toBe(false);
 });
 
-test("one request at a time tries it, and none that could not be repeated", () => {
+test("only one retryable request at a time runs a trial", () => {
   const outliers = new Outliers();
   outliers.note("a", "unsent", 0);
   expect(order(outliers, 2_000, false)).toBe("bcda");
@@ -45,7 +45,7 @@ test("one request at a time tries it, and none that could not be repeated", () =
   expect(order(outliers, 7_000)).toBe("abcd");
 });
 
-test("a service that gets nothing but writes has its cluster back as well, a little later", () => {
+test("a write-only service also readmits its cluster, after a delay", () => {
   const outliers = new Outliers();
   outliers.note("a", "unsent", 0);
   expect(order(outliers, 11_999, false)).toBe("bcda");
@@ -63,7 +63,7 @@ test("answers that were under way when it was ejected do not bring it back", () 
   expect(order(outliers, 2)).toBe("bcda");
 });
 
-test("one bad answer is a busy moment, three in a row are trouble, and what failed together failed once", () => {
+test("three consecutive failures eject a cluster, and concurrent failures count as one ejection", () => {
   const outliers = new Outliers();
   for (const at of [1, 2]) outliers.note("a", "failed", at);
   expect(order(outliers, 3)).toBe("abcd");
@@ -102,7 +102,7 @@ function traffic(outliers: Outliers, nth: Readonly<Record<string, number>>, requ
   return [...ejected];
 }
 
-test("who errs clearly more often than the others is ejected, though never several times in a row", () => {
+test("a clearly higher error rate ejects a cluster without consecutive failures", () => {
   expect(traffic(new Outliers(), { a: 3, b: 100, c: 100 }, 300)).toEqual(["a"]);
   expect(traffic(new Outliers(), { a: 3, b: 3, c: 3 }, 300)).toEqual([]);
   expect(traffic(new Outliers(), { a: 20, b: 100, c: 100 }, 300)).toEqual([]);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { payloadOf } from "./payload.ts";
 
-/** Node does not make a `Request` that reads and has a body, and the runtime of an edge does. */
+/** Node refuses to construct a GET with a body, but workerd can receive one. */
 function read(method: string, text: string): Request {
   const body = new Blob([text]).stream();
   return { method, body, headers: new Headers({ "transfer-encoding": "chunked" }) } as unknown as Request;

@@ -20,7 +20,7 @@ test.each([
   expect(upstreamUrl(endpoint, { rest, search })).toBe(url);
 });
 
-test("what is for one hop, for this edge, or a token of this federation does not reach a cluster; all else does", () => {
+test("hop-by-hop headers, internal headers and federation tokens are stripped", () => {
   const token = (iss: string) => `${btoa("{}")}.${btoa(JSON.stringify({ iss }))}.x`;
   const of = (headers: Record<string, string>) => upstreamHeaders(new Request(ASKED, { headers }), ASKED, PASSING);
   const sent = of({
@@ -91,7 +91,7 @@ test("a cookie comes back to its own service alone", () => {
     expect(cookieUnder(cookie, mapping), cookie).toBe("a=1; Path=/proxy/shop");
 });
 
-test("what a cluster says to browsers does not count for other services of this edge", () => {
+test("origin-wide response headers are removed", () => {
   const headers = new Headers({ "service-worker-allowed": "/", "clear-site-data": '"*"', etag: '"1"' });
   for (const cookie of ["a=1; Path=/", "b=2; Expires=Thu, 01 Jan 2026 00:00:00 GMT"])
     headers.append("set-cookie", cookie);
@@ -131,7 +131,7 @@ test("a page of a service runs in an origin of its own, whatever the service say
   expect(policy(false)).toBe("default-src 'self'");
 });
 
-test("where the platform is in front, a client does not say by which name it called", () => {
+test("on Cloudflare, a client cannot spoof the forwarded host", () => {
   const spoofed = { "x-forwarded-host": "evil.example", "x-forwarded-proto": "ftp" };
   const sent = (headers: Record<string, string>) => {
     const all = upstreamHeaders(new Request(ASKED, { headers }), ASKED, PASSING);
@@ -159,7 +159,7 @@ test("another cluster is asked when the request never arrived, or may be repeate
   expect(mayRepeat("GET", "answered")).toBe(false);
 });
 
-test("retries are at most a part of the requests, and what was in reserve", () => {
+test("retries are limited to a fraction of requests plus the reserve", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 2_000 }), (failures) => {
       const budget = new RetryBudget(0.1, 5);
@@ -173,7 +173,7 @@ test("retries are at most a part of the requests, and what was in reserve", () =
   );
 });
 
-test("what a burst of failures used up is there again after a minute without many requests", () => {
+test("the retry reserve refills within a minute", () => {
   const budget = new RetryBudget(0.1, 50);
   budget.earn(0);
   while (budget.spend());

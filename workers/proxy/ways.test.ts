@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Ways } from "./ways.ts";
 
-test("the least that answers took is told once a minute, of clusters that answered often enough, and nothing while nobody asks", () => {
+test("the fastest response time is reported once a minute, for clusters with enough samples", () => {
   const ways = new Ways();
   const told = [];
   for (let second = 0; second <= 60; second++) {
@@ -12,7 +12,7 @@ test("the least that answers took is told once a minute, of clusters that answer
   expect(ways.answered("near", 0, 3_600_000)).toEqual([]);
 });
 
-test("however many clusters there are, a few dozen are told of", () => {
+test("the number of reported clusters is bounded", () => {
   const ways = new Ways();
   for (let i = 0; i < 2_000; i++) ways.answered(`c${i % 200}`, 10, 0);
   expect(ways.answered("c0", 10, 60_000).length).toBe(64);

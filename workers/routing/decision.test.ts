@@ -12,7 +12,7 @@ const revoked = refused(401, "token_revoked", "this token was revoked");
 const MEMORY = { chosen: { latency_source: "measured" } };
 const away = refused(503, "hub_unreachable", "no answer");
 
-test("what an edge knows is for whoever needs no token; of a token a hub is asked whether it was revoked", async () => {
+test("anonymous routes are decided at the edge, and authenticated ones at a hub", async () => {
   const nobody = anyone("1", "");
   const decide = async (caller: EdgeBindings["caller"], hub: Reply) => {
     const env = {

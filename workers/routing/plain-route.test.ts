@@ -1,4 +1,4 @@
-/** The short way and the long one, side by side. */
+/** Compares the fast path with the regular route. */
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Env } from "../../durable-objects/deployment/index.ts";
@@ -54,7 +54,7 @@ async function seen(env: Env, query: string, headers: Record<string, string>) {
   return { answer, counts: isolateMetrics.take(), byRoute: vi.mocked(app.fetch).mock.calls.length > byRoute };
 }
 
-/** The same question to the route itself: an escape is not plain. */
+/** Percent-encoding forces the same query through the regular route. */
 const escaped = (query: string): string => query.replace(/[a-z]/, (letter) => `%${letter.charCodeAt(0).toString(16)}`);
 
 beforeEach(() => {
@@ -107,7 +107,7 @@ const headers = fc.record(
 );
 const ofPage = fc.record({ origin: fc.constant("https://app.example") });
 
-test("a plain question has the answer, the headers and the counts that the route gives, whatever is asked", async () => {
+test("the fast path gives the same body, headers and metrics as the regular route", async () => {
   const env = edge();
   await seen(env, "service=api", {});
   let short = 0;
@@ -134,7 +134,7 @@ test("where the path is closed, the route asks for a token", async () => {
   expect([answer.status, byRoute]).toEqual([401, true]);
 });
 
-test("a defect is told as one, with the id that leads to its log", async () => {
+test("an internal error is reported with its request id", async () => {
   vi.spyOn(EdgeRouter.prototype, "decide").mockRejectedValue(new Error("invariant broken"));
   const log = vi.spyOn(console, "error").mockReturnValue();
   const { answer } = await seen(edge(), "service=api", { "x-request-id": "mine" });

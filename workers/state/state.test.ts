@@ -61,7 +61,7 @@ test("the report of conflicts has its own path, and no key its name", async () =
   expect(world.asked).toHaveLength(1);
 });
 
-test("a strong write asks for what it says, and answers with its version as ETag", async () => {
+test("a strong write passes on its options and returns its version as ETag", async () => {
   world.says = () => answered({ key: "k", value: { a: 1 }, version: 1, revision: 9, group: "eu-west" }, 201);
   const response = await put("/api/state/k?scope=region:eu-west&lease=L1&fence=locks/a@b@17", {
     headers: { "if-match": '"3"', "idempotency-key": "once" },
@@ -79,7 +79,7 @@ test("a strong write asks for what it says, and answers with its version as ETag
   });
 });
 
-test("what was not said is not asked for", async () => {
+test("omitted options are not sent to the hub", async () => {
   world.says = () => stored;
   await put("/api/state/k");
   expect(question()).toEqual({
@@ -216,7 +216,7 @@ test.each([
   [{ type: "map", op: "put", value: 1 }, "field"],
   [{ type: "map", op: "update", field: "f", update: { type: "map", op: "remove", field: "g" } }, "update.type"],
   [5, "body"],
-])("an eventual write that is none: %j", async (json, path) => {
+])("an invalid eventual write is rejected: %j", async (json, path) => {
   expect(await refusal(put("/api/state/k?consistency=eventual", { json }))).toMatchObject({ status: 400, path });
 });
 
@@ -226,13 +226,13 @@ test.each([
   ["fence=a@1", {}, "query.fence"],
   ["", { "if-match": '"1"' }, "header.if-match"],
   ["", { "if-none-match": "*" }, "header.if-none-match"],
-])("what only strong keys have is refused of eventual ones: %s %j", async (query, headers, path) => {
+])("options for strong keys are rejected on eventual keys: %s %j", async (query, headers, path) => {
   const json = { type: "lww", op: "set", value: 1 };
   const sent = put(`/api/state/k?consistency=eventual&${query}`, { headers, json });
   expect(await refusal(sent)).toMatchObject({ status: 400, path, message: expect.stringContaining("strong") });
 });
 
-test("an eventual write that a dead hub may have applied is made at the next, but never a count", async () => {
+test("an eventual write fails over from a dead hub, except for a counter", async () => {
   world.says = (hub) => (hub === "local-us" ? "dead" : answered({ key: "k" }));
   const write = (json: object) => put("/api/state/k?consistency=eventual", { json });
   expect((await write({ type: "set", op: "add", value: 1 })).status).toBe(200);
@@ -246,7 +246,7 @@ test("an eventual write that a dead hub may have applied is made at the next, bu
   expect((await write({ type: "counter", op: "increment" })).status).toBe(200);
 });
 
-test.each(["PUT", "GET", "DELETE"])("%s of no key at all is told so", async (method) => {
+test.each(["PUT", "GET", "DELETE"])("%s with an empty key is rejected with a hint", async (method) => {
   const json = method === "PUT" ? 1 : undefined;
   expect(await refusal(world.send("/api/state/", { method, json }))).toMatchObject({ status: 400, path: "param.key" });
   expect(await refusal(world.send("/hubs/local-us/api/state/", { method, json }))).toMatchObject({ status: 400 });
@@ -274,7 +274,7 @@ test("a body that is no UTF-8 is refused, and not kept with other characters", a
   expect(question()).toMatchObject({ value: "café €" });
 });
 
-test("a limit says what it may be, and a value that is not there that it is missing", async () => {
+test("errors state the allowed range of limit, and that a value is missing", async () => {
   for (const limit of ["100000", "-1", "0", "1001", "x"]) {
     expect(await refusal(world.send(`/api/state?limit=${limit}`))).toMatchObject({
       path: "query.limit",

@@ -16,7 +16,7 @@ beforeEach(() => {
 
 const get = (path: string, accept = "*/*") => world.send(path, { role: null, headers: { accept } });
 
-test("a browser that opens / is sent to the console, and whoever else asks hears that nothing is there", async () => {
+test("/ redirects browsers to the console, and is 404 for other clients", async () => {
   const sent = await get("/", "text/html,application/xhtml+xml");
   expect([sent.status, sent.headers.get("location")]).toEqual([302, "./console/"]);
   expect((await get("/")).status).toBe(404);
@@ -45,7 +45,7 @@ test("every view is the page, and needs no token; what is no file is 404", async
   expect((await get("/console/assets/gone-1a2B3c4_.js")).status).toBe(404);
 });
 
-test("a file whose name has its content in it is kept by browsers for ever", async () => {
+test("files with a content hash are cached forever", async () => {
   const response = await get("/console/assets/main-1a2B3c4_.js");
   expect(response.headers.get("content-type")).toBe("text/javascript; charset=utf-8");
   expect(response.headers.get("cache-control")).toContain("immutable");

@@ -29,7 +29,7 @@ test.each([
   `00-${TRACE}-${"0".repeat(16)}-01`,
   `ff-${TRACE}-${PARENT}-01`,
   `cc-${TRACE}-${PARENT}-01.`,
-])("%j is no trace: another begins, which nobody asked to record", (given) => {
+])("the invalid traceparent %j starts a new unsampled trace", (given) => {
   const trace = continued(of(given));
   expect(trace).toMatch(/^00-[0-9a-f]{32}-[0-9a-f]{16}-00$/);
   expect(trace.toLowerCase()).not.toContain(TRACE);

@@ -9,7 +9,7 @@ test.each([
   [["state", "clusters"], ",0", { state: null, catalog: { hubId: null, version: 0 } }],
   [["state", "clusters"], "42", { state: null, catalog: { hubId: null, version: 42 } }],
   [["state", "clusters"], "0", { state: 0, catalog: { hubId: null, version: 0 } }],
-] as const)("of %j an id %s is understood", (kinds, text, position) => {
+] as const)("for kinds %j, the id %s is valid", (kinds, text, position) => {
   expect(parsePosition(text, kinds)).toEqual(position);
 });
 
@@ -19,6 +19,6 @@ test.each([
   [["hubs"], "42@"],
   [["hubs"], "-1"],
   [["hubs", "state"], "42@hub"],
-] as const)("of %j %s is none", (kinds, text) => {
+] as const)("for kinds %j, the id %s is invalid", (kinds, text) => {
   expect(parsePosition(text, kinds)).toBe(null);
 });

@@ -61,7 +61,7 @@ test("of several changes with one revision the last has the id, or a part could 
   expect(text.indexOf("id: 6")).toBeGreaterThan(text.indexOf('"key":"a"'));
 });
 
-test("when nothing is new a comment says that the stream is alive, and from where to take it up", async () => {
+test("an idle stream sends a keep-alive with the resume position", async () => {
   polls(changes(5), changes(8));
   expect(await read(await world.send("/api/watch?kinds=state&since=5"), 2)).toContain(": nothing new\nid: 8\n\n");
 });
@@ -94,7 +94,7 @@ test("Last-Event-ID wins over since", async () => {
 
 const compacted = refused(410, "compacted", "too old", { oldest: 30 });
 
-test("what is too old is 410; when it becomes so while the stream is open, the stream says so and ends", async () => {
+test("a compacted position is 410, or ends an open stream with an error", async () => {
   polls(compacted);
   const response = await world.send("/api/watch?kinds=state&since=5");
   expect(await response.json()).toMatchObject({ status: 410, code: "compacted", oldest: 30 });

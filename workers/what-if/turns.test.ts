@@ -15,7 +15,7 @@ function begin() {
   return work;
 }
 
-test("the next one waits for as long as it takes, however long nothing is heard", async () => {
+test("the next computation waits for as long as the current one runs", async () => {
   const first = begin();
   const second = begin();
   await vi.advanceTimersByTimeAsync(60_000);
@@ -27,7 +27,7 @@ test("the next one waits for as long as it takes, however long nothing is heard"
   await Promise.all([first.done, second.done]);
 });
 
-test("the turn of a request that the platform ended goes to another, and is not taken from that one", async () => {
+test("the lock of a cancelled request passes to another, which keeps it", async () => {
   const ended = begin();
   vi.clearAllTimers();
   const second = begin();

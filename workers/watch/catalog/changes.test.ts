@@ -9,7 +9,7 @@ function namesSince(changes: Changes, hubId: string, version: number): string[] 
   return changes.since(at(hubId, version))?.map(({ name }) => name) ?? null;
 }
 
-test("a client is told what came after where it stands, also when another hub is followed by then", () => {
+test("changes after a position are returned, even across a hub failover", () => {
   const changes = new Changes(at("a", 10));
   changes.add(named("x"), at("a", 12));
   changes.add(named("y"), at("a", 15));
@@ -27,7 +27,7 @@ test("a client is told what came after where it stands, also when another hub is
   expect(namesSince(changes, "c", 21)).toBe(null);
 });
 
-test("what is no longer kept is not passed over in silence", () => {
+test("a position older than the history is reported as unavailable", () => {
   const changes = new Changes(at("a", 0));
   for (let version = 1; version <= 2 * MAX_CHANGES + 1; version++) changes.add(named(`c${version}`), at("a", version));
   expect(namesSince(changes, "a", 1)).toBe(null);

@@ -37,7 +37,7 @@ let feed: CatalogFeed;
 beforeEach(async () => {
   region = new Region();
   region.both((catalog) => catalog.putCluster(clusterView("c0")));
-  // So that versions of one are none of the other.
+  // Make the two hubs' version numbers differ.
   for (let i = 0; i < 50; i++) region.catalogs.get("b")?.putHub(hubView({ hubId: "a", at: PLACE }));
   feed = new CatalogFeed("a");
   await feed.hear(region, 0);
@@ -46,7 +46,7 @@ beforeEach(async () => {
 const since = (standing = feed.standing) =>
   feed.since(standing ?? { hubId: "", version: 0 })?.map(({ name, after }) => `${after ? "put" : "delete"} ${name}`);
 
-test("a change is told once, in order, and a new load is none", async () => {
+test("each change is delivered once and in order, and load updates are not changes", async () => {
   const standing = feed.standing;
   region.both((catalog) => catalog.putCluster(clusterView("c1")).putCluster(clusterView("c2")).removeCluster("c0"));
   await feed.hear(region, 0);
@@ -62,7 +62,7 @@ test("however many watch, a hub is asked once", async () => {
   expect(region.asked).toEqual(["a"]);
 });
 
-test("whose token was revoked hears so alone, also when all others waited for what it had asked", async () => {
+test("a revoked token fails only its own watch, even if it started the shared poll", async () => {
   const revoked: Hubs = { ask: async () => refused(401, "token_revoked", ""), keep: () => undefined };
   const heard = await Promise.all([revoked, region, region].map((hubs) => feed.hear(hubs, 0)));
   expect(heard.map(({ ok }) => ok)).toEqual([false, true, true]);
@@ -78,7 +78,7 @@ test("when the hub dies another is followed, and what was missed comes as change
   expect(since(standing ?? undefined)?.sort()).toEqual(["delete c0", "put c1"]);
 });
 
-test("what a hub does not know that has just started is not gone", async () => {
+test("entries missing from an unsynced hub are not reported as deleted", async () => {
   region.away.add("a");
   region.catalogs.get("b")?.removeCluster("c0");
   region.synced = false;

@@ -17,7 +17,7 @@ test.each<[string, readonly Place[]]>([
   ["two continents", [DUBLIN, SINGAPORE]],
   ["one city", [DUBLIN]],
   ["two at one place", [TOKYO, TOKYO]],
-])("of %s every place is on the picture", (_, places) => {
+])("the map of %s contains every place", (_, places) => {
   const projection = projectionFor(places, SIZE);
   for (const place of places) expect(isInside(projection([...place]) as Point)).toBe(true);
 });
@@ -59,7 +59,7 @@ test("over the Pacific a line leaves the picture at one side and comes back at t
   expect(direct.pointAt(1)[0]).toBeLessThan(right);
 });
 
-test("words take the first place that is free, and those that need not be there stay away when none is", () => {
+test("labels take the first free position, and optional ones are dropped if there is none", () => {
   const label = (key: string, isOptional: boolean, ...places: Point[]) => ({
     key,
     kind: "region" as const,

@@ -11,7 +11,7 @@ const drawn = (of: ChartOf, ...texts: string[]) => {
   return linesOf(readings.map((now, i) => pointOf(of, readings[i - 1] ?? null, now)));
 };
 
-test("what only goes up is drawn per second; a hub that starts anew leaves a gap and no fall", () => {
+test("counters are drawn as rates, and a hub restart leaves a gap", () => {
   const lines = drawn(
     chart("asked_total", "rate"),
     '# HELP asked_total …\nasked_total{hub="a",kind="x"} 10\nasked_total{hub="a",kind="y"} 0\nother 5',
@@ -24,7 +24,7 @@ test("what only goes up is drawn per second; a hub that starts anew leaves a gap
   ]);
 });
 
-test("a 99th percentile is of what came since the look before, within its bucket as Prometheus has it", () => {
+test("p99 covers the interval since the last sample, interpolated as in Prometheus", () => {
   const took = (...counts: number[]) =>
     ["0.1", "0.2", "+Inf"].map((le, i) => `took_bucket{hub="a",le="${le}"} ${counts[i]}`).join("\n");
   const counted = [took(1_000, 1_000, 1_000), took(1_000, 1_100, 1_100), took(1_000, 1_100, 1_100)];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { sideOf } from "./reasons.ts";
 
-test("of a split service, on which side a client is, and whether it could stay there", () => {
+test("the reason names the client's side of a split, and whether it was kept", () => {
   expect(sideOf({ version: "^2.5", tags: ["gpu"], share: 0.05, kept: true })).toBe(
     "This client is one of the 5 % assigned to clusters with version ^2.5 and the tags gpu.",
   );
