@@ -29,7 +29,7 @@ async function probe(health: string) {
   return { healthy, reason, load };
 }
 
-test("an agent names the cause of a failure in the words of the hubs, and certificates more exactly", async () => {
+test("the agent describes failures like the hubs do, with more detail for certificates", async () => {
   const authority = new CertificateAuthority(directory);
   const certificates = {
     "is not issued by a known authority": authority.selfSigned(),

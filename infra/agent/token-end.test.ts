@@ -5,7 +5,7 @@ import { endsSoon } from "./token-end.ts";
 const NOW = Date.UTC(2026, 0, 1);
 const token = (days: number): string => new UnsecuredJWT({ exp: NOW / 1_000 + days * 86_400 }).encode();
 
-test("whoever gives a token that ends within the week is told when, and what lasts", () => {
+test("a token that expires within a week produces a warning with advice", () => {
   expect(endsSoon(token(1), NOW)).toMatch(/2026-01-02T00:00:00.000Z.*token_file.*--expires 90d/);
   expect(endsSoon(token(-1), NOW)).toContain("2025-12-31");
   expect(endsSoon(token(90), NOW)).toBeNull();

@@ -36,7 +36,7 @@ test.each([
   ["in plain", null],
   ["with a key", KEY],
   ["with a passphrase", PASSPHRASE],
-])("what is written %s is read again", async (name, secret) => {
+])("a backup written %s can be read back", async (name, secret) => {
   const path = await written(name, secret);
   expect((await readFile(path, "utf8")).includes(VALUE)).toBe(secret === null);
   expect(await inspect(path, secret)).toMatchObject({ federation: "f", groups: [{ group: "global", keys: 1 }, {}] });
@@ -73,14 +73,14 @@ test("a plain file is refused when a group is missing, a value was changed, or i
   await expect(inspect(path, null)).rejects.toThrow("cut off");
 });
 
-test("another key does not open it, and who gives none is told which kind", async () => {
+test("a wrong key is rejected, and a missing key error names the kind of key", async () => {
   const path = await written("locked", PASSPHRASE);
   await expect(inspect(path, { passphrase: "wrong horse battery" })).rejects.toThrow("another key");
   await expect(inspect(path, null)).rejects.toThrow("--passphrase-env");
   await expect(inspect(path, KEY)).rejects.toThrow("--passphrase-env");
 });
 
-test("what breaks off leaves no file that looks like a backup", async () => {
+test("an interrupted backup leaves no file", async () => {
   const path = join(folder, "broken-off");
   const writer = await BackupWriter.create(path, null);
   await writer.add(documentOf("global"), false);

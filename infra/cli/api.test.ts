@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { problemError } from "./api.ts";
 
-test("of what is wrong with a request, each thing is said once", () => {
+test("each validation error is printed once", () => {
   const errors = [
     { path: "query.from", message: "no such place" },
     { path: "query.lat", message: "too big" },
@@ -12,12 +12,12 @@ test("of what is wrong with a request, each thing is said once", () => {
   );
 });
 
-test("who lacks a role is told how to get a token with that one", () => {
+test("a missing role error shows how to get a suitable token", () => {
   const detail = "this needs the role admin; the token has operator";
   expect(problemError({ status: 403, body: { code: "forbidden", detail } }).message).toContain("token --role admin");
 });
 
-test("no token is advised where none would do", () => {
+test("no token is suggested if a token would not help", () => {
   const body = { code: "key_reserved", detail: "Keys that begin with mpreg/ are decided by ballot" };
   expect(problemError({ status: 403, body }).message).not.toContain("token");
 });

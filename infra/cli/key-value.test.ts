@@ -48,7 +48,7 @@ test.each([
   expect(sent(typed)).toBe(json);
 });
 
-test("what begins as an object or a list and is none is refused, with its position and a way out", () => {
+test("an invalid object or list is rejected with its position and a hint", () => {
   expect(() => parseValue('{"a":1,}')).toThrow(/begins like JSON and is none: .*column 8.*--as-text/);
   for (const broken of ['{"a":', "[1,", "[urgent] call"]) expect(() => parseValue(broken)).toThrow("is none");
   expect(() => parseValue('{"a":1,"a":2}')).toThrow("there twice in one object");

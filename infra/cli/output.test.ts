@@ -8,7 +8,7 @@ afterEach(() => {
   process.exitCode = undefined;
 });
 
-test("what is wrong in a user's file is said without a stack trace", () => {
+test("an error in a user's file is printed without a stack trace", () => {
   const said = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const error = { line: 3, column: 1, path: "hubs", value: "1", expected: "a list", message: "hubs is no list" };
   const thrown = new InvalidTopology("planet.yaml", [error]);
@@ -19,7 +19,7 @@ test("what is wrong in a user's file is said without a stack trace", () => {
   expect(text).not.toMatch(/^\s+at /m);
 });
 
-test("a fault of mpreg itself is a line as well, unless its place is asked for", () => {
+test("an internal error prints a stack trace only on request", () => {
   const said = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   const text = (): string => said.mock.calls.map(([part]) => String(part)).join("");
   fail(new TypeError("x is undefined\x1b[2J"), false);

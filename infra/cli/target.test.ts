@@ -7,7 +7,7 @@ afterEach(() => vi.unstubAllEnvs());
 const target = (...args: string[]) =>
   resolveTarget(withTarget(new Command()).parse(args, { from: "user" }).opts<TargetOptions>(), "viewer");
 
-test("the address and the token may be pasted with what was round them", async () => {
+test("a pasted address or token is cleaned up", async () => {
   const edge = { url: "http://127.0.0.1:8080", token: "eyJ.a-b_c.d" };
   expect(await target("--url", " HTTP://127.0.0.1:8080/docs ", "--token", "Bearer eyJ.a-b_c.d\n")).toEqual(edge);
   vi.stubEnv("MPREG_URL", "127.0.0.1:8080/");
@@ -15,7 +15,7 @@ test("the address and the token may be pasted with what was round them", async (
   expect(await target()).toEqual(edge);
 });
 
-test("what cannot be in them is named, with where it came from", () => {
+test("an invalid character is reported with its flag or variable", () => {
   expect(() => target("--token", "eyJ.a\u00A0b.c")).toThrow("--token contains a non-breaking space (U+00A0)");
   vi.stubEnv("MPREG_TOKEN", "eyJ.a”b.c");
   expect(() => target("--url", "127.0.0.1:8080")).toThrow("MPREG_TOKEN contains a right double quotation mark");

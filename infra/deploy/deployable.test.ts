@@ -30,7 +30,7 @@ test.each([
   ["https://mpreg-a.example.workers.dev", /is a placeholder/],
   ["http://a.acme.test", /has a host name of its own/],
   ["https://other.acme.workers.dev", /the platform calls it https:\/\/mpreg-a\./],
-])("the address %s is none that a deployment can have", (url, why) => {
+])("the address %s cannot be deployed", (url, why) => {
   expect(read(TWO.replace("https://a.acme.test", url)).obstacles.at(-1)).toMatch(why);
 });
 
@@ -82,7 +82,7 @@ test("a secret that is written out is not deployed, and not repeated", () => {
   }
 });
 
-test("CONFIG-14: what lets anyone write is not deployed, wherever the file says that it is", () => {
+test("CONFIG-14: a federation without authentication is never deployed", () => {
   for (const url of ["", ', url: "http://127.0.0.1:8787"', ', url: "https://a.acme.test"']) {
     const open = TWO.replace(', url: "https://a.acme.test"', url).concat(
       "security: { authentication: { method: none } }\n",

@@ -14,7 +14,7 @@ async function plan(topology: string, rps = 0, env = {}, scrapeInterval = 0) {
   });
 }
 
-test("limits are told where they are nearest", async () => {
+test("each limit is reported for the hub that is closest to it", async () => {
   const { limits, regions } = await plan("largest.yaml");
   expect(regions.flatMap(({ hubs }) => hubs)).toHaveLength(211);
   expect(limits.slice(0, 2)).toEqual([
@@ -23,7 +23,7 @@ test("limits are told where they are nearest", async () => {
   ]);
 });
 
-test("a secret is told to be set or missing, and never what it is", async () => {
+test("secrets are reported as set or missing, without their values", async () => {
   const told = await plan("smallest.yaml", 0, { MPREG_PEER_KEY: "not to be seen by anyone" });
   expect(told.secrets).toEqual([
     { name: "MPREG_PEER_KEY", state: "set" },
@@ -32,7 +32,7 @@ test("a secret is told to be set or missing, and never what it is", async () => 
   expect(JSON.stringify(told)).not.toContain("not to be seen by anyone");
 });
 
-test("a key that could be found by trying does not count as set", async () => {
+test("a short key does not count as set", async () => {
   const { secrets } = await plan("smallest.yaml", 0, {
     MPREG_PEER_KEY: "changeme",
     JWT_SECRET_KEY: "0123456789abcdef",

@@ -21,14 +21,14 @@ beforeEach(async () => {
 });
 afterEach(() => rm(stateDir, { recursive: true }));
 
-test("the reserve is given up when the disk is full, and taken again once there is room beside it", async () => {
+test("the reserve is released when the disk is full, and restored when there is enough space", async () => {
   setFree(1_000);
   const reserve = new DiskReserve(stateDir, [], (line) => lines.push(line));
   await reserve.start();
   expect([await reserveBytes(), lines]).toEqual([8 * MIB, []]);
   setFree(1);
   await reserve.look();
-  // What it gave free is no reason to take it back.
+  // The space that the reserve itself released does not count.
   setFree(9);
   await reserve.look();
   expect([await reserveBytes(), lines]).toEqual([0, [expect.stringContaining("is full")]]);

@@ -22,7 +22,7 @@ test("a living supervisor is known by its command line, however narrow the termi
   }
 });
 
-test("who finds the own number written down is not the one who wrote it; a living one counts where nobody can say what it is", async () => {
+test("a lock with our own pid is stale, and another live pid is the owner if its command line cannot be read", async () => {
   const [own, parent] = [process.pid, process.ppid];
   expect(await Promise.all([isStillThere(own, /./), isStillThere(parent, /./)])).toEqual([false, true]);
   expect(await isStillThere(parent, /no such command/)).toBe(false);

@@ -14,7 +14,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(stateDir, { recursive: true }));
 
-test("the second is refused while the first is at work, and not after it", async () => {
+test("a second run is refused only while the first is running", async () => {
   const other = spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)", "rolling-update"]);
   await once(other, "spawn");
   await writeFile(join(stateDir, "rolling-update.pid"), String(other.pid));
@@ -25,7 +25,7 @@ test("the second is refused while the first is at work, and not after it", async
   expect(await readdir(stateDir)).toEqual([]);
 });
 
-test("it is free again also when the work fails", async () => {
+test("the lock is released when the work fails", async () => {
   const failing = oneAtATime(join(stateDir, "new"), "rolling-update", () => Promise.reject(new Error("broken")));
   await expect(failing).rejects.toThrow("broken");
   expect(await readdir(join(stateDir, "new"))).toEqual([]);

@@ -56,7 +56,7 @@ test("a remembered port that the operating system hands out is given up", async 
   expect(await allocatePorts([{ name: "a", preferred: 20_000 }], { a: 33_000 }, machine())).toEqual({ a: 20_000 });
 });
 
-test("where the operating system hands out every port, one of them has to do", async () => {
+test("an ephemeral port is used if there is no other", async () => {
   const all = { ...machine(20_000), handedOut: { first: 1_024, last: HIGHEST_PORT } };
   expect(await allocatePorts([{ name: "a", preferred: 20_000 }], {}, all)).toEqual({ a: 20_001 });
 });

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { changePeerKey, loadSecrets } from "./secrets.ts";
 
-test("a changed key is kept beside the one before, which `finish` forgets; users' tokens stay good; no other change begins before", async () => {
+test("a rotation keeps the previous key until it is finished, keeps user tokens valid, and blocks another rotation", async () => {
   const stateDir = await mkdtemp(join(tmpdir(), "mpreg-keys-"));
   try {
     const { userKey, peerKey } = await loadSecrets(stateDir);

@@ -23,7 +23,7 @@ test("the planet has at least 60 clusters in every region and 6 services, none o
   for (const name of names) expect(offers.some((offered) => !offered.has(name))).toBe(true);
 });
 
-test("there is a road each way between any two regions, and both ways are as long", () => {
+test("every pair of regions has the same round-trip time in both directions", () => {
   const roads = roadsOf(planet);
   expect(roads).toHaveLength(planet.regions.length * (planet.regions.length - 1));
   for (const { from, to, rttMs } of roads) {

@@ -5,7 +5,7 @@ import { startWorkerd } from "./workerd-process.ts";
 
 vi.mock("node:child_process");
 
-test("who ends the runtime with this process is there from its first moment on", () => {
+test("the reaper starts together with the runtime", () => {
   vi.mocked(spawn).mockImplementation(() => Object.assign(new EventEmitter(), { pid: 7 }) as unknown as ChildProcess);
   void startWorkerd("/nowhere/workerd.capnp", {}, "/dev/null");
   expect(vi.mocked(spawn).mock.calls.map(([command]) => command)).toEqual([

@@ -31,7 +31,7 @@ test("a node sees the others that run, and not itself", async () => {
   expect(await neighbours(directory, "a")).toEqual([]);
 });
 
-test("a hub runs already when its process is there, and not when another has the number now", async () => {
+test("a hub counts as running only if its pid has not been reused", async () => {
   const started = (...args: string[]) => spawn(process.execPath, ["-e", "setInterval(() => undefined, 1000)", ...args]);
   const [node, other] = [started("start-node"), started("something-else")];
   try {
@@ -47,7 +47,7 @@ test("a hub runs already when its process is there, and not when another has the
   }
 });
 
-test("a node that ended without a word is not seen", async () => {
+test("a crashed node is not listed", async () => {
   // No process has this number: it is beyond what any system gives.
   await writeJson(join(directory, "gone.json"), { ...introduced(hub("gone")), pid: 2 ** 30 });
   expect(await neighbours(directory, "a")).toEqual([]);

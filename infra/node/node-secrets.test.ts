@@ -20,7 +20,7 @@ function keysWith(secret: string, previous: readonly string[], env: Record<strin
   return nodeSecrets(parsed.value.settings, "/nowhere", env);
 }
 
-test("a peers' key that is derived from the users' key changes with it, and the one before goes on counting", async () => {
+test("a derived peer key rotates with the user key, and the previous one stays valid", async () => {
   const before = await keysWith(OLD, []);
   const during = await keysWith(NEW, [OLD]);
   expect(before.peerKey).not.toContain(OLD);
@@ -41,7 +41,7 @@ test("nodes whose key is saved with a line break and without know each other, an
   expect((await keysWith(`${NEW}\n`, [OLD])).previousPeerKey).toBe((await keysWith(OLD, [])).peerKey);
 });
 
-test("peers' keys that are given are the ones that count", async () => {
+test("configured peer keys take precedence", async () => {
   const given = { MPREG_PEER_KEY: "given", MPREG_PEER_KEY_PREVIOUS: "given before" };
   expect(await keysWith(NEW, [OLD], given)).toEqual({
     userKey: NEW,

@@ -3,7 +3,7 @@ import { regionDrained } from "./hub-duties.ts";
 
 afterEach(() => vi.unstubAllGlobals());
 
-test("when one hub cannot drain, the others are asked no more by the time that it is told", async () => {
+test("when one hub cannot drain, all other requests have ended before the error is thrown", async () => {
   let asked = 0;
   vi.stubGlobal("fetch", async (url: string) => {
     if (url.includes("/hubs/lost/") && asked > 2) throw new Error("nobody answers");

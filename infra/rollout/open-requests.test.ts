@@ -29,14 +29,14 @@ test("an edge that misses a call is asked again, and its clients are waited for"
   expect(await asked(unheard, busy, silent, unheard, busy, idle)).toEqual({ isAnswered: true, calls: 6 });
 });
 
-test("an edge that never answers holds nobody up", async () => {
+test("an edge that never responds does not delay the stop", async () => {
   expect(await asked(unheard)).toEqual({ isAnswered: true, calls: 3 });
 });
 
-test("clients of an edge that is heard no more had no answers", async () => {
+test("open requests count as cut off if the edge stops responding", async () => {
   expect(await asked(busy, unheard)).toEqual({ isAnswered: false, calls: 4 });
 });
 
-test("an edge of an older build says nothing of its clients, and is believed at once", async () => {
+test("an older edge that reports no open requests is not waited for", async () => {
   expect(await asked(older)).toEqual({ isAnswered: true, calls: 1 });
 });

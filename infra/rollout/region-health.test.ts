@@ -30,7 +30,7 @@ afterEach(() => {
   server.close();
 });
 
-test("a region is well when each hub is healthy, has caught up and runs the build; one that drains is no worse", async () => {
+test("a region is healthy when every hub is healthy, synced and on the right build, even while draining", async () => {
   says = { one: healthy, two: { ...healthy, draining: true } };
   expect([...(await troubles(region, NEW))]).toEqual([]);
 });
@@ -43,7 +43,7 @@ test.each([
     /^degraded \(gossip: full\)$/,
   ],
   ["no hub here", /^503 no hub here$/],
-])("what is wrong is said of the hub: %o", async (said, reason) => {
+])("a hub's problem is reported: %o", async (said, reason) => {
   says = { one: healthy, two: said };
   const found = await troubles(region, NEW);
   expect([...found.keys()]).toEqual(["two"]);
@@ -55,7 +55,7 @@ test("for a hub to be up it may be degraded, and any build will do when none is 
   expect([...(await troubles(region, { build: null, least: "up" }))]).toEqual([]);
 });
 
-test("waiting ends when all are well, tells how many are, and gives up with the reasons", async () => {
+test("waiting reports progress, ends when all hubs are healthy, and times out with the reasons", async () => {
   says = { one: healthy, two: { ...healthy, synced: false } };
   const seen: string[] = [];
   const waiting = awaitRegion(region, NEW, {

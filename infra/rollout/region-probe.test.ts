@@ -31,7 +31,7 @@ afterEach(() => {
 
 const probed = (): Promise<string | null> => probe({ url, token: async () => "t" }, 0);
 
-test("a region is asked by every way that its clients use, and no service is troubled", async () => {
+test("the smoke tests cover each client API without calling a real service", async () => {
   expect(await probed()).toBeNull();
   expect(asked).toContain("/api/route?service=pay%20me");
   expect(asked.filter((path) => path.startsWith("/proxy/"))).toEqual(["/proxy/mpreg-update-probe/"]);

@@ -21,7 +21,7 @@ test("a late parcel holds up those behind it", () => {
   expect(queue.release(500).map((parcel) => parcel.kind)).toEqual(["bytes", "end"]);
 });
 
-test("a stalled queue takes but does not give, and gives all when it goes on", () => {
+test("a stalled queue holds its items until it resumes", () => {
   const queue = new DelayQueue(100);
   queue.push(bytes(1), 0, 1);
   queue.stalled = true;

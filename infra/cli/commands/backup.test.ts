@@ -6,12 +6,12 @@ import { secretOf } from "./backup.ts";
 const run = async (...args: readonly string[]) =>
   (await programFor(args)).parseAsync([...args, "--url", "http://127.0.0.1:1"], { from: "user" });
 
-test("a backup in plain must be asked for", async () => {
+test("an unencrypted backup requires --plain", async () => {
   await expect(run("backup", "/nowhere/file")).rejects.toThrow("say --plain");
   await expect(run("backup", join(import.meta.dirname, "none"), "--plain")).rejects.toThrow("does not answer");
 });
 
-test("a path where no backup can be, or is, is told in words before anything is asked for", async () => {
+test("an unusable backup path is reported before any request", async () => {
   await expect(run("backup", "/nowhere/file", "--plain")).rejects.toThrow("there is no directory /nowhere");
   await expect(run("backup", import.meta.dirname, "--plain")).rejects.toThrow("name a file in it");
   await expect(run("backup", import.meta.dirname, "--inspect")).rejects.toThrow("is a directory, not a file");
@@ -19,7 +19,7 @@ test("a path where no backup can be, or is, is told in words before anything is 
   await expect(secretOf({ keyFile: "/nowhere/key" })).rejects.toThrow("there is no file /nowhere/key");
 });
 
-test("a key that is none, a short passphrase and two at once are refused with what is wanted", async () => {
+test("an invalid key, a short passphrase and conflicting flags are rejected", async () => {
   await expect(secretOf({ keyFile: import.meta.filename })).rejects.toThrow("64 hexadecimal digits");
   process.env.A_PASSPHRASE = "short";
   await expect(secretOf({ passphraseEnv: "A_PASSPHRASE" })).rejects.toThrow("at least 12 characters");

@@ -26,7 +26,7 @@ test("drain takes the hubs of a region and follows them until others have taken 
   expect(new Set(verbs())).toEqual(new Set(["/hubs/local-lon/admin/drain", "/hubs/regional-eu/admin/drain"]));
 });
 
-test("shutdown gives a hub its time, and says who was told", async () => {
+test("shutdown passes the timeout and prints the notified hubs", async () => {
   edge.says = ({ method }) =>
     method === "GET"
       ? [200, { hubs: HUBS }]
@@ -43,7 +43,7 @@ test("a name that is neither hub nor region is a usage error that lists the regi
   expect((await edge.run("drain", "local-lom")).error?.message).toContain("did you mean local-lon?");
 });
 
-test("a hub that left can only be undrained, and whoever tries something else is told so", async () => {
+test("for a hub that left, other commands suggest undrain", async () => {
   edge.says = ({ method }) =>
     method === "GET"
       ? [200, { hubs: [{ ...HUBS[0], state: "left" }] }]

@@ -34,7 +34,7 @@ test("a capacity with separators is refused, because a comma also separates serv
   expect(() => fromFlags({ ...flags, service: ["web,orders:1,500"] })).toThrow("without separators, as :1500");
 });
 
-test("a check says its interval alone, so that any may be asked for", () => {
+test("`register --health-interval` alone is sent without a timeout", () => {
   const flags = {
     id: "c",
     endpoint: ["http://c"],
@@ -61,7 +61,7 @@ test("a token is issued for no longer than edges accept", () => {
     expect(() => lifetime("365d", hour, { ...all, role })).toThrow(/token_expiry says; .* has a service_token_expiry/);
 });
 
-test("a token for a program may last, if it can do little: what is in the way is said", () => {
+test("only limited tokens may be long-lived, and the error explains what is missing", () => {
   const lasting = { rbacEnabled: true, tokenExpiryMs: 3_600_000, serviceTokenExpiryMs: 90 * 86_400_000 };
   const all = { role: "operator", namespaces: [], verbs: [] } as const;
   for (const limit of [{ namespaces: ["payments"] }, { role: "viewer" }, { verbs: ["read"] }] as const)
@@ -73,7 +73,7 @@ test("a token for a program may last, if it can do little: what is in the way is
   expect(() => lifetime("90d", withoutRoles, { ...all, role: "viewer" })).toThrow("every token is an admin's");
 });
 
-test("a route's question carries what was said, and no more", () => {
+test("a route query contains only the given flags", () => {
   expect(query({ service: "checkout", from: "São Paulo", explain: true }).toString()).toBe(
     "service=checkout&from=S%C3%A3o+Paulo&explain=1",
   );
@@ -108,7 +108,7 @@ test("commands to paste name the state directory that they need, quoted for the 
   );
 });
 
-test("what reads the registry carries a token, which is never printed", () => {
+test("the suggested curl command uses a token without printing it", () => {
   expect(lookAt("http://127.0.0.1:8080/api/clusters/a", { stateDir: "/s" })).toBe(
     'curl -H "authorization: Bearer $(npx --no-install mpreg token --role viewer --state-dir /s)" http://127.0.0.1:8080/api/clusters/a',
   );
@@ -167,7 +167,7 @@ test("flags beside a file replace what the file says, and leave the rest", () =>
   expect(() => withFlags({ cluster_id: "c" }, { ...none, healthInterval: "2s" })).toThrow("--health-url");
 });
 
-test("revoking an id says that nobody can tell whether there is such a token", async () => {
+test("revoking by id warns that the id cannot be verified", async () => {
   edge.says = () => [200, { token_id: "typo", revoked_at: "", expires_at: "" }];
   expect((await edge.run("token", "revoke", "typo")).out).toContain("Issued tokens are not recorded");
   const token = `eyJ9.${Buffer.from(JSON.stringify({ jti: "typo" })).toString("base64url")}.c2ln`;

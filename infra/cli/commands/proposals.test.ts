@@ -18,7 +18,7 @@ const BALLOT = {
   expires_at: "2026-01-01T00:01:00.000Z",
 };
 
-test("without a word the proposals are listed", async () => {
+test("proposals lists by default", async () => {
   edge.says = () => [200, { proposals: [BALLOT], next_cursor: null }];
   const { out } = await edge.run("proposals", "--state", "active");
   expect(edge.asked[0]?.url).toBe("/api/consensus/proposals?state=active");
@@ -28,7 +28,7 @@ test("without a word the proposals are listed", async () => {
   expect(JSON.parse((await edge.run("proposals", "--json")).out)).toEqual({ proposals: [], next_cursor: null });
 });
 
-test("one is shown with its votes and their reasons", async () => {
+test("show prints a proposal with its votes and their reasons", async () => {
   edge.says = () => [200, BALLOT];
   const { out } = await edge.run("proposals", "show", "ballot-1");
   expect(edge.asked[0]?.url).toBe("/api/consensus/proposals/ballot-1");
@@ -36,7 +36,7 @@ test("one is shown with its votes and their reasons", async () => {
   expect(out).toMatch(/^a +yes .*fine$/m);
 });
 
-test("creating says all that was said, how it stands, and how to vote", async () => {
+test("create sends all flags, and prints the state and how to vote", async () => {
   edge.says = () => [202, BALLOT];
   const flags = ["--ballot", "--threshold", "0.75", "--timeout", "60000", "--group", "eu-west", "--if-version", "4"];
   const { out } = await edge.run("proposals", "create", "config/a", '{"n":1}', ...flags);
@@ -73,7 +73,7 @@ test("a vote is given for the hub that is named", async () => {
   expect(edge.asked[1]?.url).toBe("/api/consensus/proposals/ballot-1/votes");
 });
 
-test("one that is pending is withdrawn", async () => {
+test("withdraw ends a pending proposal", async () => {
   edge.says = () => [200, { ...BALLOT, state: "rejected", reason: "withdrawn" }];
   const { out } = await edge.run("proposals", "withdraw", "ballot-1", "--idempotency-key", "once");
   expect(edge.asked[0]).toMatchObject({ method: "DELETE", url: "/api/consensus/proposals/ballot-1" });
@@ -95,7 +95,7 @@ test.each([
   expect(edge.asked).toEqual([]);
 });
 
-test("who is not allowed to vote is told so", async () => {
+test("a forbidden vote prints the error", async () => {
   edge.says = () => [403, { status: 403, code: "not_a_voter", detail: "its voters are a, b, c" }];
   const { error } = await edge.run("proposals", "vote", "p", "yes", "--as", "x");
   expect(error).toMatchObject({

@@ -22,7 +22,7 @@ test("regions are listed as the hubs have decided, those without a decision as a
   expect(out).toBe("REGION  STATE    HUBS  ALIVE\neast    removed     1      0\nwest    active      1      1\n");
 });
 
-test("a removal is put to the vote, waited for, and said how to take back", async () => {
+test("remove waits for the ballot and prints how to undo it", async () => {
   let asked = 0;
   edge.says = () => {
     asked += 1;
@@ -38,7 +38,7 @@ test("a removal is put to the vote, waited for, and said how to take back", asyn
   expect(out).toMatch(/^east is removed, by 1 votes\n.*regions add east/);
 });
 
-test("what the hubs do not agree to fails, with their reasons", async () => {
+test("a rejected ballot fails with the hubs' reasons", async () => {
   edge.says = ({ method }) =>
     method === "POST"
       ? [202, ballot("pending")]

@@ -37,7 +37,7 @@ test("all groups are restored, the one that decides about regions last", async (
   expect(written()).toEqual(["us-east", "eu-west", "global"]);
 });
 
-test("what regions had agreed on that are gone is left out when they are named", async () => {
+test("--without skips the named regions", async () => {
   edge.says = () => [200, { groups: [] }];
   expect((await edge.run("restore", file, "--without", "eu-west")).error).toBeNull();
   expect(written()).toEqual(["us-east", "global"]);
@@ -48,7 +48,7 @@ test("what regions had agreed on that are gone is left out when they are named",
     });
 });
 
-test("an answer of the API, which has all groups in one document, is restored without them as well", async () => {
+test("--without also works on a document that contains all groups", async () => {
   edge.says = () => [200, { groups: [] }];
   const whole = join(folder, "whole");
   await writeFile(whole, JSON.stringify(documentOf(...GROUPS)));

@@ -45,7 +45,7 @@ test("route names the place that was taken when the name could mean another one"
   expect(await printed({ position: { ...position, other_places: [] } })).not.toContain("the client is in");
 });
 
-test("of an edge of an older build route prints which cluster the client was passed on from", async () => {
+test("with an older edge, route prints the cluster that the client spilled from", async () => {
   const spilled = { from: "lon-2", because: "nearly_full" };
   expect(await printed({ spilled })).toContain("in place of lon-2: nearly full");
 });

@@ -3,7 +3,7 @@ import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();
 
-test("simulate says who would go where, who would be full, and for whom there is no room", async () => {
+test("simulate prints moved traffic, full clusters and unserved requests", async () => {
   edge.says = () => [
     200,
     {
@@ -48,7 +48,7 @@ test("simulate says which part goes to clusters that are not named", async () =>
   expect((await edge.run("simulate", "--fail", "lon-1")).out).toContain("others 70%, par-1 30%");
 });
 
-test("simulate needs something to suppose, and a demand that it can read", async () => {
+test("simulate requires a scenario and a valid demand", async () => {
   expect((await edge.run("simulate")).error).toMatchObject({ exitCode: 2, message: expect.stringContaining("--fail") });
   const { error } = await edge.run("simulate", "--demand", "London:200");
   expect(error).toMatchObject({ exitCode: 2, message: expect.stringContaining("London:checkout:200") });

@@ -12,17 +12,14 @@ beforeAll(async () => {
 afterAll(() => rm(directory, { recursive: true }));
 afterEach(() => vi.unstubAllEnvs());
 
-test.each(["JWT_SECRET_KEY", "MPREG_PEER_KEY"])(
-  "no node starts with a %s that could be found by trying",
-  async (name) => {
-    vi.stubEnv(name, "changeme");
-    const config = join(directory, "node.yaml");
-    await writeFile(config, "node: { id: a, region: r, hub_tier: global, coordinates: { latitude: 1, longitude: 2 } }");
-    const args = ["start-node", "--config", config, "--state-dir", directory];
-    const program = await programFor(args);
-    await expect(program.parseAsync(args, { from: "user" })).rejects.toThrow(`${name} is too short`);
-  },
-);
+test.each(["JWT_SECRET_KEY", "MPREG_PEER_KEY"])("a node refuses to start with a short %s", async (name) => {
+  vi.stubEnv(name, "changeme");
+  const config = join(directory, "node.yaml");
+  await writeFile(config, "node: { id: a, region: r, hub_tier: global, coordinates: { latitude: 1, longitude: 2 } }");
+  const args = ["start-node", "--config", config, "--state-dir", directory];
+  const program = await programFor(args);
+  await expect(program.parseAsync(args, { from: "user" })).rejects.toThrow(`${name} is too short`);
+});
 
 test("a seed is an address, with the id of its hub or without, and with its scheme or without", () => {
   expect(seed("global-hub-001=10.0.0.5:8090")).toEqual({ hubId: "global-hub-001", url: "http://10.0.0.5:8090" });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { notUp } from "./start.ts";
 
-test("a planet whose groups cannot all agree is not called up: each group is named with its reason, and what to do", () => {
+test("a planet with groups that cannot write lists each with its reason, and gives advice", () => {
   const state = { name: "planet", url: "http://127.0.0.1:8080", without_quorum: { "eu-west": "1 of 2 votes" } };
   const text = notUp(state, "it's here");
   expect(text).toContain("eu-west: 1 of 2 votes");

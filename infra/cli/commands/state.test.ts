@@ -6,7 +6,7 @@ import { keyPath } from "./values.ts";
 const edge = testEdge();
 const KEY = { key: "a/b", value: { n: 1 }, version: 3, revision: 9, group: "global", consistency: "linearizable" };
 
-test("a key's slashes are the path's; what a URL would take for a step up is hidden from it", () => {
+test("a key's slashes stay in the path, unless it has dot segments", () => {
   for (const key of ["a/b", "caf\u00e9 50%?#", "a/../b", "a//b/"]) {
     const { pathname } = new URL(keyPath(key), "http://edge");
     expect(decodeURIComponent(pathname)).toBe(`/api/state/${key}`);
@@ -14,7 +14,7 @@ test("a key's slashes are the path's; what a URL would take for a step up is hid
   expect(() => keyPath("conflicts")).toThrow("the report of concurrent writes");
 });
 
-test("put says what it was told to, and what came of it", async () => {
+test("`state put` sends its flags and prints the result", async () => {
   edge.says = () => [201, KEY];
   const args = ["--scope", "us-east", "--if-absent", "--lease", "L1", "--fence", "l/a@7", "--idempotency-key", "once"];
   const { out } = await edge.run("state", "put", "a/b", '{"n":1}', ...args);
@@ -36,7 +36,7 @@ test("delete takes a version; get prints the value, or all side by side", async 
   expect(siblings.out).toBe("k (version x, mv, eventual, 2 values side by side)\n1\n2\n");
 });
 
-test("list is a table, and says how it goes on", async () => {
+test("list prints a table and how to get the next page", async () => {
   edge.says = () => [200, { keys: [KEY, { ...KEY, key: "c" }], next_cursor: "c" }];
   const { out } = await edge.run("state", "list", "a/", "--limit", "2", "--scope", "global");
   expect(edge.asked[0]?.url).toBe("/api/state?prefix=a%2F&scope=global&limit=2");
@@ -65,7 +65,7 @@ test.each([
   expect(edge.asked).toEqual([]);
 });
 
-test("a refusal is told with its code; after an unknown outcome also how to go on", async () => {
+test("an error is printed with its code, and an unknown outcome with retry advice", async () => {
   edge.says = () => [412, { status: 412, code: "version_mismatch", detail: "it has version 4" }];
   const mismatch = await edge.run("state", "put", "k", "1");
   expect(mismatch.error).toMatchObject({ exitCode: 1, message: "412 version_mismatch: it has version 4" });
@@ -76,7 +76,7 @@ test("a refusal is told with its code; after an unknown outcome also how to go o
 
 const CHANGE = { type: "put", key: "k", value: { n: 1 }, version: 5, revision: 5 };
 
-test("watch prints changes, takes up a stream that ends after the last one, and ends when the changes are gone", async () => {
+test("watch prints changes, resumes an ended stream, and stops when the history is compacted", async () => {
   const compacted = { status: 410, code: "compacted", detail: "too old" };
   edge.says = (_, response) => {
     response.writeHead(200, { "content-type": "text/event-stream" });

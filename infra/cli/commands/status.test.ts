@@ -60,7 +60,7 @@ async function groupsShown(columns: number, consensus = CONSENSUS): Promise<stri
     .map((line) => line.split(/ {2,}/));
 }
 
-test("status shows each group once, as the hub tells it that is furthest, and those that no hub tells of", async () => {
+test("status shows each group once, from the most current hub, including unreachable groups", async () => {
   const shown = await groupsShown(120);
   expect(edge.asked.map(({ url }) => url)).not.toContain("/hubs/r-ap/api/status");
   expect(shown).toEqual([
@@ -73,7 +73,7 @@ test("status shows each group once, as the hub tells it that is furthest, and th
   ]);
 });
 
-test("which region is one too many to lose is told in narrow terminals as well, and not of a group that cannot write as it is", async () => {
+test("regions at risk are shown even in narrow terminals, except for groups without a quorum", async () => {
   const risk = { may_lose: 0, regions_at_risk: ["us", "eu"] };
   const at = (more: object) => groupsShown(60, { "r-us": { global: group({ survives: risk, ...more }) } });
   const said = (await at({})).flat().join(" ").replace(/ +/g, " ");
@@ -84,7 +84,7 @@ test("which region is one too many to lose is told in narrow terminals as well, 
   expect((await at({ leader: null, quorum: { have: 2, need: 2 } }))[1]?.at(-1)).toBe("no leader");
 });
 
-test("of a region without a living hub nobody says how its clusters are", async () => {
+test("cluster health is unknown for a region without a live hub", async () => {
   const told = (region: string) => ({ region, hubs: 1, clusters: 8, healthy: 8, services: [], updated_at: "12:00" });
   edge.says = ({ url }) =>
     url === "/api/registry/status" ? [200, { ...REGISTRY, summaries: [told("eu"), told("ap")] }] : [200, {}];
@@ -100,7 +100,7 @@ test("hubs without consensus, and hubs that do not answer, leave the table out",
   expect(out).not.toContain("LEADER");
 });
 
-test("a hub that drains is told from one that works, and a hub that is gone has no clusters", async () => {
+test("a draining hub is marked, and a stopped hub shows no clusters", async () => {
   const drained = { ...hub("r-us", "regional", "us"), draining: true, clusters: 2 };
   const gone = { ...hub("r-eu", "regional", "eu", "left"), clusters: 2 };
   edge.says = ({ url }) => [200, url === "/api/registry/status" ? { ...REGISTRY, hubs: [drained, gone] } : {}];

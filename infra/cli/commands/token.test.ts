@@ -32,7 +32,7 @@ function token(args: readonly string[], key = "a key that was deployed, 01234567
   });
 }
 
-test.each(["node", "federation"])("a %s file says for whom a token is, and how long it may hold", async (file) => {
+test.each(["node", "federation"])("a %s file sets the token's audience and maximum lifetime", async (file) => {
   const { code, stdout, stderr } = await token(["--config", file, "--role", "viewer", "--expires", "90d"]);
   expect([code, stderr]).toEqual([0, ""]);
   const { iss, iat = 0, exp = 0 } = decodeJwt(stdout.trim());

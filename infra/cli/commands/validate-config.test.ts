@@ -40,7 +40,7 @@ function validate(...args: string[]): Promise<{ code: unknown; stdout: string }>
   });
 }
 
-test("each mistake is told with its line, its value, what was expected and the nearest key; the command ends with 2", async () => {
+test("each error shows its line, value, expectation and nearest key, and the exit code is 2", async () => {
   const { code, stdout } = await validate(...Object.keys(BROKEN));
   expect(code).toBe(2);
   for (const [, said] of Object.values(BROKEN)) expect(stdout).toContain(said);
@@ -76,7 +76,7 @@ ${REGIONS.map((id) => `  - { id: h-${id}, region: ${id}, hub_tier: regional, par
 consensus: { threshold: 0.7 }
 `;
 
-test("it tells what each group survives, and warns of a region whose loss leaves too few votes; the file is valid all the same", async () => {
+test("a valid file gets a fault tolerance report, with a warning for each region at risk", async () => {
   await writeFile(join(directory, "six"), FEDERATION);
   const { code, stdout } = await validate("six");
   expect(code).toBe(0);
@@ -92,7 +92,7 @@ test("it tells what each group survives, and warns of a region whose loss leaves
   });
 });
 
-test("of a node file, which names no other hub, it tells what groups of each size survive", async () => {
+test("a node file gets a fault tolerance report by group size", async () => {
   const { stdout } = await validate("--json", "sound");
   expect(JSON.parse(stdout)).toMatchObject({ survives: null, warnings: [] });
   expect(JSON.parse(stdout).survives_by_size[6]).toEqual({ voters: 7, required_votes: 5, may_lose: 2 });

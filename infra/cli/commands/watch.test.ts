@@ -26,7 +26,7 @@ const lines = (out: string): string[] =>
     .split("\n")
     .map((line) => line.replace(/^\d\d:\d\d:\d\d +/, ""));
 
-test("a line for each change, from what to what and why; what was there before is not told", async () => {
+test("each change prints the old state, the new state and the reason, but the snapshot is not printed", async () => {
   tells([
     hub("regional-eu", "alive"),
     cluster("c1", "passing"),
@@ -50,7 +50,7 @@ test("a line for each change, from what to what and why; what was there before i
   expect(edge.asked[0]?.url).toBe("/api/watch?kinds=hubs%2Cclusters&since=0");
 });
 
-test("when the edges no longer know what changed, the difference to what was known is told", async () => {
+test("after compaction, the difference from the known state is printed", async () => {
   tells(
     [cluster("stays", "passing"), cluster("goes", "passing"), cluster("turns", "passing"), complete, compacted],
     [cluster("stays", "passing"), cluster("turns", "critical"), cluster("comes", "passing"), complete, forbidden],
@@ -63,7 +63,7 @@ test("when the edges no longer know what changed, the difference to what was kno
   ]);
 });
 
-test("--all begins with all there is", async () => {
+test("--all prints the initial snapshot", async () => {
   tells([cluster("c1", "passing"), complete, forbidden]);
   expect(lines((await edge.run("watch", "--all")).out)).toEqual(["cluster  c1  new: passing"]);
 });

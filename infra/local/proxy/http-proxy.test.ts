@@ -23,7 +23,7 @@ async function played(): Promise<{ ends: readonly End[]; first: (text: string) =
   return { ends: edge.ends, first };
 }
 
-describe("what an edge answers", () => {
+describe("responses", () => {
   test.each([
     ["HEAD", "HEAD / HTTP/1.1\r\nHost: a\r\n\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n"],
     ["HEAD without a length", "HEAD / HTTP/1.1\r\nHost: a\r\n\r\n", "HTTP/1.1 200 OK\r\n\r\n"],
@@ -90,7 +90,7 @@ describe("what an edge answers", () => {
   });
 });
 
-describe("what a client sends", () => {
+describe("requests", () => {
   test.each([
     [
       "431",
@@ -158,7 +158,7 @@ describe("what a client sends", () => {
   });
 });
 
-describe("how fast", () => {
+describe("backpressure", () => {
   const SIZE = 30_000_000;
 
   test("an answer waits for a client that does not read, and arrives whole when it does", async () => {
@@ -190,7 +190,7 @@ describe("how fast", () => {
   });
 });
 
-describe("which region", () => {
+describe("region choice", () => {
   const naming = (region: string): Promise<Upstream> =>
     upstream(region, answering(`HTTP/1.1 200 OK\r\nContent-Length: ${region.length}\r\n\r\n${region}`));
 
@@ -236,7 +236,7 @@ describe("which region", () => {
     expect((await (await door.client(GET)).until(isOver)).text).toMatch(/^HTTP\/1.1 503 .*no_region/s);
   });
 
-  test("event streams hold nobody up who waits for the end of all requests", async () => {
+  test("event streams do not delay a graceful shutdown", async () => {
     const { first } = await played();
     const client = await door.client(GET);
     (await first(GET)).send("HTTP/1.1 200 OK\r\ncontent-type: text/event-stream\r\nTransfer-Encoding: chunked\r\n\r\n");
@@ -286,7 +286,7 @@ describe("limits", () => {
     for (const end of ends) expect((await end.until(isOver)).ending).toBe("reset");
   });
 
-  test("who waits for an answer, reads a stream or has a WebSocket may take any time", async () => {
+  test("pending responses, streams and WebSockets have no timeout", async () => {
     const edge = await upstream("here");
     door = await lab([edge]);
     const clients = [await door.client(GET), await door.client(GET), await door.client(GET)];
