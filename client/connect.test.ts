@@ -46,7 +46,7 @@ const put = (body: BodyInit | null): RequestInit => ({ method: "PUT", body });
 const DECISION = { service: "checkout", chosen: { cluster_id: "near" } };
 const NOWHERE = "http://127.0.0.1:1";
 
-test("an edge that is gone, or sick, is passed over for the next, which then stays the first", async () => {
+test("the client fails over from an unreachable or failing edge, and then stays with the next one", async () => {
   const sick = await edgeThat(refusing(503, "hub_unreachable"));
   const well = await edgeThat(json(200, DECISION));
   const mpreg = connect({ edges: [NOWHERE, sick.url, well.url], token: "t" });
@@ -60,7 +60,7 @@ test("an edge that is gone, or sick, is passed over for the next, which then sta
   expect(well.asked[0]?.headers.authorization).toBe("Bearer t");
 });
 
-test("a refusal is thrown with its code, and one that will not pass is not asked for again", async () => {
+test("an error is thrown with its code, and a permanent one is not retried", async () => {
   const edge = await edgeThat(refusing(503, "no_eligible_cluster"));
   const error = await connect({ edges: [edge.url] })
     .route({ service: "checkout" })
@@ -70,7 +70,7 @@ test("a refusal is thrown with its code, and one that will not pass is not asked
   expect(edge.asked).toHaveLength(1);
 });
 
-test("Retry-After is waited for; who is told to wait too long is told so at once", async () => {
+test("Retry-After is honoured, and a very long one fails at once", async () => {
   const busy = await edgeThat((response, nth) =>
     (nth === 1 ? refusing(429, "rate_limited", { "retry-after": "1" }) : json(200, DECISION))(response),
   );
@@ -90,7 +90,7 @@ test("a write is repeated with the same Idempotency-Key", async () => {
   expect(keys[0]).toMatch(/^[0-9a-f-]{36}$/);
 });
 
-test("a request to a service is sent once when it may have arrived and must not be repeated, and its answer is the service's", async () => {
+test("an unsafe proxied request is not retried if it may have arrived, and the service's response is returned", async () => {
   const breaking = await edgeThat((response) => response.destroy());
   const well = await edgeThat((response) => response.writeHead(503).end("closed today"));
   const mpreg = connect({ edges: [breaking.url, well.url] });
@@ -101,7 +101,7 @@ test("a request to a service is sent once when it may have arrived and must not 
   expect(well.asked.map(({ line }) => line)).toEqual(["GET /proxy/shop/orders/7?full=1"]);
 });
 
-test("a stream that falls silent without an end is taken up again", async () => {
+test("a stream that stalls is resumed", async () => {
   const edge = await edgeThat((response, nth) => {
     response.writeHead(200, { "content-type": "text/event-stream" });
     response.write(`id: ${nth}\nevent: clusters\ndata: {"type":"put","cluster_id":"c${nth}"}\n\n`);
@@ -121,7 +121,7 @@ test("a stream that falls silent without an end is taken up again", async () => 
   expect(edge.asked[1]?.headers["last-event-id"]).toBe("1");
 });
 
-test("an edge that is silent is given up in time, and a caller's signal ends the call at once", async () => {
+test("an unresponsive edge times out, and the caller's signal aborts at once", async () => {
   const silent = await edgeThat(() => undefined);
   const mpreg = connect({ edges: [silent.url], timeoutMs: 50, attempts: 2 });
   await expect(mpreg.route({ service: "checkout" })).rejects.toThrow("no answer in time");
@@ -129,7 +129,7 @@ test("an edge that is silent is given up in time, and a caller's signal ends the
   await expect(mpreg.fetch("shop", "/", { signal: AbortSignal.abort(new Error("mine")) })).rejects.toThrow("mine");
 });
 
-test("a service has the time in which an edge tries several clusters, and a body the time that it takes", async () => {
+test("proxied requests and uploads get longer timeouts", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   const sent: { readonly init: RequestInit; readonly givenUp: () => boolean }[] = [];
   vi.stubGlobal("fetch", (_: string, init: RequestInit) => {
@@ -157,7 +157,7 @@ test("the platform's fetch gets all options that a caller gives", async () => {
   expect([answer.status, moved.asked.length]).toEqual([302, 1]);
 });
 
-test("a watch goes on at the next edge after the last change that it has seen", async () => {
+test("a watch resumes at the next edge after its last change", async () => {
   const event = (id: number) => `id: ${id}\nevent: clusters\ndata: {"type":"put","cluster_id":"c${id}"}\n\n`;
   const streams = (text: string) => (response: ServerResponse) =>
     response.writeHead(200, { "content-type": "text/event-stream" }).end(text);
@@ -172,7 +172,7 @@ test("a watch goes on at the next edge after the last change that it has seen", 
   expect(second.asked[0]?.headers["last-event-id"]).toBe("1");
 });
 
-test("numbers that JavaScript cannot hold are rounded, unless the program says what to make of them", async () => {
+test("inexact numbers are rounded unless exactNumber is set", async () => {
   const text =
     '{"key":"k","value":{"id":1234567890123456789,"price":2.10,"count":3,"note":"1.0, \\"2.0\\" 1234567890123456789"}}';
   const edge = await edgeThat((response) => response.writeHead(200).end(text));
