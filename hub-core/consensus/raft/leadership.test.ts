@@ -274,14 +274,15 @@ test("RAFT-33: a follower that lacks what was compacted gets the snapshot, in pa
 
 test("RAFT-33: parts that were lost are sent again, also while the leader is never silent", () => {
   const { actor } = feedingSnapshot();
-  expect(snapshotParts(actor.passes(200))).toBeGreaterThanOrEqual(3);
+  expect(only(actor.passes(200), "raft-snapshot").map(({ part }) => part.length)).toEqual([0]);
   let parts = 0;
   for (let i = 0; i < 30; i++) {
     actor.propose();
     parts += snapshotParts(actor.acknowledged(actor.state.log.lastIndex, ["b"]));
     parts += snapshotParts(actor.passes(15));
   }
-  expect(parts).toBeGreaterThanOrEqual(9);
+  expect(parts).toBeGreaterThanOrEqual(3);
+  expect(snapshotParts(actor.hears("c", says("raft-snapshot-ack", 2, { index: 5, offset: 0 })))).toBe(3);
 });
 
 test("RAFT-33: an answer about another snapshot moves nothing", () => {

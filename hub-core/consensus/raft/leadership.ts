@@ -373,7 +373,7 @@ export class Leadership {
   }
 
   /**
-   * Allows unanswered probes and snapshot parts to be resent once per heartbeat interval, even if steady traffic
+   * Allows unanswered probes to be resent once per heartbeat interval, even if steady traffic
    * suppresses heartbeats.
    */
   #retryLost(now: Millis): void {
@@ -381,7 +381,7 @@ export class Leadership {
     this.#retryAt = now + this.#s.timing.heartbeatMs;
     for (const { state } of this.#progress.values()) {
       if (state.kind === "probe") state.waiting = false;
-      if (state.kind === "snapshot") state.transfer.rewind();
+      if (state.kind === "snapshot") state.transfer.probe();
     }
   }
 

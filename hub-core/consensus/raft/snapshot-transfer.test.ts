@@ -13,8 +13,21 @@ test("RAFT-33: four parts are on their way, then one for each that has come", ()
   expect(transfer.next()).toEqual([]);
   transfer.acknowledged(2 * SNAPSHOT_PART_BYTES);
   expect(transfer.next().map(({ offset }) => offset / SNAPSHOT_PART_BYTES)).toEqual([4, 5]);
-  transfer.rewind();
-  expect(transfer.next()[0]?.offset).toBe(2 * SNAPSHOT_PART_BYTES);
+});
+
+test("RAFT-33: a follower that answers several heartbeats late is sent each byte once", () => {
+  const transfer = new SnapshotTransfer(9, 2, bytes);
+  const assembly = new SnapshotAssembly();
+  const answers: number[][] = [[], [], [], []];
+  let sent = 0;
+  for (let heartbeat = 0; heartbeat < 30; heartbeat++) {
+    for (const offset of answers.shift() ?? []) transfer.acknowledged(offset);
+    transfer.probe();
+    const parts = transfer.next();
+    for (const { part } of parts) sent += part.length;
+    answers.push(parts.map((part) => assembly.take(5, { ...about, ...part }).offset));
+  }
+  expect(sent).toBe(SIZE);
 });
 
 test("RAFT-33: the window doubles up to 32 parts, so that 2 MiB take seven round trips", () => {
@@ -32,8 +45,9 @@ test("RAFT-33: a follower that has started anew gets it from the beginning again
   transfer.next();
   transfer.acknowledged(3 * SNAPSHOT_PART_BYTES);
   transfer.next();
+  transfer.probe();
+  transfer.next();
   transfer.acknowledged(0);
-  transfer.rewind();
   expect(transfer.next()[0]?.offset).toBe(0);
 });
 
@@ -69,7 +83,7 @@ test("RAFT-33: whatever is lost, doubled or late, and though the follower starts
           }
           transfer.acknowledged(offset);
         }
-        transfer.rewind();
+        transfer.probe();
       }
       throw new Error("it never arrived");
     }),

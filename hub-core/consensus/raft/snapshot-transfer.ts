@@ -7,6 +7,7 @@ import { SNAPSHOT_PART_BYTES } from "../../wire/consensus-messages.ts";
  */
 const FIRST_WINDOW = 4 * SNAPSHOT_PART_BYTES;
 const LARGEST_WINDOW = 32 * SNAPSHOT_PART_BYTES;
+const MAX_PROBES = 16;
 
 export class SnapshotTransfer {
   readonly index: number;
@@ -14,8 +15,9 @@ export class SnapshotTransfer {
   readonly #bytes: Uint8Array;
   #sent = 0;
   #acknowledged = 0;
-  /** The offset in the latest acknowledgement. It can decrease if the follower restarts or messages are reordered. */
-  #said = 0;
+  /** For each unanswered probe, oldest first, the number of bytes that had been sent before it. */
+  #probes: number[] = [];
+  #isProbeDue = false;
 
   constructor(index: number, term: number, bytes: Uint8Array) {
     this.index = index;
@@ -37,20 +39,35 @@ export class SnapshotTransfer {
       this.#sent += part.length;
       parts.push({ offset, part });
     }
+    if (this.#isProbeDue && parts.length === 0) {
+      if (this.#probes.length < MAX_PROBES) this.#probes.push(this.#sent);
+      parts.push({ offset: this.#acknowledged, part: new Uint8Array() });
+    }
+    this.#isProbeDue = false;
     return parts;
   }
 
   acknowledged(offset: number): void {
     if (offset > this.size) return;
-    this.#said = offset;
-    this.#acknowledged = Math.max(this.#acknowledged, offset);
-    this.#sent = Math.max(this.#sent, this.#acknowledged);
+    if (offset > this.#acknowledged) {
+      this.#acknowledged = offset;
+      this.#sent = Math.max(this.#sent, offset);
+      return;
+    }
+    // Links keep order, so parts that were sent before the probe and are still missing were lost.
+    if (offset < (this.#probes.shift() ?? 0)) {
+      this.#acknowledged = offset;
+      this.#sent = offset;
+      this.#probes = [];
+    }
   }
 
-  /** Resumes from the offset that the follower last reported, because later parts may be lost. */
-  rewind(): void {
-    this.#acknowledged = this.#said;
-    this.#sent = this.#acknowledged;
+  /**
+   * Makes `next` ask the follower for its offset, with an empty part. Resending the window on a timer instead would
+   * flood a follower that is merely slow or far away.
+   */
+  probe(): void {
+    this.#isProbeDue = true;
   }
 }
 
