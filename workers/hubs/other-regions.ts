@@ -1,6 +1,6 @@
 /**
- * While the hubs of this region have just started, a hub of another region answers for them: see hub-core/hub/requests/starting.ts. The hub that
- * is asked is named in the path, and an edge looks no further for a request that names its hub, so nothing is passed on in circles.
+ * Falls back to hubs in other regions while this region's hubs are starting (see hub-core/hub/requests/starting.ts).
+ * The forwarded request addresses one hub, and addressed requests never fall back, so it cannot loop.
  */
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";

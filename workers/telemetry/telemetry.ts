@@ -11,7 +11,7 @@ export interface Telemetry {
   readonly metrics: Metrics;
 }
 
-/** Of this isolate, until a hub has them: see `counter-flush.ts`. */
+/** This isolate's metrics, which `counter-flush.ts` sends to a hub. */
 export const isolateMetrics = new Metrics();
 
 let newestLog: Log = () => undefined;

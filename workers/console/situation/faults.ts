@@ -20,7 +20,7 @@ export interface Fault {
 
 type Remedy = Pick<Fault, "advice" | "runbook">;
 
-/** By the state of a hub. */
+/** Advice for each faulty hub state. */
 const HUB_REMEDIES: Readonly<Record<string, Remedy>> = {
   failed: { advice: "Read the hub's log and start it again. Other hubs adopt its clusters.", runbook: "HubFailed" },
   unhealthy: { advice: "Drain the hub until its health checks pass.", runbook: "HubUnhealthy" },

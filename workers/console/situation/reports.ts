@@ -19,7 +19,7 @@ export interface Report {
   readonly status: HubStatus | null;
 }
 
-/** By hub id. */
+/** The latest report of each hub, by hub id. */
 export type Reports = ReadonlyMap<string, Report>;
 
 const OFTEN_MS = 4_000;
