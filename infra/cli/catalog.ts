@@ -33,7 +33,7 @@ export async function recordOf<T>(
   typed: string,
   stateDir: string,
 ): Promise<T> {
-  // As the last segment of a URL, these would address the list or its parent.
+  // Reject "", "." and "..", because the URL would then address the list or its parent.
   if (/^\.{0,2}$/.test(typed)) throw usageError(`expected the name of a ${noun}, not "${typed}"`);
   const pathOf = (name: string): string => `/api/${noun}s/${encodeURIComponent(name)}`;
   const answer = await call(target, "GET", pathOf(typed));

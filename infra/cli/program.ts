@@ -14,7 +14,7 @@ interface Part {
   load(): Promise<(command: Command) => Command>;
 }
 
-/** By heading, in the order of the help. Each command also needs a line in examples.ts. */
+/** Commands grouped by help heading. Each command also needs a line in examples.ts. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
   Run: {
     start: {

@@ -115,7 +115,9 @@ export class Introducer {
     return { hub_id, tier, region, coordinates, parent, address: url };
   }
 
-  /** Of two global hubs only the later one reports a fault, so that a mistake does not degrade a working federation. */
+  /**
+   * If two global hubs meet, only the younger reports a fault, so that a mistake does not degrade a working federation.
+   */
   async #startedAfter({ hub_id, address }: IntroducedHub): Promise<boolean> {
     const { api, url } = this.#o;
     const own = await api<Health>(url, "/health");
