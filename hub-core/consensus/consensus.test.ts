@@ -62,7 +62,9 @@ function rough(stage: Stage, random: Random): void {
       stage.judge(id, player.state === "alive" ? "failed" : "alive");
       return;
     case 5:
-      stage.step(id, (consensus, out) => consensus.doubt(other, random.below(2) === 0, contextAt(stage.now, out)));
+      stage.step(id, (consensus, out) =>
+        consensus.setSuspected(other, random.below(2) === 0, contextAt(stage.now, out)),
+      );
       return;
     case 6:
       stage.step(id, (consensus, out) => consensus.handOver(contextAt(stage.now, out)));
@@ -106,7 +108,7 @@ test.each(seeds)(
       if (!stage.player(id).consensus) stage.start(id);
       if (stage.player(id).state !== "alive") stage.judge(id, "alive");
       for (const other of ids)
-        stage.step(id, (consensus, out) => consensus.doubt(other, false, contextAt(stage.now, out)));
+        stage.step(id, (consensus, out) => consensus.setSuspected(other, false, contextAt(stage.now, out)));
     }
     const [last = ""] = ids;
     expect(
@@ -139,7 +141,7 @@ test("RAFT-47: after all that a group falls silent, and no timer is left", () =>
     if (!stage.player(id).consensus) stage.start(id);
     if (stage.player(id).state !== "alive") stage.judge(id, "alive");
     for (const other of ["a", "b", "c", "d", "e"]) {
-      stage.step(id, (consensus, out) => consensus.doubt(other, false, contextAt(stage.now, out)));
+      stage.step(id, (consensus, out) => consensus.setSuspected(other, false, contextAt(stage.now, out)));
     }
   }
   const draining = stage.runUntil(() => stage.isSilent, 120_000);

@@ -165,15 +165,15 @@ export class Consensus {
     }
     this.#begin(ctx);
     this.#startupLiveness.met(from);
-    this.raft.doubt(from, false, ctx);
+    this.raft.setSuspected(from, false, ctx);
     this.#take(from, message, ctx);
     this.settle(ctx);
   }
 
   /** Records whether `hubId` is suspected to be down (by membership, or because its link closed). */
-  doubt(hubId: HubId, doubted: boolean, ctx: ConsensusContext): void {
-    if (!doubted) this.#startupLiveness.met(hubId);
-    this.raft.doubt(hubId, doubted, ctx);
+  setSuspected(hubId: HubId, suspected: boolean, ctx: ConsensusContext): void {
+    if (!suspected) this.#startupLiveness.met(hubId);
+    this.raft.setSuspected(hubId, suspected, ctx);
     this.settle(ctx);
   }
 
@@ -204,7 +204,7 @@ export class Consensus {
     this.#begin(ctx);
     const missed = this.#startupLiveness.missed(now);
     // A leader skips this, because check-quorum already detects silent followers.
-    if (!this.raft.leadership) for (const hubId of missed) this.raft.doubt(hubId, true, ctx);
+    if (!this.raft.leadership) for (const hubId of missed) this.raft.setSuspected(hubId, true, ctx);
     if (this.raft.nextDeadline() <= now) this.raft.tick(ctx);
     const quorum = this.raft.quorum(now);
     this.#forwarding.tick(now, quorum);

@@ -11,8 +11,9 @@ const replyOf = (stage: Stage, name: string) => briefly(stage.replies.get(name))
 const count = (stage: Stage, what: string) => stage.lines.filter((line) => line.includes(what)).length;
 
 /** Only this hub takes the others for gone. */
-function doubtsAt(stage: Stage, at: HubId, whom: readonly HubId[], doubted = true): void {
-  for (const id of whom) stage.step(at, (consensus, out) => consensus.doubt(id, doubted, contextAt(stage.now, out)));
+function suspectsAt(stage: Stage, at: HubId, whom: readonly HubId[], suspected = true): void {
+  for (const id of whom)
+    stage.step(at, (consensus, out) => consensus.setSuspected(id, suspected, contextAt(stage.now, out)));
 }
 
 test("RAFT-53, RAFT-66: with four of seven, and five required, a write is refused, at the leader and through a follower, and at once when the votes are missing for long", () => {
@@ -46,15 +47,15 @@ test("RAFT-53, RAFT-52: what a leader has in its log it never refuses, however o
   stage.lose = (from, _to, { kind }) => from === leader && kind === "raft-append";
   const name = stage.put(follower, "k");
   stage.run(20);
-  doubtsAt(stage, leader, others);
+  suspectsAt(stage, leader, others);
   // Handed again, to a leader that has no quorum by now.
   const forwarded = () => count(stage, "for the log");
   expect(stage.runUntil(() => forwarded() > 1, 1_500)).toBe(true);
-  doubtsAt(stage, leader, others);
+  suspectsAt(stage, leader, others);
   stage.run(30);
   expect([stage.replies.has(name), count(stage, "refused")]).toEqual([false, 0]);
   stage.lose = () => false;
-  doubtsAt(stage, leader, others, false);
+  suspectsAt(stage, leader, others, false);
   expect(stage.runUntil(() => stage.replies.has(name), 5_000)).toBe(true);
   expect(replyOf(stage, name)).toBe("201");
 });
@@ -68,7 +69,7 @@ test("RAFT-53: what a leader refused it does not take in that term, however late
     return false;
   };
   stage.stop(second, third);
-  doubtsAt(stage, leader, [second, third]);
+  suspectsAt(stage, leader, [second, third]);
   const name = stage.put(follower, "k");
   stage.run(3_500);
   expect(replyOf(stage, name)).toBe("503 no_quorum");

@@ -227,7 +227,7 @@ export class GroupMaintenance {
     const match = ({ hubId }: RosterMember): number => leadership.matchOf(hubId) ?? -1;
     return options
       .members()
-      .filter(({ hubId }) => hubId !== options.self && !raft.state.doubted.has(hubId) && this.#mayLead(hubId))
+      .filter(({ hubId }) => hubId !== options.self && !raft.state.suspected.has(hubId) && this.#mayLead(hubId))
       .sort((a, b) => Number(b.isParent) - Number(a.isParent) || match(b) - match(a) || (a.hubId < b.hubId ? -1 : 1))
       .map(({ hubId }) => hubId);
   }

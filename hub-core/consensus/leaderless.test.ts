@@ -44,15 +44,15 @@ function started() {
   const put = (id: string, now: number): void => ask(id, { kind: "state-put", group: GROUP, key: id, value: 1 }, now);
   const get = (id: string, now: number): void =>
     ask(id, { kind: "state-get", group: GROUP, key: id, consistency: "linearizable" }, now);
-  const doubt = (hubIds: readonly string[], doubted: boolean, now: number): void => {
-    for (const hubId of hubIds) consensus.doubt(hubId, doubted, contextAt(now, out));
+  const setSuspected = (hubIds: readonly string[], suspected: boolean, now: number): void => {
+    for (const hubId of hubIds) consensus.setSuspected(hubId, suspected, contextAt(now, out));
   };
   /** Up to then, as it asks to be woken. */
   const wait = (until: number): void => {
     for (let at = consensus.nextDeadline(); at <= until; at = consensus.nextDeadline())
       consensus.tick(contextAt(at, out));
   };
-  return { consensus, out, told, put, get, doubt, wait };
+  return { consensus, out, told, put, get, setSuspected, wait };
 }
 
 /** It follows `b`. */
@@ -63,8 +63,8 @@ function follower() {
 }
 
 test("RAFT-30, RAFT-52, RAFT-66: cut off with its leader known still, a hub says that there is no quorum once that has lasted, and then at once", () => {
-  const { consensus, out, told, put, get, doubt, wait } = follower();
-  doubt(["b", "c"], true, 10);
+  const { consensus, out, told, put, get, setSuspected, wait } = follower();
+  setSuspected(["b", "c"], true, 10);
   expect(consensus.status(11)).toMatchObject({ leader: "b", quorum: { have: 1, need: 2 } });
   put("w", 11);
   get("r", 11);
@@ -78,12 +78,12 @@ test("RAFT-30, RAFT-52, RAFT-66: cut off with its leader known still, a hub says
 });
 
 test("RAFT-52: what the leader was handed before is told of only when it is known, and nothing is refused while the leader is there", () => {
-  const { out, told, put, get, doubt } = follower();
+  const { out, told, put, get, setSuspected } = follower();
   put("before", 2);
   expect(out.takeOf("raft-forward")).toHaveLength(1);
-  doubt(["b", "c"], true, 10);
+  setSuspected(["b", "c"], true, 10);
   expect(told("before")).toBeUndefined();
-  doubt(["b"], false, 20);
+  setSuspected(["b"], false, 20);
   put("after", 21);
   get("r", 21);
   expect([told("before"), told("after"), told("r")]).toEqual([undefined, undefined, undefined]);
@@ -105,8 +105,8 @@ test("RAFT-62: a hub that starts and hears nobody says so within four election t
 });
 
 test("RAFT-62: of those that a hub has heard of, from themselves or others, it doubts none; one that it missed is heard again", () => {
-  const { consensus, out, told, put, doubt, wait } = started();
-  doubt(["b"], false, 500);
+  const { consensus, out, told, put, setSuspected, wait } = started();
+  setSuspected(["b"], false, 500);
   wait(2_000);
   expect(consensus.status(2_000).quorum).toEqual({ have: 2, need: 2 });
   put("w", 2_001);

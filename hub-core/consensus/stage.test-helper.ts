@@ -125,7 +125,7 @@ export class Stage {
   #acquaint(id: HubId): void {
     for (const other of this.players.values()) {
       if (other.id === id || !other.consensus || other.state !== "alive") continue;
-      this.step(id, (consensus, out) => consensus.doubt(other.id, false, contextAt(this.now, out)));
+      this.step(id, (consensus, out) => consensus.setSuspected(other.id, false, contextAt(this.now, out)));
     }
   }
 
@@ -153,7 +153,7 @@ export class Stage {
     player.stateSince = this.now;
     for (const other of this.players.keys()) {
       if (other !== id)
-        this.step(other, (consensus, out) => consensus.doubt(id, state !== "alive", contextAt(this.now, out)));
+        this.step(other, (consensus, out) => consensus.setSuspected(id, state !== "alive", contextAt(this.now, out)));
     }
     this.rosterChanged();
   }

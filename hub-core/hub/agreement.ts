@@ -116,7 +116,7 @@ export class Agreement {
     const consensus = this.of(group);
     if (!consensus) return;
     const groupContext = this.#contextFor(consensus, ctx);
-    consensus.doubt(hubId, !alive, groupContext);
+    consensus.setSuspected(hubId, !alive, groupContext);
     // The hub may have restarted and know no leader, and a quiesced leader would not contact it otherwise.
     if (alive) consensus.met(hubId, groupContext);
     consensus.rosterChanged(groupContext);
@@ -128,7 +128,7 @@ export class Agreement {
     this.relay.forget(hubId);
     for (const consensus of this.all()) {
       const known = consensus.raft.state.leader === hubId || consensus.raft.leadership?.matchOf(hubId) !== undefined;
-      if (known) consensus.doubt(hubId, !open, this.#contextFor(consensus, ctx));
+      if (known) consensus.setSuspected(hubId, !open, this.#contextFor(consensus, ctx));
     }
     this.#publishChanges(ctx);
   }

@@ -127,9 +127,9 @@ export class Actor {
     return [...this.out.sent];
   }
 
-  doubts(hubId: HubId, doubted = true): Sent[] {
+  suspects(hubId: HubId, suspected = true): Sent[] {
     this.out.take();
-    this.raft.doubt(hubId, doubted, contextAt(this.now, this.out));
+    this.raft.setSuspected(hubId, suspected, contextAt(this.now, this.out));
     return [...this.out.sent];
   }
 

@@ -161,7 +161,7 @@ test("RAFT-47: with nothing to do for a while it says that it will be silent, an
 test("RAFT-47: not while a follower that is there lacks something; one that is doubted does not count", () => {
   const actor = leader(FIVE, ["b", "c"]);
   expect([rest(actor, ["b", "c"]), actor.raft.quiet]).toEqual([[], false]);
-  for (const away of ["d", "e"]) actor.doubts(away);
+  for (const away of ["d", "e"]) actor.suspects(away);
   rest(actor, ["b", "c"]);
   expect(actor.raft.quiet).toBe(true);
 });
@@ -170,7 +170,7 @@ test.each([
   ["a write", (actor: Actor) => actor.propose()],
   ["a read", (actor: Actor) => ask(actor, 1)],
   ["a follower that asks", (actor: Actor) => actor.hears("b", says("raft-vote", 9, { pre: true }))],
-  ["a doubt", (actor: Actor) => actor.doubts("c")],
+  ["a doubt", (actor: Actor) => actor.suspects("c")],
   ["a transfer", (actor: Actor) => transfer(actor, "b")],
 ] as const)("RAFT-48: %s wakes it", (_, wake) => {
   const actor = leader();
@@ -188,10 +188,10 @@ test.each([
 test("RAFT-49: a quiet leader that doubts a majority leads no more", () => {
   const actor = leader(FIVE, ["b", "c", "d", "e"]);
   rest(actor, ["b", "c", "d", "e"]);
-  for (const away of ["b", "c"]) actor.doubts(away);
+  for (const away of ["b", "c"]) actor.suspects(away);
   rest(actor, ["d", "e"]);
   expect([actor.role, actor.raft.quiet]).toEqual(["leader", true]);
-  actor.doubts("d");
+  actor.suspects("d");
   expect([actor.role, actor.state.leader]).toEqual(["follower", null]);
 });
 

@@ -76,9 +76,9 @@ export class Leadership {
    * leader.
    */
   isPrompt(hubId: HubId, now: Millis): boolean {
-    const { doubted, log, timing } = this.#s;
+    const { suspected, log, timing } = this.#s;
     const progress = this.#progress.get(hubId);
-    if (!progress || doubted.has(hubId) || progress.match < log.snapshotIndex) return false;
+    if (!progress || suspected.has(hubId) || progress.match < log.snapshotIndex) return false;
     const isHeard = this.#quiet || now - progress.heardAt < timing.electionMs / 2;
     const missing = log.entry(progress.match + 1);
     return isHeard && (missing === undefined || this.#s.logTime(now) - missing.entry.at < timing.electionMs);
@@ -97,7 +97,8 @@ export class Leadership {
   /** True if a live follower is still behind `index` or is receiving a snapshot. */
   isFeeding(index: number): boolean {
     return [...this.#progress.values()].some(
-      ({ member, match, state }) => !this.#s.doubted.has(member.hubId) && (match < index || state.kind === "snapshot"),
+      ({ member, match, state }) =>
+        !this.#s.suspected.has(member.hubId) && (match < index || state.kind === "snapshot"),
     );
   }
 
@@ -152,7 +153,7 @@ export class Leadership {
   passOn(out: Outbox): void {
     const s = this.#s;
     const voters = [...this.#progress.values()]
-      .filter(({ member }) => isVoter(s.configuration, member.hubId, member.replica) && !s.doubted.has(member.hubId))
+      .filter(({ member }) => isVoter(s.configuration, member.hubId, member.replica) && !s.suspected.has(member.hubId))
       .sort((a, b) => b.match - a.match);
     const [furthest] = voters;
     if (!furthest) return;
@@ -209,11 +210,11 @@ export class Leadership {
    * A quiesced group has no heartbeats and relies on membership. Returns `step-down` if the unsuspected voters are no
    * longer a majority.
    */
-  doubtsChanged(now: Millis): "lead" | "step-down" {
+  suspicionsChanged(now: Millis): "lead" | "step-down" {
     if (!this.#quiet) return "lead";
     const there = isMajority(
       this.#s.configuration,
-      (member) => this.#isSelf(member) || !this.#s.doubted.has(member.hubId),
+      (member) => this.#isSelf(member) || !this.#s.suspected.has(member.hubId),
     );
     if (!there) return "step-down";
     this.wake(now);
@@ -333,7 +334,7 @@ export class Leadership {
   #isThere(member: Replica, now: Millis): boolean {
     if (this.#isSelf(member)) return true;
     const progress = this.#progress.get(member.hubId);
-    if (progress?.member.replica !== member.replica || this.#s.doubted.has(member.hubId)) return false;
+    if (progress?.member.replica !== member.replica || this.#s.suspected.has(member.hubId)) return false;
     return this.#quiet || now - progress.heardAt < 2 * this.#s.timing.electionMs;
   }
 
@@ -352,14 +353,14 @@ export class Leadership {
     if (s.commit < s.log.lastIndex) return false;
     return [...this.#progress.values()].every(
       ({ member, match, commitTold }) =>
-        s.doubted.has(member.hubId) || (match === s.log.lastIndex && commitTold === s.commit),
+        s.suspected.has(member.hubId) || (match === s.log.lastIndex && commitTold === s.commit),
     );
   }
 
   #owesNews(): boolean {
-    const { commit, doubted } = this.#s;
+    const { commit, suspected } = this.#s;
     return [...this.#progress.values()].some(
-      ({ member, commitTold }) => commitTold < commit && !doubted.has(member.hubId),
+      ({ member, commitTold }) => commitTold < commit && !suspected.has(member.hubId),
     );
   }
 

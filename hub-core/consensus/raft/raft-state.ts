@@ -50,7 +50,7 @@ export class RaftState {
   #inherited: number;
   leader: HubId | null = null;
   /** Peers suspected to be down, because membership does not report them alive or their link just closed. */
-  readonly doubted = new Set<HubId>();
+  readonly suspected = new Set<HubId>();
   #vote: StoredVote;
   #behind: DurationMs = 0;
 

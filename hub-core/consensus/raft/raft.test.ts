@@ -174,7 +174,7 @@ test("RAFT-8: a leader that a majority hears refuses, and reminds who asked", ()
   const sent = actor.hears("c", says("raft-vote", 9, { pre: true, lastTerm: 9 }));
   expect(only(sent, "raft-voted")).toMatchObject([{ granted: false, term: 2 }]);
   expect(sent.filter(({ message }) => message.kind === "raft-append").map(({ to }) => to)).toEqual(["c"]);
-  for (const from of ["b", "c"]) actor.doubts(from);
+  for (const from of ["b", "c"]) actor.suspects(from);
   expect(only(actor.hears("c", says("raft-vote", 9, { pre: true, lastTerm: 9 })), "raft-voted")).toMatchObject([
     { granted: true },
   ]);
@@ -204,7 +204,7 @@ test("RAFT-10: voters that doubt their leader ask one after another, at once", (
   const times = ["b", "c", "d", "e"].map((id) => {
     const actor = Actor.with(id, FIVE);
     actor.hears("a", says("raft-append", 1));
-    actor.doubts("a");
+    actor.suspects("a");
     return actor.raft.nextDeadline();
   });
   times.forEach((at, place) => {
@@ -215,11 +215,11 @@ test("RAFT-10: voters that doubt their leader ask one after another, at once", (
 
 test("RAFT-10: who doubts refuses nobody for that leader's sake; when it is heard again it is waited for again", () => {
   const actor = inRole("follower");
-  actor.doubts("b");
+  actor.suspects("b");
   expect(only(actor.hears("c", says("raft-vote", 2, { pre: true, lastTerm: 9 })), "raft-voted")).toMatchObject([
     { granted: true },
   ]);
-  actor.doubts("b", false);
+  actor.suspects("b", false);
   expect(actor.raft.nextDeadline() - actor.now).toBeGreaterThanOrEqual(1_000);
   expect(only(actor.hears("c", says("raft-vote", 2, { pre: true, lastTerm: 9 })), "raft-voted")).toMatchObject([
     { granted: false },
@@ -245,14 +245,14 @@ test.each([
 test("RAFT-10: doubts of others than its leader are nothing to a follower", () => {
   const actor = inRole("follower");
   const before = actor.raft.nextDeadline();
-  actor.doubts("c");
+  actor.suspects("c");
   expect(actor.raft.nextDeadline()).toBe(before);
 });
 
 test("RAFT-11: a learner asks for no election, whatever it doubts and is told, and answers one", () => {
   const actor = Actor.with("z", { configuration: votersOf(["a", "b"], { learners: ["z"] }) });
   actor.hears("a", says("raft-append", 1));
-  actor.doubts("a");
+  actor.suspects("a");
   actor.hears("a", says("raft-timeout-now", 1));
   expect([actor.raft.nextDeadline(), actor.role]).toEqual([Number.POSITIVE_INFINITY, "follower"]);
   expect(only(actor.hears("b", says("raft-vote", 2)), "raft-voted")).toMatchObject([{ granted: true }]);

@@ -25,7 +25,7 @@ export type Role =
   | { readonly kind: "leader"; readonly leadership: Leadership };
 
 /** Stagger between voters that campaign after suspecting the leader. It makes split votes unlikely. */
-const DOUBT_STEP_MS: DurationMs = 15;
+const CAMPAIGN_STAGGER_MS: DurationMs = 15;
 /** Fraction of the election timeout to wait before retrying after a lost election. */
 const RETRY = 0.25;
 /**
@@ -119,21 +119,21 @@ export class Raft {
   }
 
   /** Records whether `hubId` is suspected to be down (by membership, or because its link closed). */
-  doubt(hubId: HubId, doubted: boolean, ctx: Context): void {
+  setSuspected(hubId: HubId, suspected: boolean, ctx: Context): void {
     const { now } = ctx;
     const { state } = this;
-    if (state.doubted.has(hubId) === doubted) return;
-    if (doubted) state.doubted.add(hubId);
-    else state.doubted.delete(hubId);
+    if (state.suspected.has(hubId) === suspected) return;
+    if (suspected) state.suspected.add(hubId);
+    else state.suspected.delete(hubId);
     const { leadership } = this;
     if (leadership) {
-      if (leadership.doubtsChanged(now) === "step-down") this.#stepDown(ctx);
-      else if (!doubted) leadership.remind(hubId, ctx);
+      if (leadership.suspicionsChanged(now) === "step-down") this.#stepDown(ctx);
+      else if (!suspected) leadership.remind(hubId, ctx);
       return;
     }
     this.#failedElections = 0;
-    if (hubId !== state.leader && (doubted || state.leader !== null)) return;
-    if (doubted) this.#hurry(now);
+    if (hubId !== state.leader && (suspected || state.leader !== null)) return;
+    if (suspected) this.#hurry(now);
     else this.#rearm(now);
   }
 
@@ -157,13 +157,13 @@ export class Raft {
   quorum(now: Millis): QuorumView {
     const { state, leadership } = this;
     if (leadership) return leadership.quorum(now);
-    return quorumView(state.configuration, ({ hubId }) => hubId === state.self || !state.doubted.has(hubId));
+    return quorumView(state.configuration, ({ hubId }) => hubId === state.self || !state.suspected.has(hubId));
   }
 
   /** True if there is no reachable leader and too few voters are reachable to elect one. */
   get isLeaderless(): boolean {
-    const { self, leader, lineage, doubted, configuration } = this.state;
-    const isThere = (hubId: HubId): boolean => hubId === self || !doubted.has(hubId);
+    const { self, leader, lineage, suspected, configuration } = this.state;
+    const isThere = (hubId: HubId): boolean => hubId === self || !suspected.has(hubId);
     const led = leader !== null && isThere(leader);
     return lineage !== 0 && !led && !isMajority(configuration, ({ hubId }) => isThere(hubId));
   }
@@ -235,7 +235,7 @@ export class Raft {
   }
 
   #count(candidacy: Candidacy, ctx: Context): void {
-    switch (candidacy.standing(this.state.configuration, (hubId) => this.state.doubted.has(hubId))) {
+    switch (candidacy.standing(this.state.configuration, (hubId) => this.state.suspected.has(hubId))) {
       case "open":
         return;
       case "won":
@@ -307,7 +307,7 @@ export class Raft {
   #hearsLeader(now: Millis): boolean {
     const { state, leadership } = this;
     if (leadership) return leadership.isHeard(now);
-    if (state.leader === null || state.doubted.has(state.leader)) return false;
+    if (state.leader === null || state.suspected.has(state.leader)) return false;
     return this.#following.quiet || now - this.#following.heardAt < state.timing.electionMs;
   }
 
@@ -367,8 +367,8 @@ export class Raft {
     }
     const restored = this.#following.receive(from, message, ctx);
     this.#failedElections = 0;
-    if (this.#following.quiet && !state.doubted.has(from)) this.#electionAt = Number.POSITIVE_INFINITY;
-    else if (!state.doubted.has(from)) this.#rearm(ctx.now);
+    if (this.#following.quiet && !state.suspected.has(from)) this.#electionAt = Number.POSITIVE_INFINITY;
+    else if (!state.suspected.has(from)) this.#rearm(ctx.now);
     return restored;
   }
 
@@ -406,7 +406,7 @@ export class Raft {
     // A sole voter can elect itself immediately.
     const alone = isMajority(state.configuration, ({ hubId }) => hubId === state.self);
     this.#electionAt = alone ? now : now + state.randomElectionMs();
-    if (state.leader !== null && state.doubted.has(state.leader)) this.#hurry(now);
+    if (state.leader !== null && state.suspected.has(state.leader)) this.#hurry(now);
   }
 
   /**
@@ -418,6 +418,6 @@ export class Raft {
     if (!state.isVoter) return;
     const voters = state.configuration.voters.map(({ hubId }) => hubId).filter((hubId) => hubId !== state.leader);
     const place = Math.max(0, voters.indexOf(state.self));
-    this.#electionAt = Math.min(this.#electionAt, now + DOUBT_STEP_MS * (place + state.random.float()));
+    this.#electionAt = Math.min(this.#electionAt, now + CAMPAIGN_STAGGER_MS * (place + state.random.float()));
   }
 }
