@@ -26,22 +26,22 @@ test.each([
   ["joint, both halves", votersOf(["a", "b", "c"], { outgoing: ["a", "d", "e"] }), { b: true, d: true }, "won"],
   ["joint, one half lost", votersOf(["a", "b", "c"], { outgoing: ["a", "d", "e"] }), { d: false, e: false }, "lost"],
   ["learners count for nothing", votersOf(["a", "b", "c"], { learners: ["d", "e"] }), { d: true, e: true }, "open"],
-] as const)("RAFT-4: %s", (_, configuration, votes, standing) => {
-  expect(candidacyWith(votes).standing(configuration)).toBe(standing);
+] as const)("RAFT-4: %s", (_, configuration, votes, result) => {
+  expect(candidacyWith(votes).result(configuration)).toBe(result);
 });
 
 test("RAFT-4: the first answer of a replica stands, and another replica of that name is another", () => {
   const candidacy = candidacyWith({ b: false });
   candidacy.answered("b", 1, true);
-  expect(candidacy.standing(votersOf(["a", "b"]))).toBe("lost");
+  expect(candidacy.result(votersOf(["a", "b"]))).toBe("lost");
   const other = candidacyWith({});
   other.answered("b", 2, true);
-  expect(other.standing(votersOf(["a", "b"]))).toBe("open");
+  expect(other.result(votersOf(["a", "b"]))).toBe("open");
 });
 
 test("RAFT-4: a candidate that is no voter has no vote of its own", () => {
-  expect(candidacyWith({ b: true }, "z").standing(votersOf(["a", "b", "c"]))).toBe("open");
-  expect(candidacyWith({ a: true, b: true }, "z").standing(votersOf(["a", "b", "c"]))).toBe("won");
+  expect(candidacyWith({ b: true }, "z").result(votersOf(["a", "b", "c"]))).toBe("open");
+  expect(candidacyWith({ a: true, b: true }, "z").result(votersOf(["a", "b", "c"]))).toBe("won");
 });
 
 test("RAFT-4: those that are gone are not waited for, but their votes count when they come", () => {
@@ -49,8 +49,8 @@ test("RAFT-4: those that are gone are not waited for, but their votes count when
     (...ids: string[]) =>
     (hubId: string) =>
       ids.includes(hubId);
-  expect(candidacyWith({}).standing(FIVE, gone("b", "c"))).toBe("open");
-  expect(candidacyWith({}).standing(FIVE, gone("b", "c", "d"))).toBe("lost");
-  expect(candidacyWith({ b: true }).standing(FIVE, gone("b", "c", "d"))).toBe("open");
-  expect(candidacyWith({ b: false }).standing(FIVE, gone("c", "d"))).toBe("lost");
+  expect(candidacyWith({}).result(FIVE, gone("b", "c"))).toBe("open");
+  expect(candidacyWith({}).result(FIVE, gone("b", "c", "d"))).toBe("lost");
+  expect(candidacyWith({ b: true }).result(FIVE, gone("b", "c", "d"))).toBe("open");
+  expect(candidacyWith({ b: false }).result(FIVE, gone("c", "d"))).toBe("lost");
 });

@@ -3,7 +3,7 @@ import type { HubId } from "../../common/types.ts";
 import type { Configuration } from "../../wire/log.ts";
 import { isMajority, voterSets } from "./configuration.ts";
 
-export type Standing = "open" | "won" | "lost";
+export type ElectionResult = "open" | "won" | "lost";
 
 export class Candidacy {
   /** The term being contested. For a pre-vote, this is the current term plus one. */
@@ -27,7 +27,7 @@ export class Candidacy {
    * Returns the result so far, counting voters only. A voter that is `gone` and has not granted its vote counts as a
    * denial.
    */
-  standing(configuration: Configuration, gone: (hubId: HubId) => boolean = () => false): Standing {
+  result(configuration: Configuration, gone: (hubId: HubId) => boolean = () => false): ElectionResult {
     const said = (granted: boolean) => (member: { readonly hubId: HubId; readonly replica: number }) =>
       this.#answers.get(`${member.hubId} ${member.replica}`) === granted;
     if (isMajority(configuration, said(true))) return "won";

@@ -53,7 +53,7 @@ export class Following {
   }
 
   /** Handles another follower's acknowledgement of entries that contain this hub's commands. */
-  overheard(from: HubId, { term, from: replica, match }: MessageOf<"raft-appended">): void {
+  peerAcknowledged(from: HubId, { term, from: replica, match }: MessageOf<"raft-appended">): void {
     if (!isVoter(this.#s.configuration, from, replica)) return;
     this.#tally.acknowledged(term, from, replica, match);
     this.#countCommitted();

@@ -217,7 +217,7 @@ test("RAFT-26: two leaders of different terms commit the same at the same index"
   for (const without of [["d", "e"], ["d"], ["e"]]) {
     const candidacy = new Candidacy(2, false, without[0] as HubId, 1);
     for (const { hubId } of FIVE.configuration.voters) if (!stored.has(hubId)) candidacy.answered(hubId, 1, true);
-    expect(candidacy.standing(FIVE.configuration)).toBe("open");
+    expect(candidacy.result(FIVE.configuration)).toBe("open");
     const voter = actor.restarts();
     const behind = says("raft-vote", 2, { lastIndex: 1, lastTerm: 1 });
     expect(only(voter.hears(without[0] as HubId, behind), "raft-voted")).toMatchObject([{ granted: false }]);

@@ -27,7 +27,7 @@ export type Role =
 /** Stagger between voters that campaign after suspecting the leader. It makes split votes unlikely. */
 const CAMPAIGN_STAGGER_MS: DurationMs = 15;
 /** Fraction of the election timeout to wait before retrying after a lost election. */
-const RETRY = 0.25;
+const RETRY_FRACTION = 0.25;
 /**
  * Caps the exponential back-off for failed elections at 8× the timeout. Peers may be down for hours, and campaigning
  * keeps the Durable Object awake.
@@ -78,7 +78,7 @@ export class Raft {
   }
 
   start(now: Millis): void {
-    this.#rearm(now);
+    this.#resetElectionTimer(now);
   }
 
   /** Bootstraps a new group. This replica writes the initial configuration and leads term 1. */
@@ -101,19 +101,19 @@ export class Raft {
     }
     switch (message.kind) {
       case "raft-vote":
-        this.#voteAsked(from, message, ctx);
+        this.#handleVoteRequest(from, message, ctx);
         return false;
       case "raft-voted":
-        this.#voted(from, message, ctx);
+        this.#handleVoteResponse(from, message, ctx);
         return false;
       case "raft-append":
       case "raft-snapshot":
-        return this.#led(from, message, ctx);
+        return this.#handleLeaderMessage(from, message, ctx);
       case "raft-timeout-now":
-        if (message.term === this.state.term) this.#stand(from, ctx);
+        if (message.term === this.state.term) this.#handleTimeoutNow(from, ctx);
         return false;
       default:
-        this.#answered(from, message, ctx);
+        this.#handleReplicationResponse(from, message, ctx);
         return false;
     }
   }
@@ -133,8 +133,8 @@ export class Raft {
     }
     this.#failedElections = 0;
     if (hubId !== state.leader && (suspected || state.leader !== null)) return;
-    if (suspected) this.#hurry(now);
-    else this.#rearm(now);
+    if (suspected) this.#scheduleEarlyElection(now);
+    else this.#resetElectionTimer(now);
   }
 
   tick(ctx: Context): void {
@@ -174,7 +174,7 @@ export class Raft {
   expectLeader(now: Millis): void {
     if (this.leadership || !this.#following.quiet) return;
     this.#following.wake(now);
-    this.#rearm(now);
+    this.#resetElectionTimer(now);
   }
 
   /** Forgets the current leader after evidence that it has stepped down. */
@@ -182,7 +182,7 @@ export class Raft {
     if (this.leadership) return;
     this.state.leader = null;
     this.#following.reset();
-    this.#rearm(now);
+    this.#resetElectionTimer(now);
   }
 
   /** Requests a read index. The result appears in `readsReady` or `readsAbandoned`. */
@@ -230,12 +230,12 @@ export class Raft {
   }
 
   /** Handles TimeoutNow from the leader by starting an election without a pre-vote. */
-  #stand(asker: HubId, ctx: Context): void {
+  #handleTimeoutNow(asker: HubId, ctx: Context): void {
     if (!this.leadership && asker === this.state.leader && this.state.isVoter) this.#campaign(false, true, ctx);
   }
 
   #count(candidacy: Candidacy, ctx: Context): void {
-    switch (candidacy.standing(this.state.configuration, (hubId) => this.state.suspected.has(hubId))) {
+    switch (candidacy.result(this.state.configuration, (hubId) => this.state.suspected.has(hubId))) {
       case "open":
         return;
       case "won":
@@ -243,12 +243,12 @@ export class Raft {
       case "lost":
         this.#role = { kind: "follower" };
         this.#electionAt =
-          ctx.now + this.state.randomElectionMs() * RETRY * 2 ** Math.max(0, this.#failedElections - 1);
+          ctx.now + this.state.randomElectionMs() * RETRY_FRACTION * 2 ** Math.max(0, this.#failedElections - 1);
         return;
     }
   }
 
-  #voteAsked(from: HubId, message: MessageOf<"raft-vote">, ctx: Context): void {
+  #handleVoteRequest(from: HubId, message: MessageOf<"raft-vote">, ctx: Context): void {
     const { now } = ctx;
     const { state } = this;
     const { pre, transfer, term } = message;
@@ -259,7 +259,7 @@ export class Raft {
     if (term > state.term && from === state.leader) this.leaderGone(now);
     // Leader stickiness (Raft thesis §4.2.3): deny votes while we have a live leader, unless this is a leadership
     // transfer.
-    if (term > state.term && !transfer && this.#hearsLeader(now)) {
+    if (term > state.term && !transfer && this.#hasLiveLeader(now)) {
       this.leadership?.remind(from, ctx);
       // Another voter has lost the leader. Leave quiescence, so that we also time out if the leader is down.
       if (isVoter(state.configuration, from, message.from)) this.expectLeader(now);
@@ -276,7 +276,7 @@ export class Raft {
     const free = state.mayVoteFor(candidate);
     if (free) {
       state.voteFor(candidate, ctx);
-      this.#rearm(now);
+      this.#resetElectionTimer(now);
     }
     return answer(free, state.term);
   }
@@ -293,7 +293,7 @@ export class Raft {
     this.#electionAt = now + this.state.randomElectionMs();
   }
 
-  #voted(from: HubId, { from: replica, pre, granted, term }: MessageOf<"raft-voted">, ctx: Context): void {
+  #handleVoteResponse(from: HubId, { from: replica, pre, granted, term }: MessageOf<"raft-voted">, ctx: Context): void {
     const { state } = this;
     if (!granted && term > state.term) return this.#follow(term, ctx);
     if (this.#role.kind !== "candidate") return;
@@ -304,7 +304,7 @@ export class Raft {
     this.#count(candidacy, ctx);
   }
 
-  #hearsLeader(now: Millis): boolean {
+  #hasLiveLeader(now: Millis): boolean {
     const { state, leadership } = this;
     if (leadership) return leadership.isHeard(now);
     if (state.leader === null || state.suspected.has(state.leader)) return false;
@@ -332,7 +332,7 @@ export class Raft {
     }
     this.#resign();
     this.#following.reset();
-    this.#rearm(ctx.now);
+    this.#resetElectionTimer(ctx.now);
   }
 
   #stepDown(ctx: Context): void {
@@ -341,7 +341,7 @@ export class Raft {
     state.leader = null;
     this.#resign();
     this.#following.reset();
-    this.#rearm(ctx.now);
+    this.#resetElectionTimer(ctx.now);
   }
 
   #resign(): void {
@@ -349,7 +349,11 @@ export class Raft {
     this.#role = { kind: "follower" };
   }
 
-  #led(from: HubId, message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">, ctx: Context): boolean {
+  #handleLeaderMessage(
+    from: HubId,
+    message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">,
+    ctx: Context,
+  ): boolean {
     const { state } = this;
     if (message.term < state.term) {
       const stale = { pre: false, granted: false };
@@ -368,11 +372,11 @@ export class Raft {
     const restored = this.#following.receive(from, message, ctx);
     this.#failedElections = 0;
     if (this.#following.quiet && !state.suspected.has(from)) this.#electionAt = Number.POSITIVE_INFINITY;
-    else if (!state.suspected.has(from)) this.#rearm(ctx.now);
+    else if (!state.suspected.has(from)) this.#resetElectionTimer(ctx.now);
     return restored;
   }
 
-  #answered(
+  #handleReplicationResponse(
     from: HubId,
     message: MessageOf<"raft-appended" | "raft-append-refused" | "raft-snapshot-ack">,
     ctx: Context,
@@ -380,7 +384,7 @@ export class Raft {
     const { leadership, state } = this;
     if (message.term !== state.term) return;
     if (!leadership) {
-      if (message.kind === "raft-appended") this.#following.overheard(from, message);
+      if (message.kind === "raft-appended") this.#following.peerAcknowledged(from, message);
       return;
     }
     switch (message.kind) {
@@ -397,7 +401,7 @@ export class Raft {
     }
   }
 
-  #rearm(now: Millis): void {
+  #resetElectionTimer(now: Millis): void {
     const { state } = this;
     if (!state.isVoter) {
       this.#electionAt = Number.POSITIVE_INFINITY;
@@ -406,14 +410,14 @@ export class Raft {
     // A sole voter can elect itself immediately.
     const alone = isMajority(state.configuration, ({ hubId }) => hubId === state.self);
     this.#electionAt = alone ? now : now + state.randomElectionMs();
-    if (state.leader !== null && state.suspected.has(state.leader)) this.#hurry(now);
+    if (state.leader !== null && state.suspected.has(state.leader)) this.#scheduleEarlyElection(now);
   }
 
   /**
    * Schedules an early election because the leader seems down. The delay grows with this hub's position in the voter
    * list.
    */
-  #hurry(now: Millis): void {
+  #scheduleEarlyElection(now: Millis): void {
     const { state } = this;
     if (!state.isVoter) return;
     const voters = state.configuration.voters.map(({ hubId }) => hubId).filter((hubId) => hubId !== state.leader);
