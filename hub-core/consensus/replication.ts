@@ -62,7 +62,7 @@ export class Replication {
       log.bytes / Math.max(MAX_LOG_BYTES, this.#snapshot?.length ?? 0),
     );
     if (grown < 1 || this.#applied <= log.snapshotIndex) return;
-    if (grown < PATIENCE && raft.leadership?.isFeeding(this.#applied)) return;
+    if (grown < PATIENCE && raft.leadership?.hasFollowerBehind(this.#applied)) return;
     const data = this.#state.encode();
     const head = log.compact(this.#applied);
     const bytes = encodeSnapshot({ ...head, data });

@@ -12,10 +12,10 @@ import { Sender, type Sending } from "./sender.ts";
 /** New proposals wait while the uncommitted entries exceed this size. */
 const MAX_UNCOMMITTED_BYTES = 4 * 1_048_576;
 /** How long a new commit index may wait to be piggybacked on an append before it is sent separately. */
-const COMMIT_NEWS_MS = 10;
+const COMMIT_BROADCAST_MS = 10;
 
 /** Election timeouts until a new leader's first quorum check. Busy followers need the extra time to respond. */
-const FIRST_ANSWERS = 3;
+const FIRST_QUORUM_CHECK_TIMEOUTS = 3;
 
 export class Leadership {
   readonly #s: RaftState;
@@ -26,7 +26,7 @@ export class Leadership {
   #round = 0;
   #heartbeatAt: Millis;
   #checkQuorumAt: Millis;
-  #newsAt: Millis = Number.POSITIVE_INFINITY;
+  #commitBroadcastAt: Millis = Number.POSITIVE_INFINITY;
   #activeAt: Millis;
   #retryAt: Millis;
   #quiet = false;
@@ -40,7 +40,7 @@ export class Leadership {
     this.#activeAt = now;
     this.#heartbeatAt = now + state.timing.heartbeatMs;
     this.#retryAt = this.#heartbeatAt;
-    this.#checkQuorumAt = now + FIRST_ANSWERS * state.timing.electionMs;
+    this.#checkQuorumAt = now + FIRST_QUORUM_CHECK_TIMEOUTS * state.timing.electionMs;
     this.#followConfiguration(now);
     state.setClock(now);
     this.#noop = state.appendOwn({ kind: "noop" }, ctx);
@@ -79,23 +79,23 @@ export class Leadership {
     const { suspected, log, timing } = this.#s;
     const progress = this.#progress.get(hubId);
     if (!progress || suspected.has(hubId) || progress.match < log.snapshotIndex) return false;
-    const isHeard = this.#quiet || now - progress.heardAt < timing.electionMs / 2;
+    const isInContact = this.#quiet || now - progress.heardAt < timing.electionMs / 2;
     const missing = log.entry(progress.match + 1);
-    return isHeard && (missing === undefined || this.#s.logTime(now) - missing.entry.at < timing.electionMs);
+    return isInContact && (missing === undefined || this.#s.logTime(now) - missing.entry.at < timing.electionMs);
   }
 
   nextDeadline(): Millis {
     if (this.#quiet || this.#progress.size === 0) return Number.POSITIVE_INFINITY;
-    return Math.min(this.#heartbeatAt, this.#checkQuorumAt, this.#newsAt, this.#transfer?.until ?? Infinity);
+    return Math.min(this.#heartbeatAt, this.#checkQuorumAt, this.#commitBroadcastAt, this.#transfer?.until ?? Infinity);
   }
 
   /** Returns the number of reachable voters and the number that a commit requires. */
   quorum(now: Millis): QuorumView {
-    return quorumView(this.#s.configuration, (member) => this.#isThere(member, now));
+    return quorumView(this.#s.configuration, (member) => this.#isReachable(member, now));
   }
 
   /** True if a live follower is still behind `index` or is receiving a snapshot. */
-  isFeeding(index: number): boolean {
+  hasFollowerBehind(index: number): boolean {
     return [...this.#progress.values()].some(
       ({ member, match, state }) =>
         !this.#s.suspected.has(member.hubId) && (match < index || state.kind === "snapshot"),
@@ -103,8 +103,8 @@ export class Leadership {
   }
 
   /** True if this leader is still in contact with a majority. */
-  isHeard(now: Millis): boolean {
-    return isMajority(this.#s.configuration, (member) => this.#isThere(member, now));
+  isInContact(now: Millis): boolean {
+    return isMajority(this.#s.configuration, (member) => this.#isReachable(member, now));
   }
 
   // ── Work ───────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -150,7 +150,7 @@ export class Leadership {
    * Called when this leader is removed from the voters. Asks the most up-to-date voter to campaign immediately (Raft
    * thesis §4.2.2, §3.10).
    */
-  passOn(out: Outbox): void {
+  appointSuccessor(out: Outbox): void {
     const s = this.#s;
     const voters = [...this.#progress.values()]
       .filter(({ member }) => isVoter(s.configuration, member.hubId, member.replica) && !s.suspected.has(member.hubId))
@@ -195,10 +195,10 @@ export class Leadership {
       const late = now - this.#checkQuorumAt;
       this.#checkQuorumAt = now + timing.electionMs;
       // Skip the check if the timer fired late. A paused leader could not process responses.
-      if (late < timing.heartbeatMs && !this.#hearsMajority(now)) return "step-down";
+      if (late < timing.heartbeatMs && !this.#majorityResponded(now)) return "step-down";
     }
-    if (this.#newsAt <= now && !this.#owesNews()) this.#newsAt = Number.POSITIVE_INFINITY;
-    if (this.#heartbeatAt <= now || this.#newsAt <= now) {
+    if (this.#commitBroadcastAt <= now && !this.#hasUnsentCommit()) this.#commitBroadcastAt = Number.POSITIVE_INFINITY;
+    if (this.#heartbeatAt <= now || this.#commitBroadcastAt <= now) {
       const quiesce = this.#mayQuiesce(now);
       this.broadcast(ctx, quiesce);
       this.#quiet = quiesce;
@@ -224,36 +224,36 @@ export class Leadership {
   // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   appended(from: HubId, { from: replica, match, round }: MessageOf<"raft-appended">, ctx: Context): ReadReady[] {
-    const progress = this.#heard(from, replica, round, ctx.now);
+    const progress = this.#recordResponse(from, replica, round, ctx.now);
     if (!progress) return [];
     // Ignore an acknowledgement beyond the end of our log, so that a faulty peer cannot crash this hub.
     if (match > this.#s.log.lastIndex) return [];
     const wasSnapshot = progress.state.kind === "snapshot";
-    const news = progress.acknowledged(match);
-    if (news) this.#advanceCommit(ctx);
-    if (news || wasSnapshot || progress.next <= this.#s.log.lastIndex) this.#feed(progress, ctx);
+    const advanced = progress.acknowledged(match);
+    if (advanced) this.#advanceCommit(ctx);
+    if (advanced || wasSnapshot || progress.next <= this.#s.log.lastIndex) this.#replicate(progress, ctx);
     this.#runTransfer(ctx);
     return this.#runReads(ctx);
   }
 
   refused(from: HubId, message: MessageOf<"raft-append-refused">, ctx: Context): ReadReady[] {
-    const progress = this.#heard(from, message.from, message.round, ctx.now);
+    const progress = this.#recordResponse(from, message.from, message.round, ctx.now);
     if (!progress) return [];
     this.wake(ctx.now);
     const { log } = this.#s;
     if (!isStale(message.prevIndex, progress)) {
       const agreed = log.lastOfTermUpTo(message.conflictTerm, Math.min(message.index, message.prevIndex - 1));
       progress.backTo(agreed + 1);
-      this.#feed(progress, ctx);
+      this.#replicate(progress, ctx);
     }
     return this.#runReads(ctx);
   }
 
   snapshotPart(from: HubId, { from: replica, index, offset }: MessageOf<"raft-snapshot-ack">, ctx: Context): void {
-    const progress = this.#heard(from, replica, 0, ctx.now);
+    const progress = this.#recordResponse(from, replica, 0, ctx.now);
     if (progress?.state.kind !== "snapshot" || progress.state.transfer.index !== index) return;
     progress.state.transfer.acknowledged(offset);
-    this.#feed(progress, ctx);
+    this.#replicate(progress, ctx);
   }
 
   /** Immediately sends an append to a follower that may have lost contact with this leader. */
@@ -262,15 +262,15 @@ export class Leadership {
     if (!progress) return;
     this.wake(ctx.now);
     progress.lost();
-    this.#feed(progress, ctx, { always: true });
+    this.#replicate(progress, ctx, { always: true });
   }
 
   /** Sends every follower its missing entries, or an empty append as a heartbeat. */
   broadcast(ctx: Context, quiesce = false): void {
     this.#heartbeatAt = ctx.now + this.#s.timing.heartbeatMs;
-    this.#newsAt = Number.POSITIVE_INFINITY;
+    this.#commitBroadcastAt = Number.POSITIVE_INFINITY;
     this.#retryLost(ctx.now);
-    for (const progress of this.#progress.values()) this.#feed(progress, ctx, { always: true, quiesce });
+    for (const progress of this.#progress.values()) this.#replicate(progress, ctx, { always: true, quiesce });
   }
 
   // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -278,7 +278,7 @@ export class Leadership {
   #appended(ctx: Context): void {
     this.wake(ctx.now);
     this.#advanceCommit(ctx);
-    for (const progress of this.#progress.values()) this.#feed(progress, ctx);
+    for (const progress of this.#progress.values()) this.#replicate(progress, ctx);
   }
 
   #followConfiguration(now: Millis): void {
@@ -295,7 +295,7 @@ export class Leadership {
     }
   }
 
-  #heard(from: HubId, replica: number, round: number, now: Millis): Progress | null {
+  #recordResponse(from: HubId, replica: number, round: number, now: Millis): Progress | null {
     const progress = this.#progress.get(from);
     if (!progress || progress.member.replica !== replica) return null;
     progress.heardAt = now;
@@ -312,7 +312,7 @@ export class Leadership {
     const stored = storedByQuorum(s.configuration, (member) => this.#matchOfMember(member));
     if (stored <= s.commit || s.log.termAt(stored) !== s.term) return;
     s.commit = stored;
-    this.#newsAt = Math.min(this.#newsAt, ctx.now + COMMIT_NEWS_MS);
+    this.#commitBroadcastAt = Math.min(this.#commitBroadcastAt, ctx.now + COMMIT_BROADCAST_MS);
     const { configuration } = s;
     if (configuration.outgoing !== null && s.log.configurationIndex <= s.commit) {
       s.appendOwn({ kind: "configuration", configuration: { ...configuration, outgoing: null } }, ctx);
@@ -331,14 +331,14 @@ export class Leadership {
     return hubId === this.#s.self && replica === this.#s.replica;
   }
 
-  #isThere(member: Replica, now: Millis): boolean {
+  #isReachable(member: Replica, now: Millis): boolean {
     if (this.#isSelf(member)) return true;
     const progress = this.#progress.get(member.hubId);
     if (progress?.member.replica !== member.replica || this.#s.suspected.has(member.hubId)) return false;
     return this.#quiet || now - progress.heardAt < 2 * this.#s.timing.electionMs;
   }
 
-  #hearsMajority(now: Millis): boolean {
+  #majorityResponded(now: Millis): boolean {
     const since = now - this.#s.timing.electionMs;
     return isMajority(this.#s.configuration, (member) => {
       if (this.#isSelf(member)) return true;
@@ -352,15 +352,15 @@ export class Leadership {
     if (now - this.#activeAt < s.timing.quietAfterMs || !this.#reads.idle || this.#transfer) return false;
     if (s.commit < s.log.lastIndex) return false;
     return [...this.#progress.values()].every(
-      ({ member, match, commitTold }) =>
-        s.suspected.has(member.hubId) || (match === s.log.lastIndex && commitTold === s.commit),
+      ({ member, match, commitSent }) =>
+        s.suspected.has(member.hubId) || (match === s.log.lastIndex && commitSent === s.commit),
     );
   }
 
-  #owesNews(): boolean {
+  #hasUnsentCommit(): boolean {
     const { commit, suspected } = this.#s;
     return [...this.#progress.values()].some(
-      ({ member, commitTold }) => commitTold < commit && !suspected.has(member.hubId),
+      ({ member, commitSent }) => commitSent < commit && !suspected.has(member.hubId),
     );
   }
 
@@ -415,8 +415,8 @@ export class Leadership {
     });
   }
 
-  #feed(progress: Progress, out: Outbox, sending: Omit<Sending, "round"> = {}): void {
-    this.#sender.feed(progress, { ...sending, round: this.#round }, out);
+  #replicate(progress: Progress, out: Outbox, sending: Omit<Sending, "round"> = {}): void {
+    this.#sender.replicate(progress, { ...sending, round: this.#round }, out);
   }
 }
 

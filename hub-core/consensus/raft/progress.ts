@@ -26,7 +26,7 @@ export class Progress {
   round = 0;
   heardAt: Millis;
   /** The commit index last sent to the follower. */
-  commitTold = 0;
+  commitSent = 0;
 
   constructor(member: Replica, next: number, now: Millis) {
     this.member = member;
@@ -61,7 +61,7 @@ export class Progress {
 
   /** @returns whether the match index advanced. */
   acknowledged(match: number): boolean {
-    const news = match > this.match;
+    const advanced = match > this.match;
     this.match = Math.max(this.match, match);
     if (this.state.kind === "replicate") {
       while ((this.state.inFlight[0]?.last ?? Number.POSITIVE_INFINITY) <= match) this.state.inFlight.shift();
@@ -69,7 +69,7 @@ export class Progress {
       this.state = { kind: "replicate", inFlight: [] };
     }
     this.next = Math.max(this.next, this.match + 1);
-    return news;
+    return advanced;
   }
 
   /** Treats in-flight appends as lost, so that they are resent. A probe keeps its position. */

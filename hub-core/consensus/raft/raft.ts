@@ -199,7 +199,7 @@ export class Raft {
   #endIfRemoved(ctx: Context): void {
     const { leadership, state } = this;
     if (!leadership || state.isVoter || state.log.configurationIndex > state.commit) return;
-    leadership.passOn(ctx);
+    leadership.appointSuccessor(ctx);
     this.#stepDown(ctx);
   }
 
@@ -306,7 +306,7 @@ export class Raft {
 
   #hasLiveLeader(now: Millis): boolean {
     const { state, leadership } = this;
-    if (leadership) return leadership.isHeard(now);
+    if (leadership) return leadership.isInContact(now);
     if (state.leader === null || state.suspected.has(state.leader)) return false;
     return this.#following.quiet || now - this.#following.heardAt < state.timing.electionMs;
   }

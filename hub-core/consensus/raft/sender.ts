@@ -30,9 +30,9 @@ export class Sender {
   }
 
   /** Sends as many missing entries as flow control allows. */
-  feed(progress: Progress, sending: Sending, out: Outbox): void {
+  replicate(progress: Progress, sending: Sending, out: Outbox): void {
     const { log } = this.#s;
-    if (progress.state.kind === "snapshot") return this.#feedSnapshot(progress, sending, out);
+    if (progress.state.kind === "snapshot") return this.#sendSnapshotParts(progress, sending, out);
     let once = sending.always ?? false;
     while (once || (progress.mayAppend && progress.next <= log.lastIndex)) {
       once = false;
@@ -61,7 +61,7 @@ export class Sender {
       progress.lost();
       return false;
     }
-    progress.commitTold = s.commit;
+    progress.commitSent = s.commit;
     progress.sent(
       entries.length,
       entries.reduce((sum, { bytes }) => sum + bytes.length, 0),
@@ -85,10 +85,10 @@ export class Sender {
     const { log } = this.#s;
     const transfer = new SnapshotTransfer(log.snapshotIndex, log.snapshotTerm, this.#snapshot());
     progress.state = { kind: "snapshot", transfer };
-    this.#feedSnapshot(progress, sending, out);
+    this.#sendSnapshotParts(progress, sending, out);
   }
 
-  #feedSnapshot({ member, state }: Progress, { round }: Sending, out: Outbox): void {
+  #sendSnapshotParts({ member, state }: Progress, { round }: Sending, out: Outbox): void {
     if (state.kind !== "snapshot") return;
     const { transfer } = state;
     const { index, term: snapshotTerm, size } = transfer;

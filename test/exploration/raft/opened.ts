@@ -28,16 +28,16 @@ function entriesPerAppend(limit: number): Planted {
 const NEWS_SOONER: Planted = {
   name: "news sooner",
   file: "hub-core/consensus/raft/leadership.ts",
-  find: "const COMMIT_NEWS_MS = 10;",
-  replace: `const COMMIT_NEWS_MS = ${EPOCH_MS / 4};`,
+  find: "const COMMIT_BROADCAST_MS = 10;",
+  replace: `const COMMIT_BROADCAST_MS = ${EPOCH_MS / 4};`,
 };
 
 /** How long a new leader waits for its first answers does not decide what can happen, and makes many states of one. */
 const FIRST_ANSWERS_SOONER: Planted = {
   name: "first answers sooner",
   file: "hub-core/consensus/raft/leadership.ts",
-  find: "const FIRST_ANSWERS = 3;",
-  replace: "const FIRST_ANSWERS = 1;",
+  find: "const FIRST_QUORUM_CHECK_TIMEOUTS = 3;",
+  replace: "const FIRST_QUORUM_CHECK_TIMEOUTS = 1;",
 };
 
 export function openRaft(inOneAppend: number, bug: Planted | null): void {

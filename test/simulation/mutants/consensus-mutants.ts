@@ -104,8 +104,8 @@ const ELECTIONS: readonly Mutant[] = [
   {
     name: "leads on though it hears nobody",
     file: `${RAFT}/leadership.ts`,
-    find: "if (late < timing.heartbeatMs && !this.#hearsMajority(now))",
-    replace: "if (late < 0 && !this.#hearsMajority(now))",
+    find: "if (late < timing.heartbeatMs && !this.#majorityResponded(now))",
+    replace: "if (late < 0 && !this.#majorityResponded(now))",
     scenario: long(5, "isolation,partition", 6),
     withinSeeds: 12,
   },
