@@ -91,7 +91,7 @@ export class Consensus {
   readonly #maintenance: GroupMaintenance;
   readonly #startupLiveness: StartupLiveness;
   readonly #quorumLoss: QuorumLoss;
-  #toldLineage = -1;
+  #publishedLineage = -1;
   #known: GroupLeader | null = null;
   #now: Millis = 0;
   #replies: ConsensusContext | null = null;
@@ -233,7 +233,7 @@ export class Consensus {
 
   /** Cancels `handOver`, so that this hub may lead again. */
   mayLead(): void {
-    this.#maintenance.takeBack();
+    this.#maintenance.cancelHandOver();
   }
 
   /** Number of pending writes and linearizable reads. */
@@ -242,8 +242,8 @@ export class Consensus {
   }
 
   /** True while the group still needs this draining hub as a leader or voter, until another hub has taken over. */
-  get isMissed(): boolean {
-    return this.#maintenance.isMissed;
+  get isStillRequired(): boolean {
+    return this.#maintenance.isStillRequired;
   }
 
   /** Ends all long polls with an empty result, so that their clients can continue at another hub. */
@@ -395,10 +395,10 @@ export class Consensus {
   }
 
   /** Returns true once after the lineage (log id) has changed, so that the hub republishes its record. */
-  takeLineageNews(): boolean {
-    const news = this.lineage !== this.#toldLineage;
-    this.#toldLineage = this.lineage;
-    return news;
+  takeLineageChange(): boolean {
+    const changed = this.lineage !== this.#publishedLineage;
+    this.#publishedLineage = this.lineage;
+    return changed;
   }
 
   get threshold(): number {

@@ -7,19 +7,26 @@ import type { Verdict } from "../wire/log.ts";
 import type { Consensus, ConsensusContext } from "./consensus.ts";
 import { LeadershipReturn } from "./leadership-return.ts";
 import type { Leadership } from "./raft/index.ts";
-import { foundingVoters, isMissed, nextConfiguration, nextLook, type RosterMember, type RosterView } from "./roster.ts";
+import {
+  foundingVoters,
+  isStillRequired,
+  nextCheckAt,
+  nextConfiguration,
+  type RosterMember,
+  type RosterView,
+} from "./roster.ts";
 
 /** Polling interval while a bootstrap, configuration change or leadership transfer is in progress. */
-const LOOK_AGAIN_MS: DurationMs = 250;
+const RECHECK_MS: DurationMs = 250;
 /** An internal command that is not applied within this time is submitted again. */
-const DUTY_TIMEOUT_MS: DurationMs = 10_000;
+const COMMAND_TIMEOUT_MS: DurationMs = 10_000;
 /** Delay before a rejected internal command is retried. An immediate retry would fail for the same reason. */
-const DUTY_RETRY_MS: DurationMs = 1_000;
+const COMMAND_RETRY_MS: DurationMs = 1_000;
 
 export class GroupMaintenance {
   readonly #c: Consensus;
   #startedAt: Millis = 0;
-  #lookAt: Millis = Number.NEGATIVE_INFINITY;
+  #checkAt: Millis = Number.NEGATIVE_INFINITY;
   /** For each open proposal, the local time at which this hub will vote, or null while its vote is in flight. */
   readonly #votes = new Map<string, Millis | null>();
   #voteAt: Millis = Number.POSITIVE_INFINITY;
@@ -51,11 +58,11 @@ export class GroupMaintenance {
 
   start(now: Millis): void {
     this.#startedAt = now;
-    this.#lookAt = now;
+    this.#checkAt = now;
   }
 
   rosterChanged(): void {
-    this.#lookAt = Number.NEGATIVE_INFINITY;
+    this.#checkAt = Number.NEGATIVE_INFINITY;
   }
 
   handOver(ctx: ConsensusContext): void {
@@ -65,18 +72,18 @@ export class GroupMaintenance {
   }
 
   /** True while the group still needs this draining hub for a leadership transfer, an election or its quorum. */
-  get isMissed(): boolean {
+  get isStillRequired(): boolean {
     const { options, raft } = this.#c;
     const { leadership, state } = raft;
-    if (leadership && this.#heirs(leadership).length > 0) return true;
+    if (leadership && this.#successors(leadership).length > 0) return true;
     const isElecting = state.lineage !== 0 && state.leader === null && !raft.isLeaderless;
     if (isElecting && state.isVoter) return true;
-    return isMissed(state.configuration, options.members(), options.self);
+    return isStillRequired(state.configuration, options.members(), options.self);
   }
 
-  takeBack(): void {
+  cancelHandOver(): void {
     this.#handedOver = false;
-    this.#lookAt = Number.NEGATIVE_INFINITY;
+    this.#checkAt = Number.NEGATIVE_INFINITY;
   }
 
   nextDeadline(): Millis {
@@ -86,7 +93,7 @@ export class GroupMaintenance {
     const lapse =
       leads && !this.#lapsing ? Math.max(state.nextLapse() - behind, this.#lapseAgainAt) : Number.POSITIVE_INFINITY;
     const waits = leads || (raft.state.lineage === 0 && this.#mayFound);
-    return Math.min(lapse, this.#voteAt, waits ? this.#lookAt : Number.POSITIVE_INFINITY);
+    return Math.min(lapse, this.#voteAt, waits ? this.#checkAt : Number.POSITIVE_INFINITY);
   }
 
   settle(ctx: ConsensusContext): void {
@@ -99,8 +106,8 @@ export class GroupMaintenance {
     if (!leadership) return;
     if (this.#leads.term !== raft.state.term) this.#begin(now);
     this.#lapse(now);
-    if (this.#lookAt > now) return;
-    this.#lookAt = Number.POSITIVE_INFINITY;
+    if (this.#checkAt > now) return;
+    this.#checkAt = Number.POSITIVE_INFINITY;
     this.#followRoster(leadership, ctx);
     this.#giveLeadership(ctx);
   }
@@ -110,7 +117,7 @@ export class GroupMaintenance {
     const { term, commit } = this.#c.raft.state;
     this.#leads = { term, since: now };
     this.#round = { at: now, commit };
-    this.#lookAt = now;
+    this.#checkAt = now;
   }
 
   get #isParent(): boolean {
@@ -123,17 +130,17 @@ export class GroupMaintenance {
 
   #found(ctx: ConsensusContext): void {
     const { now } = ctx;
-    if (!this.#mayFound || this.#lookAt > now) return;
+    if (!this.#mayFound || this.#checkAt > now) return;
     const { options, raft } = this.#c;
     const waited = now - this.#startedAt;
-    this.#lookAt = now + LOOK_AGAIN_MS;
+    this.#checkAt = now + RECHECK_MS;
     const { threshold } = this.#c;
     const voters = foundingVoters(raft.state.me, options.expected, options.members(), threshold, waited);
     if (voters === null) return;
     const configuration = { voters, outgoing: null, learners: [], threshold };
     raft.found(options.random.uint48(), configuration, ctx);
     ctx.log("info", "consensus_founded", { group: this.#c.group });
-    this.#lookAt = now;
+    this.#checkAt = now;
   }
 
   #followRoster(leadership: Leadership, ctx: ConsensusContext): void {
@@ -143,7 +150,7 @@ export class GroupMaintenance {
     const busy =
       !leadership.settled || state.configuration.outgoing !== null || state.log.configurationIndex > state.commit;
     if (busy) {
-      this.#lookAt = now + LOOK_AGAIN_MS;
+      this.#checkAt = now + RECHECK_MS;
       return;
     }
     if (now - this.#round.at > 2 * options.timing.electionMs) this.#round = { at: now, commit: state.commit };
@@ -158,7 +165,7 @@ export class GroupMaintenance {
     };
     const next = nextConfiguration(state.configuration, view);
     if (next) leadership.changeConfiguration(next, ctx);
-    this.#lookAt = next ? now + LOOK_AGAIN_MS : nextLook(state.configuration, view, LOOK_AGAIN_MS);
+    this.#checkAt = next ? now + RECHECK_MS : nextCheckAt(state.configuration, view, RECHECK_MS);
     if (now - this.#round.at >= options.timing.electionMs) this.#round = { at: now, commit: state.commit };
   }
 
@@ -169,20 +176,20 @@ export class GroupMaintenance {
   #giveLeadership(ctx: ConsensusContext): void {
     const { leadership } = this.#c.raft;
     if (!leadership) return;
-    if (this.#handedOver) this.#handOn(leadership, ctx);
+    if (this.#handedOver) this.#transferToSuccessor(leadership, ctx);
     else if (!this.#isParent) this.#returnLeadership(leadership, ctx);
   }
 
   /** Transfers leadership from a draining leader to the first successor that has caught up. */
-  #handOn(leadership: Leadership, ctx: ConsensusContext): void {
+  #transferToSuccessor(leadership: Leadership, ctx: ConsensusContext): void {
     const { now } = ctx;
-    const heirs = this.#heirs(leadership);
-    if (heirs.length === 0) return;
-    if (now < this.#transferAgainAt) return this.#lookAgain(this.#transferAgainAt);
-    const target = heirs.find((hubId) => this.#hasCaughtUp(leadership, hubId));
-    if (target === undefined || !leadership.settled) return this.#lookAgain(now + LOOK_AGAIN_MS);
+    const successors = this.#successors(leadership);
+    if (successors.length === 0) return;
+    if (now < this.#transferAgainAt) return this.#recheckAt(this.#transferAgainAt);
+    const target = successors.find((hubId) => this.#hasCaughtUp(leadership, hubId));
+    if (target === undefined || !leadership.settled) return this.#recheckAt(now + RECHECK_MS);
     this.#transferAgainAt = now + 2 * this.#c.options.timing.electionMs;
-    this.#lookAgain(this.#transferAgainAt);
+    this.#recheckAt(this.#transferAgainAt);
     this.#transfer(leadership, target, ctx);
   }
 
@@ -193,7 +200,7 @@ export class GroupMaintenance {
     const { now } = ctx;
     const { parent, timing } = this.#c.options;
     const { term } = this.#c.raft.state;
-    if (leadership.transferring !== null) return this.#lookAgain(now + LOOK_AGAIN_MS);
+    if (leadership.transferring !== null) return this.#recheckAt(now + RECHECK_MS);
     if (this.#returnedIn === term) {
       this.#returnedIn = 0;
       this.#return.failed();
@@ -203,10 +210,10 @@ export class GroupMaintenance {
       return;
     }
     const dueAt = this.#return.dueAt(leadership.settled && leadership.isPrompt(parent, now), now);
-    if (now < dueAt) return this.#lookAgain(Math.min(dueAt, now + timing.electionMs));
+    if (now < dueAt) return this.#recheckAt(Math.min(dueAt, now + timing.electionMs));
     // Wait for an idle moment, but not forever, because constant load has none. Requests then wait for one election.
-    if (!leadership.idle && now < dueAt + this.#return.waitMs) return this.#lookAgain(now + LOOK_AGAIN_MS);
-    this.#lookAgain(now + LOOK_AGAIN_MS);
+    if (!leadership.idle && now < dueAt + this.#return.waitMs) return this.#recheckAt(now + RECHECK_MS);
+    this.#recheckAt(now + RECHECK_MS);
     if (this.#transfer(leadership, parent, ctx)) this.#returnedIn = term;
   }
 
@@ -216,12 +223,12 @@ export class GroupMaintenance {
     return begun;
   }
 
-  #lookAgain(at: Millis): void {
-    this.#lookAt = Math.min(this.#lookAt, at);
+  #recheckAt(at: Millis): void {
+    this.#checkAt = Math.min(this.#checkAt, at);
   }
 
   /** Voters that can succeed a draining leader: the configured coordinator first, then by descending match index. */
-  #heirs(leadership: Leadership): HubId[] {
+  #successors(leadership: Leadership): HubId[] {
     if (!this.#handedOver) return [];
     const { options, raft } = this.#c;
     const match = ({ hubId }: RosterMember): number => leadership.matchOf(hubId) ?? -1;
@@ -246,9 +253,9 @@ export class GroupMaintenance {
     if (this.#lapsing || this.#lapseAgainAt > now) return;
     if (this.#c.state.nextLapse() > this.#c.raft.state.logTime(now)) return;
     this.#lapsing = true;
-    this.#c.propose({ kind: "lapse" }, now + DUTY_TIMEOUT_MS, ({ ok }) => {
+    this.#c.propose({ kind: "lapse" }, now + COMMAND_TIMEOUT_MS, ({ ok }) => {
       this.#lapsing = false;
-      if (!ok) this.#lapseAgainAt = now + DUTY_RETRY_MS;
+      if (!ok) this.#lapseAgainAt = now + COMMAND_RETRY_MS;
     });
   }
 
@@ -271,16 +278,16 @@ export class GroupMaintenance {
       this.#votes.set(proposalId, at);
       if (at === null) continue;
       if (at > now) this.#voteAt = Math.min(this.#voteAt, at);
-      else this.#give(verdict, now);
+      else this.#castVote(verdict, now);
     }
   }
 
-  #give({ proposalId, vote, reason }: Omit<Verdict, "from">, now: Millis): void {
+  #castVote({ proposalId, vote, reason }: Omit<Verdict, "from">, now: Millis): void {
     const { self } = this.#c.options;
     this.#votes.set(proposalId, null);
     const operation = { kind: "vote", proposalId, voter: self, vote, reason, byOperator: false } as const;
-    this.#c.propose(operation, now + DUTY_TIMEOUT_MS, () => {
-      const again = now + DUTY_RETRY_MS;
+    this.#c.propose(operation, now + COMMAND_TIMEOUT_MS, () => {
+      const again = now + COMMAND_RETRY_MS;
       this.#votes.set(proposalId, again);
       this.#voteAt = Math.min(this.#voteAt, again);
     });

@@ -17,7 +17,7 @@ export class LeadershipReturn {
   #waitMs: DurationMs;
   #leader: HubId | null = null;
   #leadsSince: Millis = Number.NEGATIVE_INFINITY;
-  #wellSince: Millis | null = null;
+  #healthySince: Millis | null = null;
 
   constructor(coordinator: HubId, electionMs: DurationMs) {
     this.#coordinator = coordinator;
@@ -41,18 +41,18 @@ export class LeadershipReturn {
     }
     this.#leader = leader;
     this.#leadsSince = now;
-    this.#wellSince = null;
+    this.#healthySince = null;
   }
 
   /** Doubles the waiting period after a failed transfer or a short-lived leadership. */
   failed(): void {
     this.#waitMs = Math.min(2 * this.#waitMs, LONGEST_WAIT * this.#electionMs);
-    this.#wellSince = null;
+    this.#healthySince = null;
   }
 
   /** Returns the earliest time at which the coordinator may lead again, or Infinity while it is unhealthy. */
-  dueAt(isWell: boolean, now: Millis): Millis {
-    this.#wellSince = isWell ? (this.#wellSince ?? now) : null;
-    return this.#wellSince === null ? Number.POSITIVE_INFINITY : this.#wellSince + this.#waitMs;
+  dueAt(isHealthy: boolean, now: Millis): Millis {
+    this.#healthySince = isHealthy ? (this.#healthySince ?? now) : null;
+    return this.#healthySince === null ? Number.POSITIVE_INFINITY : this.#healthySince + this.#waitMs;
   }
 }

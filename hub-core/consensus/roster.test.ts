@@ -7,8 +7,8 @@ import { votersOf } from "./consensus.test-helper.ts";
 import {
   FOUND_PATIENCE_MS,
   foundingVoters,
+  nextCheckAt,
   nextConfiguration,
-  nextLook,
   type RosterMember,
   type RosterView,
 } from "./roster.ts";
@@ -154,7 +154,7 @@ test("RAFT-43: from any configuration a few changes lead to one that stays", () 
       const at = view(members, { since });
       const { present, changes } = follow(votersOf(voting, { learners }), at);
       expect(changes.length).toBeLessThanOrEqual(3);
-      expect(nextLook(present, at, 250)).toBeGreaterThan(NOW);
+      expect(nextCheckAt(present, at, 250)).toBeGreaterThan(NOW);
       for (const { voters: next, learners: rest, outgoing } of changes) {
         expect(next.length).toBeGreaterThan(0);
         expect(next.length).toBeLessThanOrEqual(MAX_VOTERS);
@@ -194,12 +194,12 @@ test("RAFT-41: where all are there, no region has two votes while a hub of anoth
 });
 
 test("RAFT-43: it is looked again when somebody is to catch up or has been away for long enough, and else never", () => {
-  expect(nextLook(voters("abc"), view(membersOf("abc")), 250)).toBe(Number.POSITIVE_INFINITY);
-  expect(nextLook(voters("ab", "c"), view(membersOf("abc"), { caughtUp: () => false }), 250)).toBe(NOW + 250);
+  expect(nextCheckAt(voters("abc"), view(membersOf("abc")), 250)).toBe(Number.POSITIVE_INFINITY);
+  expect(nextCheckAt(voters("ab", "c"), view(membersOf("abc"), { caughtUp: () => false }), 250)).toBe(NOW + 250);
   const away = view([...membersOf("ab"), member("c", { state: "failed", stateSince: NOW - 4_000 })]);
-  expect(nextLook(voters("abc"), away, 250)).toBe(NOW + 6_000);
+  expect(nextCheckAt(voters("abc"), away, 250)).toBe(NOW + 6_000);
   const full = view([...membersOf("abcdefgh"), member("i", { state: "failed" })]);
-  expect(nextLook(voters("abcdefg", "h"), full, 250)).toBe(Number.POSITIVE_INFINITY);
+  expect(nextCheckAt(voters("abcdefg", "h"), full, 250)).toBe(Number.POSITIVE_INFINITY);
 });
 
 const LATER = FOUND_PATIENCE_MS;

@@ -47,20 +47,22 @@ export interface RosterView {
  */
 export function nextConfiguration(present: Configuration, view: RosterView): Configuration | null {
   const byId = new Map(view.members.map((member) => [member.hubId, member]));
-  const still = present.voters.filter((voter) => isStill(voter, byId.get(voter.hubId)));
-  const rising = present.learners.filter(({ hubId, replica }) => {
+  const still = present.voters.filter((voter) => isSameReplica(voter, byId.get(voter.hubId)));
+  const promotable = present.learners.filter(({ hubId, replica }) => {
     const member = byId.get(hubId);
     return member && isHere(member) && member.replica === replica && !member.draining && view.caughtUp(hubId);
   });
   // A draining leader removes no draining voters. It transfers leadership first.
-  const staying = byId.get(view.self)?.draining ? still : withoutDraining([...still, ...rising], byId, view.threshold);
+  const staying = byId.get(view.self)?.draining
+    ? still
+    : withoutDraining([...still, ...promotable], byId, view.threshold);
   const remaining = still.filter((voter) => staying.includes(voter));
   const seated = remaining.filter((voter) => !isAway(byId.get(voter.hubId), view));
-  const electable = [...seated, ...rising];
-  const strangers = seated.filter(({ hubId }) => !byId.has(hubId));
+  const electable = [...seated, ...promotable];
+  const unknownVoters = seated.filter(({ hubId }) => !byId.has(hubId));
   const chosen = new Set([
-    ...chooseVoters(membersOf(electable, byId), MAX_VOTERS - strangers.length),
-    ...strangers.map(({ hubId }) => hubId),
+    ...chooseVoters(membersOf(electable, byId), MAX_VOTERS - unknownVoters.length),
+    ...unknownVoters.map(({ hubId }) => hubId),
   ]);
   const voters = [
     ...electable.filter(({ hubId }) => chosen.has(hubId)),
@@ -84,7 +86,7 @@ export function nextConfiguration(present: Configuration, view: RosterView): Con
  * Returns when to recompute the configuration: soon while a future voter is catching up, otherwise when a failed voter
  * becomes replaceable, or Infinity.
  */
-export function nextLook(present: Configuration, view: RosterView, soon: DurationMs): Millis {
+export function nextCheckAt(present: Configuration, view: RosterView, soon: DurationMs): Millis {
   if (nextConfiguration(present, { ...view, caughtUp: () => true })) return view.now + soon;
   const times = present.voters.map(({ hubId }) =>
     awayAt(
@@ -118,7 +120,7 @@ function canCommit(voters: readonly Replica[], byId: ReadonlyMap<HubId, RosterMe
 }
 
 /** True if a draining hub is still required for quorum and is about to be removed from the voters. */
-export function isMissed(
+export function isStillRequired(
   { voters, threshold }: Configuration,
   members: readonly RosterMember[],
   hubId: HubId,
@@ -131,7 +133,7 @@ export function isMissed(
 }
 
 /** False if the voter has left the group, or has lost its storage and has a new replica id. */
-function isStill({ replica }: Replica, member: RosterMember | undefined): boolean {
+function isSameReplica({ replica }: Replica, member: RosterMember | undefined): boolean {
   if (!member) return true;
   return member.state !== "left" && (member.replica === replica || member.replica === 0);
 }

@@ -268,7 +268,7 @@ export class Stage {
       this.#say(id, `answers ${name}: ${reply.ok ? reply.status : `${reply.problem.status} ${reply.problem.code}`}`);
     }
     for (const event of out.logged) if (/unreadable|contradicted|second/.test(event)) this.#say(id, event);
-    if (consensus.takeLineageNews()) this.#at(this.now + 10, () => this.rosterChanged());
+    if (consensus.takeLineageChange()) this.#at(this.now + 10, () => this.rosterChanged());
   }
 
   #carry(from: HubId, to: HubId, message: Message, lost: boolean): void {

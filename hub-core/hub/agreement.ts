@@ -265,7 +265,7 @@ export class Agreement {
 
   /** Publishes in the hub record which group logs this hub replicates. */
   #publishLogs(ctx: StepContext): void {
-    const news = this.all().map((consensus) => consensus.takeLineageNews());
+    const news = this.all().map((consensus) => consensus.takeLineageChange());
     if (!news.includes(true)) return;
     const logs = this.all().flatMap(({ group, lineage }) => (lineage === 0 ? [] : [{ group, lineage }]));
     this.#o.registry.selfRecords.setLogs(logs, ctx);

@@ -42,7 +42,7 @@ export function setDraining(
 }
 
 export function groupsToHandOver({ agreement }: Pick<Hub, "agreement">): GroupId[] {
-  return agreement.all().flatMap(({ isMissed, group }) => (isMissed ? [group] : []));
+  return agreement.all().flatMap(({ isStillRequired, group }) => (isStillRequired ? [group] : []));
 }
 
 /** Clusters that fit on no other hub do not block the handover. */
