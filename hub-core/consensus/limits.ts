@@ -40,7 +40,7 @@ export const LATENCIES_KEPT = 101;
 
 /**
  * Delay before a hub approves a ballot automatically, so that operators can vote first. For a ballot open longer than
- * `PEOPLE_NEED_MS`, the delay is half of its duration.
+ * `LONG_BALLOT_MS`, the delay is half of its duration.
  */
 export const BALLOT_GRACE_MS: DurationMs = 1_000;
-export const PEOPLE_NEED_MS: DurationMs = 60_000;
+export const LONG_BALLOT_MS: DurationMs = 60_000;

@@ -4,15 +4,15 @@
  */
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { QuorumView, Raft } from "./raft/index.ts";
-import { patienceOf } from "./startup-liveness.ts";
+import { gracePeriodOf } from "./startup-liveness.ts";
 
 export class QuorumLoss {
-  readonly #patienceMs: DurationMs;
+  readonly #graceMs: DurationMs;
   #since: Millis | null = null;
   #isCertain = false;
 
   constructor(electionMs: DurationMs) {
-    this.#patienceMs = patienceOf(electionMs);
+    this.#graceMs = gracePeriodOf(electionMs);
   }
 
   /**
@@ -24,12 +24,12 @@ export class QuorumLoss {
     const isLacking = raft.leadership ? quorum.have < quorum.need : raft.isLeaderless;
     if (!isLacking) this.#since = null;
     else this.#since ??= now;
-    this.#isCertain = this.#since !== null && now - this.#since >= this.#patienceMs;
+    this.#isCertain = this.#since !== null && now - this.#since >= this.#graceMs;
     return this.#isCertain ? quorum : null;
   }
 
   /** The end of the grace period, at which waiting requests must fail. */
   nextDeadline(): Millis {
-    return this.#since === null || this.#isCertain ? Number.POSITIVE_INFINITY : this.#since + this.#patienceMs;
+    return this.#since === null || this.#isCertain ? Number.POSITIVE_INFINITY : this.#since + this.#graceMs;
   }
 }

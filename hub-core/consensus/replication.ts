@@ -11,7 +11,7 @@ import { Raft } from "./raft/index.ts";
 const MAX_LOG_ENTRIES = 2_000;
 const MAX_LOG_BYTES = 1_048_576;
 /** A leader postpones compaction for a lagging follower until the log reaches this multiple of its limit. */
-const PATIENCE = 4;
+const MAX_POSTPONED_GROWTH = 4;
 
 export class Replication {
   readonly raft: Raft;
@@ -62,7 +62,7 @@ export class Replication {
       log.bytes / Math.max(MAX_LOG_BYTES, this.#snapshot?.length ?? 0),
     );
     if (grown < 1 || this.#applied <= log.snapshotIndex) return;
-    if (grown < PATIENCE && raft.leadership?.hasFollowerBehind(this.#applied)) return;
+    if (grown < MAX_POSTPONED_GROWTH && raft.leadership?.hasFollowerBehind(this.#applied)) return;
     const data = this.#state.encode();
     const head = log.compact(this.#applied);
     const bytes = encodeSnapshot({ ...head, data });

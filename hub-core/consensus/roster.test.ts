@@ -5,7 +5,7 @@ import type { MemberState } from "../wire/catalog.ts";
 import { type Configuration, MAX_VOTERS } from "../wire/log.ts";
 import { votersOf } from "./consensus.test-helper.ts";
 import {
-  FOUND_PATIENCE_MS,
+  BOOTSTRAP_WAIT_MS,
   foundingVoters,
   nextCheckAt,
   nextConfiguration,
@@ -202,7 +202,7 @@ test("RAFT-43: it is looked again when somebody is to catch up or has been away 
   expect(nextCheckAt(voters("abcdefg", "h"), full, 250)).toBe(Number.POSITIVE_INFINITY);
 });
 
-const LATER = FOUND_PATIENCE_MS;
+const LATER = BOOTSTRAP_WAIT_MS;
 /** As `a`, the parent, sees it. */
 const founding = (named: string, others: readonly RosterMember[], waited: number, threshold = 600_000) => {
   const members = [member("a", { lineage: 0, isParent: true }), ...others];

@@ -165,7 +165,7 @@ function byHubId(a: Replica, b: Replica): number {
 }
 
 /** How long the coordinator waits for all configured hubs before it bootstraps the group without the missing ones. */
-export const FOUND_PATIENCE_MS: DurationMs = 3_000;
+export const BOOTSTRAP_WAIT_MS: DurationMs = 3_000;
 
 /**
  * Returns the initial voters of a new group, or null if it cannot be bootstrapped yet. Enough of the `expected`
@@ -186,7 +186,7 @@ export function foundingVoters(
   // Require as many hubs as a commit quorum of the full configured group, so that early writes are not left on too few
   // disks.
   const enough = requiredVotes(Math.min(MAX_VOTERS, expected.length), threshold);
-  if (!isAll && (waited < FOUND_PATIENCE_MS || heard.size < enough)) return null;
+  if (!isAll && (waited < BOOTSTRAP_WAIT_MS || heard.size < enough)) return null;
   const chosen = new Set(chooseVoters(here));
   return here
     .filter(({ hubId }) => chosen.has(hubId))

@@ -8,25 +8,25 @@ import type { DurationMs, HubId, Millis } from "../common/types.ts";
  * Upper bound of the grace period. Connecting, syncing membership and electing a leader fit into it, even with slow
  * failure detection.
  */
-const MOST_PATIENCE_MS: DurationMs = 3_000;
+const MAX_GRACE_MS: DurationMs = 3_000;
 
 /** Grace period before a hub concludes that silent peers are down. */
-export function patienceOf(electionMs: DurationMs): DurationMs {
-  return Math.min(2 * electionMs, MOST_PATIENCE_MS);
+export function gracePeriodOf(electionMs: DurationMs): DurationMs {
+  return Math.min(2 * electionMs, MAX_GRACE_MS);
 }
 
 export class StartupLiveness {
-  readonly #patience: DurationMs;
+  readonly #graceMs: DurationMs;
   readonly #unmet = new Set<HubId>();
   #until: Millis = Number.POSITIVE_INFINITY;
 
   constructor(electionMs: DurationMs) {
-    this.#patience = patienceOf(electionMs);
+    this.#graceMs = gracePeriodOf(electionMs);
   }
 
   start(others: Iterable<HubId>, now: Millis): void {
     for (const hubId of others) this.#unmet.add(hubId);
-    this.#until = now + this.#patience;
+    this.#until = now + this.#graceMs;
   }
 
   /** Records that the peer sent a message, or that membership reports it alive. */
@@ -38,8 +38,8 @@ export class StartupLiveness {
   missed(now: Millis): HubId[] {
     if (now < this.nextDeadline()) return [];
     // The timer is very late, so this hub was paused and may have unread messages. Restart the grace period.
-    if (now - this.#until > this.#patience) {
-      this.#until = now + this.#patience;
+    if (now - this.#until > this.#graceMs) {
+      this.#until = now + this.#graceMs;
       return [];
     }
     const missed = [...this.#unmet];

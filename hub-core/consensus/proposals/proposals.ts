@@ -9,12 +9,12 @@ import type { KeyValues } from "../../wire/key-values.ts";
 import type { ApplyContext, OperationOf, Verdict } from "../../wire/log.ts";
 import {
   BALLOT_GRACE_MS,
+  LONG_BALLOT_MS,
   MAX_DECIDED,
   MAX_DECIDED_BYTES,
   MAX_PENDING,
   MAX_PENDING_BYTES,
   MAX_PROPOSAL_MS,
-  PEOPLE_NEED_MS,
 } from "../limits.ts";
 import { decide, decidedByCommit, electorateOf, mayVote, type Proposal, proposal, sizeOf } from "./proposal.ts";
 import { proposalStanding } from "./proposal-answers.ts";
@@ -162,7 +162,7 @@ export class Proposals {
       return { proposalId, vote: "no", reason: reason.slice(0, MAX_REASON_LENGTH).toWellFormed(), from: openedAt };
     }
     const openMs = expiresAt - openedAt;
-    const graceMs = kind === "write" ? 0 : openMs > PEOPLE_NEED_MS ? openMs / 2 : BALLOT_GRACE_MS;
+    const graceMs = kind === "write" ? 0 : openMs > LONG_BALLOT_MS ? openMs / 2 : BALLOT_GRACE_MS;
     return { proposalId, vote: "yes", reason: null, from: openedAt + graceMs };
   }
 
