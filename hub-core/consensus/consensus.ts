@@ -23,7 +23,7 @@ import { GroupMaintenance } from "./group-maintenance.ts";
 import type { GroupState } from "./group-state.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
 import { type ConsensusMessage, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
-import { cannotTell } from "./readers.ts";
+import { commitStatusUnknown } from "./readers.ts";
 import { Reading } from "./reading.ts";
 import { Replication } from "./replication.ts";
 import type { GroupRequest } from "./requests.ts";
@@ -352,7 +352,7 @@ export class Consensus {
   #read(id: string, request: ReadRequest, now: Millis, finish: (reply: Reply) => void): void {
     const answer = (): Reply => read(request, this.state);
     const stale = !("consistency" in request) || request.consistency === "stale";
-    if (stale) return finish(this.#asFarAsKnown(answer(), now));
+    if (stale) return finish(this.#guardStaleNotFound(answer(), now));
     const deadline = now + this.options.config.proposalTimeoutMs;
     this.#reading.readers.submit({ answer, deadline, finish: this.#later(id) });
   }
@@ -361,10 +361,10 @@ export class Consensus {
    * After a restart, entries at the tail of the log may be committed without this hub knowing, so a stale read must not
    * answer 404.
    */
-  #asFarAsKnown(reply: Reply, now: Millis): Reply {
+  #guardStaleNotFound(reply: Reply, now: Millis): Reply {
     const { unsettled } = this.raft.state;
     if (reply.ok || reply.problem.status !== 404 || unsettled === 0) return reply;
-    return cannotTell(this.group, unsettled, this.raft.quorum(now));
+    return commitStatusUnknown(this.group, unsettled, this.raft.quorum(now));
   }
 
   /**

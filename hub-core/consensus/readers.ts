@@ -111,7 +111,7 @@ export class Readers {
 }
 
 /** The error for a stale read after a restart, when the key may be in entries whose commit status is unknown. */
-export function cannotTell(group: GroupId, unsettled: number, quorum: QuorumView): Reply<never> {
+export function commitStatusUnknown(group: GroupId, unsettled: number, quorum: QuorumView): Reply<never> {
   const detail = `this hub has just started, and does not know yet whether the last entries of its log of group ${group} count (${unsettled} with commands): what you ask for may be among them. Ask another hub, or try again`;
   return refused(503, "no_quorum", detail, { group, quorum });
 }

@@ -33,8 +33,8 @@ export class Watchers {
   }
 
   submit(watching: Watching): void {
-    const news = this.#newsFor(watching.page);
-    if (news) return watching.finish(news);
+    const changes = this.#changesFor(watching.page);
+    if (changes) return watching.finish(changes);
     if (this.#watching.length >= MAX_WATCHERS) {
       const detail = `this hub has ${MAX_WATCHERS} watchers of group ${this.#group}: watch through another hub`;
       return watching.finish(refused(429, "too_many_watchers", detail, { limits: { max_watchers: MAX_WATCHERS } }));
@@ -47,9 +47,9 @@ export class Watchers {
     if (this.#keyValues.revision === this.#seen) return;
     this.#seen = this.#keyValues.revision;
     this.#watching = this.#watching.filter(({ page, finish }) => {
-      const news = this.#newsFor(page);
-      if (news) finish(news);
-      return !news;
+      const changes = this.#changesFor(page);
+      if (changes) finish(changes);
+      return !changes;
     });
   }
 
@@ -62,7 +62,7 @@ export class Watchers {
     });
   }
 
-  #newsFor(page: ChangesPage): Reply | null {
+  #changesFor(page: ChangesPage): Reply | null {
     const reply = this.#keyValues.changes(page);
     return reply.ok && reply.value.changes.length === 0 ? null : reply;
   }

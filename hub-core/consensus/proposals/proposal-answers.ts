@@ -23,7 +23,7 @@ export interface ProposalsOfGroup {
 }
 
 /** Formats a proposal without its value. This form is cached as the reply to a command. */
-export function proposalStanding(proposal: Proposal, group: GroupId) {
+export function proposalSummary(proposal: Proposal, group: GroupId) {
   const { proposalId, proposer, kind, key, state, electorate, votes, openedAt, expiresAt, decided, reason } = proposal;
   const { voters, outgoing, threshold } = electorate;
   return {
@@ -54,7 +54,7 @@ export function proposalStanding(proposal: Proposal, group: GroupId) {
 }
 
 export function proposalAnswer(proposal: Proposal, group: GroupId) {
-  return { ...proposalStanding(proposal, group), value: parseExactly(proposal.value) };
+  return { ...proposalSummary(proposal, group), value: parseExactly(proposal.value) };
 }
 
 /** Returns one page of the proposals of all groups, newest first. */

@@ -68,17 +68,17 @@ export function electorateOf({ voters, outgoing, threshold }: Configuration, ask
 }
 
 /** Returns the voter sets that must each agree: two in a joint configuration, otherwise one. */
-export function halves({ voters, outgoing }: Electorate): readonly (readonly HubId[])[] {
+export function voterSetsOf({ voters, outgoing }: Electorate): readonly (readonly HubId[])[] {
   return outgoing === null ? [voters] : [voters, outgoing];
 }
 
 export function mayVote(electorate: Electorate, hub: HubId): boolean {
-  return halves(electorate).some((voters) => voters.includes(hub));
+  return voterSetsOf(electorate).some((voters) => voters.includes(hub));
 }
 
 /** True if committing a log entry already takes as many votes as this electorate requires. */
 export function decidedByCommit(electorate: Electorate, { threshold }: Configuration): boolean {
-  return halves(electorate).every(
+  return voterSetsOf(electorate).every(
     ({ length }) => requiredVotes(length, electorate.threshold) <= requiredVotes(length, threshold),
   );
 }

@@ -17,7 +17,7 @@ import {
   MAX_PROPOSAL_MS,
 } from "../limits.ts";
 import { decide, decidedByCommit, electorateOf, mayVote, type Proposal, proposal, sizeOf } from "./proposal.ts";
-import { proposalStanding } from "./proposal-answers.ts";
+import { proposalSummary } from "./proposal-answers.ts";
 import {
   alreadyDecided,
   alreadyVoted,
@@ -92,7 +92,7 @@ export class Proposals {
     const opened = open(asked, proposer, context);
     // A write needs no separate votes if the quorum that committed this entry already meets its threshold.
     if (opened.kind === "write" && decidedByCommit(opened.electorate, context.configuration)) {
-      return answered(this.#standing(this.#close(this.#carryOut(opened, context))), 201);
+      return answered(this.#summary(this.#close(this.#carryOut(opened, context))), 201);
     }
     const max = Math.min(asked.maxPending, MAX_PENDING);
     if (this.pending >= max || this.#pendingBytes + sizeOf(opened) > MAX_PENDING_BYTES) {
@@ -103,7 +103,7 @@ export class Proposals {
       return tooManyProposals(limits, this.nextLapse());
     }
     this.#keep(opened);
-    return answered(this.#standing(opened), 202);
+    return answered(this.#summary(opened), 202);
   }
 
   /**
@@ -119,7 +119,7 @@ export class Proposals {
     if (found.state !== "pending") return alreadyDecided(found);
     const first = found.votes.find((one) => one.voter === voter);
     if (first && first.vote !== vote) return alreadyVoted(voter, first.vote, found);
-    return answered(this.#standing(first ? found : this.#count(found, cast, context)));
+    return answered(this.#summary(first ? found : this.#count(found, cast, context)));
   }
 
   /** Withdraws a pending proposal. Errors: 404 `proposal_unknown`, 409 `already_decided`. */
@@ -127,7 +127,7 @@ export class Proposals {
     const found = this.get(proposalId);
     if (!found) return proposalUnknown(proposalId);
     if (found.state !== "pending") return alreadyDecided(found);
-    return answered(this.#standing(this.#close(decide(found, "rejected", WITHDRAWN, context))));
+    return answered(this.#summary(this.#close(decide(found, "rejected", WITHDRAWN, context))));
   }
 
   /** Expires the proposals whose deadline is at or before the entry's timestamp. */
@@ -210,8 +210,8 @@ export class Proposals {
     this.#nextDeadline = Math.min(this.nextLapse(), pending.expiresAt);
   }
 
-  #standing(one: Proposal) {
-    return proposalStanding(one, this.#group);
+  #summary(one: Proposal) {
+    return proposalSummary(one, this.#group);
   }
 
   // ── Stored ─────────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -1,6 +1,6 @@
 /** Counts the votes on a proposal. The result does not depend on their order. */
 import { requiredVotes } from "../../common/required-votes.ts";
-import { type CastVote, type Electorate, halves } from "./proposal.ts";
+import { type CastVote, type Electorate, voterSetsOf } from "./proposal.ts";
 
 export type Tally = "committed" | "rejected" | "open";
 
@@ -9,7 +9,7 @@ export type Tally = "committed" | "rejected" | "open";
  * both voter sets.
  */
 export function tally(electorate: Electorate, votes: readonly Pick<CastVote, "voter" | "vote">[]): Tally {
-  const each = halves(electorate).map((voters): Tally => {
+  const each = voterSetsOf(electorate).map((voters): Tally => {
     const required = requiredVotes(voters.length, electorate.threshold);
     const count = (vote: CastVote["vote"]) =>
       votes.filter((cast) => cast.vote === vote && voters.includes(cast.voter)).length;

@@ -6,7 +6,7 @@ import { id } from "../../wire/catalog.ts";
 import { type Decoded, list, nullable, oneOf, struct, uint } from "../../wire/codec.ts";
 import { VOTES, type Vote } from "../../wire/log.ts";
 import { LATENCIES_KEPT, MAX_VOTERS_RECORDED } from "../limits.ts";
-import { halves, type Proposal } from "./proposal.ts";
+import { type Proposal, voterSetsOf } from "./proposal.ts";
 
 const record = struct({
   voter: id,
@@ -37,7 +37,7 @@ export class VoteStatistics {
   }
 
   decided({ electorate, votes }: Proposal): void {
-    const silent = new Set(halves(electorate).flat());
+    const silent = new Set(voterSetsOf(electorate).flat());
     for (const { voter } of votes) silent.delete(voter);
     for (const voter of silent) {
       const before = this.#of(voter);

@@ -21,7 +21,7 @@ export interface KeyAnswer {
 }
 
 /** Returns a key's metadata without its value. */
-export function standingOf(key: StoredKey): Omit<KeyAnswer, "value"> {
+export function metadataOf(key: StoredKey): Omit<KeyAnswer, "value"> {
   return {
     key: key.key,
     version: key.version,
@@ -32,7 +32,7 @@ export function standingOf(key: StoredKey): Omit<KeyAnswer, "value"> {
 }
 
 export function keyAnswer(key: StoredKey): KeyAnswer {
-  return { ...standingOf(key), value: parseExactly(key.value) };
+  return { ...metadataOf(key), value: parseExactly(key.value) };
 }
 
 export function listKeys(space: KeySpace, group: GroupId, { prefix, cursor, limit }: KeyPage): Reply {
@@ -63,17 +63,17 @@ export function changesSince(
   const size = pageSize(limit);
   const changes: ReturnType<typeof changeAnswer>[] = [];
   let bytes = 0;
-  let told = since;
+  let reached = since;
   for (const change of history) {
-    if (change.revision !== told && (changes.length >= size || bytes > Math.min(maxBytes, MAX_PAGE_BYTES))) {
-      return answered({ changes, revision: told, group });
+    if (change.revision !== reached && (changes.length >= size || bytes > Math.min(maxBytes, MAX_PAGE_BYTES))) {
+      return answered({ changes, revision: reached, group });
     }
-    told = change.revision;
+    reached = change.revision;
     if (!change.key.startsWith(prefix)) continue;
     changes.push(changeAnswer(change));
     bytes += change.put?.bytes ?? change.key.length;
   }
-  return answered({ changes, revision: told, group });
+  return answered({ changes, revision: reached, group });
 }
 
 function compacted(space: KeySpace, since: number): Reply<never> {

@@ -50,7 +50,7 @@ export class KeySpace {
       heldSince: before !== undefined && before.lease === lease ? before.heldSince : this.#revision,
       lease,
     });
-    if (before) this.#letGo(before);
+    if (before) this.#release(before);
     else this.sorted.add(put.key);
     this.#hold(put);
     this.history.add({ revision: this.#revision, key: put.key, put });
@@ -64,7 +64,7 @@ export class KeySpace {
     for (const key of keys) {
       const before = this.#keys.get(key);
       invariant(before !== undefined, "only keys that are there are deleted");
-      this.#letGo(before);
+      this.#release(before);
       this.#keys.delete(key);
       this.sorted.delete(key);
       this.history.add({ revision: this.#revision, key, put: null });
@@ -87,7 +87,7 @@ export class KeySpace {
     lease.keys.add(key.key);
   }
 
-  #letGo({ key, bytes, lease }: StoredKey): void {
+  #release({ key, bytes, lease }: StoredKey): void {
     this.#bytes -= bytes;
     if (lease !== null) this.#leases.get(lease)?.keys.delete(key);
   }

@@ -18,7 +18,7 @@ import type {
   LeasePage,
 } from "../../wire/key-values.ts";
 import type { OperationOf } from "../../wire/log.ts";
-import { changesSince, keyAnswer, leaseAnswer, listKeys, listLeases, standingOf } from "./answers.ts";
+import { changesSince, keyAnswer, leaseAnswer, listKeys, listLeases, metadataOf } from "./answers.ts";
 import { KeySpace } from "./key-space.ts";
 import { type Lease, Leases } from "./leases.ts";
 import {
@@ -93,7 +93,7 @@ export class StrongKeyValues implements KeyValues {
     const grows = utf8Bytes(key) + utf8Bytes(value) - (before?.bytes ?? 0);
     if (grows > 0 && this.#space.bytes + grows > MAX_BYTES) return noRoom("value", this.usage());
     const put = this.#space.put(key, value, lease);
-    return answered({ ...standingOf(put), revision: put.version, group: this.#group }, before ? 200 : 201);
+    return answered({ ...metadataOf(put), revision: put.version, group: this.#group }, before ? 200 : 201);
   }
 
   #delete({ key, expect, fence }: OperationOf<"delete">): Reply {

@@ -158,8 +158,8 @@ const STATE: readonly Mutant[] = [
   {
     name: "counts the votes of whoever votes",
     file: "hub-core/consensus/proposals/proposal.ts",
-    find: "return halves(electorate).some((voters) => voters.includes(hub));",
-    replace: 'return halves(electorate).some((voters) => voters.includes(hub) || hub !== "");',
+    find: "return voterSetsOf(electorate).some((voters) => voters.includes(hub));",
+    replace: 'return voterSetsOf(electorate).some((voters) => voters.includes(hub) || hub !== "");',
     scenario: group(10, "eviction", 1),
     withinSeeds: 6,
   },
