@@ -13,7 +13,7 @@ import { freshState } from "./group-state.test-helper.ts";
 import type { ConsensusMessage } from "./raft/index.ts";
 import type { GroupRequest } from "./requests.ts";
 import type { RosterMember } from "./roster.ts";
-import { told, toldConfiguration } from "./told.test-helper.ts";
+import { formatConfiguration, formatMessage } from "./transcript-format.test-helper.ts";
 
 export interface Player {
   readonly id: HubId;
@@ -258,7 +258,7 @@ export class Stage {
     for (const { to, message } of out.sent) {
       const lost = this.lose(id, to, message);
       this.#carry(id, to, message, lost);
-      const line = `${told(message)}${lost ? "   (lost)" : ""}`;
+      const line = `${formatMessage(message)}${lost ? "   (lost)" : ""}`;
       said.set(line, [...(said.get(line) ?? []), to]);
     }
     this.#tellChanges(id, before, this.#look(consensus));
@@ -290,7 +290,7 @@ export class Stage {
       const what = after.role === "leader" ? "leads" : before.role === "leader" ? "leads no more," : "stands no more,";
       this.#say(id, `${what} term ${after.term}`);
     }
-    if (before.of !== after.of) this.#say(id, toldConfiguration(after.of));
+    if (before.of !== after.of) this.#say(id, formatConfiguration(after.of));
     if (before.commit !== after.commit) this.#say(id, `commits ${after.commit}`);
     if (!before.quiet && after.quiet) this.#say(id, "falls silent");
   }

@@ -2,7 +2,7 @@
 import { type Configuration, decodeEntry, type Entry, type Replica } from "../wire/log.ts";
 import type { Message } from "../wire/messages.ts";
 
-export function told(message: Message): string {
+export function formatMessage(message: Message): string {
   switch (message.kind) {
     case "raft-vote": {
       const { pre, transfer, term, lastTerm, lastIndex } = message;
@@ -13,7 +13,7 @@ export function told(message: Message): string {
       return `${message.granted ? "yes" : "no"}, term ${message.term}${message.pre ? " (pre-vote)" : ""}`;
     case "raft-append": {
       const { term, prevIndex, prevTerm, entries, commit, round, proposers, quiesce } = message;
-      const what = entries.length === 0 ? "heartbeat" : `append [${entries.map(toldEntry).join(", ")}]`;
+      const what = entries.length === 0 ? "heartbeat" : `append [${entries.map(formatEntry).join(", ")}]`;
       const more = [
         round > 0 ? ` round ${round}` : "",
         proposers.length > 0 ? ` tell ${proposers.join(" ")}` : "",
@@ -44,13 +44,13 @@ export function told(message: Message): string {
   }
 }
 
-function toldEntry(bytes: Uint8Array): string {
+function formatEntry(bytes: Uint8Array): string {
   const { term, body } = decodeEntry(bytes) as Entry;
   switch (body.kind) {
     case "noop":
       return `t${term} empty`;
     case "configuration":
-      return `t${term} ${toldConfiguration(body.configuration)}`;
+      return `t${term} ${formatConfiguration(body.configuration)}`;
     case "commands":
       return `t${term} ${body.commands.map(({ session, operation }) => `${operation.kind} ${session.hubId}#${session.seq}`).join(" ")}`;
     default:
@@ -58,7 +58,7 @@ function toldEntry(bytes: Uint8Array): string {
   }
 }
 
-export function toldConfiguration({ voters, outgoing, learners }: Configuration): string {
+export function formatConfiguration({ voters, outgoing, learners }: Configuration): string {
   const each = (set: readonly Replica[]) =>
     set.map(({ hubId, replica }) => (replica === 1 ? hubId : `${hubId}(${replica})`)).join("");
   const joint = outgoing === null ? "" : ` and ${each(outgoing)}`;
