@@ -4,7 +4,7 @@
  */
 import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
-import { MAX_NEWS, type MemberUpdate } from "../wire/membership-messages.ts";
+import { MAX_UPDATES, type MemberUpdate } from "../wire/membership-messages.ts";
 import { announcementOf, type Shared } from "./shared.ts";
 
 const ROUND_MS: DurationMs = 30_000;
@@ -79,9 +79,9 @@ export class Exchange {
       const entry = announcementOf(this.#shared, identity.hubId);
       if (entry) members.push(entry);
     }
-    for (let from = 0; from < members.length; from += MAX_NEWS) {
-      const page = members.slice(from, from + MAX_NEWS);
-      ctx.send(to, { kind: "view", members: page, last: from + MAX_NEWS >= members.length });
+    for (let from = 0; from < members.length; from += MAX_UPDATES) {
+      const page = members.slice(from, from + MAX_UPDATES);
+      ctx.send(to, { kind: "view", members: page, last: from + MAX_UPDATES >= members.length });
     }
   }
 }

@@ -292,11 +292,11 @@ test("SWIM-17: a failed member is forgotten after its time, a child is not, and 
   const self = member(hub("me"), 60_000);
   self.start([hub("child", "me")], contextAt(0, out));
   linked(self, "a");
-  const news = ["x", "child"].flatMap((id): MemberUpdate[] => [
+  const broadcasts = ["x", "child"].flatMap((id): MemberUpdate[] => [
     alive(id, 1),
     { kind: "failed", hubId: id, incarnation: 1 },
   ]);
-  self.receive("a", { kind: "news", updates: news }, contextAt(10, out));
+  self.receive("a", { kind: "news", updates: broadcasts }, contextAt(10, out));
   for (let now = 10; now <= 100_000; now = Math.max(now + 1, self.nextDeadline())) {
     self.heard("a", contextAt(now, out));
     self.tick(contextAt(now, out));

@@ -10,6 +10,7 @@ import type { Greeted } from "../wire/link-messages.ts";
 import type { Coordinate, MemberUpdate, membershipMessages } from "../wire/membership-messages.ts";
 import type { Message } from "../wire/messages.ts";
 import { Awareness } from "./awareness.ts";
+import { BroadcastQueue, MAX_QUEUED } from "./broadcast-queue.ts";
 import { Contacts } from "./contacts.ts";
 import { Detector } from "./detector.ts";
 import { Exchange } from "./exchange.ts";
@@ -17,7 +18,6 @@ import { Isolation } from "./isolation.ts";
 import { isLive, type Member } from "./member.ts";
 import { Merge } from "./merge.ts";
 import { Neighbours } from "./neighbours.ts";
-import { MAX_QUEUED, News } from "./news.ts";
 import { OwnStanding } from "./own-standing.ts";
 import { OwnTime } from "./own-time.ts";
 import { PeerLink } from "./peer-link.ts";
@@ -59,7 +59,7 @@ export class Membership {
       roster: new Roster(options.maxNeighbours, options.meets),
       links: new Map(),
       contacts: new Contacts(),
-      news: new News(options.self.hubId, options.config.retransmitMultiplier),
+      broadcasts: new BroadcastQueue(options.self.hubId, options.config.retransmitMultiplier),
       awareness: new Awareness(),
       isolation: new Isolation(),
       vivaldi: new Vivaldi(options.random),
@@ -216,7 +216,7 @@ export class Membership {
       this.#relay.nextDeadline(),
       this.#exchange.nextDeadline(),
       this.#reconnector.nextDeadline(),
-      this.#shared.news.nextDeadline(),
+      this.#shared.broadcasts.nextDeadline(),
       this.#own.refusal?.retryAt ?? Number.POSITIVE_INFINITY,
       this.#reclaimAt,
     );
@@ -225,10 +225,10 @@ export class Membership {
   /** Leaves the group gracefully: notifies all linked members, and then stops taking part in the protocol. */
   leave(ctx: Context): void {
     if (this.#own.state === "left") return;
-    const { news, links } = this.#shared;
+    const { broadcasts, links } = this.#shared;
     this.#own.become("left", ctx);
-    news.push(links.keys(), ctx);
-    news.clear();
+    broadcasts.push(links.keys(), ctx);
+    broadcasts.clear();
   }
 
   /** Announces a new term after this hub was re-elected as acting coordinator. */
@@ -318,19 +318,19 @@ export class Membership {
     switch (message.kind) {
       case "ping":
         this.#locate(from, message.coordinate);
-        this.#hearAll(message.updates, from, ctx);
+        this.#applyUpdates(message.updates, from, ctx);
         ctx.send(from, { kind: "ack", seq: message.seq, ...piggyback(this.#shared, from, now) });
         return;
       case "ack":
         this.#locate(from, message.coordinate);
         this.#detector.answered(from, message.seq, now);
-        return this.#hearAll(message.updates, from, ctx);
+        return this.#applyUpdates(message.updates, from, ctx);
       case "ping-request":
         return this.#relay.requested(from, message.seq, message.target, ctx);
       case "relayed":
         return this.#detector.relayed(message.seq, message.heard, now);
       case "news":
-        return this.#hearAll(message.updates, from, ctx);
+        return this.#applyUpdates(message.updates, from, ctx);
       case "view-digest":
         if (this.#exchange.digestReceived(from, message.digest, message.answer, ctx)) this.#joined(ctx);
         return;
@@ -345,7 +345,7 @@ export class Membership {
     }
   }
 
-  #hearAll(updates: readonly MemberUpdate[], from: HubId, ctx: Context): void {
+  #applyUpdates(updates: readonly MemberUpdate[], from: HubId, ctx: Context): void {
     for (const update of updates) this.#merge.apply(update, from, ctx);
   }
 
@@ -404,8 +404,8 @@ export class Membership {
   /** Runs after every event. Sends queued updates and arms the timers. */
   #settle(ctx: Context): void {
     const { now } = ctx;
-    const { news, links, roster, options } = this.#shared;
-    news.flush(links.keys(), ctx);
+    const { broadcasts, links, roster, options } = this.#shared;
+    broadcasts.flush(links.keys(), ctx);
     if (this.#reclaimAt === Number.POSITIVE_INFINITY && roster.size > roster.live)
       this.#reclaimAt = now + Math.max(1_000, Math.min(RECLAIM_EVERY_MS, options.config.reclaimAfterMs / 10));
     this.#detector.schedule(now);

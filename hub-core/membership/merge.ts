@@ -6,9 +6,9 @@ import type { Context, Outbox } from "../common/outbox.ts";
 import { type HubId, type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { Leadership, MemberState } from "../wire/catalog.ts";
 import type { Evidence, MemberUpdate } from "../wire/membership-messages.ts";
+import { subjectOf } from "./broadcast-queue.ts";
 import { MOST_NEEDED } from "./jury.ts";
 import { isLive, type Member, supersedes } from "./member.ts";
-import { subjectOf } from "./news.ts";
 import type { Standing } from "./roster.ts";
 import type { Shared } from "./shared.ts";
 import { isPlausible } from "./vivaldi.ts";
@@ -254,7 +254,7 @@ export class Merge {
   }
 
   #announce(update: MemberUpdate, silentSince: Millis, via: HubId | null, now: Millis): void {
-    this.#shared.news.announce(update, silentSince, via, now);
+    this.#shared.broadcasts.announce(update, silentSince, via, now);
   }
 }
 

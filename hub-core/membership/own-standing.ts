@@ -52,13 +52,13 @@ export class OwnStanding {
   /** Sets this hub's state and broadcasts it. */
   become(state: MemberState, ctx: Context): void {
     const { now } = ctx;
-    const { roster, options, selfId, news } = this.#shared;
+    const { roster, options, selfId, broadcasts } = this.#shared;
     const from = roster.get(selfId)?.state ?? null;
     this.#state = state;
     const { self, instance, group } = options;
     roster.put({ identity: self, incarnation: this.#incarnation, instance, state, standsIn: this.#standsIn }, now);
     const update = announcementOf(this.#shared, selfId);
-    if (update) news.announce(update, now, null, now);
+    if (update) broadcasts.announce(update, now, null, now);
     if (from === state) return;
     ctx.notify({ kind: "member-changed", group, hub: self, incarnation: this.#incarnation, from, to: state });
   }

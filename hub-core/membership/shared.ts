@@ -9,9 +9,9 @@ import type { MembershipConfig } from "../config/hub-config.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { type Coordinate, type Evidence, MAX_PIGGYBACK, type MemberUpdate } from "../wire/membership-messages.ts";
 import type { Awareness } from "./awareness.ts";
+import type { BroadcastQueue } from "./broadcast-queue.ts";
 import type { Contacts } from "./contacts.ts";
 import type { Isolation } from "./isolation.ts";
-import type { News } from "./news.ts";
 import type { PeerLink } from "./peer-link.ts";
 import type { Roster } from "./roster.ts";
 import type { Vivaldi } from "./vivaldi.ts";
@@ -50,7 +50,7 @@ export interface Shared {
   readonly roster: Roster;
   readonly links: Map<HubId, PeerLink>;
   readonly contacts: Contacts;
-  readonly news: News;
+  readonly broadcasts: BroadcastQueue;
   readonly awareness: Awareness;
   readonly isolation: Isolation;
   readonly vivaldi: Vivaldi;
@@ -61,12 +61,12 @@ export type Accuse = (suspect: HubId, evidence: Evidence, silentSince: Millis, c
 
 /** Returns the data to piggyback on a ping or ack to `peer`: membership updates, and our coordinate if it is due. */
 export function piggyback(
-  { roster, links, news, vivaldi }: Shared,
+  { roster, links, broadcasts, vivaldi }: Shared,
   peer: HubId,
   now: Millis,
 ): { coordinate: Coordinate | null; updates: MemberUpdate[] } {
   const coordinate = links.get(peer)?.coordinateDue(vivaldi.coordinate, now) ?? null;
-  const updates = news.piggyback(roster.live, now);
+  const updates = broadcasts.piggyback(roster.live, now);
   const aboutPeer = doubtAbout(roster, peer, now);
   if (aboutPeer) updates.splice(MAX_PIGGYBACK - 1, updates.length, aboutPeer);
   return { coordinate, updates };

@@ -56,7 +56,7 @@ export function statusOf(
   maxima: Maxima,
   now: Millis,
 ): MembershipStatus {
-  const { roster, awareness, vivaldi, news, options } = shared;
+  const { roster, awareness, vivaldi, broadcasts, options } = shared;
   const { position, height, error } = vivaldi.coordinate;
   const { refusal } = own;
   return {
@@ -76,7 +76,7 @@ export function statusOf(
     limits: {
       members: { used: roster.size, max: maxima.members },
       neighbours: { used: neighbours.length, max: maxima.neighbours },
-      queued_updates: { used: news.size, max: maxima.queuedUpdates },
+      queued_updates: { used: broadcasts.size, max: maxima.queuedUpdates },
     },
     members: [...roster.all()].map((member) => {
       const { identity, state, incarnation, since, lastHeardAt, suspicion } = member;

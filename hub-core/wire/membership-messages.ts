@@ -22,7 +22,7 @@ import { hubIdentity } from "./link-messages.ts";
 export const COORDINATE_DIMENSIONS = 8;
 
 export const MAX_PIGGYBACK = 8;
-export const MAX_NEWS = 64;
+export const MAX_UPDATES = 64;
 
 /** Tenths of a millisecond, so that a position takes two bytes per dimension. */
 const tenths = scaled(10);
@@ -97,10 +97,10 @@ export const membershipMessages = {
    * reachable.
    */
   relayed: variant(13, { seq: uint, heard: bool }),
-  news: variant(14, { updates: list(memberUpdate, MAX_NEWS) }),
+  news: variant(14, { updates: list(memberUpdate, MAX_UPDATES) }),
   /** Starts a push/pull. `answer` marks the response to a differing digest, which must not trigger another digest. */
   "view-digest": variant(15, { digest: viewDigest, answer: bool }),
-  view: variant(16, { members: list(memberUpdate, MAX_NEWS), last: bool }),
+  view: variant(16, { members: list(memberUpdate, MAX_UPDATES), last: bool }),
   "join-refused": variant(17, { code: oneOf(["capacity_exhausted"]), limit: uint }),
 } as const;
 

@@ -6,7 +6,7 @@
 
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
-import { MAX_NEWS, MAX_PIGGYBACK, type MemberUpdate } from "../wire/membership-messages.ts";
+import { MAX_PIGGYBACK, MAX_UPDATES, type MemberUpdate } from "../wire/membership-messages.ts";
 
 export const MAX_QUEUED = 512;
 /** Minimum interval between pushes. The first update is sent immediately, and later ones are batched. */
@@ -30,7 +30,7 @@ export function subjectOf(update: MemberUpdate): HubId {
   return update.kind === "alive" ? update.hub.hubId : update.hubId;
 }
 
-export class News {
+export class BroadcastQueue {
   readonly #self: HubId;
   readonly #retransmitMultiplier: number;
   readonly #items = new Map<string, Item>();
@@ -82,8 +82,8 @@ export class News {
     }
     for (const peer of peers) {
       const updates = fresh.filter((item) => item.via !== peer).map((item) => asSent(item, ctx.now));
-      for (let from = 0; from < updates.length; from += MAX_NEWS) {
-        ctx.send(peer, { kind: "news", updates: updates.slice(from, from + MAX_NEWS) });
+      for (let from = 0; from < updates.length; from += MAX_UPDATES) {
+        ctx.send(peer, { kind: "news", updates: updates.slice(from, from + MAX_UPDATES) });
       }
     }
   }
