@@ -15,10 +15,10 @@ import { Contacts } from "./contacts.ts";
 import { Detector } from "./detector.ts";
 import { Exchange } from "./exchange.ts";
 import { Isolation } from "./isolation.ts";
+import { LocalMember } from "./local-member.ts";
 import { isLive, type Member } from "./member.ts";
 import { Merge } from "./merge.ts";
 import { Neighbours } from "./neighbours.ts";
-import { OwnStanding } from "./own-standing.ts";
 import { OwnTime } from "./own-time.ts";
 import { PeerLink } from "./peer-link.ts";
 import { Reconnector } from "./reconnector.ts";
@@ -39,7 +39,7 @@ const RECLAIM_EVERY_MS = 60_000;
 
 export class Membership {
   readonly #shared: Shared;
-  readonly #own: OwnStanding;
+  readonly #own: LocalMember;
   readonly #merge: Merge;
   readonly #detector: Detector;
   readonly #suspicionTracker: SuspicionTracker;
@@ -66,9 +66,9 @@ export class Membership {
     };
     this.#shared = shared;
     this.#neighbours = new Neighbours(shared.selfId, shared.roster, options.maxNeighbours);
-    this.#own = new OwnStanding(shared);
+    this.#own = new LocalMember(shared);
     this.#merge = new Merge(shared, {
-      aboutSelf: (update, via, ctx) => this.#own.hear(update, via, ctx),
+      aboutSelf: (update, via, ctx) => this.#own.handleUpdate(update, via, ctx),
       suspected: (now) => this.#suspicionTracker.suspected(now),
       settled: (hub) => this.#detector.drop(hub),
     });

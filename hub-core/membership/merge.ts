@@ -9,7 +9,7 @@ import type { Evidence, MemberUpdate } from "../wire/membership-messages.ts";
 import { subjectOf } from "./broadcast-queue.ts";
 import { MOST_NEEDED } from "./jury.ts";
 import { isLive, type Member, supersedes } from "./member.ts";
-import type { Standing } from "./roster.ts";
+import type { MemberFields } from "./roster.ts";
 import type { Shared } from "./shared.ts";
 import { isPlausible } from "./vivaldi.ts";
 
@@ -76,20 +76,20 @@ export class Merge {
   fail(suspect: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(suspect);
     if (member?.state !== "suspect") return;
-    this.#change(member, { ...standingOf(member), state: "failed" }, ctx);
+    this.#change(member, { ...fieldsOf(member), state: "failed" }, ctx);
     this.#announce({ kind: "failed", hubId: suspect, incarnation: member.incarnation }, ctx.now, null, ctx.now);
   }
 
   /** Withdraws a suspicion that only this hub held. No broadcast is needed. */
   withdraw(suspect: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(suspect);
-    if (member?.state === "suspect") this.#change(member, { ...standingOf(member), state: "alive" }, ctx);
+    if (member?.state === "suspect") this.#change(member, { ...fieldsOf(member), state: "alive" }, ctx);
   }
 
   /** Marks a member as `left` without a broadcast, because every hub reaches this conclusion itself. */
   excuse(id: HubId, ctx: Context): void {
     const member = this.#shared.roster.get(id);
-    if (member) this.#change(member, { ...standingOf(member), state: "left" }, ctx);
+    if (member) this.#change(member, { ...fieldsOf(member), state: "left" }, ctx);
   }
 
   /**
@@ -144,7 +144,7 @@ export class Merge {
   #learnRole(known: Member, update: UpdateOf<"alive">, via: HubId | null, ctx: Context): void {
     const { incarnation, standsIn } = update;
     if (!standsIn || incarnation !== known.incarnation || termOf(standsIn) <= termOf(known.standsIn)) return;
-    if (this.#change(known, { ...standingOf(known), standsIn }, ctx)) this.#announce(update, ctx.now, via, ctx.now);
+    if (this.#change(known, { ...fieldsOf(known), standsIn }, ctx)) this.#announce(update, ctx.now, via, ctx.now);
   }
 
   /** Refuses a join and records the hub as `left`, so that it can only return with a higher incarnation. */
@@ -152,8 +152,8 @@ export class Merge {
     const { group, capacity } = this.#shared.options;
     this.#shared.options.metrics.count("membership_joins_refused_total", 1, { group });
     ctx.log("warn", "join_refused", { group, hub_id: hub.hubId, limit: capacity });
-    const standing = { identity: hub, incarnation, instance, state: "left", standsIn: null } as const;
-    if (!this.#change(known, standing, ctx)) return;
+    const fields = { identity: hub, incarnation, instance, state: "left", standsIn: null } as const;
+    if (!this.#change(known, fields, ctx)) return;
     this.#announce({ kind: "refused", hubId: hub.hubId, incarnation, limit: capacity }, ctx.now, null, ctx.now);
   }
 
@@ -166,7 +166,7 @@ export class Merge {
     if (!isLive(known.state) && incarnation === known.incarnation) return;
     const silentSince = now - update.silentMs;
     if (supersedes({ incarnation, state: "suspect" }, known)) {
-      this.#change(known, { ...standingOf(known), incarnation, state: "suspect" }, ctx);
+      this.#change(known, { ...fieldsOf(known), incarnation, state: "suspect" }, ctx);
     }
     const suspicion = roster.get(hubId)?.suspicion;
     if (!suspicion?.accuse(from, evidence, silentSince, now)) return;
@@ -192,7 +192,7 @@ export class Merge {
         ctx,
       );
     }
-    this.#change(known, { ...standingOf(known), incarnation, state: "failed" }, ctx);
+    this.#change(known, { ...fieldsOf(known), incarnation, state: "failed" }, ctx);
     this.#announce(update, now, via, now);
   }
 
@@ -201,7 +201,7 @@ export class Merge {
     const { hubId, incarnation } = update;
     const known = roster.get(hubId);
     if (!known || !supersedes({ incarnation, state: "left" }, known)) return;
-    this.#change(known, { ...standingOf(known), incarnation, state: "left" }, ctx);
+    this.#change(known, { ...fieldsOf(known), incarnation, state: "left" }, ctx);
     this.#announce(update, ctx.now, via, ctx.now);
   }
 
@@ -215,14 +215,14 @@ export class Merge {
     return children >= options.capacity;
   }
 
-  #change(known: Member | undefined, standing: Standing, ctx: Context): boolean {
+  #change(known: Member | undefined, fields: MemberFields, ctx: Context): boolean {
     const { roster, options } = this.#shared;
-    const { identity, incarnation, state } = standing;
+    const { identity, incarnation, state } = fields;
     const from = known?.state ?? null;
     const knewIdentity = known?.identity;
     // A member can restart while its socket stays open. Its state is then unchanged, but its incarnation is new.
     const isNew = known?.incarnation !== incarnation || knewIdentity !== identity;
-    if (!roster.put(standing, ctx.now)) {
+    if (!roster.put(fields, ctx.now)) {
       options.metrics.count("membership_table_full_total", 1, { group: options.group });
       return false;
     }
@@ -258,7 +258,7 @@ export class Merge {
   }
 }
 
-function standingOf({ identity, incarnation, instance, state, standsIn }: Member): Standing {
+function fieldsOf({ identity, incarnation, instance, state, standsIn }: Member): MemberFields {
   return { identity, incarnation, instance, state, standsIn };
 }
 

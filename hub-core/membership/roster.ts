@@ -10,7 +10,7 @@ import { Suspicion } from "./suspicion.ts";
 /** Twice the largest group size, to leave room for the tombstones of failed and departed members. */
 export const MAX_MEMBERS = 512;
 
-export interface Standing {
+export interface MemberFields {
   readonly identity: HubIdentity;
   readonly incarnation: number;
   readonly instance: number;
@@ -75,7 +75,7 @@ export class Roster {
   }
 
   /** Inserts or updates a member. Returns false if the member is new and the table is full. */
-  put({ identity, incarnation, instance, state, standsIn }: Standing, now: Millis): boolean {
+  put({ identity, incarnation, instance, state, standsIn }: MemberFields, now: Millis): boolean {
     const { hubId } = identity;
     const row = this.#rows.get(hubId);
     if (!row && this.#rows.size >= MAX_MEMBERS) return false;

@@ -1,7 +1,7 @@
 /** Membership as `/api/status` shows it. */
 import type { Millis } from "../common/types.ts";
 import type { MemberState } from "../wire/catalog.ts";
-import type { OwnStanding } from "./own-standing.ts";
+import type { LocalMember } from "./local-member.ts";
 import type { Shared } from "./shared.ts";
 import type { SuspicionTracker } from "./suspicion-tracker.ts";
 
@@ -50,7 +50,7 @@ export interface Maxima {
 
 export function statusOf(
   shared: Shared,
-  own: OwnStanding,
+  own: LocalMember,
   suspicionTracker: SuspicionTracker,
   neighbours: readonly string[],
   maxima: Maxima,

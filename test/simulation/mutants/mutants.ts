@@ -12,7 +12,7 @@ const struck = (faults: string, ...more: string[]): string[] => [...SMALL, "--ex
 export const MUTANTS: readonly Mutant[] = [
   {
     name: "hears that it is suspected and says nothing",
-    file: "hub-core/membership/own-standing.ts",
+    file: "hub-core/membership/local-member.ts",
     find: "if (incarnation >= this.#incarnation) this.#refute(update.kind, incarnation, ctx);",
     replace: "if (incarnation < 0) this.#refute(update.kind, incarnation, ctx);",
     scenario: struck("partition,freeze"),

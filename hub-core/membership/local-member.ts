@@ -22,7 +22,7 @@ export interface Refusal {
   readonly retryAt: Millis;
 }
 
-export class OwnStanding {
+export class LocalMember {
   readonly #shared: Shared;
   #incarnation: number;
   #state: MemberState;
@@ -73,7 +73,7 @@ export class OwnStanding {
   }
 
   /** Handles an update about this hub from another member. */
-  hear(update: MemberUpdate, via: HubId | null, ctx: Context): void {
+  handleUpdate(update: MemberUpdate, via: HubId | null, ctx: Context): void {
     if (this.#state === "left") return;
     const { incarnation } = update;
     switch (update.kind) {
