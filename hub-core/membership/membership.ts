@@ -19,7 +19,7 @@ import { LocalMember } from "./local-member.ts";
 import { isLive, type Member } from "./member.ts";
 import { Merge } from "./merge.ts";
 import { Neighbours } from "./neighbours.ts";
-import { OwnTime } from "./own-time.ts";
+import { PauseDetector } from "./pause-detector.ts";
 import { PeerLink } from "./peer-link.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Relay } from "./relay.ts";
@@ -46,7 +46,7 @@ export class Membership {
   readonly #relay: Relay;
   readonly #exchange: Exchange;
   readonly #reconnector: Reconnector;
-  readonly ownTime: OwnTime;
+  readonly pauseDetector: PauseDetector;
   readonly #neighbours: Neighbours;
   #reclaimAt: Millis = Number.POSITIVE_INFINITY;
   #now: Millis = 0;
@@ -77,7 +77,7 @@ export class Membership {
     this.#relay = new Relay(shared);
     this.#exchange = new Exchange(shared);
     this.#reconnector = new Reconnector(shared);
-    this.ownTime = new OwnTime(options.config.probeIntervalMs);
+    this.pauseDetector = new PauseDetector(options.config.probeIntervalMs);
   }
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -111,7 +111,7 @@ export class Membership {
   /** Called when the handshake with a peer has completed. */
   linkOpened(met: Greeted, ctx: Context): void {
     const { hub: peer, incarnation, instance } = met;
-    this.#observe(ctx.now);
+    this.#detectPause(ctx.now);
     if (this.#own.state === "left") return;
     const { selfId, links, roster, isolation, options } = this.#shared;
     if (peer.hubId === selfId) return this.#own.met(peer.address, incarnation, instance, ctx);
@@ -136,7 +136,7 @@ export class Membership {
   }
 
   linkClosed(peer: HubId, expected: boolean, ctx: Context): void {
-    this.#observe(ctx.now);
+    this.#detectPause(ctx.now);
     const { links, roster, isolation, awareness, options } = this.#shared;
     if (ctx.connected(peer) || !links.delete(peer) || this.#own.state === "left") return;
     const member = roster.get(peer);
@@ -153,7 +153,7 @@ export class Membership {
   }
 
   dialFailed(peer: HubId, reason: DialFailure, ctx: Context): void {
-    this.#observe(ctx.now);
+    this.#detectPause(ctx.now);
     if (this.#own.state === "left") return;
     switch (reason) {
       case "refused":
@@ -176,14 +176,14 @@ export class Membership {
   /** Records a valid frame for another protocol as a sign of life from the peer. */
   heard(peer: HubId, ctx: Context): void {
     const { now } = ctx;
-    this.#observe(now);
+    this.#detectPause(now);
     this.#detector.heard(peer, now);
     this.#tellDoubt(peer, ctx);
-    this.ownTime.due(this.nextDeadline(), now);
+    this.pauseDetector.due(this.nextDeadline(), now);
   }
 
   receive(from: HubId, message: MembershipMessage, ctx: Context): void {
-    this.#observe(ctx.now);
+    this.#detectPause(ctx.now);
     if (this.#own.state === "left") return;
     if (message.kind === "join-refused") this.#own.refused(message.limit, ctx);
     if (!this.#shared.links.has(from)) return;
@@ -194,7 +194,7 @@ export class Membership {
   }
 
   tick(ctx: Context): void {
-    this.#observe(ctx.now);
+    this.#detectPause(ctx.now);
     if (this.#own.state === "left") return;
     const { refusal } = this.#own;
     if (refusal && ctx.now >= refusal.retryAt) this.#own.retry(ctx);
@@ -382,9 +382,9 @@ export class Membership {
    * Detects that this hub was paused. Pending probes are then dropped and suspicions postponed, so that no peer is
    * blamed for the gap.
    */
-  #observe(now: Millis): void {
+  #detectPause(now: Millis): void {
     this.#now = Math.max(this.#now, now);
-    const gapMs = this.ownTime.gapMs(now);
+    const gapMs = this.pauseDetector.gapMs(now);
     if (gapMs === 0) return;
     const { roster, awareness, options } = this.#shared;
     options.metrics.count("membership_pauses_total", 1, { group: options.group });
@@ -411,6 +411,6 @@ export class Membership {
     this.#detector.schedule(now);
     this.#exchange.schedule(this.#own.state === "joining", now);
     this.#reconnector.schedule(now);
-    this.ownTime.due(this.nextDeadline(), now);
+    this.pauseDetector.due(this.nextDeadline(), now);
   }
 }

@@ -4,7 +4,7 @@ import type { DurationMs, Millis } from "../common/types.ts";
 /** A hub counts as paused if it misses its deadline by more than this, and by more than two probe intervals. */
 const PAUSE_MS: DurationMs = 1_000;
 
-export class OwnTime {
+export class PauseDetector {
   readonly #toleratedMs: DurationMs;
   /** The deadline at which this hub expects to run next. */
   #dueAt: Millis = Number.POSITIVE_INFINITY;
