@@ -20,6 +20,7 @@ import { isLive, type Member } from "./member.ts";
 import { Merge } from "./merge.ts";
 import { Neighbours } from "./neighbours.ts";
 import { PauseDetector } from "./pause-detector.ts";
+import { detectPeerClone } from "./peer-clone.ts";
 import { PeerLink } from "./peer-link.ts";
 import { Reconnector } from "./reconnector.ts";
 import { Relay } from "./relay.ts";
@@ -27,7 +28,6 @@ import { MAX_MEMBERS, Roster } from "./roster.ts";
 import { type DialFailure, type MembershipOptions, piggyback, type Shared, tellDoubt } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
 import { SuspicionTracker } from "./suspicion-tracker.ts";
-import { noticeTwin } from "./twins.ts";
 import { isPlausible, Vivaldi } from "./vivaldi.ts";
 
 export type MembershipMessage = Extract<Message, { kind: keyof typeof membershipMessages }>;
@@ -115,7 +115,7 @@ export class Membership {
     if (this.#own.state === "left") return;
     const { selfId, links, roster, isolation, options } = this.#shared;
     if (peer.hubId === selfId) return this.#own.met(peer.address, incarnation, instance, ctx);
-    noticeTwin(this.#shared, met, ctx);
+    detectPeerClone(this.#shared, met, ctx);
     links.set(peer.hubId, new PeerLink(instance, peer));
     if (isolation.linked()) for (const id of this.#suspicionTracker.solitary()) this.#merge.withdraw(id, ctx);
     const known = roster.get(peer.hubId);

@@ -6,7 +6,7 @@ import type { Context } from "../common/outbox.ts";
 import type { Greeted } from "../wire/link-messages.ts";
 import type { Shared } from "./shared.ts";
 
-export function noticeTwin(
+export function detectPeerClone(
   { links, roster, options }: Shared,
   { hub: { hubId }, incarnation, instance }: Greeted,
   ctx: Context,
