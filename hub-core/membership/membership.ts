@@ -14,6 +14,7 @@ import { BroadcastQueue, MAX_QUEUED } from "./broadcast-queue.ts";
 import { Contacts } from "./contacts.ts";
 import { Detector } from "./detector.ts";
 import { Exchange } from "./exchange.ts";
+import { IndirectProber } from "./indirect-prober.ts";
 import { Isolation } from "./isolation.ts";
 import { LocalMember } from "./local-member.ts";
 import { isLive, type Member } from "./member.ts";
@@ -23,7 +24,6 @@ import { PauseDetector } from "./pause-detector.ts";
 import { detectPeerClone } from "./peer-clone.ts";
 import { PeerLink } from "./peer-link.ts";
 import { Reconnector } from "./reconnector.ts";
-import { Relay } from "./relay.ts";
 import { MAX_MEMBERS, Roster } from "./roster.ts";
 import { type DialFailure, type MembershipOptions, piggyback, type Shared, tellDoubt } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
@@ -43,7 +43,7 @@ export class Membership {
   readonly #merge: Merge;
   readonly #detector: Detector;
   readonly #suspicionTracker: SuspicionTracker;
-  readonly #relay: Relay;
+  readonly #indirectProber: IndirectProber;
   readonly #exchange: Exchange;
   readonly #reconnector: Reconnector;
   readonly pauseDetector: PauseDetector;
@@ -74,7 +74,7 @@ export class Membership {
     });
     this.#detector = new Detector(shared, (...accusation) => this.#merge.accuse(...accusation));
     this.#suspicionTracker = new SuspicionTracker(shared, this.#detector, (...verdict) => this.#merge.fail(...verdict));
-    this.#relay = new Relay(shared);
+    this.#indirectProber = new IndirectProber(shared);
     this.#exchange = new Exchange(shared);
     this.#reconnector = new Reconnector(shared);
     this.pauseDetector = new PauseDetector(options.config.probeIntervalMs);
@@ -158,11 +158,11 @@ export class Membership {
     switch (reason) {
       case "refused":
       case "unreachable":
-        this.#relay.unreachable(peer, ctx);
+        this.#indirectProber.unreachable(peer, ctx);
         this.#detector.unreachable(peer, ctx);
         break;
       case "timeout":
-        this.#relay.unreachable(peer, ctx);
+        this.#indirectProber.unreachable(peer, ctx);
         break;
       case "unauthorized":
         // The peer is running but rejects our credentials, which is no evidence of a failure.
@@ -198,7 +198,7 @@ export class Membership {
     if (this.#own.state === "left") return;
     const { refusal } = this.#own;
     if (refusal && ctx.now >= refusal.retryAt) this.#own.retry(ctx);
-    this.#relay.tick(ctx);
+    this.#indirectProber.tick(ctx);
     this.#detector.tick(ctx);
     this.#suspicionTracker.tick(ctx);
     this.#exchange.tick(this.#own.state === "joining", ctx);
@@ -213,7 +213,7 @@ export class Membership {
     return Math.min(
       this.#detector.nextDeadline(),
       this.#suspicionTracker.nextDeadline(),
-      this.#relay.nextDeadline(),
+      this.#indirectProber.nextDeadline(),
       this.#exchange.nextDeadline(),
       this.#reconnector.nextDeadline(),
       this.#shared.broadcasts.nextDeadline(),
@@ -326,7 +326,7 @@ export class Membership {
         this.#detector.answered(from, message.seq, now);
         return this.#applyUpdates(message.updates, from, ctx);
       case "ping-request":
-        return this.#relay.requested(from, message.seq, message.target, ctx);
+        return this.#indirectProber.requested(from, message.seq, message.target, ctx);
       case "relayed":
         return this.#detector.relayed(message.seq, message.heard, now);
       case "news":
@@ -360,7 +360,7 @@ export class Membership {
 
   #lifeSign(peer: HubId, ctx: Context): void {
     this.#detector.heard(peer, ctx.now);
-    this.#relay.heard(peer, ctx);
+    this.#indirectProber.heard(peer, ctx);
   }
 
   /** Notifies the peer that it is suspected or considered failed, so that it can refute that. Rate-limited. */
@@ -391,7 +391,7 @@ export class Membership {
     awareness.apply(1);
     for (const { identity } of roster.all()) roster.heard(identity.hubId, now);
     this.#detector.reset(now);
-    this.#relay.stop();
+    this.#indirectProber.stop();
     this.#suspicionTracker.postpone(gapMs + 2 * options.config.probeIntervalMs);
   }
 

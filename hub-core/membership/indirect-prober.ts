@@ -3,31 +3,31 @@ import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import { piggyback, type Shared } from "./shared.ts";
 
-export const MAX_ERRANDS = 64;
-const UNLINKED_PATIENCE_MS: DurationMs = 450;
+export const MAX_INDIRECT_PROBES = 64;
+const UNLINKED_TIMEOUT_MS: DurationMs = 450;
 
-interface Errand {
+interface IndirectProbe {
   readonly origin: HubId;
   readonly seq: number;
   readonly target: HubId;
   readonly until: Millis;
 }
 
-export class Relay {
+export class IndirectProber {
   readonly #shared: Shared;
-  #errands: Errand[] = [];
+  #probes: IndirectProbe[] = [];
 
   constructor(shared: Shared) {
     this.#shared = shared;
   }
 
   nextDeadline(): Millis {
-    return this.#errands.reduce((next, errand) => Math.min(next, errand.until), Number.POSITIVE_INFINITY);
+    return this.#probes.reduce((next, probe) => Math.min(next, probe.until), Number.POSITIVE_INFINITY);
   }
 
   requested(origin: HubId, seq: number, target: HubId, ctx: Context): void {
     const { links, roster, options } = this.#shared;
-    if (!roster.get(target) || this.#errands.length >= MAX_ERRANDS) {
+    if (!roster.get(target) || this.#probes.length >= MAX_INDIRECT_PROBES) {
       ctx.send(origin, { kind: "relayed", seq, heard: false });
       return;
     }
@@ -36,8 +36,8 @@ export class Relay {
     // No sequence number is needed, because any frame from the target counts as an ack.
     if (linked) ctx.send(target, { kind: "ping", seq: 0, ...piggyback(this.#shared, target, ctx.now) });
     else ctx.dial(target);
-    const patience = linked ? link.quality.timeoutMs(options.config.probeTimeoutMs) : UNLINKED_PATIENCE_MS;
-    this.#errands.push({ origin, seq, target, until: ctx.now + patience });
+    const timeoutMs = linked ? link.quality.timeoutMs(options.config.probeTimeoutMs) : UNLINKED_TIMEOUT_MS;
+    this.#probes.push({ origin, seq, target, until: ctx.now + timeoutMs });
   }
 
   heard(target: HubId, out: Outbox): void {
@@ -49,21 +49,21 @@ export class Relay {
   }
 
   tick(ctx: Context): void {
-    const late = this.#errands.filter((errand) => errand.until <= ctx.now);
+    const late = this.#probes.filter((probe) => probe.until <= ctx.now);
     if (late.length === 0) return;
-    this.#errands = this.#errands.filter((errand) => errand.until > ctx.now);
+    this.#probes = this.#probes.filter((probe) => probe.until > ctx.now);
     for (const { origin, seq } of late) ctx.send(origin, { kind: "relayed", seq, heard: false });
   }
 
   stop(): void {
-    this.#errands = [];
+    this.#probes = [];
   }
 
   #report(target: HubId, heard: boolean, out: Outbox): void {
-    if (!this.#errands.some((errand) => errand.target === target)) return;
-    for (const { origin, seq, target: asked } of this.#errands) {
+    if (!this.#probes.some((probe) => probe.target === target)) return;
+    for (const { origin, seq, target: asked } of this.#probes) {
       if (asked === target) out.send(origin, { kind: "relayed", seq, heard });
     }
-    this.#errands = this.#errands.filter((errand) => errand.target !== target);
+    this.#probes = this.#probes.filter((probe) => probe.target !== target);
   }
 }
