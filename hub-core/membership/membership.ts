@@ -13,7 +13,6 @@ import { Awareness } from "./awareness.ts";
 import { BroadcastQueue, MAX_QUEUED } from "./broadcast-queue.ts";
 import { Contacts } from "./contacts.ts";
 import { Detector } from "./detector.ts";
-import { Exchange } from "./exchange.ts";
 import { IndirectProber } from "./indirect-prober.ts";
 import { Isolation } from "./isolation.ts";
 import { LocalMember } from "./local-member.ts";
@@ -23,6 +22,7 @@ import { Neighbours } from "./neighbours.ts";
 import { PauseDetector } from "./pause-detector.ts";
 import { detectPeerClone } from "./peer-clone.ts";
 import { PeerLink } from "./peer-link.ts";
+import { PushPull } from "./push-pull.ts";
 import { Reconnector } from "./reconnector.ts";
 import { MAX_MEMBERS, Roster } from "./roster.ts";
 import { type DialFailure, type MembershipOptions, piggyback, type Shared, tellDoubt } from "./shared.ts";
@@ -44,7 +44,7 @@ export class Membership {
   readonly #detector: Detector;
   readonly #suspicionTracker: SuspicionTracker;
   readonly #indirectProber: IndirectProber;
-  readonly #exchange: Exchange;
+  readonly #pushPull: PushPull;
   readonly #reconnector: Reconnector;
   readonly pauseDetector: PauseDetector;
   readonly #neighbours: Neighbours;
@@ -75,7 +75,7 @@ export class Membership {
     this.#detector = new Detector(shared, (...accusation) => this.#merge.accuse(...accusation));
     this.#suspicionTracker = new SuspicionTracker(shared, this.#detector, (...verdict) => this.#merge.fail(...verdict));
     this.#indirectProber = new IndirectProber(shared);
-    this.#exchange = new Exchange(shared);
+    this.#pushPull = new PushPull(shared);
     this.#reconnector = new Reconnector(shared);
     this.pauseDetector = new PauseDetector(options.config.probeIntervalMs);
   }
@@ -124,7 +124,7 @@ export class Membership {
     this.#lifeSign(peer.hubId, ctx);
     if (this.#refuse(peer, ctx)) return this.#settle(ctx);
     this.#tellDoubt(peer.hubId, ctx);
-    this.#exchange.begin(peer.hubId, ctx);
+    this.#pushPull.begin(peer.hubId, ctx);
     if (known && isLive(known.state))
       options.metrics.count("membership_links_regained_total", 1, { group: options.group });
     this.#settle(ctx);
@@ -201,7 +201,7 @@ export class Membership {
     this.#indirectProber.tick(ctx);
     this.#detector.tick(ctx);
     this.#suspicionTracker.tick(ctx);
-    this.#exchange.tick(this.#own.state === "joining", ctx);
+    this.#pushPull.tick(this.#own.state === "joining", ctx);
     this.#reconnector.tick(this.#own.state === "alive", ctx);
     this.#reclaim(ctx);
     this.#settle(ctx);
@@ -214,7 +214,7 @@ export class Membership {
       this.#detector.nextDeadline(),
       this.#suspicionTracker.nextDeadline(),
       this.#indirectProber.nextDeadline(),
-      this.#exchange.nextDeadline(),
+      this.#pushPull.nextDeadline(),
       this.#reconnector.nextDeadline(),
       this.#shared.broadcasts.nextDeadline(),
       this.#own.refusal?.retryAt ?? Number.POSITIVE_INFINITY,
@@ -332,7 +332,7 @@ export class Membership {
       case "news":
         return this.#applyUpdates(message.updates, from, ctx);
       case "view-digest":
-        if (this.#exchange.digestReceived(from, message.digest, message.answer, ctx)) this.#joined(ctx);
+        if (this.#pushPull.digestReceived(from, message.digest, message.answer, ctx)) this.#joined(ctx);
         return;
       case "view":
         for (const update of message.members) this.#merge.applyFromView(update, from, ctx);
@@ -409,7 +409,7 @@ export class Membership {
     if (this.#reclaimAt === Number.POSITIVE_INFINITY && roster.size > roster.live)
       this.#reclaimAt = now + Math.max(1_000, Math.min(RECLAIM_EVERY_MS, options.config.reclaimAfterMs / 10));
     this.#detector.schedule(now);
-    this.#exchange.schedule(this.#own.state === "joining", now);
+    this.#pushPull.schedule(this.#own.state === "joining", now);
     this.#reconnector.schedule(now);
     this.pauseDetector.due(this.nextDeadline(), now);
   }

@@ -14,7 +14,7 @@ const JOINING_ROUND_MS: DurationMs = 1_000;
 const SAME_VIEW_MS: DurationMs = 1_000;
 const NEXT_VIEW_MS: DurationMs = 100;
 
-export class Exchange {
+export class PushPull {
   readonly #shared: Shared;
   #nextRoundAt: Millis = Number.POSITIVE_INFINITY;
 
