@@ -20,7 +20,7 @@ test("LHA-3: losing all links at once begins doubt, losing one of them or the on
   expect(isolation.linked()).toBe(true);
   expect(isolation.closed(0, 5, 5_000)).toBe(false);
   expect(isolation.closed(0, 2, 5_001)).toBe(false);
-  expect(isolation.doubting).toBe(false);
+  expect(isolation.isolated).toBe(false);
 });
 
 test("LHA-3: links lost one after the other, seconds apart, are no sign of isolation", () => {

@@ -153,8 +153,8 @@ export class LocalMember {
   #repeatTo(peer: HubId, ctx: Context): void {
     const link = this.#shared.links.get(peer);
     const update = announcementOf(this.#shared, this.#shared.selfId);
-    if (!link || !update || ctx.now - link.toldAt < REPEAT_MS) return;
-    link.toldAt = ctx.now;
+    if (!link || !update || ctx.now - link.notifiedAt < REPEAT_MS) return;
+    link.notifiedAt = ctx.now;
     ctx.send(peer, { kind: "news", updates: [update] });
   }
 }

@@ -168,11 +168,11 @@ test("SWIM-6: a refutation with a higher incarnation clears suspicion and failur
     const self = member();
     self.start([], contextAt(0, out));
     linked(self, "a");
-    const doubt: MemberUpdate =
+    const update: MemberUpdate =
       kind === "suspect"
         ? { kind, hubId: "x", incarnation: 3, from: "b", evidence: "silence", silentMs: 0 }
         : { kind, hubId: "x", incarnation: 3 };
-    self.receive("a", { kind: "news", updates: [alive("x", 3), doubt] }, contextAt(10, out));
+    self.receive("a", { kind: "news", updates: [alive("x", 3), update] }, contextAt(10, out));
     expect(self.member("x")?.state).toBe(kind);
     self.receive("a", { kind: "news", updates: [alive("x", 3)] }, contextAt(20, out));
     expect(self.member("x")?.state).toBe(kind);
@@ -209,8 +209,8 @@ test("SWIM-7: a doubtful member that is heard at all is told so, whatever it say
   self.start([], contextAt(0, out));
   linked(self, "a");
   linked(self, "x");
-  const doubt = { kind: "failed", hubId: "x", incarnation: 1 } as const;
-  self.receive("a", { kind: "news", updates: [doubt] }, contextAt(10, out));
+  const update = { kind: "failed", hubId: "x", incarnation: 1 } as const;
+  self.receive("a", { kind: "news", updates: [update] }, contextAt(10, out));
   const told = () => out.updatesTo("x").filter(({ kind }) => kind === "suspect").length;
   const before = told();
   for (let now = 1_000; now < 1_300; now += 10) self.heard("x", contextAt(now, out));

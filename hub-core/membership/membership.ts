@@ -25,7 +25,7 @@ import { PeerLink } from "./peer-link.ts";
 import { PushPull } from "./push-pull.ts";
 import { Reconnector } from "./reconnector.ts";
 import { MAX_MEMBERS, Roster } from "./roster.ts";
-import { type DialFailure, type MembershipOptions, piggyback, type Shared, tellDoubt } from "./shared.ts";
+import { type DialFailure, type MembershipOptions, notifySuspect, piggyback, type Shared } from "./shared.ts";
 import { type MembershipStatus, statusOf } from "./status.ts";
 import { SuspicionTracker } from "./suspicion-tracker.ts";
 import { isPlausible, Vivaldi } from "./vivaldi.ts";
@@ -33,8 +33,8 @@ import { isPlausible, Vivaldi } from "./vivaldi.ts";
 export type MembershipMessage = Extract<Message, { kind: keyof typeof membershipMessages }>;
 
 /** Minimum interval between notifications to a member that it is suspected or considered failed. */
-const TOLD_EVERY_MS = 150;
-const DOUBT_SCORE = 2;
+const NOTIFY_EVERY_MS = 150;
+const ISOLATION_SCORE = 2;
 const RECLAIM_EVERY_MS = 60_000;
 
 export class Membership {
@@ -117,13 +117,13 @@ export class Membership {
     if (peer.hubId === selfId) return this.#own.met(peer.address, incarnation, instance, ctx);
     detectPeerClone(this.#shared, met, ctx);
     links.set(peer.hubId, new PeerLink(instance, peer));
-    if (isolation.linked()) for (const id of this.#suspicionTracker.solitary()) this.#merge.withdraw(id, ctx);
+    if (isolation.linked()) for (const id of this.#suspicionTracker.unconfirmed()) this.#merge.withdraw(id, ctx);
     const known = roster.get(peer.hubId);
     const joining = !known || !isLive(known.state);
     this.#merge.apply({ ...met, kind: "alive", joining, coordinate: null }, null, ctx);
     this.#lifeSign(peer.hubId, ctx);
     if (this.#refuse(peer, ctx)) return this.#settle(ctx);
-    this.#tellDoubt(peer.hubId, ctx);
+    this.#notifySuspect(peer.hubId, ctx);
     this.#pushPull.begin(peer.hubId, ctx);
     if (known && isLive(known.state))
       options.metrics.count("membership_links_regained_total", 1, { group: options.group });
@@ -144,7 +144,7 @@ export class Membership {
     this.#detector.drop(peer);
     if (!expected && member && isLive(member.state)) {
       if (isolation.closed(links.size, roster.live, ctx.now)) {
-        awareness.apply(DOUBT_SCORE);
+        awareness.apply(ISOLATION_SCORE);
         ctx.log("warn", "all_links_lost", { group: options.group });
       }
       this.#detector.check(peer, true, ctx);
@@ -178,7 +178,7 @@ export class Membership {
     const { now } = ctx;
     this.#detectPause(now);
     this.#detector.heard(peer, now);
-    this.#tellDoubt(peer, ctx);
+    this.#notifySuspect(peer, ctx);
     this.pauseDetector.due(this.nextDeadline(), now);
   }
 
@@ -189,7 +189,7 @@ export class Membership {
     if (!this.#shared.links.has(from)) return;
     this.#lifeSign(from, ctx);
     this.#handle(from, message, ctx);
-    this.#tellDoubt(from, ctx);
+    this.#notifySuspect(from, ctx);
     this.#settle(ctx);
   }
 
@@ -364,9 +364,9 @@ export class Membership {
   }
 
   /** Notifies the peer that it is suspected or considered failed, so that it can refute that. Rate-limited. */
-  #tellDoubt(peer: HubId, ctx: Context): void {
+  #notifySuspect(peer: HubId, ctx: Context): void {
     const link = this.#shared.links.get(peer);
-    if (link && ctx.now - link.toldAt >= TOLD_EVERY_MS) tellDoubt(this.#shared, peer, ctx);
+    if (link && ctx.now - link.notifiedAt >= NOTIFY_EVERY_MS) notifySuspect(this.#shared, peer, ctx);
   }
 
   #refuse(peer: HubIdentity, out: Outbox): boolean {

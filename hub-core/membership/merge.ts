@@ -7,7 +7,7 @@ import { type HubId, type HubIdentity, type Millis, unreachable } from "../commo
 import type { Leadership, MemberState } from "../wire/catalog.ts";
 import type { Evidence, MemberUpdate } from "../wire/membership-messages.ts";
 import { subjectOf } from "./broadcast-queue.ts";
-import { MOST_NEEDED } from "./jury.ts";
+import { MAX_ACCUSERS_NEEDED } from "./confirmers.ts";
 import { isLive, type Member, supersedes } from "./member.ts";
 import type { MemberFields } from "./roster.ts";
 import type { Shared } from "./shared.ts";
@@ -68,7 +68,7 @@ export class Merge {
     if (!member || !isLive(member.state)) return;
     const { incarnation } = member;
     const silentMs = Math.max(0, ctx.now - silentSince);
-    const credible = isolation.doubting ? "silence" : evidence;
+    const credible = isolation.isolated ? "silence" : evidence;
     this.apply({ kind: "suspect", hubId: suspect, incarnation, from: selfId, evidence: credible, silentMs }, null, ctx);
   }
 
@@ -129,9 +129,9 @@ export class Merge {
     const linked = links.get(hub.hubId);
     if (linked?.instance !== instance || isSameIdentity(linked.identity, hub)) return false;
     options.metrics.count("membership_contradictions_total", 1, { group: options.group });
-    const teller = links.get(via);
-    if (teller && !teller.contradicted) {
-      teller.contradicted = true;
+    const sender = links.get(via);
+    if (sender && !sender.contradicted) {
+      sender.contradicted = true;
       out.log("warn", "member_contradicted", { group: options.group, hub_id: hub.hubId, told_by: via });
     }
     return true;
@@ -173,7 +173,7 @@ export class Merge {
     options.metrics.count("membership_suspicions_total", 1, { group: options.group, evidence });
     const heardOf = evidence === "closed" ? suspicion.closedCount() : suspicion.accusers.length;
     // As in Lifeguard, rebroadcast only the first few accusations. Further ones would not shorten the timeout.
-    if (heardOf <= MOST_NEEDED) this.#announce(update, silentSince, via, now);
+    if (heardOf <= MAX_ACCUSERS_NEEDED) this.#announce(update, silentSince, via, now);
     this.#hooks.suspected(now);
   }
 

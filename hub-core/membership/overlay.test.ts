@@ -103,7 +103,7 @@ test("SUSP-5: the nearest unsuspected take the place of suspected neighbours", (
   const numbers = Array.from({ length: 30 }, (_, i) => i);
   const overlay = overlayOf(numbers, 6);
   const suspected = new Set(numbers.filter((n) => n % 2 === 0).map((n) => `hub-${n}`));
-  const jury = overlay.nearest("hub-4", (id) => !suspected.has(id));
-  expect(jury.length).toBeGreaterThanOrEqual(3);
-  for (const juror of jury) expect(suspected.has(juror)).toBe(false);
+  const confirmers = overlay.nearest("hub-4", (id) => !suspected.has(id));
+  expect(confirmers.length).toBeGreaterThanOrEqual(3);
+  for (const juror of confirmers) expect(suspected.has(juror)).toBe(false);
 });

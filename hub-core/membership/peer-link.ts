@@ -22,7 +22,7 @@ export class PeerLink {
   /** True once the peer has gossiped a false identity for another hub, so that the warning is logged only once. */
   contradicted = false;
   /** When a suspicion or refutation, and the member list, were last sent on this link. Used for rate limiting. */
-  toldAt: Millis = Number.NEGATIVE_INFINITY;
+  notifiedAt: Millis = Number.NEGATIVE_INFINITY;
   viewSentAt: Millis = Number.NEGATIVE_INFINITY;
   viewSentVersion = -1;
   #coordinateSent: Coordinate | null = null;

@@ -5,7 +5,7 @@
  */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
-import { type Shared, tellDoubt } from "./shared.ts";
+import { notifySuspect, type Shared } from "./shared.ts";
 
 /** Number of hubs dialled in parallel at startup. */
 export const FIRST_DIALS = 3;
@@ -47,7 +47,7 @@ export class Reconnector {
       const { contacts, options } = this.#shared;
       contacts.expire(now - options.config.reclaimAfterMs);
       const id = contacts.next(this.#absent());
-      if (id !== undefined) this.#seek(id, ctx);
+      if (id !== undefined) this.#reconnect(id, ctx);
       this.#backoffMs = Math.min(options.config.redialIntervalMs, 2 * this.#backoffMs);
       this.#nextAt = Number.POSITIVE_INFINITY;
     }
@@ -63,8 +63,8 @@ export class Reconnector {
     this.#nextAt = this.#backoffMs < config.redialIntervalMs ? at : beat.from(at);
   }
 
-  #seek(id: HubId, ctx: Context): void {
-    if (this.#shared.links.has(id)) tellDoubt(this.#shared, id, ctx);
+  #reconnect(id: HubId, ctx: Context): void {
+    if (this.#shared.links.has(id)) notifySuspect(this.#shared, id, ctx);
     else ctx.dial(id);
   }
 

@@ -67,13 +67,13 @@ export function piggyback(
 ): { coordinate: Coordinate | null; updates: MemberUpdate[] } {
   const coordinate = links.get(peer)?.coordinateDue(vivaldi.coordinate, now) ?? null;
   const updates = broadcasts.piggyback(roster.live, now);
-  const aboutPeer = doubtAbout(roster, peer, now);
+  const aboutPeer = updateToRefute(roster, peer, now);
   if (aboutPeer) updates.splice(MAX_PIGGYBACK - 1, updates.length, aboutPeer);
   return { coordinate, updates };
 }
 
 /** Returns the `suspect` or `failed` update that the member needs to refute, or null if there is none. */
-function doubtAbout(roster: Roster, id: HubId, now: Millis): MemberUpdate | null {
+function updateToRefute(roster: Roster, id: HubId, now: Millis): MemberUpdate | null {
   const member = roster.get(id);
   if (!member) return null;
   const { incarnation, suspicion, state } = member;
@@ -94,12 +94,12 @@ function doubtAbout(roster: Roster, id: HubId, now: Millis): MemberUpdate | null
 }
 
 /** Notifies a linked peer if it is suspected or considered failed, so that it can refute that. */
-export function tellDoubt({ links, roster }: Shared, peer: HubId, ctx: Context): void {
+export function notifySuspect({ links, roster }: Shared, peer: HubId, ctx: Context): void {
   const link = links.get(peer);
-  const doubt = doubtAbout(roster, peer, ctx.now);
-  if (!link || !doubt) return;
-  link.toldAt = ctx.now;
-  ctx.send(peer, { kind: "news", updates: [doubt] });
+  const update = updateToRefute(roster, peer, ctx.now);
+  if (!link || !update) return;
+  link.notifiedAt = ctx.now;
+  ctx.send(peer, { kind: "news", updates: [update] });
 }
 
 /**

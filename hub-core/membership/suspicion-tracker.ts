@@ -4,8 +4,8 @@
  */
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
+import { accusersNeeded, confirmersOf } from "./confirmers.ts";
 import type { Detector } from "./detector.ts";
-import { accusersNeeded, juryOf } from "./jury.ts";
 import type { Member } from "./member.ts";
 import type { Shared } from "./shared.ts";
 
@@ -15,17 +15,17 @@ export const PAUSE_MARGIN_MS: DurationMs = 200;
 export const SETTLE_MS: DurationMs = 200;
 /** Extra wait for hubs that do not probe the suspect themselves, because a refutation takes longer to reach them. */
 export const BYSTANDER_GRACE_MS: DurationMs = 400;
-const SOONEST_LOOK_MS: DurationMs = 25;
+const MIN_EXPIRY_DELAY_MS: DurationMs = 25;
 /** Minimum interval between rounds of confirming probes, so that a burst of accusations is handled together. */
-const SOONEST_DUTY_MS: DurationMs = 50;
+const MIN_PROBE_INTERVAL_MS: DurationMs = 50;
 
 export class SuspicionTracker {
   readonly #shared: Shared;
   readonly #detector: Detector;
   readonly #fail: (suspect: HubId, ctx: Context) => void;
-  #nextLookAt: Millis = Number.POSITIVE_INFINITY;
-  #nextDutyAt: Millis = Number.POSITIVE_INFINITY;
-  #servedAt: Millis = Number.NEGATIVE_INFINITY;
+  #nextExpiryAt: Millis = Number.POSITIVE_INFINITY;
+  #nextProbeAt: Millis = Number.POSITIVE_INFINITY;
+  #probedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(shared: Shared, detector: Detector, fail: (suspect: HubId, ctx: Context) => void) {
     this.#shared = shared;
@@ -34,18 +34,18 @@ export class SuspicionTracker {
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#nextLookAt, this.#nextDutyAt);
+    return Math.min(this.#nextExpiryAt, this.#nextProbeAt);
   }
 
   /** Called when a suspicion starts or gains a confirmation. */
   suspected(now: Millis): void {
-    this.#nextLookAt = Math.min(this.#nextLookAt, now + SOONEST_LOOK_MS);
-    this.#nextDutyAt = Math.min(this.#nextDutyAt, Math.max(now, this.#servedAt + SOONEST_DUTY_MS));
+    this.#nextExpiryAt = Math.min(this.#nextExpiryAt, now + MIN_EXPIRY_DELAY_MS);
+    this.#nextProbeAt = Math.min(this.#nextProbeAt, Math.max(now, this.#probedAt + MIN_PROBE_INTERVAL_MS));
   }
 
   tick(ctx: Context): void {
-    if (ctx.now >= this.#nextDutyAt) this.#serve(ctx);
-    if (ctx.now >= this.#nextLookAt) this.#look(ctx);
+    if (ctx.now >= this.#nextProbeAt) this.#probeSuspects(ctx);
+    if (ctx.now >= this.#nextExpiryAt) this.#expire(ctx);
   }
 
   postpone(byMs: DurationMs): void {
@@ -53,7 +53,7 @@ export class SuspicionTracker {
   }
 
   /** Returns the suspects whose only accuser is this hub. These suspicions are withdrawn when its isolation ends. */
-  solitary(): HubId[] {
+  unconfirmed(): HubId[] {
     const { roster, selfId } = this.#shared;
     return roster.suspects().flatMap(({ identity, suspicion }) => {
       const accusers = suspicion?.accusers ?? [];
@@ -65,23 +65,23 @@ export class SuspicionTracker {
    * Probes each suspect whose jury includes this hub. Either the suspect responds and refutes, or this hub confirms the
    * suspicion.
    */
-  #serve(ctx: Context): void {
+  #probeSuspects(ctx: Context): void {
     const { roster, selfId, options } = this.#shared;
     const suspects = roster.suspects();
-    this.#servedAt = ctx.now;
+    this.#probedAt = ctx.now;
     for (const { identity } of suspects) {
-      if (juryOf(identity.hubId, roster).includes(selfId)) this.#detector.check(identity.hubId, false, ctx);
+      if (confirmersOf(identity.hubId, roster).includes(selfId)) this.#detector.check(identity.hubId, false, ctx);
     }
-    this.#nextDutyAt = suspects.length > 0 ? ctx.now + options.config.probeIntervalMs : Number.POSITIVE_INFINITY;
+    this.#nextProbeAt = suspects.length > 0 ? ctx.now + options.config.probeIntervalMs : Number.POSITIVE_INFINITY;
   }
 
-  #look(ctx: Context): void {
+  #expire(ctx: Context): void {
     const { now } = ctx;
-    this.#nextLookAt = Number.POSITIVE_INFINITY;
+    this.#nextExpiryAt = Number.POSITIVE_INFINITY;
     for (const suspect of this.#shared.roster.suspects()) {
       const deadline = this.deadlineOf(suspect, now);
       if (deadline <= now) this.#fail(suspect.identity.hubId, ctx);
-      else this.#nextLookAt = Math.min(this.#nextLookAt, Math.max(deadline, now + SOONEST_LOOK_MS));
+      else this.#nextExpiryAt = Math.min(this.#nextExpiryAt, Math.max(deadline, now + MIN_EXPIRY_DELAY_MS));
     }
   }
 
@@ -96,9 +96,9 @@ export class SuspicionTracker {
     const minMs = pauseToleranceMs + PAUSE_MARGIN_MS;
     const earliest = suspicion.earliestDeadline(minMs, SETTLE_MS);
     if (earliest > now) return earliest;
-    const jury = juryOf(identity.hubId, roster);
-    const needed = accusersNeeded(jury);
-    const bystander = !jury.includes(selfId) && !suspicion.has(selfId);
+    const confirmers = confirmersOf(identity.hubId, roster);
+    const needed = accusersNeeded(confirmers);
+    const bystander = !confirmers.includes(selfId) && !suspicion.has(selfId);
     const grace = bystander ? BYSTANDER_GRACE_MS : 0;
     const maxMs = Math.max(suspicionTimeoutMs, 2 * minMs);
     return suspicion.deadline({

@@ -53,8 +53,8 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "does not redial members that it failed",
     file: "hub-core/membership/reconnector.ts",
-    find: "if (id !== undefined) this.#seek(id, ctx);",
-    replace: "if (id === options.self.hubId) this.#seek(id, ctx);",
+    find: "if (id !== undefined) this.#reconnect(id, ctx);",
+    replace: "if (id === options.self.hubId) this.#reconnect(id, ctx);",
     scenario: struck("partition"),
     withinSeeds: 6,
   },

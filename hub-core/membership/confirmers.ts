@@ -7,15 +7,15 @@ import { isLive } from "./member.ts";
 import type { Roster } from "./roster.ts";
 
 /** Number of independent accusers that fully confirm a suspicion, if the group has that many. */
-export const MOST_NEEDED = 3;
+export const MAX_ACCUSERS_NEEDED = 3;
 
-export function juryOf(suspect: HubId, roster: Roster): readonly HubId[] {
+export function confirmersOf(suspect: HubId, roster: Roster): readonly HubId[] {
   return roster.overlay.nearest(suspect, (other) => {
     const state = roster.get(other)?.state;
     return state !== undefined && isLive(state) && state !== "suspect";
   });
 }
 
-export function accusersNeeded(jury: readonly HubId[]): number {
-  return Math.max(1, Math.min(MOST_NEEDED, jury.length));
+export function accusersNeeded(confirmers: readonly HubId[]): number {
+  return Math.max(1, Math.min(MAX_ACCUSERS_NEEDED, confirmers.length));
 }
