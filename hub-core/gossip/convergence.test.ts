@@ -46,7 +46,7 @@ test("GOSSIP-25: after any schedule of loss, doubling, reordering and cuts, a li
         seed,
         maxQueued,
         config: { strategy, mode, maxInFlightBytes, batchSize: 3, antiEntropyIntervalMs: 3_000 },
-        weather: {
+        conditions: {
           delay: () => (stormy ? 1 + random.below(80) : 2),
           lost: () => stormy && random.float() < loss,
           duplicated: () => stormy && random.float() < doubled,
@@ -85,7 +85,7 @@ test("GOSSIP-25: the same seed gives the same traffic, byte for byte", () => {
     const random = new Random(77);
     const group = new VirtualGroup({
       size: 12,
-      weather: { lost: () => random.float() < 0.3, delay: () => 1 + random.below(20) },
+      conditions: { lost: () => random.float() < 0.3, delay: () => 1 + random.below(20) },
       onTraffic: ({ at, from, to, message, bytes }) => trace.push(`${at} ${from} ${to} ${message.kind} ${bytes}`),
     });
     group.weave(

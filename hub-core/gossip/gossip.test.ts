@@ -158,7 +158,7 @@ test("GOSSIP-9: an expired rumor is not forwarded", () => {
       [0, 1],
       [1, 2],
     ],
-    { weather: { delay: () => 10 } },
+    { conditions: { delay: () => 10 } },
   );
   group.hub(0).publish("short", { expiresAt: group.now + 5 });
   group.hub(0).publish("long", { expiresAt: group.now + 500 });
@@ -180,7 +180,7 @@ test("GOSSIP-9: an expired rumor is neither pushed nor announced", () => {
 test("GOSSIP-10: under pressure urgent rumors leave before normal ones, and bulk waits", () => {
   const { group, traffic } = scene(2, [[0, 1]], {
     config: { maxInFlightBytes: 4_000, batchSize: 2 },
-    weather: { delay: () => 50 },
+    conditions: { delay: () => 50 },
   });
   const priorities = ["bulk", "normal", "urgent"] as const;
   for (let i = 0; i < 12; i++) {
@@ -199,7 +199,7 @@ test("GOSSIP-12: a peer that cannot be reached fast enough costs bounded memory,
   const { group } = scene(2, [[0, 1]], {
     maxQueued: 400,
     config: { maxInFlightBytes: 2_000 },
-    weather: { delay: () => 40 },
+    conditions: { delay: () => 40 },
   });
   for (let i = 0; i < 200; i++) group.hub(0).publish(`bulk/${i}`, { priority: "bulk", padding: 300 });
   const stats = group.hub(0).gossip.stats();
@@ -212,7 +212,7 @@ test("GOSSIP-12: a peer that cannot be reached fast enough costs bounded memory,
 test("GOSSIP-13: bytes in flight to a peer pass the limit by one message at most", () => {
   const { group } = scene(2, [[0, 1]], {
     config: { maxInFlightBytes: 3_000, batchSize: 1 },
-    weather: { delay: () => 30 },
+    conditions: { delay: () => 30 },
   });
   let most = 0;
   for (let i = 0; i < 100; i++) {
@@ -257,7 +257,7 @@ test("GOSSIP-16: what a peer does not confirm is announced again, a bounded numb
   let deaf = false;
   const { group, traffic } = scene(2, [[0, 1]], {
     config: { mode: "push", antiEntropyIntervalMs: 10_000_000 },
-    weather: { lost: () => deaf },
+    conditions: { lost: () => deaf },
   });
   deaf = true;
   group.hub(0).publish("news");
@@ -285,7 +285,7 @@ test("GOSSIP-18: push, pull and push-pull each bring what the tree lost", () => 
       ],
       {
         config: { mode, antiEntropyIntervalMs: 10_000_000 },
-        weather: { lost: () => deaf },
+        conditions: { lost: () => deaf },
       },
     );
     deaf = true;
@@ -325,7 +325,7 @@ test("GOSSIP-22: a range on its way is not sent again when views are compared me
   const meter = new Meter();
   const { group } = scene(2, [], {
     onTraffic: meter.note,
-    weather: { delay: () => 100 },
+    conditions: { delay: () => 100 },
     config: { antiEntropyIntervalMs: 300 },
   });
   for (let i = 0; i < 300; i++) group.hub(0).publish(`key/${i}`, { padding: 1_000 });

@@ -66,7 +66,7 @@ function eccentricity(group: VirtualGroup, from: number): number {
 
 test("GOSSIP-25: at 50 % loss nothing is lost", () => {
   const random = new Random(11);
-  const group = woven(50, { weather: { lost: () => random.float() < 0.5 } });
+  const group = woven(50, { conditions: { lost: () => random.float() < 0.5 } });
   const rumors: Rumor[] = [];
   for (let round = 0; round < 30; round++) {
     rumors.push(group.hub(random.below(50)).publish(`news/${round}`));

@@ -68,10 +68,10 @@ export class MissingRumors {
   }
 
   /**
-   * Returns the grafts to send now. `arrivedOtherwise` filters out rumors that are no longer needed, and `patience`
+   * Returns the grafts to send now. `arrivedOtherwise` filters out rumors that are no longer needed, and `timeout`
    * gives an announcer's response timeout.
    */
-  due(now: Millis, arrivedOtherwise: (id: RumorId) => boolean, patience: (announcer: HubId) => DurationMs): DueGraft[] {
+  due(now: Millis, arrivedOtherwise: (id: RumorId) => boolean, timeout: (announcer: HubId) => DurationMs): DueGraft[] {
     if (now < this.#nextDue) return [];
     const grafts: DueGraft[] = [];
     this.#nextDue = Number.POSITIVE_INFINITY;
@@ -84,7 +84,7 @@ export class MissingRumors {
         }
         grafts.push({ origin: entry.origin, seq: entry.seq, announcer });
         entry.grafts += 1;
-        entry.dueAt = now + patience(announcer) * entry.grafts;
+        entry.dueAt = now + timeout(announcer) * entry.grafts;
       }
       this.#nextDue = Math.min(this.#nextDue, entry.dueAt);
     }

@@ -52,7 +52,7 @@ test("GOSSIP-15: so do announcements, grafts, prunes and what a repair tells", (
   const group = new VirtualGroup({
     size: 4,
     onTraffic: (each) => traffic.push(each),
-    weather: { lost: (_, to) => to === "hub-03" },
+    conditions: { lost: (_, to) => to === "hub-03" },
   });
   for (const other of [1, 2, 3]) group.link(0, other);
   const hub = group.hub(0);

@@ -267,9 +267,9 @@ export class Plumtree {
 
   #askForMissing(ctx: Context): void {
     const { missing, peers } = this.#state;
-    const patience = (announcer: HubId): DurationMs =>
+    const timeout = (announcer: HubId): DurationMs =>
       Math.max(MIN_GRAFT_WAIT_MS, 2 * (peers.get(announcer)?.roundTripMs ?? 0));
-    const due = missing.due(ctx.now, (id) => this.#covered(id), patience);
+    const due = missing.due(ctx.now, (id) => this.#covered(id), timeout);
     for (const [announcer, ids] of Map.groupBy(due, (each) => each.announcer)) {
       const peer = peers.get(announcer);
       if (peer) this.#graft(peer, ids, ctx);

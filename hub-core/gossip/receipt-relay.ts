@@ -12,7 +12,7 @@ export interface ReceiptRelayOptions {
   readonly random: Random;
   readonly resendMs: DurationMs;
   /** Returns the neighbour from which this hub received the test message. */
-  readonly wayHome: (messageId: string) => HubId | undefined;
+  readonly reverseHop: (messageId: string) => HubId | undefined;
 }
 
 interface Held {
@@ -111,8 +111,8 @@ export class ReceiptRelay {
     const { now } = ctx;
     const held = this.#waiting.filter(({ giveUpAt }) => giveUpAt > now);
     this.#waiting = [];
-    const ways = Map.groupBy(held, (each) => this.#nextHop(each, ctx));
-    for (const [to, receipts] of ways) {
+    const byNextHop = Map.groupBy(held, (each) => this.#nextHop(each, ctx));
+    for (const [to, receipts] of byNextHop) {
       if (to === null) {
         this.#waiting.push(...receipts);
         continue;
@@ -152,7 +152,7 @@ export class ReceiptRelay {
    */
   #nextHop({ receipt, from }: Held, out: Outbox): HubId | null {
     if (out.connected(receipt.origin)) return receipt.origin;
-    const back = this.#options.wayHome(receipt.messageId);
+    const back = this.#options.reverseHop(receipt.messageId);
     if (back !== undefined && back !== from && out.connected(back)) return back;
     const others = [...this.#neighbours].filter((hubId) => hubId !== from && out.connected(hubId));
     return this.#options.random.pick(others) ?? null;

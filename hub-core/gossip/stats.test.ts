@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { VirtualGroup } from "./testing/virtual-group.ts";
 
 function pair(): VirtualGroup {
-  const group = new VirtualGroup({ size: 2, weather: { delay: () => 40 } });
+  const group = new VirtualGroup({ size: 2, conditions: { delay: () => 40 } });
   group.link(0, 1);
   group.run(500);
   return group;
@@ -42,7 +42,7 @@ test("the latency of a rumor that tells when it was made is observed in seconds"
 });
 
 test("a hub that comes later counts no latency of what was made before it was there", () => {
-  const group = new VirtualGroup({ size: 2, weather: { delay: () => 40 } });
+  const group = new VirtualGroup({ size: 2, conditions: { delay: () => 40 } });
   group.hub(0).publish("old");
   group.run(60_000);
   group.link(0, 1);

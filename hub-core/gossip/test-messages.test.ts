@@ -22,7 +22,7 @@ function others(group: VirtualGroup, origin: number): string[] {
 }
 
 test("GOSSIP-29: every hub answers a test message, and the receipts tell its real way", () => {
-  const chain = new VirtualGroup({ size: 5, weather: { delay: () => 7 } });
+  const chain = new VirtualGroup({ size: 5, conditions: { delay: () => 7 } });
   for (let i = 0; i < 4; i++) chain.link(i, i + 1);
   chain.run(1_000);
   const id = chain.hub(0).startTest("hello", others(chain, 0));
@@ -55,14 +55,14 @@ test("GOSSIP-29: fifty hubs are home within a few round trips, with less than th
 
 test("GOSSIP-30: at 50 % loss every receipt still comes home", () => {
   const random = new Random(6);
-  const group = woven(30, { weather: { lost: () => random.float() < 0.5 } });
+  const group = woven(30, { conditions: { lost: () => random.float() < 0.5 } });
   const id = group.hub(0).startTest(null, others(group, 0));
   group.run(45_000);
   expect(group.hub(0).tests.report(id, group.now)?.missing).toEqual([]);
 });
 
 test("GOSSIP-30: when the neighbour that brought the message is gone, the receipt takes another way", () => {
-  const group = new VirtualGroup({ size: 4, weather: { delay: () => 10 } });
+  const group = new VirtualGroup({ size: 4, conditions: { delay: () => 10 } });
   for (const [a, b] of [
     [0, 1],
     [1, 2],

@@ -64,7 +64,7 @@ export class TestMessages {
     this.#self = self.hubId;
     this.#random = random;
     this.#limit = limit;
-    this.#relay = new ReceiptRelay({ random, resendMs, wayHome: (messageId) => this.#broughtBy.get(messageId) });
+    this.#relay = new ReceiptRelay({ random, resendMs, reverseHop: (messageId) => this.#broughtBy.get(messageId) });
   }
 
   /**

@@ -119,8 +119,8 @@ export class Transmitter {
   }
 
   #askAt(peer: Peer): Millis {
-    const patience = Math.max(this.#state.config.intervalMs, ACK_DELAY_MS + 4 * peer.roundTripMs);
-    return Math.max(peer.sending.oldestSentAt, peer.askedAt) + patience;
+    const timeout = Math.max(this.#state.config.intervalMs, ACK_DELAY_MS + 4 * peer.roundTripMs);
+    return Math.max(peer.sending.oldestSentAt, peer.askedAt) + timeout;
   }
 
   #ackFor(peer: Peer): Ack {

@@ -34,7 +34,7 @@ export const testConfig: GossipConfig = {
   maxInFlightBytes: 262_144,
 };
 
-export interface Weather {
+export interface NetworkConditions {
   /** One-way delay in milliseconds. */
   delay(from: HubId, to: HubId): number;
   lost(from: HubId, to: HubId): boolean;
@@ -62,7 +62,7 @@ export interface GroupOptions {
   readonly maxQueued?: number;
   /** Interval to which hubs align their periodic timers (see `Beat`). 0 disables the alignment. */
   readonly restMs?: DurationMs;
-  readonly weather?: Partial<Weather>;
+  readonly conditions?: Partial<NetworkConditions>;
   readonly onTraffic?: (traffic: Traffic) => void;
 }
 
@@ -179,7 +179,7 @@ export class VirtualHub implements Outbox {
 export class VirtualGroup {
   readonly hubs: readonly VirtualHub[];
   now: Millis = 1_000_000;
-  readonly #weather: Weather;
+  readonly #conditions: NetworkConditions;
   readonly #onTraffic: (traffic: Traffic) => void;
   readonly #links = new Set<string>();
   readonly #agenda: Scheduled[] = [];
@@ -187,8 +187,8 @@ export class VirtualGroup {
   readonly #timers = new Map<HubId, Millis>();
 
   constructor(options: GroupOptions) {
-    const { size, seed = 1, config = {}, weather = {}, onTraffic = () => {} } = options;
-    this.#weather = { delay: () => 1, lost: () => false, duplicated: () => false, ...weather };
+    const { size, seed = 1, config = {}, conditions = {}, onTraffic = () => {} } = options;
+    this.#conditions = { delay: () => 1, lost: () => false, duplicated: () => false, ...conditions };
     this.#onTraffic = onTraffic;
     const merged = { ...testConfig, ...config };
     this.hubs = Array.from({ length: size }, (_, i) => new VirtualHub(this, i, seed * 1_000, merged, options));
@@ -216,7 +216,7 @@ export class VirtualGroup {
       [x, y],
       [y, x],
     ] as const) {
-      const rttMs = this.#weather.delay(one.id, other.id) + this.#weather.delay(other.id, one.id);
+      const rttMs = this.#conditions.delay(one.id, other.id) + this.#conditions.delay(other.id, one.id);
       one.gossip.peerUp({ hubId: other.id, region: other.self.region, rttMs }, contextAt(this.now, one));
       one.tests.peerUp(other.id);
       this.settle(one);
@@ -265,10 +265,10 @@ export class VirtualGroup {
     if (!this.linked(from, to)) return false;
     const bytes = encode(messageCodec, message, NEWEST_VERSION);
     this.#onTraffic({ at: this.now, from, to, message, bytes: bytes.length });
-    if (this.#weather.lost(from, to)) return true;
-    const copies = this.#weather.duplicated(from, to) ? 2 : 1;
+    if (this.#conditions.lost(from, to)) return true;
+    const copies = this.#conditions.duplicated(from, to) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      this.#schedule(this.now + this.#weather.delay(from, to), () => this.#deliver(from, to, bytes));
+      this.#schedule(this.now + this.#conditions.delay(from, to), () => this.#deliver(from, to, bytes));
     }
     return true;
   }
