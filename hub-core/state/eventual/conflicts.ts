@@ -64,7 +64,7 @@ export class Conflicts {
   /** Lists the conflicts with an id below `cursor`, newest first. */
   *list(prefix: string, cursor: number): IterableIterator<readonly [id: number, conflict: Conflict]> {
     for (const each of [...this.#kept.values()].reverse()) {
-      if (each.id < cursor && each.key.startsWith(prefix)) yield [each.id, told(each)];
+      if (each.id < cursor && each.key.startsWith(prefix)) yield [each.id, conflictAnswer(each)];
     }
   }
 
@@ -124,7 +124,17 @@ function version({ dot, value }: Entry): ConflictVersion {
   };
 }
 
-function told({ id, key, slot, field, strategy, versions, settledBy, noticedAt, resolvedAt }: Kept): Conflict {
+function conflictAnswer({
+  id,
+  key,
+  slot,
+  field,
+  strategy,
+  versions,
+  settledBy,
+  noticedAt,
+  resolvedAt,
+}: Kept): Conflict {
   return {
     conflict_id: String(id),
     key,

@@ -28,7 +28,7 @@ export class EventualKey {
   #state = EMPTY;
   #isDead = true;
   #deadSince: Millis = 0;
-  #heardAt: Millis = 0;
+  #changedAt: Millis = 0;
   #fingerprint: number | null = null;
 
   constructor(key: string) {
@@ -66,8 +66,8 @@ export class EventualKey {
   }
 
   /** When a contribution to this key was last received or retired. */
-  get heardAt(): Millis {
-    return this.#heardAt;
+  get changedAt(): Millis {
+    return this.#changedAt;
   }
 
   source(origin: HubId, recordKey: string): Source | undefined {
@@ -78,22 +78,22 @@ export class EventualKey {
    * Merges a contribution, and reports whether it lacks data from the one that it replaces. That happens when a hub
    * lost its storage and recovered an old version from a peer.
    */
-  hear(source: Source): { readonly saysLess: boolean } {
+  receive(source: Source): { readonly regressed: boolean } {
     const before = this.source(source.origin, source.recordKey);
     this.#sources.set(`${source.origin}|${source.recordKey}`, source);
-    this.#heardAt = source.since;
+    this.#changedAt = source.since;
     this.#become(join(this.#state, fromContribution(source.contribution)), source.since);
-    return { saysLess: before !== undefined && !covers(said([source]), said([before])) };
+    return { regressed: before !== undefined && !covers(joinSources([source]), joinSources([before])) };
   }
 
-  silence(origin: HubId, recordKey: string, now: Millis): void {
+  removeSource(origin: HubId, recordKey: string, now: Millis): void {
     this.#sources.delete(`${origin}|${recordKey}`);
-    this.#heardAt = now;
+    this.#changedAt = now;
   }
 
   /** Rebuilds the state from the current contributions, discarding what this hub remembers beyond them. */
   reset(now: Millis): void {
-    this.#become(said(this.#sources.values()), now);
+    this.#become(joinSources(this.#sources.values()), now);
   }
 
   #become(state: KeyState, now: Millis): void {
@@ -106,7 +106,7 @@ export class EventualKey {
 }
 
 /** Merges the contributions into one state. */
-export function said(sources: Iterable<Source>): KeyState {
+export function joinSources(sources: Iterable<Source>): KeyState {
   let state = EMPTY;
   for (const { contribution } of sources) state = join(state, fromContribution(contribution));
   return state;

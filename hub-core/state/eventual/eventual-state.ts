@@ -80,7 +80,7 @@ export class EventualState {
     const named = readStateKey(recordKey);
     if (!named) return;
     if (body?.kind === "state" && body.contribution !== null)
-      return this.#hear(named.key, {
+      return this.#receive(named.key, {
         origin,
         recordKey,
         replica: named.replica,
@@ -90,8 +90,8 @@ export class EventualState {
       });
     const known = this.#table.get(named.key);
     if (!known) return;
-    known.silence(origin, recordKey, now);
-    this.#orphanKeeper.lookAt(named.key, now);
+    known.removeSource(origin, recordKey, now);
+    this.#orphanKeeper.scheduleReview(named.key, now);
   }
 
   /**
@@ -112,20 +112,20 @@ export class EventualState {
       key.reset(ctx.now);
       if (key.isForgotten) this.#table.forget(key.key);
     }
-    if (discarded > 0) ctx.log("warn", "state_discarded_after_absence", { words: discarded });
+    if (discarded > 0) ctx.log("warn", "state_discarded_after_absence", { candidates: discarded });
   }
 
   // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   nextDeadline(): Millis {
-    if (this.#presence.hasNews || this.#skew.hasNews) return 0;
+    if (this.#presence.isDue || this.#skew.isDue) return 0;
     return Math.min(this.#orphanKeeper.nextDeadline(), this.#tombstones.nextDeadline());
   }
 
   tick(ctx: Context): void {
-    const late = this.#skew.takeNews();
+    const late = this.#skew.takeUnlogged();
     if (late) ctx.log("warn", "state_clock_skew", { hub: late.hub, ahead_ms: late.aheadMs });
-    if (this.#presence.hasNews) this.#reviewPresence(ctx);
+    if (this.#presence.isDue) this.#reviewPresence(ctx);
     this.#tombstones.tick(ctx);
     this.#orphanKeeper.tick(ctx);
   }
@@ -154,20 +154,20 @@ export class EventualState {
     return new Map([...this.#table.all()].map((key) => [key.key, key.fingerprint]));
   }
 
-  #hear(name: string, source: Source): void {
+  #receive(name: string, source: Source): void {
     const { origin, contribution, since: now } = source;
     this.#clock.observe(newestStamp(contribution));
     const key = this.#table.at(name);
-    const { saysLess } = key.hear(source);
+    const { regressed } = key.receive(source);
     this.#conflicts.review(name, key.state, contribution.entries, now);
     const isOwnCopy = isOnBehalf(source) && origin === this.#around.self;
     const isAway = this.#presence.goneSince(source) !== null;
-    if (key.isDead || isAway || isOwnCopy || saysLess) this.#orphanKeeper.lookAt(name, now);
+    if (key.isDead || isAway || isOwnCopy || regressed) this.#orphanKeeper.scheduleReview(name, now);
   }
 
   #receivedTombstones(origin: HubId, body: RecordBody | null, now: Millis): void {
     this.#tombstones.heard(origin, body?.kind === "state-graves" ? body : null);
-    for (const key of this.#table.all()) if (key.isDead) this.#orphanKeeper.lookAt(key.key, now);
+    for (const key of this.#table.all()) if (key.isDead) this.#orphanKeeper.scheduleReview(key.key, now);
   }
 
   #reviewPresence(ctx: Context): void {
@@ -178,7 +178,7 @@ export class EventualState {
     this.#tombstones.changed(now);
     for (const key of this.#table.all()) {
       if (key.isDead || [...key.sources].some(({ origin }) => changed.has(origin)))
-        this.#orphanKeeper.lookAt(key.key, now);
+        this.#orphanKeeper.scheduleReview(key.key, now);
     }
   }
 

@@ -24,7 +24,7 @@ const utf8 = new TextEncoder();
 export const bytesOf = (text: string): number => utf8.encode(text).length;
 
 /** Returns the error for a key that cannot be written, or null if the key is valid. */
-export function keyMistake(key: string, config: StateConfig): Refusal | null {
+export function validateKey(key: string, config: StateConfig): Refusal | null {
   const bytes = bytesOf(key);
   if (bytes === 0 || bytes > MAX_KEY_BYTES || !key.isWellFormed())
     return refused(400, "key_invalid", `A key is text of 1 to ${MAX_KEY_BYTES} bytes of UTF-8; this one has ${bytes}.`);
@@ -98,7 +98,7 @@ function assigned(
   context?: string,
 ): KeyState | Refusal {
   const text = canonical(value);
-  const mistake = valueMistake([text]);
+  const mistake = validateValues([text]);
   if (mistake) return mistake;
   const side = versions(state, slot, field);
   const strategy: ConflictStrategy = strategyFor(config, key, slot);
@@ -125,7 +125,7 @@ function changedSet({ state, dot }: Write, slot: SetSlot, field: string, op: Set
   if (given.length === 0) return refused(400, "invalid_op", "A set is changed by its value, or values.");
   // 1.0 and 1 are the same element. The set keeps the spelling that was added first.
   const asked = new Map(given.map(canonical).map((text) => [plainestSpelling(text), text]));
-  const mistake = valueMistake([...asked.values()]);
+  const mistake = validateValues([...asked.values()]);
   if (mistake) return mistake;
   const before = elements(state, slot, field);
   const present = before.filter((element) => asked.has(plainestSpelling(element)));
@@ -137,7 +137,7 @@ function changedSet({ state, dot }: Write, slot: SetSlot, field: string, op: Set
   return add(state, slot, field, values, [first, ...others]);
 }
 
-function valueMistake(texts: readonly string[]): Refusal | null {
+function validateValues(texts: readonly string[]): Refusal | null {
   const largest = Math.max(...texts.map(bytesOf));
   if (largest <= MAX_VALUE_BYTES) return null;
   const detail = `A value of eventual state is at most ${MAX_VALUE_BYTES} bytes of JSON, and this one has ${largest}. Write it with consistency=strong, or in parts.`;

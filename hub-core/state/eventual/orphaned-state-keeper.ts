@@ -9,7 +9,7 @@ import { isGone, recordKeys } from "../../wire/catalog.ts";
 import { MAX_CONTRIBUTION_BYTES } from "../../wire/state-records.ts";
 import { covers, type KeyState } from "../types/key-state.ts";
 import { sizeOf, toContribution } from "./contribution.ts";
-import { type EventualKey, isOnBehalf, type Source, said } from "./eventual-key.ts";
+import { type EventualKey, isOnBehalf, joinSources, type Source } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
 import { KEYS_PER_ROUND, ROUND_MS } from "./limits.ts";
 import type { Presence } from "./presence.ts";
@@ -32,7 +32,7 @@ const MAX_RANK = 40;
  */
 const SETTLED_AFTER_MS: DurationMs = 10_000;
 /** Delay before a deleted key is garbage-collected, in case it is written again soon. */
-const BURY_AFTER_MS: DurationMs = 20_000;
+const COLLECT_AFTER_MS: DurationMs = 20_000;
 
 export class OrphanedStateKeeper {
   readonly #around: Surroundings;
@@ -55,7 +55,7 @@ export class OrphanedStateKeeper {
     return Math.max(this.#nextAt, this.#nextRoundAt);
   }
 
-  lookAt(key: string, at: Millis): void {
+  scheduleReview(key: string, at: Millis): void {
     this.#due.set(key, Math.min(at, this.#due.get(key) ?? Number.POSITIVE_INFINITY));
     this.#nextAt = Math.min(this.#nextAt, at);
   }
@@ -69,8 +69,8 @@ export class OrphanedStateKeeper {
       this.#due.delete(key);
       const found = this.#table.get(key);
       if (!found) continue;
-      this.#keepWords(found, ctx);
-      if (found.isDead) this.#bury(found, ctx);
+      this.#republishOrphans(found, ctx);
+      if (found.isDead) this.#collect(found, ctx);
       this.#retireCopies(found, ctx);
       if (!found.isForgotten) continue;
       this.#table.forget(key);
@@ -80,47 +80,47 @@ export class OrphanedStateKeeper {
   }
 
   /** Republishes contributions that only departed hubs provide, unless a higher-ranked hub does so first. */
-  #keepWords(key: EventualKey, ctx: Context): void {
+  #republishOrphans(key: EventualKey, ctx: Context): void {
     const { self } = this.#around;
     const sources = [...key.sources].map((source) => ({ source, gone: this.#presence.goneSince(source) }));
     const away = sources.flatMap(({ source, gone }) => (gone === null ? [] : [{ source, gone }]));
-    if (away.length === 0) return this.#keepMemory(key, ctx);
-    const present = said(sources.filter(({ gone }) => gone === null).map(({ source }) => source));
+    if (away.length === 0) return this.#republishRemembered(key, ctx);
+    const present = joinSources(sources.filter(({ gone }) => gone === null).map(({ source }) => source));
     for (const { source, gone } of away) {
-      if (covers(present, said([source]))) continue;
+      if (covers(present, joinSources([source]))) continue;
       const ownTurn = gone + this.#grace(source) + this.#rank(key.key) * RANK_MS;
       if (ownTurn > ctx.now) {
-        this.lookAt(key.key, ownTurn);
+        this.scheduleReview(key.key, ownTurn);
         continue;
       }
       const before = key.source(self, source.recordKey);
-      const word = before ? said([before, source]) : said([source]);
-      if (this.#say(source.recordKey, word, ctx)) this.#around.metrics.count("state_words_taken_over_total");
+      const merged = before ? joinSources([before, source]) : joinSources([source]);
+      if (this.#publishState(source.recordKey, merged, ctx)) this.#around.metrics.count("state_words_taken_over_total");
     }
-    this.#keepMemory(key, ctx);
+    this.#republishRemembered(key, ctx);
   }
 
   /** Republishes state that this hub still has in memory but no published contribution contains any more. */
-  #keepMemory(key: EventualKey, ctx: Context): void {
-    if (key.isForgotten || covers(said(key.sources), key.state)) return;
+  #republishRemembered(key: EventualKey, ctx: Context): void {
+    if (key.isForgotten || covers(joinSources(key.sources), key.state)) return;
     const { replica } = this.#around;
     const recordKey = recordKeys.state(replica.toString(36), key.key);
-    const ownTurn = key.heardAt + TAKE_OVER_AFTER_MS + this.#rank(key.key) * RANK_MS;
-    if (ownTurn > ctx.now) return this.lookAt(key.key, ownTurn);
-    this.#say(recordKey, key.state, ctx);
+    const ownTurn = key.changedAt + TAKE_OVER_AFTER_MS + this.#rank(key.key) * RANK_MS;
+    if (ownTurn > ctx.now) return this.scheduleReview(key.key, ownTurn);
+    this.#publishState(recordKey, key.state, ctx);
   }
 
   /**
    * Replaces this hub's contributions to a deleted key with the full tombstone, and retires them once all hubs report
    * that tombstone.
    */
-  #bury(key: EventualKey, ctx: Context): void {
+  #collect(key: EventualKey, ctx: Context): void {
     const { now } = ctx;
     const { self, config } = this.#around;
-    if (now < key.deadSince + BURY_AFTER_MS) return this.lookAt(key.key, key.deadSince + BURY_AFTER_MS);
+    if (now < key.deadSince + COLLECT_AFTER_MS) return this.scheduleReview(key.key, key.deadSince + COLLECT_AFTER_MS);
     const own = [...key.sources].filter(({ origin }) => origin === self);
     for (const source of own) {
-      if (!covers(said([source]), key.state)) this.#say(source.recordKey, key.state, ctx);
+      if (!covers(joinSources([source]), key.state)) this.#publishState(source.recordKey, key.state, ctx);
     }
     this.#tombstones.changed(now);
     if (!this.#tombstones.isSettled(key) || !this.#tombstones.isKnownToAll(key)) return;
@@ -142,16 +142,16 @@ export class OrphanedStateKeeper {
     );
     const settledAt = (source: Source): Millis => this.#presence.hereSince(source.origin) + SETTLED_AFTER_MS;
     const settled = better.filter((source) => settledAt(source) <= now);
-    const together = said(settled);
+    const together = joinSources(settled);
     if (settled.length < better.length)
-      this.lookAt(key.key, Math.min(...better.map(settledAt).filter((at) => at > now)));
+      this.scheduleReview(key.key, Math.min(...better.map(settledAt).filter((at) => at > now)));
     for (const copy of copies) {
-      if (!covers(together, said([copy]))) continue;
+      if (!covers(together, joinSources([copy]))) continue;
       this.#retire(copy.recordKey, now + config.registry.tombstoneTtlMs, ctx);
     }
   }
 
-  #say(recordKey: string, state: KeyState, ctx: Context): boolean {
+  #publishState(recordKey: string, state: KeyState, ctx: Context): boolean {
     const contribution = toContribution(state);
     const { replica: saidIn } = this.#around;
     if ((sizeOf(contribution) ?? Number.POSITIVE_INFINITY) > MAX_CONTRIBUTION_BYTES) {

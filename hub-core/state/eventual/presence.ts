@@ -4,7 +4,7 @@ import { isGone } from "../../wire/catalog.ts";
 import type { Source } from "./eventual-key.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-interface Life {
+interface ReplicaStatus {
   /** The hub's replica id in base 36, or "0" if it is not known yet. */
   readonly replica: string;
   readonly isHere: boolean;
@@ -15,7 +15,7 @@ interface Life {
 export class Presence {
   readonly #around: Surroundings;
   #seenVersion = -1;
-  #lives: ReadonlyMap<HubId, Life> = new Map();
+  #statuses: ReadonlyMap<HubId, ReplicaStatus> = new Map();
   /** When this hub lost its last live peer. Null if it has a live peer or never had one. */
   #aloneSince: Millis | null = null;
 
@@ -23,7 +23,7 @@ export class Presence {
     this.#around = around;
   }
 
-  get hasNews(): boolean {
+  get isDue(): boolean {
     return this.#around.catalog.networkVersion !== this.#seenVersion;
   }
 
@@ -34,17 +34,17 @@ export class Presence {
   goneSince({ origin, saidIn, since }: Source): Millis | null {
     const { self, catalog } = this.#around;
     if (origin === self) return null;
-    const life = this.#lives.get(origin);
+    const status = this.#statuses.get(origin);
     const view = catalog.hub(origin);
     if (!view || isGone(view.state)) return Math.max(since, catalog.hubSince(origin));
     // A hub that lost its storage no longer holds the contribution until it republishes it under its new replica id.
-    const isOfThisLife = !life || life.replica === "0" || life.replica === saidIn;
-    return isOfThisLife ? null : Math.max(since, life.since);
+    const isSameReplica = !status || status.replica === "0" || status.replica === saidIn;
+    return isSameReplica ? null : Math.max(since, status.since);
   }
 
   /** Returns when this hub observed the arrival of `hub`, or -Infinity for this hub itself and for untracked hubs. */
   hereSince(hub: HubId): Millis {
-    return this.#lives.get(hub)?.since ?? Number.NEGATIVE_INFINITY;
+    return this.#statuses.get(hub)?.since ?? Number.NEGATIVE_INFINITY;
   }
 
   /**
@@ -54,26 +54,26 @@ export class Presence {
   review(now: Millis): { readonly changed: ReadonlySet<HubId>; readonly wasAloneFor: DurationMs | null } {
     const { self, catalog } = this.#around;
     this.#seenVersion = catalog.networkVersion;
-    const lives = new Map<HubId, Life>();
+    const statuses = new Map<HubId, ReplicaStatus>();
     for (const { hubId, state, record } of catalog.hubs()) {
-      const known = this.#lives.get(hubId);
-      const life = { replica: (record?.replica ?? 0).toString(36), isHere: !isGone(state), since: now };
-      const isSame = known?.replica === life.replica && known.isHere === life.isHere;
-      if (hubId !== self) lives.set(hubId, isSame ? known : life);
+      const known = this.#statuses.get(hubId);
+      const status = { replica: (record?.replica ?? 0).toString(36), isHere: !isGone(state), since: now };
+      const isSame = known?.replica === status.replica && known.isHere === status.isHere;
+      if (hubId !== self) statuses.set(hubId, isSame ? known : status);
     }
     const changed = new Set<HubId>();
-    for (const hub of [...this.#lives.keys(), ...lives.keys()])
-      if (this.#lives.get(hub) !== lives.get(hub)) changed.add(hub);
-    const wasHere = someone(this.#lives);
-    const isHere = someone(lives);
+    for (const hub of [...this.#statuses.keys(), ...statuses.keys()])
+      if (this.#statuses.get(hub) !== statuses.get(hub)) changed.add(hub);
+    const wasHere = someone(this.#statuses);
+    const isHere = someone(statuses);
     const wasAloneFor = isHere && this.#aloneSince !== null ? now - this.#aloneSince : null;
     if (isHere) this.#aloneSince = null;
     else if (wasHere) this.#aloneSince ??= now;
-    this.#lives = lives;
+    this.#statuses = statuses;
     return { changed, wasAloneFor };
   }
 }
 
-function someone(lives: ReadonlyMap<HubId, Life>): boolean {
-  return [...lives.values()].some(({ isHere }) => isHere);
+function someone(statuses: ReadonlyMap<HubId, ReplicaStatus>): boolean {
+  return [...statuses.values()].some(({ isHere }) => isHere);
 }

@@ -16,7 +16,7 @@ export class Skew {
   #refused = 0;
   #last: { readonly hub: HubId; readonly aheadMs: number; readonly at: Millis } | null = null;
   /** True if the last rejection still has to be logged. */
-  #isNews = false;
+  #isUnlogged = false;
 
   constructor(config: StateConfig, metrics: Metrics) {
     this.#config = config;
@@ -31,20 +31,20 @@ export class Skew {
     this.#refused += 1;
     this.#metrics.count("state_clock_skew_refused_total");
     // Anti-entropy redelivers a rejected record repeatedly, so log only when the offending hub changes.
-    if (this.#last?.hub !== origin) this.#isNews = true;
+    if (this.#last?.hub !== origin) this.#isUnlogged = true;
     this.#last = { hub: origin, aheadMs, at: now };
     return false;
   }
 
   /** Returns the rejection that still has to be logged, if any, and marks it as logged. */
-  takeNews(): { readonly hub: HubId; readonly aheadMs: number } | null {
-    const news = this.#isNews ? this.#last : null;
-    this.#isNews = false;
-    return news;
+  takeUnlogged(): { readonly hub: HubId; readonly aheadMs: number } | null {
+    const unlogged = this.#isUnlogged ? this.#last : null;
+    this.#isUnlogged = false;
+    return unlogged;
   }
 
-  get hasNews(): boolean {
-    return this.#isNews;
+  get isDue(): boolean {
+    return this.#isUnlogged;
   }
 
   status(): Pick<EventualStatus["clock"], "refused" | "last_refused" | "max_skew_ms"> {

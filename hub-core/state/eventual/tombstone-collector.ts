@@ -12,27 +12,27 @@ import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { recordKeys } from "../../wire/catalog.ts";
 import { MAX_TOMBSTONES_PUBLISHED } from "../../wire/state-records.ts";
 import { covers } from "../types/key-state.ts";
-import { type EventualKey, said } from "./eventual-key.ts";
+import { type EventualKey, joinSources } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
 import type { Surroundings } from "./surroundings.ts";
 
 /** Minimum interval between tombstone reports. Deletions in between are batched. */
-const TELLING_SPACING_MS: DurationMs = 10_000;
+const REPORT_INTERVAL_MS: DurationMs = 10_000;
 
-interface Told {
+interface Report {
   readonly graves: ReadonlySet<number>;
   readonly census: number;
 }
 
-const NOTHING: Told = { graves: new Set(), census: 0 };
+const NOTHING: Report = { graves: new Set(), census: 0 };
 
 export class TombstoneCollector {
   readonly #around: Surroundings;
   readonly #table: KeyTable;
-  readonly #told = new Map<HubId, Told>();
-  #own: Told = NOTHING;
-  #tellAt: Millis = Number.POSITIVE_INFINITY;
-  #toldAt: Millis = Number.NEGATIVE_INFINITY;
+  readonly #reports = new Map<HubId, Report>();
+  #own: Report = NOTHING;
+  #reportAt: Millis = Number.POSITIVE_INFINITY;
+  #reportedAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(around: Surroundings, table: KeyTable) {
     this.#around = around;
@@ -40,25 +40,25 @@ export class TombstoneCollector {
   }
 
   nextDeadline(): Millis {
-    return this.#tellAt;
+    return this.#reportAt;
   }
 
-  heard(origin: HubId, said: { readonly graves: readonly number[]; readonly census: number } | null): void {
-    const told = said ? { graves: new Set(said.graves), census: said.census } : NOTHING;
-    if (origin === this.#around.self) this.#own = told;
-    else if (told.graves.size === 0) this.#told.delete(origin);
-    else this.#told.set(origin, told);
+  heard(origin: HubId, joinSources: { readonly graves: readonly number[]; readonly census: number } | null): void {
+    const report = joinSources ? { graves: new Set(joinSources.graves), census: joinSources.census } : NOTHING;
+    if (origin === this.#around.self) this.#own = report;
+    else if (report.graves.size === 0) this.#reports.delete(origin);
+    else this.#reports.set(origin, report);
   }
 
   /** Schedules a report, because the set of tombstones or of known hubs may have changed. */
   changed(now: Millis): void {
-    this.#tellAt = Math.min(this.#tellAt, Math.max(now, this.#toldAt + TELLING_SPACING_MS));
+    this.#reportAt = Math.min(this.#reportAt, Math.max(now, this.#reportedAt + REPORT_INTERVAL_MS));
   }
 
   /** True if the key is deleted and every contribution held here contains the full tombstone. */
   isSettled(key: EventualKey): boolean {
     if (!key.isDead) return false;
-    for (const source of key.sources) if (!covers(said([source]), key.state)) return false;
+    for (const source of key.sources) if (!covers(joinSources([source]), key.state)) return false;
     return true;
   }
 
@@ -67,10 +67,11 @@ export class TombstoneCollector {
     const { self, catalog, expected } = this.#around;
     if (expected.some((hub) => catalog.hub(hub) === undefined)) return false;
     const census = this.#census();
-    const tells = (told: Told | undefined): boolean => told?.census === census && told.graves.has(key.fingerprint);
-    if (!tells(this.#own)) return false;
+    const confirms = (report: Report | undefined): boolean =>
+      report?.census === census && report.graves.has(key.fingerprint);
+    if (!confirms(this.#own)) return false;
     for (const { hubId, state } of catalog.hubs()) {
-      if (hubId !== self && state !== "left" && !tells(this.#told.get(hubId))) return false;
+      if (hubId !== self && state !== "left" && !confirms(this.#reports.get(hubId))) return false;
     }
     return true;
   }
@@ -83,9 +84,9 @@ export class TombstoneCollector {
   }
 
   tick(ctx: Context): void {
-    if (this.#tellAt > ctx.now) return;
-    this.#tellAt = Number.POSITIVE_INFINITY;
-    this.#toldAt = ctx.now;
+    if (this.#reportAt > ctx.now) return;
+    this.#reportAt = Number.POSITIVE_INFINITY;
+    this.#reportedAt = ctx.now;
     const graves: number[] = [];
     for (const key of this.#table.all()) {
       if (graves.length < MAX_TOMBSTONES_PUBLISHED && this.isSettled(key)) graves.push(key.fingerprint);

@@ -7,13 +7,13 @@ import { type Contribution, MAX_CONTRIBUTION_BYTES } from "../../wire/state-reco
 import { type Actor, actorOf, type Dot } from "../clocks/dot.ts";
 import type { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import type { EventualDelete, EventualOp, EventualPut, EventualValue } from "../requests.ts";
-import { EMPTY, join, type KeyState, vouchedBy } from "../types/key-state.ts";
+import { EMPTY, join, type KeyState, withVectorEntry } from "../types/key-state.ts";
 import { type KeyType, removeAll } from "../types/key-type.ts";
 import { sizeOf, toContribution } from "./contribution.ts";
-import { type EventualKey, said } from "./eventual-key.ts";
+import { type EventualKey, joinSources } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
 import { MAX_READ_BYTES } from "./limits.ts";
-import { deltaOf, isRefusal, keyMistake, parseOp } from "./operations.ts";
+import { deltaOf, isRefusal, parseOp, validateKey } from "./operations.ts";
 import { read, stamped } from "./reading.ts";
 import type { Surroundings } from "./surroundings.ts";
 
@@ -34,13 +34,13 @@ export class Writer {
     const { config } = this.#around;
     const wanted = parseOp(op);
     if (isRefusal(wanted)) return wanted;
-    const mistake = keyMistake(key, config.state) ?? this.#clockMistake(ctx.now) ?? this.#fullness(key);
+    const mistake = validateKey(key, config.state) ?? this.#checkClock(ctx.now) ?? this.#checkKeyLimit(key);
     if (mistake) return mistake;
     const state = this.#table.get(key)?.state ?? EMPTY;
     const isNew = read(key, state, config.state) === undefined;
     const delta = deltaOf({ key, state, config: config.state, dot: () => this.#dot(ctx.now) }, wanted);
     if (isRefusal(delta)) return delta;
-    const refusal = this.#say(key, delta, ctx);
+    const refusal = this.#publishState(key, delta, ctx);
     if (refusal) return refusal;
     const after = this.#table.get(key)?.state ?? EMPTY;
     return answered(read(key, after, config.state) ?? nothingLeft(key, wanted, after), isNew ? 201 : 200);
@@ -48,11 +48,11 @@ export class Writer {
 
   delete({ key }: EventualDelete, ctx: Context): Reply {
     const { config } = this.#around;
-    const mistake = keyMistake(key, config.state) ?? this.#clockMistake(ctx.now);
+    const mistake = validateKey(key, config.state) ?? this.#checkClock(ctx.now);
     if (mistake) return mistake;
     const found = this.#table.get(key);
     if (!found || found.isDead) return keyUnknown(key);
-    const refusal = this.#say(key, removeAll(found.state, this.#dot(ctx.now)), ctx);
+    const refusal = this.#publishState(key, removeAll(found.state, this.#dot(ctx.now)), ctx);
     return refusal ?? answered({ key, value: null, ...stamped(key, found.state) });
   }
 
@@ -64,7 +64,7 @@ export class Writer {
    * Publishes a contribution, which must include this hub's previous one. Both the previous contribution plus `delta`
    * and the full merged state qualify, so the smaller of them is used.
    */
-  #say(key: string, delta: KeyState, ctx: Context): Refusal | null {
+  #publishState(key: string, delta: KeyState, ctx: Context): Refusal | null {
     const { self, replica } = this.#around;
     const recordKey = recordKeys.state(replica.toString(36), key);
     const found = this.#table.get(key);
@@ -72,10 +72,10 @@ export class Writer {
     const whole = join(found?.state ?? EMPTY, delta);
     if (readBytes(whole) > MAX_READ_BYTES && readBytes(whole) > readBytes(found?.state ?? EMPTY))
       return tooLarge("max_read_bytes", MAX_READ_BYTES, readBytes(whole));
-    const words = [join(before ? said([before]) : EMPTY, delta), whole]
-      .map((state) => toContribution(vouchedBy(state, this.#actor, this.#clock.last)))
+    const candidates = [join(before ? joinSources([before]) : EMPTY, delta), whole]
+      .map((state) => toContribution(withVectorEntry(state, this.#actor, this.#clock.last)))
       .map((contribution) => ({ contribution, bytes: sizeOf(contribution) ?? Number.POSITIVE_INFINITY }));
-    const { contribution, bytes } = words.reduce((least, each) => (each.bytes < least.bytes ? each : least));
+    const { contribution, bytes } = candidates.reduce((least, each) => (each.bytes < least.bytes ? each : least));
     if (bytes > MAX_CONTRIBUTION_BYTES) return tooLarge("max_contribution_bytes", MAX_CONTRIBUTION_BYTES, bytes);
     return this.#publish(recordKey, contribution, ctx) ? null : noRoom();
   }
@@ -85,7 +85,7 @@ export class Writer {
     return this.#around.publish(recordKey, body, "normal", null, ctx);
   }
 
-  #clockMistake(now: Millis): Refusal | null {
+  #checkClock(now: Millis): Refusal | null {
     const aheadMs = this.#clock.aheadOf(now);
     const { maxClockSkewMs } = this.#around.config.state;
     if (aheadMs <= maxClockSkewMs) return null;
@@ -95,7 +95,7 @@ export class Writer {
     return refused(503, "clock_skew", detail, { ahead_ms: aheadMs, max_clock_skew_ms: maxClockSkewMs });
   }
 
-  #fullness(key: string): Refusal | null {
+  #checkKeyLimit(key: string): Refusal | null {
     const { maxKeys } = this.#around.config.state;
     if (this.#table.get(key) || this.#table.size < maxKeys) return null;
     const detail = `This hub keeps ${maxKeys} eventual keys (state.max_keys), and has them. Remove some, or allow more.`;

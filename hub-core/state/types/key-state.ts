@@ -103,7 +103,7 @@ export function replacing(removed: readonly Entry[], made: readonly Entry[], dot
 /**
  * Marks all of `actor`'s writes up to `stamp` as seen. Only that actor may do this, on a state that includes them all.
  */
-export function vouchedBy(state: KeyState, actor: Actor, stamp: number): KeyState {
+export function withVectorEntry(state: KeyState, actor: Actor, stamp: number): KeyState {
   return { ...state, context: state.context.join(new CausalContext([[actor, stamp]])) };
 }
 

@@ -4,7 +4,7 @@ import type { Actor, Dot } from "../clocks/dot.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
 import { add, remove } from "./add-wins-set.ts";
 import { removeField } from "./field-map.ts";
-import { EMPTY, join, type KeyState, vouchedBy } from "./key-state.ts";
+import { EMPTY, join, type KeyState, withVectorEntry } from "./key-state.ts";
 import { removeAll } from "./key-type.ts";
 import { clear, count } from "./pn-counter.ts";
 import { assign } from "./register.ts";
@@ -71,8 +71,8 @@ export function play(script: readonly Step[]): History {
     }
     const delta = write(state, step, { actor, stamp: clock.tick(0) });
     deltas.push(delta);
-    states[step.replica] = vouchedBy(join(state, delta), actor, clock.last);
-    own[step.replica] = vouchedBy(join(own[step.replica] as KeyState, delta), actor, clock.last);
+    states[step.replica] = withVectorEntry(join(state, delta), actor, clock.last);
+    own[step.replica] = withVectorEntry(join(own[step.replica] as KeyState, delta), actor, clock.last);
     contributions.push({ replica: step.replica, state: own[step.replica] as KeyState });
   }
   return { states, deltas, contributions };

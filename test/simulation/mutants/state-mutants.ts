@@ -28,8 +28,8 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   {
     name: "forgets a removed key before all have heard of it",
     file: "hub-core/state/eventual/tombstone-collector.ts",
-    find: 'if (hubId !== self && state !== "left" && !tells(this.#told.get(hubId))) return false;',
-    replace: 'if (hubId !== self && state === "joining" && !tells(this.#told.get(hubId))) return false;',
+    find: 'if (hubId !== self && state !== "left" && !confirms(this.#reports.get(hubId))) return false;',
+    replace: 'if (hubId !== self && state === "joining" && !confirms(this.#reports.get(hubId))) return false;',
     scenario: written("isolation,partition", "--minutes", "4"),
     withinSeeds: 12,
   },
@@ -84,8 +84,8 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   {
     name: "says its last change and not what it said before",
     file: "hub-core/state/eventual/writer.ts",
-    find: "const words = [join(before ? said([before]) : EMPTY, delta), whole]",
-    replace: "const words = [join(before && readBytes(whole) < 0 ? said([before]) : EMPTY, delta), whole]",
+    find: "const candidates = [join(before ? joinSources([before]) : EMPTY, delta), whole]",
+    replace: "const candidates = [join(before && readBytes(whole) < 0 ? joinSources([before]) : EMPTY, delta), whole]",
     scenario: written("none"),
     withinSeeds: 2,
   },
