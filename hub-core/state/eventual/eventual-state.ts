@@ -14,16 +14,16 @@ import { newestStamp } from "./contribution.ts";
 import { isOnBehalf, type Source } from "./eventual-key.ts";
 import { KeyTable } from "./key-table.ts";
 import { DEFAULT_PAGE, MAX_CONFLICTS, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
+import type { EventualOptions } from "./options.ts";
 import { OrphanedStateKeeper } from "./orphaned-state-keeper.ts";
 import { Presence } from "./presence.ts";
 import { read } from "./reading.ts";
 import { Skew } from "./skew.ts";
-import type { Surroundings } from "./surroundings.ts";
 import { TombstoneCollector } from "./tombstone-collector.ts";
 import { keyUnknown, Writer } from "./writer.ts";
 
 export class EventualState {
-  readonly #around: Surroundings;
+  readonly #options: EventualOptions;
   readonly #table = new KeyTable();
   readonly #clock = new HybridLogicalClock();
   readonly #skew: Skew;
@@ -33,15 +33,15 @@ export class EventualState {
   readonly #presence: Presence;
   readonly #writer: Writer;
 
-  constructor(around: Surroundings) {
-    this.#around = around;
-    const { config, metrics } = around;
+  constructor(options: EventualOptions) {
+    this.#options = options;
+    const { config, metrics } = options;
     this.#skew = new Skew(config.state, metrics);
     this.#conflicts = new Conflicts(config.state, metrics);
-    this.#presence = new Presence(around);
-    this.#tombstones = new TombstoneCollector(around, this.#table);
-    this.#orphanKeeper = new OrphanedStateKeeper(around, this.#table, this.#tombstones, this.#presence);
-    this.#writer = new Writer(around, this.#table, this.#clock);
+    this.#presence = new Presence(options);
+    this.#tombstones = new TombstoneCollector(options, this.#table);
+    this.#orphanKeeper = new OrphanedStateKeeper(options, this.#table, this.#tombstones, this.#presence);
+    this.#writer = new Writer(options, this.#table, this.#clock);
   }
 
   request(request: StateRequest, ctx: Context): Reply {
@@ -66,7 +66,7 @@ export class EventualState {
   /** Returns undefined if the key does not exist or was deleted. */
   read(key: string): EventualValue | undefined {
     const found = this.#table.get(key);
-    return found && !found.isDead ? read(key, found.state, this.#around.config.state) : undefined;
+    return found && !found.isDead ? read(key, found.state, this.#options.config.state) : undefined;
   }
 
   // ── What the store tells ───────────────────────────────────────────────────────────────────────────────────────────
@@ -99,14 +99,14 @@ export class EventualState {
    * in the meantime.
    */
   awayTooLong(ctx: Context): void {
-    const { self, config } = this.#around;
-    const body: StateRecord = { kind: "state", contribution: null, saidIn: this.#around.replica };
+    const { self, config } = this.#options;
+    const body: StateRecord = { kind: "state", contribution: null, saidIn: this.#options.replica };
     const expiresAt = ctx.now + config.registry.tombstoneTtlMs;
     let discarded = 0;
     for (const key of [...this.#table.all()]) {
       for (const { origin, recordKey } of [...key.sources]) {
         if (origin !== self) continue;
-        this.#around.publish(recordKey, body, "normal", expiresAt, ctx);
+        this.#options.publish(recordKey, body, "normal", expiresAt, ctx);
         discarded += 1;
       }
       key.reset(ctx.now);
@@ -144,7 +144,7 @@ export class EventualState {
 
   limits(): Readonly<Record<string, { readonly used: number; readonly max: number }>> {
     return {
-      state_keys: { used: this.#table.size, max: this.#around.config.state.maxKeys },
+      state_keys: { used: this.#table.size, max: this.#options.config.state.maxKeys },
       state_conflicts: { used: this.#conflicts.size, max: MAX_CONFLICTS },
     };
   }
@@ -160,7 +160,7 @@ export class EventualState {
     const key = this.#table.at(name);
     const { regressed } = key.receive(source);
     this.#conflicts.review(name, key.state, contribution.entries, now);
-    const isOwnCopy = isOnBehalf(source) && origin === this.#around.self;
+    const isOwnCopy = isOnBehalf(source) && origin === this.#options.self;
     const isAway = this.#presence.goneSince(source) !== null;
     if (key.isDead || isAway || isOwnCopy || regressed) this.#orphanKeeper.scheduleReview(name, now);
   }
@@ -173,7 +173,7 @@ export class EventualState {
   #reviewPresence(ctx: Context): void {
     const { now } = ctx;
     const { changed, wasAloneFor } = this.#presence.review(now);
-    if (wasAloneFor !== null && wasAloneFor >= this.#around.config.registry.tombstoneTtlMs) this.awayTooLong(ctx);
+    if (wasAloneFor !== null && wasAloneFor >= this.#options.config.registry.tombstoneTtlMs) this.awayTooLong(ctx);
     if (changed.size === 0) return;
     this.#tombstones.changed(now);
     for (const key of this.#table.all()) {

@@ -12,8 +12,8 @@ import { sizeOf, toContribution } from "./contribution.ts";
 import { type EventualKey, isOnBehalf, joinSources, type Source } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
 import { KEYS_PER_ROUND, ROUND_MS } from "./limits.ts";
+import type { EventualOptions } from "./options.ts";
 import type { Presence } from "./presence.ts";
-import type { Surroundings } from "./surroundings.ts";
 import type { TombstoneCollector } from "./tombstone-collector.ts";
 
 /**
@@ -35,7 +35,7 @@ const SETTLED_AFTER_MS: DurationMs = 10_000;
 const COLLECT_AFTER_MS: DurationMs = 20_000;
 
 export class OrphanedStateKeeper {
-  readonly #around: Surroundings;
+  readonly #options: EventualOptions;
   readonly #table: KeyTable;
   readonly #tombstones: TombstoneCollector;
   readonly #presence: Presence;
@@ -44,8 +44,8 @@ export class OrphanedStateKeeper {
   #nextAt: Millis = Number.POSITIVE_INFINITY;
   #nextRoundAt: Millis = 0;
 
-  constructor(around: Surroundings, table: KeyTable, graves: TombstoneCollector, presence: Presence) {
-    this.#around = around;
+  constructor(options: EventualOptions, table: KeyTable, graves: TombstoneCollector, presence: Presence) {
+    this.#options = options;
     this.#presence = presence;
     this.#table = table;
     this.#tombstones = graves;
@@ -81,7 +81,7 @@ export class OrphanedStateKeeper {
 
   /** Republishes contributions that only departed hubs provide, unless a higher-ranked hub does so first. */
   #republishOrphans(key: EventualKey, ctx: Context): void {
-    const { self } = this.#around;
+    const { self } = this.#options;
     const sources = [...key.sources].map((source) => ({ source, gone: this.#presence.goneSince(source) }));
     const away = sources.flatMap(({ source, gone }) => (gone === null ? [] : [{ source, gone }]));
     if (away.length === 0) return this.#republishRemembered(key, ctx);
@@ -95,7 +95,8 @@ export class OrphanedStateKeeper {
       }
       const before = key.source(self, source.recordKey);
       const merged = before ? joinSources([before, source]) : joinSources([source]);
-      if (this.#publishState(source.recordKey, merged, ctx)) this.#around.metrics.count("state_words_taken_over_total");
+      if (this.#publishState(source.recordKey, merged, ctx))
+        this.#options.metrics.count("state_words_taken_over_total");
     }
     this.#republishRemembered(key, ctx);
   }
@@ -103,7 +104,7 @@ export class OrphanedStateKeeper {
   /** Republishes state that this hub still has in memory but no published contribution contains any more. */
   #republishRemembered(key: EventualKey, ctx: Context): void {
     if (key.isForgotten || covers(joinSources(key.sources), key.state)) return;
-    const { replica } = this.#around;
+    const { replica } = this.#options;
     const recordKey = recordKeys.state(replica.toString(36), key.key);
     const ownTurn = key.changedAt + TAKE_OVER_AFTER_MS + this.#rank(key.key) * RANK_MS;
     if (ownTurn > ctx.now) return this.scheduleReview(key.key, ownTurn);
@@ -116,7 +117,7 @@ export class OrphanedStateKeeper {
    */
   #collect(key: EventualKey, ctx: Context): void {
     const { now } = ctx;
-    const { self, config } = this.#around;
+    const { self, config } = this.#options;
     if (now < key.deadSince + COLLECT_AFTER_MS) return this.scheduleReview(key.key, key.deadSince + COLLECT_AFTER_MS);
     const own = [...key.sources].filter(({ origin }) => origin === self);
     for (const source of own) {
@@ -125,7 +126,7 @@ export class OrphanedStateKeeper {
     this.#tombstones.changed(now);
     if (!this.#tombstones.isSettled(key) || !this.#tombstones.isKnownToAll(key)) return;
     for (const { recordKey } of own) this.#retire(recordKey, now + config.registry.tombstoneTtlMs, ctx);
-    this.#around.metrics.count("state_keys_forgotten_total");
+    this.#options.metrics.count("state_keys_forgotten_total");
   }
 
   /**
@@ -134,7 +135,7 @@ export class OrphanedStateKeeper {
    */
   #retireCopies(key: EventualKey, ctx: Context): void {
     const { now } = ctx;
-    const { self, config } = this.#around;
+    const { self, config } = this.#options;
     const copies = [...key.sources].filter((source) => source.origin === self && isOnBehalf(source));
     if (copies.length === 0) return;
     const better = [...key.sources].filter(
@@ -153,29 +154,29 @@ export class OrphanedStateKeeper {
 
   #publishState(recordKey: string, state: KeyState, ctx: Context): boolean {
     const contribution = toContribution(state);
-    const { replica: saidIn } = this.#around;
+    const { replica: saidIn } = this.#options;
     if ((sizeOf(contribution) ?? Number.POSITIVE_INFINITY) > MAX_CONTRIBUTION_BYTES) {
-      this.#around.metrics.count("state_words_too_large_total");
+      this.#options.metrics.count("state_words_too_large_total");
       return false;
     }
-    return this.#around.publish(recordKey, { kind: "state", contribution, saidIn }, "normal", null, ctx);
+    return this.#options.publish(recordKey, { kind: "state", contribution, saidIn }, "normal", null, ctx);
   }
 
   #retire(recordKey: string, expiresAt: Millis, ctx: Context): void {
-    const body = { kind: "state", contribution: null, saidIn: this.#around.replica } as const;
-    this.#around.publish(recordKey, body, "normal", expiresAt, ctx);
+    const body = { kind: "state", contribution: null, saidIn: this.#options.replica } as const;
+    this.#options.publish(recordKey, body, "normal", expiresAt, ctx);
   }
 
   /** Returns how long to wait for the original hub to publish the contribution itself. */
   #grace({ origin }: Source): DurationMs {
-    const state = this.#around.catalog.hub(origin)?.state;
+    const state = this.#options.catalog.hub(origin)?.state;
     if (state === "left") return 0;
     return state === undefined || isGone(state) ? TAKE_OVER_AFTER_MS : LOST_AFTER_MS;
   }
 
   /** This hub's position in the takeover order of the live hubs. The order is hashed per key to spread the work. */
   #rank(key: string): number {
-    const { self, catalog } = this.#around;
+    const { self, catalog } = this.#options;
     const own = hash32(`${self}/${key}`);
     let before = 0;
     for (const { hubId, state } of catalog.hubs()) {

@@ -2,7 +2,7 @@
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { isGone } from "../../wire/catalog.ts";
 import type { Source } from "./eventual-key.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { EventualOptions } from "./options.ts";
 
 interface ReplicaStatus {
   /** The hub's replica id in base 36, or "0" if it is not known yet. */
@@ -13,18 +13,18 @@ interface ReplicaStatus {
 }
 
 export class Presence {
-  readonly #around: Surroundings;
+  readonly #options: EventualOptions;
   #seenVersion = -1;
   #statuses: ReadonlyMap<HubId, ReplicaStatus> = new Map();
   /** When this hub lost its last live peer. Null if it has a live peer or never had one. */
   #aloneSince: Millis | null = null;
 
-  constructor(around: Surroundings) {
-    this.#around = around;
+  constructor(options: EventualOptions) {
+    this.#options = options;
   }
 
   get isDue(): boolean {
-    return this.#around.catalog.networkVersion !== this.#seenVersion;
+    return this.#options.catalog.networkVersion !== this.#seenVersion;
   }
 
   /**
@@ -32,7 +32,7 @@ export class Presence {
    * time of receipt.
    */
   goneSince({ origin, saidIn, since }: Source): Millis | null {
-    const { self, catalog } = this.#around;
+    const { self, catalog } = this.#options;
     if (origin === self) return null;
     const status = this.#statuses.get(origin);
     const view = catalog.hub(origin);
@@ -52,7 +52,7 @@ export class Presence {
    * that has just ended.
    */
   review(now: Millis): { readonly changed: ReadonlySet<HubId>; readonly wasAloneFor: DurationMs | null } {
-    const { self, catalog } = this.#around;
+    const { self, catalog } = this.#options;
     this.#seenVersion = catalog.networkVersion;
     const statuses = new Map<HubId, ReplicaStatus>();
     for (const { hubId, state, record } of catalog.hubs()) {

@@ -14,7 +14,7 @@ import { MAX_TOMBSTONES_PUBLISHED } from "../../wire/state-records.ts";
 import { covers } from "../types/key-state.ts";
 import { type EventualKey, joinSources } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { EventualOptions } from "./options.ts";
 
 /** Minimum interval between tombstone reports. Deletions in between are batched. */
 const REPORT_INTERVAL_MS: DurationMs = 10_000;
@@ -27,15 +27,15 @@ interface Report {
 const NOTHING: Report = { graves: new Set(), census: 0 };
 
 export class TombstoneCollector {
-  readonly #around: Surroundings;
+  readonly #options: EventualOptions;
   readonly #table: KeyTable;
   readonly #reports = new Map<HubId, Report>();
   #own: Report = NOTHING;
   #reportAt: Millis = Number.POSITIVE_INFINITY;
   #reportedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(around: Surroundings, table: KeyTable) {
-    this.#around = around;
+  constructor(options: EventualOptions, table: KeyTable) {
+    this.#options = options;
     this.#table = table;
   }
 
@@ -45,7 +45,7 @@ export class TombstoneCollector {
 
   heard(origin: HubId, joinSources: { readonly graves: readonly number[]; readonly census: number } | null): void {
     const report = joinSources ? { graves: new Set(joinSources.graves), census: joinSources.census } : NOTHING;
-    if (origin === this.#around.self) this.#own = report;
+    if (origin === this.#options.self) this.#own = report;
     else if (report.graves.size === 0) this.#reports.delete(origin);
     else this.#reports.set(origin, report);
   }
@@ -64,7 +64,7 @@ export class TombstoneCollector {
 
   /** True if every hub that has not left reports this tombstone and the same set of known hubs. */
   isKnownToAll(key: EventualKey): boolean {
-    const { self, catalog, expected } = this.#around;
+    const { self, catalog, expected } = this.#options;
     if (expected.some((hub) => catalog.hub(hub) === undefined)) return false;
     const census = this.#census();
     const confirms = (report: Report | undefined): boolean =>
@@ -77,7 +77,7 @@ export class TombstoneCollector {
   }
 
   #census(): number {
-    const { self, catalog } = this.#around;
+    const { self, catalog } = this.#options;
     const others = [...catalog.hubs()].filter(({ hubId, state }) => hubId !== self && state !== "left");
     const ids = [self, ...others.map(({ hubId }) => hubId)].sort().join("\n");
     return hash32(ids, 1) * 0x10_0000 + (hash32(ids, 2) & 0xf_ffff);
@@ -96,6 +96,6 @@ export class TombstoneCollector {
     const census = graves.length === 0 ? own.census : this.#census();
     if (graves.length === own.graves.size && graves.every((grave) => own.graves.has(grave)) && census === own.census)
       return;
-    this.#around.publish(recordKeys.stateGraves, { kind: "state-graves", graves, census }, "bulk", null, ctx);
+    this.#options.publish(recordKeys.stateGraves, { kind: "state-graves", graves, census }, "bulk", null, ctx);
   }
 }

@@ -14,24 +14,24 @@ import { type EventualKey, joinSources } from "./eventual-key.ts";
 import type { KeyTable } from "./key-table.ts";
 import { MAX_READ_BYTES } from "./limits.ts";
 import { deltaOf, isRefusal, parseOp, validateKey } from "./operations.ts";
+import type { EventualOptions } from "./options.ts";
 import { read, stamped } from "./reading.ts";
-import type { Surroundings } from "./surroundings.ts";
 
 export class Writer {
-  readonly #around: Surroundings;
+  readonly #options: EventualOptions;
   readonly #table: KeyTable;
   readonly #clock: HybridLogicalClock;
   readonly #actor: Actor;
 
-  constructor(around: Surroundings, table: KeyTable, clock: HybridLogicalClock) {
-    this.#around = around;
+  constructor(options: EventualOptions, table: KeyTable, clock: HybridLogicalClock) {
+    this.#options = options;
     this.#table = table;
     this.#clock = clock;
-    this.#actor = actorOf(around.self, around.replica);
+    this.#actor = actorOf(options.self, options.replica);
   }
 
   put({ key, op }: EventualPut, ctx: Context): Reply {
-    const { config } = this.#around;
+    const { config } = this.#options;
     const wanted = parseOp(op);
     if (isRefusal(wanted)) return wanted;
     const mistake = validateKey(key, config.state) ?? this.#checkClock(ctx.now) ?? this.#checkKeyLimit(key);
@@ -47,7 +47,7 @@ export class Writer {
   }
 
   delete({ key }: EventualDelete, ctx: Context): Reply {
-    const { config } = this.#around;
+    const { config } = this.#options;
     const mistake = validateKey(key, config.state) ?? this.#checkClock(ctx.now);
     if (mistake) return mistake;
     const found = this.#table.get(key);
@@ -65,7 +65,7 @@ export class Writer {
    * and the full merged state qualify, so the smaller of them is used.
    */
   #publishState(key: string, delta: KeyState, ctx: Context): Refusal | null {
-    const { self, replica } = this.#around;
+    const { self, replica } = this.#options;
     const recordKey = recordKeys.state(replica.toString(36), key);
     const found = this.#table.get(key);
     const before = found?.source(self, recordKey);
@@ -81,13 +81,13 @@ export class Writer {
   }
 
   #publish(recordKey: string, contribution: Contribution, ctx: Context): boolean {
-    const body = { kind: "state", contribution, saidIn: this.#around.replica } as const;
-    return this.#around.publish(recordKey, body, "normal", null, ctx);
+    const body = { kind: "state", contribution, saidIn: this.#options.replica } as const;
+    return this.#options.publish(recordKey, body, "normal", null, ctx);
   }
 
   #checkClock(now: Millis): Refusal | null {
     const aheadMs = this.#clock.aheadOf(now);
-    const { maxClockSkewMs } = this.#around.config.state;
+    const { maxClockSkewMs } = this.#options.config.state;
     if (aheadMs <= maxClockSkewMs) return null;
     const detail =
       `This hub has written, or taken from others, stamps that are ${aheadMs} ms ahead of its clock, and others would refuse ` +
@@ -96,7 +96,7 @@ export class Writer {
   }
 
   #checkKeyLimit(key: string): Refusal | null {
-    const { maxKeys } = this.#around.config.state;
+    const { maxKeys } = this.#options.config.state;
     if (this.#table.get(key) || this.#table.size < maxKeys) return null;
     const detail = `This hub keeps ${maxKeys} eventual keys (state.max_keys), and has them. Remove some, or allow more.`;
     return refused(507, "capacity_exhausted", detail, { limits: { max_keys: maxKeys, used: this.#table.size } });

@@ -6,7 +6,7 @@ import type { HubId, Millis } from "../../common/types.ts";
 import type { HubConfig } from "../../config/hub-config.ts";
 import type { Priority, RecordBody } from "../../wire/catalog.ts";
 
-export interface Surroundings {
+export interface EventualOptions {
   readonly self: HubId;
   /** The replica id, which changes when the hub loses its storage. */
   readonly replica: number;
