@@ -10,6 +10,7 @@ import {
   TIERS,
 } from "../common/types.ts";
 import { AUDIT_SINCE, auditRecord, MAX_AUDITED } from "./audit-records.ts";
+import { cachedCodec } from "./cached-codec.ts";
 import {
   bool,
   type Codec,
@@ -27,7 +28,6 @@ import {
   union,
   variant,
 } from "./codec.ts";
-import { remembered } from "./remembered.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 
 export const ID_BYTES = 128;
@@ -332,9 +332,9 @@ const wholeRumor = struct({
 });
 
 /** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
-const RUMORS_REMEMBERED = 1_024;
+const RUMOR_CACHE_SLOTS = 1_024;
 /** The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. */
-export const rumor = remembered(wholeRumor, RUMORS_REMEMBERED, (idBytes) => 1 + idBytes + 8);
+export const rumor = cachedCodec(wholeRumor, RUMOR_CACHE_SLOTS, (idBytes) => 1 + idBytes + 8);
 
 export type Rumor = Decoded<typeof rumor>;
 

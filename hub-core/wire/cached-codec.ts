@@ -6,7 +6,7 @@ import { hashBytes, Writer } from "./bytes.ts";
 import type { Codec, Reader } from "./codec.ts";
 import { NEWEST_VERSION } from "./versions.ts";
 
-interface Memory<T> {
+interface CacheEntry<T> {
   readonly version: number;
   readonly bytes: Uint8Array<ArrayBuffer>;
   readonly value: T;
@@ -19,21 +19,21 @@ interface Place {
   readonly length: number;
 }
 
-export interface RememberedCodec<T> extends Codec<T> {
+export interface CachedCodec<T> extends Codec<T> {
   /** How many bytes `value` takes in that version. */
   size(value: T, version: number): number;
 }
 
 /**
- * `slots` is the cache size, and on a collision the newer value wins. `telling` maps a value's first byte to the length
+ * `slots` is the cache size, and on a collision the newer value wins. `keyLength` maps a value's first byte to the length
  * of the prefix to hash. A cache hit still compares all bytes.
  */
-export function remembered<T extends object>(
+export function cachedCodec<T extends object>(
   codec: Codec<T>,
   slots: number,
-  telling: (first: number) => number,
-): RememberedCodec<T> {
-  const kept: (Memory<T> | undefined)[] = new Array(slots).fill(undefined);
+  keyLength: (first: number) => number,
+): CachedCodec<T> {
+  const kept: (CacheEntry<T> | undefined)[] = new Array(slots).fill(undefined);
   const places = new WeakMap<T, Place>();
   const keep = (slot: number, version: number, bytes: Uint8Array<ArrayBuffer>, value: T): Place => {
     const place = { slot, version, length: bytes.length };
@@ -41,14 +41,14 @@ export function remembered<T extends object>(
     places.set(value, place);
     return place;
   };
-  const writeAnew = (w: Writer, value: T): Place => {
+  const writeUncached = (w: Writer, value: T): Place => {
     const start = w.length;
     codec.write(w, value);
     return { slot: -1, version: w.version, length: w.length - start };
   };
   const write = (w: Writer, value: T): Place => {
     // Do not cache older versions. They omit fields, so decoding their bytes must not return the full value.
-    if (w.version !== NEWEST_VERSION) return writeAnew(w, value);
+    if (w.version !== NEWEST_VERSION) return writeUncached(w, value);
     const place = places.get(value);
     const memory = place && kept[place.slot];
     if (place && memory?.value === value && memory.version === w.version) {
@@ -58,7 +58,7 @@ export function remembered<T extends object>(
     const start = w.length;
     codec.write(w, value);
     const bytes = w.finish(start);
-    return keep(hashBytes(bytes, 0, telling(bytes[0] ?? 0)) % slots, w.version, bytes, value);
+    return keep(hashBytes(bytes, 0, keyLength(bytes[0] ?? 0)) % slots, w.version, bytes, value);
   };
   const size = (value: T, version: number): number => {
     const place = places.get(value);
@@ -69,7 +69,7 @@ export function remembered<T extends object>(
     return length;
   };
   const read = (r: Reader): T => {
-    const slot = r.hashAhead(telling(r.next)) % slots;
+    const slot = r.hashAhead(keyLength(r.next)) % slots;
     const known = kept[slot];
     if (known?.version === r.version && r.skip(known.bytes)) return known.value;
     const start = r.position;

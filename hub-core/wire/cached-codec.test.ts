@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { cachedCodec } from "./cached-codec.ts";
 import { DecodeError, decode, encode, struct, text, uint } from "./codec.ts";
-import { remembered } from "./remembered.ts";
 
 const plain = struct({ origin: text(32), seq: uint, note: text(1_024) });
 const value = fc.record({
@@ -10,7 +10,7 @@ const value = fc.record({
   note: fc.string({ unit: "grapheme", maxLength: 12 }),
 });
 /** So few slots that values push each other out. */
-const codec = remembered(plain, 7, (idBytes) => 1 + idBytes + 8);
+const codec = cachedCodec(plain, 7, (idBytes) => 1 + idBytes + 8);
 
 test("WIRE-9: remembered or not, bytes and values are those of the plain codec", () => {
   fc.assert(
