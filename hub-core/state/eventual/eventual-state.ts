@@ -166,7 +166,7 @@ export class EventualState {
   }
 
   #receivedTombstones(origin: HubId, body: RecordBody | null, now: Millis): void {
-    this.#tombstones.heard(origin, body?.kind === "state-graves" ? body : null);
+    this.#tombstones.receive(origin, body?.kind === "state-graves" ? body : null);
     for (const key of this.#table.all()) if (key.isDead) this.#orphanKeeper.scheduleReview(key.key, now);
   }
 

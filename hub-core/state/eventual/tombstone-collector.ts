@@ -43,8 +43,8 @@ export class TombstoneCollector {
     return this.#reportAt;
   }
 
-  heard(origin: HubId, joinSources: { readonly graves: readonly number[]; readonly census: number } | null): void {
-    const report = joinSources ? { graves: new Set(joinSources.graves), census: joinSources.census } : NOTHING;
+  receive(origin: HubId, received: { readonly graves: readonly number[]; readonly census: number } | null): void {
+    const report = received ? { graves: new Set(received.graves), census: received.census } : NOTHING;
     if (origin === this.#options.self) this.#own = report;
     else if (report.graves.size === 0) this.#reports.delete(origin);
     else this.#reports.set(origin, report);
