@@ -25,23 +25,23 @@ function entriesPerAppend(limit: number): Planted {
 }
 
 /** News of a commit come before the next heartbeat here as they do there. */
-const NEWS_SOONER: Planted = {
-  name: "news sooner",
+const COMMIT_BROADCAST_SOONER: Planted = {
+  name: "commit broadcast sooner",
   file: "hub-core/consensus/raft/leadership.ts",
   find: "const COMMIT_BROADCAST_MS = 10;",
   replace: `const COMMIT_BROADCAST_MS = ${EPOCH_MS / 4};`,
 };
 
 /** How long a new leader waits for its first answers does not decide what can happen, and makes many states of one. */
-const FIRST_ANSWERS_SOONER: Planted = {
-  name: "first answers sooner",
+const QUORUM_CHECK_SOONER: Planted = {
+  name: "quorum check sooner",
   file: "hub-core/consensus/raft/leadership.ts",
   find: "const FIRST_QUORUM_CHECK_TIMEOUTS = 3;",
   replace: "const FIRST_QUORUM_CHECK_TIMEOUTS = 1;",
 };
 
 export function openRaft(inOneAppend: number, bug: Planted | null): void {
-  const changes = [entriesPerAppend(inOneAppend), NEWS_SOONER, FIRST_ANSWERS_SOONER, ...(bug ? [bug] : [])];
+  const changes = [entriesPerAppend(inOneAppend), COMMIT_BROADCAST_SOONER, QUORUM_CHECK_SOONER, ...(bug ? [bug] : [])];
   registerHooks({
     load: (url, context, nextLoad) => {
       const loaded = nextLoad(url, context);

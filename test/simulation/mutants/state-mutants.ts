@@ -61,7 +61,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
     name: "does not set its clock by what it hears",
     file: "hub-core/state/eventual/eventual-state.ts",
     find: "this.#clock.observe(newestStamp(contribution));",
-    replace: "if (origin === this.#around.self) this.#clock.observe(newestStamp(contribution));",
+    replace: "if (origin === this.#options.self) this.#clock.observe(newestStamp(contribution));",
     scenario: written("clock-jump"),
     withinSeeds: 4,
   },
