@@ -19,8 +19,10 @@ function read(): Place {
 type Query = Readonly<Record<string, string | null>>;
 
 export function linkTo(view: string, query: Query = {}): string {
-  const said = Object.entries(query).filter((entry): entry is [string, string] => entry[1] !== null && entry[1] !== "");
-  return BASE + view + (said.length > 0 ? `?${new URLSearchParams(said)}` : "");
+  const queryParam = Object.entries(query).filter(
+    (entry): entry is [string, string] => entry[1] !== null && entry[1] !== "",
+  );
+  return BASE + view + (queryParam.length > 0 ? `?${new URLSearchParams(queryParam)}` : "");
 }
 
 export function go(href: string): void {
@@ -29,12 +31,12 @@ export function go(href: string): void {
 }
 
 /** Reads a query parameter of the current view. Null if it is absent. */
-export function said(name: string): string | null {
+export function queryParam(name: string): string | null {
   return place.value.query.get(name);
 }
 
 /** Updates query parameters. Null removes one. `step` adds a browser history entry. */
-export function say(changes: Query, { step = false } = {}): void {
+export function setQuery(changes: Query, { step = false } = {}): void {
   const { view, query } = place.peek();
   const href = linkTo(view, { ...Object.fromEntries(query), ...changes });
   if (step) return go(href);

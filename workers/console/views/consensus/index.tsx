@@ -1,5 +1,5 @@
 /** The consensus view: each group's leader, replication progress and proposals. */
-import { linkTo, said } from "../../address.ts";
+import { linkTo, queryParam } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
@@ -21,7 +21,7 @@ export default function ConsensusView() {
   const expected = registry.data?.groups.map(({ group }) => group) ?? [];
   const { data, at, problem } = useLive(`consensus ${alive.length > 0}`, () => loadGroups(alive, expected), 3_000);
   const writes = useWrites();
-  const selected = data?.find(({ group }) => group === said("group")) ?? data?.[0];
+  const selected = data?.find(({ group }) => group === queryParam("group")) ?? data?.[0];
   return (
     <>
       <Notice problem={registry.problem ?? problem} />

@@ -1,5 +1,5 @@
 /** Lists a group's proposals, with a form for creating one. */
-import { linkTo, said, say } from "../../address.ts";
+import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
@@ -21,7 +21,7 @@ export function Proposals({ group, voters }: { group: string; voters: readonly s
     2_000,
   );
   const proposals = (data?.proposals ?? []) as readonly Proposal[];
-  const selected = said("proposal");
+  const selected = queryParam("proposal");
   return (
     <Panel title="Proposals" aside={data && <span>{pendingOf(proposals)}</span>}>
       <Notice problem={problem} />
@@ -91,7 +91,7 @@ function Propose({ group }: { group: string }) {
       };
       const { proposal_id } = (await answer(api.consensus.proposals.$post({ json, header: {} }))) as Proposal;
       form.reset();
-      say({ proposal: proposal_id });
+      setQuery({ proposal: proposal_id });
     });
   };
   return (

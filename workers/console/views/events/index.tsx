@@ -1,6 +1,6 @@
 /** The events view: live changes of hubs, clusters and keys, and the audit log. */
 import { useSignal } from "@preact/signals";
-import { linkTo, said, say } from "../../address.ts";
+import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { admin, answer } from "../../api.ts";
 import { changes } from "../../event-history.ts";
 import { useShortcut } from "../../keys.ts";
@@ -30,7 +30,7 @@ export default function EventsView() {
     frozen.value = isPaused ? null : all;
   };
   useShortcut("p", "Pause or resume events", () => document.getElementById("pause")?.click());
-  const [kind, text] = [said("kind"), said("with") ?? ""];
+  const [kind, text] = [queryParam("kind"), queryParam("with") ?? ""];
   const wanted = (frozen.value ?? all).filter((one) => (kind === null || one.kind === kind) && matches(one, text));
   return (
     <Panel
@@ -50,11 +50,11 @@ export default function EventsView() {
             all: null,
             ...Object.fromEntries(KINDS.filter((one) => hears[one]).map((one) => [one, one])),
           }}
-          choose={(one) => say({ kind: one })}
+          choose={(one) => setQuery({ kind: one })}
         />
         <label class="grows">
           Search
-          <input type="search" value={text} onInput={(event) => say({ with: event.currentTarget.value })} />
+          <input type="search" value={text} onInput={(event) => setQuery({ with: event.currentTarget.value })} />
         </label>
       </div>
       {wanted.length === 0 && <Empty title="No matching events">New events appear here automatically.</Empty>}

@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { ProblemBody } from "../../../http/index.ts";
-import { said, say } from "../../address.ts";
+import { queryParam, setQuery } from "../../address.ts";
 import { answer, hubApi, troubleOf } from "../../api.ts";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
@@ -21,8 +21,8 @@ const PATIENCE_MS = 15_000;
 export function TestMessage({ hubs }: { hubs: readonly string[] }) {
   const report = useSignal<Report | null>(null);
   const problem = useSignal<ProblemBody | null>(null);
-  const message = said("message");
-  const sender = said("from");
+  const message = queryParam("message");
+  const sender = queryParam("from");
   useEffect(() => {
     if (message === null || sender === null) return;
     report.value = null;
@@ -46,7 +46,7 @@ export function TestMessage({ hubs }: { hubs: readonly string[] }) {
     const from = String(new FormData(event.currentTarget as HTMLFormElement).get("from"));
     try {
       const { message_id } = await answer(hubApi(from).api.gossip["test-message"].$post({ json: {}, header: {} }));
-      say({ message: message_id, from });
+      setQuery({ message: message_id, from });
     } catch (error) {
       problem.value = troubleOf(error);
     }

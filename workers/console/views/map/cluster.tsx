@@ -1,5 +1,5 @@
 /** The detail panel of a cluster: its state, its services and a drain button. */
-import { linkTo, said, say } from "../../address.ts";
+import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Action } from "../../parts/action.tsx";
@@ -15,7 +15,7 @@ import { mayWrite } from "../../session.ts";
 export function ClusterDetails({ id }: { id: string }) {
   const { data, problem } = useLive(`cluster ${id}`, () => answer(api.clusters[":id"].$get({ param: { id } })), 2_000);
   return (
-    <Panel title={id} aside={<Close label={`Close ${id}`} does={() => say({ cluster: null })} />}>
+    <Panel title={id} aside={<Close label={`Close ${id}`} does={() => setQuery({ cluster: null })} />}>
       <Notice problem={problem} />
       {data && (
         <>
@@ -29,7 +29,7 @@ export function ClusterDetails({ id }: { id: string }) {
               Checks: data.vouched === false && "No hub confirms this state at present.",
               Since: data.state_since_at && <Ago at={data.state_since_at} />,
               Region: data.region,
-              Hub: <a href={linkTo("map", { region: said("region"), hub: data.hub_id })}>{data.hub_id}</a>,
+              Hub: <a href={linkTo("map", { region: queryParam("region"), hub: data.hub_id })}>{data.hub_id}</a>,
             }}
           />
           <h3>Services</h3>

@@ -1,5 +1,5 @@
 /** The detail panel of a hub: its state, its links and a drain button. */
-import { linkTo, said, say } from "../../address.ts";
+import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { answer, api, hubApi } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Action } from "../../parts/action.tsx";
@@ -19,7 +19,7 @@ export function HubDetails({ id, planet }: { id: string; planet: Planet }) {
   const node = planet.nodes.find((node) => node.kind === "hub" && node.id === id);
   const links = linksOf(planet).filter(({ from, to }) => from === id || to === id);
   return (
-    <Panel title={id} aside={<Close label={`Close ${id}`} does={() => say({ hub: null })} />}>
+    <Panel title={id} aside={<Close label={`Close ${id}`} does={() => setQuery({ hub: null })} />}>
       <Notice problem={problem} />
       {data && !hub && <p>No hub has this id.</p>}
       {hub && (
@@ -33,7 +33,7 @@ export function HubDetails({ id, planet }: { id: string; planet: Planet }) {
               Since: node?.since && <SinceTime since={node.since} />,
               Tier: `${hub.tier}, ${hub.region}`,
               Parent: hub.parent && (
-                <a href={linkTo("map", { region: said("region"), hub: hub.parent })}>{hub.parent}</a>
+                <a href={linkTo("map", { region: queryParam("region"), hub: hub.parent })}>{hub.parent}</a>
               ),
               Clusters: hub.clusters !== null && hub.capacity !== null && (
                 <Meter part={hub.clusters / hub.capacity} says={`${hub.clusters} of ${hub.capacity}`} />
@@ -45,7 +45,7 @@ export function HubDetails({ id, planet }: { id: string; planet: Planet }) {
           <ul class="links">
             {links.map(({ from, to, rtt_ms, measured, isLost }) => (
               <li key={`${from} ${to}`}>
-                <a href={linkTo("map", { region: said("region"), hub: from === id ? to : from })}>
+                <a href={linkTo("map", { region: queryParam("region"), hub: from === id ? to : from })}>
                   {from === id ? to : from}
                 </a>
                 <Badge

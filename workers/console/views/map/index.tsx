@@ -1,5 +1,5 @@
 /** The map view: the live state of the whole federation. */
-import { go, linkTo, said, say } from "../../address.ts";
+import { go, linkTo, queryParam, setQuery } from "../../address.ts";
 import { useShortcut } from "../../keys.ts";
 import { Notice } from "../../parts/notice.tsx";
 import { type Picked, PlanetMap } from "../../parts/planet/index.tsx";
@@ -19,12 +19,12 @@ export default function MapView() {
 }
 
 function Shown({ planet }: { planet: Planet }) {
-  const [region, hub, cluster] = [said("region"), said("hub"), said("cluster")];
+  const [region, hub, cluster] = [queryParam("region"), queryParam("hub"), queryParam("cluster")];
   const detours = useDetours(planet);
-  useShortcut("Escape", "Show the whole map", () => say({ region: null, hub: null, cluster: null }));
+  useShortcut("Escape", "Show the whole map", () => setQuery({ region: null, hub: null, cluster: null }));
   const pick = ({ node }: Picked): void => {
     if (node) go(linkTo("map", { region, [node.kind]: node.id }));
-    else if (hub ?? cluster) say({ hub: null, cluster: null });
+    else if (hub ?? cluster) setQuery({ hub: null, cluster: null });
   };
   return (
     <div class="map-view">

@@ -1,5 +1,5 @@
 /** The membership view: each group's members and suspicions, as its coordinator sees them. */
-import { linkTo, said, say } from "../../address.ts";
+import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { answer, api, hubApi } from "../../api.ts";
 import { isGone } from "../../hub-state.ts";
 import { now, useLive } from "../../live.ts";
@@ -22,7 +22,7 @@ export default function MembershipView() {
   const { data, problem } = useLive("registry", () => answer(api.registry.status.$get()));
   const hubs = usePlanet().data?.nodes.filter(({ kind }) => kind === "hub") ?? [];
   const nodes = new Map(hubs.map((hub) => [hub.id, hub]));
-  const span = SPANS.find(({ name }) => name === said("span")) ?? SPANS[0];
+  const span = SPANS.find(({ name }) => name === queryParam("span")) ?? SPANS[0];
   if (!data) return problem ? <Notice problem={problem} /> : <Waiting />;
   const alive = new Set(data.hubs.filter(({ state }) => state === "alive").map(({ hub_id }) => hub_id));
   const counts = Object.groupBy(data.hubs, (hub) => stateOf(hub, nodes));
@@ -38,7 +38,7 @@ export default function MembershipView() {
           title="Timeline range"
           options={Object.fromEntries(SPANS.map(({ name }, i) => [name, i === 0 ? null : name]))}
           chosen={span === SPANS[0] ? null : span.name}
-          choose={(name) => say({ span: name })}
+          choose={(name) => setQuery({ span: name })}
         />
       </div>
       <LifeLegend />
@@ -88,7 +88,7 @@ function Group({ group, by, isActing, hubs, alive, span, nodes }: GroupProps) {
   );
   const isSilent = isDown || problem !== null;
   const members = isSilent ? hubs.map(memberFrom) : data && membersOf(data, group, alive);
-  const selected = said("hub");
+  const selected = queryParam("hub");
   return (
     <Panel
       title={group}

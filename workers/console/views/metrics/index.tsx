@@ -1,5 +1,5 @@
 /** The metrics view: charts for one region's hubs and edge. */
-import { said, say } from "../../address.ts";
+import { queryParam, setQuery } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { isGone } from "../../hub-state.ts";
 import { useLive } from "../../live.ts";
@@ -17,7 +17,7 @@ export default function MetricsView() {
   const registry = useLive("registry", () => answer(api.registry.status.$get()));
   const hubs = registry.data?.hubs ?? [];
   const regions = [...new Set(hubs.map(({ region }) => region))].sort();
-  const region = regions.find((one) => one === said("region")) ?? session.value?.region ?? "";
+  const region = regions.find((one) => one === queryParam("region")) ?? session.value?.region ?? "";
   const theirs = hubs.filter((hub) => hub.region === region && !isGone(hub.state)).map(({ hub_id }) => hub_id);
   const { problem } = useLive(`metrics ${region} ${theirs.length > 0}`, () => sample(region, theirs), EVERY_MS);
   const isDown = hubs.length > 0 && theirs.length === 0;
@@ -28,7 +28,7 @@ export default function MetricsView() {
       <div class="row">
         <label>
           Region
-          <select value={region} onChange={(event) => say({ region: event.currentTarget.value })}>
+          <select value={region} onChange={(event) => setQuery({ region: event.currentTarget.value })}>
             {regions.map((one) => (
               <option key={one}>{one}</option>
             ))}

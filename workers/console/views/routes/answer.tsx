@@ -1,4 +1,4 @@
-import { linkTo, say } from "../../address.ts";
+import { linkTo, setQuery } from "../../address.ts";
 import { Ago } from "../../parts/ago.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
@@ -94,7 +94,7 @@ function Refusal({ asked: { refusal } }: { asked: Asked }) {
       <Notice problem={refusal} />
       {suggestions.length > 0 && "Did you mean "}
       {suggestions.map((place) => (
-        <button key={place} type="button" onClick={() => say({ from: place, lat: null, lon: null })}>
+        <button key={place} type="button" onClick={() => setQuery({ from: place, lat: null, lon: null })}>
           {place}
         </button>
       ))}

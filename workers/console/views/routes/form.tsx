@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef } from "preact/hooks";
-import { say } from "../../address.ts";
+import { setQuery } from "../../address.ts";
 import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
 import type { Question } from "./ask.ts";
@@ -26,7 +26,8 @@ const RULES = {
 export function QuestionForm({ question, planet }: { question: Question; planet: Planet }) {
   const services = useServices() ?? [];
   const known = question.service && !services.includes(question.service) ? [question.service, ...services] : services;
-  const set = (changes: Record<string, string | null>): void => say({ decision: null, ...changes }, { step: true });
+  const set = (changes: Record<string, string | null>): void =>
+    setQuery({ decision: null, ...changes }, { step: true });
   const isDetailed = Object.keys(RULES).some((name) => question[name as keyof typeof RULES]);
   const place = question.lat && question.lon ? `${question.lat}, ${question.lon}` : (question.from ?? "");
   const regions = [...new Set(planet.nodes.map(({ region }) => region))];
@@ -48,7 +49,7 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
         said={place}
         example="city, airport, region"
         list="places"
-        say={(text) => set(placeSaid(text))}
+        setQuery={(text) => set(placeSaid(text))}
       />
       <datalist id="places">
         {regions.map((region) => (
@@ -79,7 +80,7 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
               title={title}
               said={question[name as keyof typeof RULES] ?? ""}
               example={example}
-              say={(text) => set({ [name]: text || null })}
+              setQuery={(text) => set({ [name]: text || null })}
             />
           ))}
         </div>
@@ -93,11 +94,11 @@ interface FieldProps {
   readonly said: string;
   readonly example: string;
   readonly list?: string;
-  readonly say: (text: string) => void;
+  readonly setQuery: (text: string) => void;
 }
 
 /** An uncontrolled input, so that re-rendering does not discard what the user is typing. */
-function Field({ title, said, example, list, say }: FieldProps) {
+function Field({ title, said, example, list, setQuery }: FieldProps) {
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => {
     if (input.current) input.current.value = said;
@@ -105,7 +106,12 @@ function Field({ title, said, example, list, say }: FieldProps) {
   return (
     <label>
       {title}
-      <input ref={input} placeholder={example} list={list} onChange={({ currentTarget }) => say(currentTarget.value)} />
+      <input
+        ref={input}
+        placeholder={example}
+        list={list}
+        onChange={({ currentTarget }) => setQuery(currentTarget.value)}
+      />
     </label>
   );
 }

@@ -1,6 +1,6 @@
 /** The routes view: where a client at any location is sent, and why. */
 import { useEffect } from "preact/hooks";
-import { linkTo, said, say } from "../../address.ts";
+import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { useLive } from "../../live.ts";
 import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
@@ -19,13 +19,13 @@ import "./routes.css";
 export default function RoutesView() {
   const { data: planet, problem } = usePlanet();
   const services = useServices();
-  const question: Question = Object.fromEntries(NAMES.map((name) => [name, said(name)]));
-  const decision = said("decision");
+  const question: Question = Object.fromEntries(NAMES.map((name) => [name, queryParam(name)]));
+  const decision = queryParam("decision");
   const isOpen = question.service === null && decision === null;
   const first = services?.[0];
   const isNothing = isOpen && services?.length === 0;
   useEffect(() => {
-    if (isOpen && first !== undefined) say({ service: first });
+    if (isOpen && first !== undefined) setQuery({ service: first });
   }, [isOpen, first]);
   if (!planet) return problem ? <Notice problem={problem} /> : <Waiting />;
   return (
@@ -52,7 +52,7 @@ function Asking({ question, decision, planet }: { question: Question; decision: 
   const pick = ({ latitude, longitude }: Picked): void => {
     const service = data?.decision?.service ?? question.service ?? null;
     const there = { lat: latitude.toFixed(2), lon: longitude.toFixed(2) };
-    say({ service, from: null, decision: null, ...there }, { step: true });
+    setQuery({ service, from: null, decision: null, ...there }, { step: true });
   };
   const pin = data?.position ? ([data.position.longitude, data.position.latitude] as const) : null;
   return (

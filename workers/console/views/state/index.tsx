@@ -1,6 +1,6 @@
 /** The strong keys of every scope, the eventual keys, and conflicting writes. */
 import type { VNode } from "preact";
-import { said, say } from "../../address.ts";
+import { queryParam, setQuery } from "../../address.ts";
 import { Badge } from "../../parts/badge.tsx";
 import { Choice } from "../../parts/choice.tsx";
 import { Panel } from "../../parts/panel.tsx";
@@ -21,12 +21,12 @@ const firstPrefix = (): string => {
 };
 
 export default function StateView(): VNode {
-  const isEventual = said("consistency") === "eventual";
-  const prefix = said("prefix") ?? firstPrefix();
+  const isEventual = queryParam("consistency") === "eventual";
+  const prefix = queryParam("prefix") ?? firstPrefix();
   const scopes = useWrites();
-  const only = scopes.find(({ group }) => group === said("only"));
+  const only = scopes.find(({ group }) => group === queryParam("only"));
   const listed = only ? [only] : scopes;
-  const [key, group] = [said("key"), said("scope") ?? "global"];
+  const [key, group] = [queryParam("key"), queryParam("scope") ?? "global"];
   const source = isEventual ? EVENTUAL : sourceOf(group, scopes);
   return (
     <div class="state-view">
@@ -37,7 +37,7 @@ export default function StateView(): VNode {
             title="Consistency"
             options={{ Strong: null, Eventual: "eventual" }}
             chosen={isEventual ? "eventual" : null}
-            choose={(one) => say({ consistency: one, key: null, scope: null, after: null })}
+            choose={(one) => setQuery({ consistency: one, key: null, scope: null, after: null })}
           />
         }
       >
@@ -50,7 +50,7 @@ export default function StateView(): VNode {
               value={prefix}
               autocomplete="off"
               spellcheck={false}
-              onInput={(event) => say({ prefix: event.currentTarget.value, after: null })}
+              onInput={(event) => setQuery({ prefix: event.currentTarget.value, after: null })}
             />
           </label>
           {!isEventual && (
@@ -58,7 +58,7 @@ export default function StateView(): VNode {
               Show
               <select
                 value={only?.group ?? ""}
-                onChange={(event) => say({ only: event.currentTarget.value, after: null })}
+                onChange={(event) => setQuery({ only: event.currentTarget.value, after: null })}
               >
                 <option value="">all scopes</option>
                 {scopes.map(({ group }) => (

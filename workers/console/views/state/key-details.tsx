@@ -1,6 +1,6 @@
 /** The detail panel of a key, with an editor for authorised users. */
 import { useSignal } from "@preact/signals";
-import { say } from "../../address.ts";
+import { setQuery } from "../../address.ts";
 import { useLive } from "../../live.ts";
 import { useAttempt } from "../../parts/attempt.ts";
 import { Empty } from "../../parts/empty.tsx";
@@ -21,7 +21,7 @@ export function KeyDetails({ name, source }: { name: string; source: Source }) {
     <Panel
       title={name}
       aside={
-        <button type="button" class="quiet" onClick={() => say({ key: null })}>
+        <button type="button" class="quiet" onClick={() => setQuery({ key: null })}>
           Close
         </button>
       }

@@ -1,6 +1,6 @@
 /** The keys of one scope, or the eventual keys. Each list loads on its own, so a lost region delays no other list. */
 import type { VNode } from "preact";
-import { linkTo, place, said, say } from "../../address.ts";
+import { linkTo, place, queryParam, setQuery } from "../../address.ts";
 import { answer, api } from "../../api.ts";
 import { useLive } from "../../live.ts";
 import { Badge } from "../../parts/badge.tsx";
@@ -13,12 +13,12 @@ import { type KeyNow, type Source, scopeOf } from "./keys.ts";
 export function KeyList({ source, prefix }: { source: Source; prefix: string }): VNode {
   const { group, consistency } = source;
   const isEventual = consistency === "eventual";
-  const cursor = isEventual || group === (said("only") ?? "global") ? said("after") : null;
+  const cursor = isEventual || group === (queryParam("only") ?? "global") ? queryParam("after") : null;
   const query = { prefix, consistency, scope: scopeOf(group), limit: "100", ...(cursor && { cursor }) };
   const { data, problem } = useLive(`keys ${JSON.stringify(query)}`, () => answer(api.state.$get({ query })));
   const keys = (data?.keys ?? []) as unknown as readonly KeyNow[];
   const nextPage = (): void =>
-    say({ after: data?.next_cursor ?? null, only: isEventual ? null : group }, { step: true });
+    setQuery({ after: data?.next_cursor ?? null, only: isEventual ? null : group }, { step: true });
   return (
     <>
       <Notice problem={problem} />
@@ -28,7 +28,7 @@ export function KeyList({ source, prefix }: { source: Source; prefix: string }):
           caption={isEventual ? "Eventual keys" : `Keys of ${group}`}
           rows={keys}
           keyOf={({ key }) => key}
-          isSelected={({ key }) => key === said("key") && group === (said("scope") ?? "global")}
+          isSelected={({ key }) => key === queryParam("key") && group === (queryParam("scope") ?? "global")}
           columns={columns(group, isEventual)}
         />
       )}

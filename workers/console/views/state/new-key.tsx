@@ -1,5 +1,5 @@
 /** The form for creating a key. */
-import { say } from "../../address.ts";
+import { setQuery } from "../../address.ts";
 import { useAttempt } from "../../parts/attempt.ts";
 import { jsonOf } from "../../parts/json.ts";
 import { Notice } from "../../parts/notice.tsx";
@@ -41,7 +41,7 @@ export function NewKey({
       const typed = TYPES[String(given.get("type"))];
       await (typed ? changeKey(key, typed(value)) : putKey(key, scope, value, null));
       form.reset();
-      say({ key, scope });
+      setQuery({ key, scope });
     });
   };
   return (

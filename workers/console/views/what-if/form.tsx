@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import { say } from "../../address.ts";
+import { setQuery } from "../../address.ts";
 import { Close } from "../../parts/close.tsx";
 import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
@@ -23,7 +23,8 @@ function told(kind: Kind, entry: string): string {
 /** The form that adds and removes the assumptions of a scenario. */
 export function SuppositionForm({ supposition, planet }: { supposition: Supposition; planet: Planet }) {
   const kind = useSignal<Kind>("fail");
-  const set = (changed: Kind, entries: readonly string[]): void => say({ [changed]: entries.join() }, { step: true });
+  const set = (changed: Kind, entries: readonly string[]): void =>
+    setQuery({ [changed]: entries.join() }, { step: true });
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;

@@ -1,5 +1,5 @@
 /** The what-if view. The edge simulates the scenario on a copy of the catalog. */
-import { said, say } from "../../address.ts";
+import { queryParam, setQuery } from "../../address.ts";
 import { askAgain, useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
 import { Empty } from "../../parts/empty.tsx";
@@ -15,7 +15,7 @@ import "./what-if.css";
 
 export default function WhatIfView() {
   const { data: planet, problem } = usePlanet();
-  const supposition = suppositionOf(said);
+  const supposition = suppositionOf(queryParam);
   if (!planet) return problem ? <Notice problem={problem} /> : <Waiting />;
   return (
     <div class="what-if">
@@ -31,7 +31,7 @@ function Nothing({ planet }: { planet: Planet }) {
     <Empty title="Can the other regions take the load?">
       Simulate the failure of a region:{" "}
       {regions.map((region) => (
-        <button key={region} type="button" onClick={() => say({ fail: region }, { step: true })}>
+        <button key={region} type="button" onClick={() => setQuery({ fail: region }, { step: true })}>
           {region}
         </button>
       ))}
@@ -48,7 +48,7 @@ function Supposed({ supposition, planet }: { supposition: Supposition; planet: P
     const fail = supposition.fail.includes(node.id)
       ? supposition.fail.filter((id) => id !== node.id)
       : [...supposition.fail, node.id];
-    say({ fail: fail.join() }, { step: true });
+    setQuery({ fail: fail.join() }, { step: true });
   };
   return (
     <>
