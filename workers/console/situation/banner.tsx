@@ -7,7 +7,7 @@ import { useLive } from "../live.ts";
 import { SinceTime } from "../parts/ago.tsx";
 import type { Tone } from "../parts/badge.tsx";
 import { Facts } from "../parts/facts.tsx";
-import { roadsOf } from "../parts/planet/road.ts";
+import { regionLinksOf } from "../parts/planet/region-link.ts";
 import { clockTime, counted } from "../parts/wording.ts";
 import { usePlanet } from "../planet.ts";
 import { type Fault, faultsOf } from "./faults.ts";
@@ -34,7 +34,7 @@ export function Banner(): VNode {
   if (!planet) return <Box tone="plain" headline="Checking the hubs …" />;
 
   const writes = writesOf(planet.nodes, reports.value);
-  const faults = faultsOf(planet.nodes, writes, roadsOf(planet));
+  const faults = faultsOf(planet.nodes, writes, regionLinksOf(planet));
   const [worst] = faults;
   if (!worst) {
     if (hubs.some(({ id }) => !reports.value.has(id))) return <Box tone="plain" headline="Checking the hubs …" />;

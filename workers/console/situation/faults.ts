@@ -1,7 +1,7 @@
 /** Lists what is broken, since when, and what an operator should do about it. */
 import { isGone } from "../hub-state.ts";
 import { type Tone, toneOf } from "../parts/badge.tsx";
-import type { Road } from "../parts/planet/road.ts";
+import type { RegionLink } from "../parts/planet/region-link.ts";
 import { counted, listed } from "../parts/wording.ts";
 import type { PlanetNode, Since } from "../planet.ts";
 import type { GroupWrites } from "./writes.ts";
@@ -36,7 +36,7 @@ const HUB_REMEDIES: Readonly<Record<string, Remedy>> = {
 export function faultsOf(
   nodes: readonly PlanetNode[],
   writes: readonly GroupWrites[],
-  roads: readonly Road[],
+  regionLinks: readonly RegionLink[],
 ): Fault[] {
   const hubs = nodes.filter(({ kind }) => kind === "hub");
   const down = downRegions(nodes);
@@ -47,7 +47,7 @@ export function faultsOf(
     ...writes.filter(({ state }) => state === "no quorum" || state === "no leader").map(groupFault),
     ...hubFaults(hubs.filter(({ region }) => runs(region))),
     ...clusterFaults(nodes.filter(({ kind }) => kind === "cluster")),
-    ...linkFaults(roads.filter(({ trouble, regions }) => trouble && regions.every(runs))),
+    ...linkFaults(regionLinks.filter(({ trouble, regions }) => trouble && regions.every(runs))),
   ];
   return ["bad", "doubtful", "resting"].flatMap((tone) => faults.filter((fault) => fault.tone === tone));
 }
@@ -124,14 +124,14 @@ function clusterFaults(clusters: readonly PlanetNode[]): Fault[] {
   ];
 }
 
-function linkFaults(roads: readonly Road[]): Fault[] {
-  const [first] = roads;
+function linkFaults(regionLinks: readonly RegionLink[]): Fault[] {
+  const [first] = regionLinks;
   if (!first) return [];
   return [
     {
       tone: "doubtful",
-      title: `${counted(roads.length, "link")} between regions ${roads.length === 1 ? "is" : "are"} impaired`,
-      reason: listed(roads.map(({ regions, trouble }) => `${regions.join(" – ")} (${trouble})`)),
+      title: `${counted(regionLinks.length, "link")} between regions ${regionLinks.length === 1 ? "is" : "are"} impaired`,
+      reason: listed(regionLinks.map(({ regions, trouble }) => `${regions.join(" – ")} (${trouble})`)),
       advice: "Check the network between these regions.",
       link: ["map", { region: first.regions[0] }],
     },

@@ -11,8 +11,8 @@ import { Legend } from "./legend.tsx";
 import { Names } from "./names.tsx";
 import { Nodes } from "./nodes.tsx";
 import type { Place } from "./projection.ts";
-import { roadsOf } from "./road.ts";
-import { Roads } from "./roads.tsx";
+import { regionLinksOf } from "./region-link.ts";
+import { RegionLinks } from "./region-links.tsx";
 import "./planet.css";
 
 export interface PlanetMapProps {
@@ -69,7 +69,7 @@ export function PlanetMap({
     onPick?.({ node: planet.nodes.find((node) => node.id === id) ?? null, latitude, longitude });
   };
 
-  const roads = roadsOf(planet);
+  const regionLinks = regionLinksOf(planet);
   return (
     <div class="planet">
       {hint && <p class="hint">{hint}</p>}
@@ -81,10 +81,10 @@ export function PlanetMap({
             <clipPath id={edge}>
               <rect x={layout.world[0]} width={layout.world[1] - layout.world[0]} height={layout.size.height} />
             </clipPath>
-            <Roads roads={roads} layout={layout} within={`url(#${edge})`} />
+            <RegionLinks regionLinks={regionLinks} layout={layout} within={`url(#${edge})`} />
             <Nodes planet={planet} layout={layout} selected={selected} />
             <Flows flows={flows} layout={layout} within={`url(#${edge})`} />
-            <Names roads={roads} layout={layout} region={region} down={downRegions(planet.nodes)} />
+            <Names regionLinks={regionLinks} layout={layout} region={region} down={downRegions(planet.nodes)} />
             {pin && <Pin at={layout.pointOf(pin)} />}
           </svg>
         )}

@@ -1,29 +1,29 @@
 import { placeLabels, type Wanted } from "./labels.ts";
 import type { Layout, Mark } from "./layout.ts";
 import type { Point } from "./projection.ts";
-import type { Road } from "./road.ts";
+import type { RegionLink } from "./region-link.ts";
 
 /** With more lines than this, only faulty ones and those of the selected region get a label. */
-const FEW_ROADS = 8;
+const FEW_LINKS = 8;
 
 interface NamesProps {
-  readonly roads: readonly Road[];
+  readonly regionLinks: readonly RegionLink[];
   readonly layout: Layout;
   readonly region: string | null;
   /** These regions are labelled first, so they keep their labels where space is short. */
   readonly down: readonly string[];
 }
 
-export function Names({ roads, layout, region, down }: NamesProps) {
+export function Names({ regionLinks, layout, region, down }: NamesProps) {
   const marks = [...layout.marks.values()];
   const regions = [...new Set([...down, ...layout.centres.keys()])].flatMap((name) => {
     const hubs = marks.filter((mark) => mark.node.region === name && mark.node.kind === "hub" && isSeen(mark, layout));
     return hubs.length > 0 ? [regionName(name, hubs)] : [];
   });
-  const told = roads.filter(({ regions, trouble }) => {
-    return roads.length <= FEW_ROADS || trouble !== null || regions.includes(region ?? "");
+  const told = regionLinks.filter(({ regions, trouble }) => {
+    return regionLinks.length <= FEW_LINKS || trouble !== null || regions.includes(region ?? "");
   });
-  const distances = told.flatMap((road) => distance(road, layout));
+  const distances = told.flatMap((regionLink) => distance(regionLink, layout));
   const taken = marks.map(({ at: [x, y], radius }) => [x - radius, y - radius, x + radius, y + radius] as const);
   const labels = placeLabels([...regions, ...distances], taken, layout.size);
   return (
@@ -63,13 +63,13 @@ function regionName(text: string, hubs: readonly Mark[]): Wanted {
 
 const ALONG = [0.5, 0.42, 0.58, 0.34, 0.66];
 
-function distance(road: Road, layout: Layout): Wanted[] {
-  const [from, to] = road.regions.map((name) => layout.centres.get(name));
-  const isLost = road.tone === "bad";
-  const text = isLost ? "lost" : road.rttMs === null ? "" : `${Math.round(road.rttMs)} ms`;
+function distance(regionLink: RegionLink, layout: Layout): Wanted[] {
+  const [from, to] = regionLink.regions.map((name) => layout.centres.get(name));
+  const isLost = regionLink.tone === "bad";
+  const text = isLost ? "lost" : regionLink.rttMs === null ? "" : `${Math.round(regionLink.rttMs)} ms`;
   if (!from || !to || text === "") return [];
   const arc = layout.arc(layout.endOf(from), layout.endOf(to));
   // Skip label positions beyond the world's edge, where a wrapping line continues.
   const places = ALONG.map((part) => arc.pointAt(part)).filter(([x]) => x > layout.world[0] && x < layout.world[1]);
-  return [{ key: road.regions.join(), kind: isLost ? "lost" : "distance", text, places, isOptional: true }];
+  return [{ key: regionLink.regions.join(), kind: isLost ? "lost" : "distance", text, places, isOptional: true }];
 }

@@ -2,7 +2,7 @@
 import { linkTo } from "../../address.ts";
 import { Badge, toneOf } from "../../parts/badge.tsx";
 import { Panel } from "../../parts/panel.tsx";
-import { roadsOf } from "../../parts/planet/road.ts";
+import { regionLinksOf } from "../../parts/planet/region-link.ts";
 import type { Planet, PlanetNode } from "../../planet.ts";
 
 export function Regions({ planet, open }: { planet: Planet; open: string | null }) {
@@ -50,7 +50,7 @@ const MOST_LISTED = 100;
 /** Lists a region's hubs and clusters, unhealthy ones first. */
 function Inside({ region, nodes, planet }: { region: string; nodes: readonly PlanetNode[]; planet: Planet }) {
   const listed = nodes.toSorted((a, b) => Number(toneOf(a.state) === "good") - Number(toneOf(b.state) === "good"));
-  const roads = roadsOf(planet).filter(({ regions }) => regions.includes(region));
+  const regionLinks = regionLinksOf(planet).filter(({ regions }) => regions.includes(region));
   return (
     <div class="region-inside">
       <ul>
@@ -63,9 +63,9 @@ function Inside({ region, nodes, planet }: { region: string; nodes: readonly Pla
         ))}
       </ul>
       {listed.length > MOST_LISTED && <p class="dim">and {listed.length - MOST_LISTED} more</p>}
-      {roads.length > 0 && <h3>Round trip to</h3>}
+      {regionLinks.length > 0 && <h3>Round trip to</h3>}
       <ul>
-        {roads.map(({ regions, rttMs, tone, trouble }) => (
+        {regionLinks.map(({ regions, rttMs, tone, trouble }) => (
           <li key={regions.join()}>
             <span>{regions.find((other) => other !== region)}</span>
             <span class="dim">{trouble ?? ""}</span>

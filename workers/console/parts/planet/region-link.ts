@@ -3,7 +3,7 @@ import type { Planet } from "../../planet.ts";
 import { linksOf, quickestMs } from "../../planet.ts";
 import type { Tone } from "../badge.tsx";
 
-export interface Road {
+export interface RegionLink {
   readonly regions: readonly [string, string];
   /** Round-trip time of the fastest link, or null if none was measured. */
   readonly rttMs: number | null;
@@ -19,7 +19,7 @@ const LOSSY = 0.2;
 const SLOWER_TIMES = 1.5;
 const SLOWER_MS = 30;
 
-export function roadsOf(planet: Planet): Road[] {
+export function regionLinksOf(planet: Planet): RegionLink[] {
   const hubs = new Map(planet.nodes.map((node) => [node.id, node]));
   const between = Map.groupBy(linksOf(planet), ({ from, to }) => {
     const regions = [hubs.get(from)?.region ?? "", hubs.get(to)?.region ?? ""].sort();
