@@ -3,7 +3,7 @@ import { Meter, percent } from "../../parts/meter.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { counted } from "../../parts/wording.ts";
-import type { Consequences as Found } from "./supposition.ts";
+import type { Consequences as Found } from "./scenario.ts";
 
 const SHOWN = 8;
 

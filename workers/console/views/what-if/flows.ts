@@ -1,6 +1,6 @@
 /** Map lines for rerouted traffic, aggregated by source and target. */
 import type { Flow } from "../../parts/planet/flows.tsx";
-import type { Consequences } from "./supposition.ts";
+import type { Consequences } from "./scenario.ts";
 
 const MOST = 40;
 

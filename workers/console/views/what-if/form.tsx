@@ -3,7 +3,7 @@ import { setQuery } from "../../address.ts";
 import { Close } from "../../parts/close.tsx";
 import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
-import { type Kind, PARTS, type Supposition } from "./supposition.ts";
+import { type Kind, PARTS, type Scenario } from "./scenario.ts";
 
 /** Describes an entry as a sentence. Entries of `fail` and `drain` are not split, because ids may contain colons. */
 function told(kind: Kind, entry: string): string {
@@ -21,7 +21,7 @@ function told(kind: Kind, entry: string): string {
 }
 
 /** The form that adds and removes the assumptions of a scenario. */
-export function SuppositionForm({ supposition, planet }: { supposition: Supposition; planet: Planet }) {
+export function ScenarioForm({ scenario, planet }: { scenario: Scenario; planet: Planet }) {
   const kind = useSignal<Kind>("fail");
   const set = (changed: Kind, entries: readonly string[]): void =>
     setQuery({ [changed]: entries.join() }, { step: true });
@@ -29,7 +29,7 @@ export function SuppositionForm({ supposition, planet }: { supposition: Supposit
     event.preventDefault();
     const form = event.currentTarget as HTMLFormElement;
     const parts = [...new FormData(form).getAll("part")].map((part) => String(part).trim());
-    set(kind.value, [...new Set([...supposition[kind.value], parts.join(":")])]);
+    set(kind.value, [...new Set([...scenario[kind.value], parts.join(":")])]);
     form.reset();
   };
   return (
@@ -48,7 +48,7 @@ export function SuppositionForm({ supposition, planet }: { supposition: Supposit
         Simulate
       </button>
       <ul class="supposed" aria-label="Simulated changes">
-        {Object.entries(supposition).flatMap(([of, entries]) =>
+        {Object.entries(scenario).flatMap(([of, entries]) =>
           entries.map((entry) => (
             <li key={`${of} ${entry}`}>
               {told(of as Kind, entry)}

@@ -9,18 +9,18 @@ import { Waiting } from "../../parts/waiting.tsx";
 import { type Planet, usePlanet } from "../../planet.ts";
 import { Consequences } from "./consequences.tsx";
 import { flowsOf } from "./flows.ts";
-import { SuppositionForm } from "./form.tsx";
-import { isEmpty, type Supposition, simulate, supposedPlanet, suppositionOf } from "./supposition.ts";
+import { ScenarioForm } from "./form.tsx";
+import { isEmpty, type Scenario, scenarioOf, simulate, simulatedPlanet } from "./scenario.ts";
 import "./what-if.css";
 
 export default function WhatIfView() {
   const { data: planet, problem } = usePlanet();
-  const supposition = suppositionOf(queryParam);
+  const scenario = scenarioOf(queryParam);
   if (!planet) return problem ? <Notice problem={problem} /> : <Waiting />;
   return (
     <div class="what-if">
-      <SuppositionForm supposition={supposition} planet={planet} />
-      <Supposed supposition={supposition} planet={planet} />
+      <ScenarioForm scenario={scenario} planet={planet} />
+      <Simulation scenario={scenario} planet={planet} />
     </div>
   );
 }
@@ -39,22 +39,22 @@ function Nothing({ planet }: { planet: Planet }) {
   );
 }
 
-function Supposed({ supposition, planet }: { supposition: Supposition; planet: Planet }) {
-  const isNothing = isEmpty(supposition);
-  const key = `what-if ${JSON.stringify(supposition)}`;
-  const { data, at, problem } = useLive(key, async () => (isNothing ? null : simulate(supposition)), null);
+function Simulation({ scenario, planet }: { scenario: Scenario; planet: Planet }) {
+  const isNothing = isEmpty(scenario);
+  const key = `what-if ${JSON.stringify(scenario)}`;
+  const { data, at, problem } = useLive(key, async () => (isNothing ? null : simulate(scenario)), null);
   const toggle = ({ node }: Picked): void => {
     if (!node) return;
-    const fail = supposition.fail.includes(node.id)
-      ? supposition.fail.filter((id) => id !== node.id)
-      : [...supposition.fail, node.id];
+    const fail = scenario.fail.includes(node.id)
+      ? scenario.fail.filter((id) => id !== node.id)
+      : [...scenario.fail, node.id];
     setQuery({ fail: fail.join() }, { step: true });
   };
   return (
     <>
       <Notice problem={problem} />
       <PlanetMap
-        planet={supposedPlanet(planet, supposition)}
+        planet={simulatedPlanet(planet, scenario)}
         says={data ? `${data.moves.length} traffic flows are rerouted` : "The map"}
         flows={flowsOf(data)}
         hint="Simulation. Click a hub or a cluster to toggle its failure."

@@ -7,7 +7,7 @@ export type Consequences = InferResponseType<typeof api.simulate.$post, 200>;
 
 export const KINDS = ["fail", "drain", "add", "demand"] as const;
 export type Kind = (typeof KINDS)[number];
-export type Supposition = Readonly<Record<Kind, readonly string[]>>;
+export type Scenario = Readonly<Record<Kind, readonly string[]>>;
 
 /** The colon-separated fields of an entry, in order. */
 export const PARTS = {
@@ -15,16 +15,16 @@ export const PARTS = {
   demand: ["from", "service", "requests per second"],
 } as const;
 
-export function suppositionOf(said: (name: string) => string | null): Supposition {
+export function scenarioOf(said: (name: string) => string | null): Scenario {
   const list = (kind: Kind): string[] => said(kind)?.split(",").filter(Boolean) ?? [];
   return { fail: list("fail"), drain: list("drain"), add: list("add"), demand: list("demand") };
 }
 
-export function isEmpty({ fail, drain, add, demand }: Supposition): boolean {
+export function isEmpty({ fail, drain, add, demand }: Scenario): boolean {
   return fail.length + drain.length + add.length + demand.length === 0;
 }
 
-export function simulate({ fail, drain, add, demand }: Supposition): Promise<Consequences> {
+export function simulate({ fail, drain, add, demand }: Scenario): Promise<Consequences> {
   const json = {
     fail: [...fail],
     drain: [...drain],
@@ -45,7 +45,7 @@ export function simulate({ fail, drain, add, demand }: Supposition): Promise<Con
 /**
  * Applies the scenario to the map. Naming a region affects all its nodes, and added clusters appear at their region.
  */
-export function supposedPlanet(planet: Planet, { fail, drain, add }: Supposition): Planet {
+export function simulatedPlanet(planet: Planet, { fail, drain, add }: Scenario): Planet {
   const isNamed = (names: readonly string[], { id, region }: PlanetNode): boolean =>
     names.includes(id) || names.includes(region);
   const nodes = planet.nodes.map((node) => {
