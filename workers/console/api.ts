@@ -8,7 +8,7 @@ import { BASE_PATH } from "./base-path.ts";
 import { leave, token } from "./session.ts";
 
 /** Time of the last response from an edge. Null before the first. */
-export const heardAt = signal<number | null>(null);
+export const lastResponseAt = signal<number | null>(null);
 
 /** An error response from the edge, with its problem details. */
 export class Refused extends Error {
@@ -31,7 +31,7 @@ export async function send(path: string, init: RequestInit = {}): Promise<Respon
   const signal = init.signal ?? AbortSignal.timeout(ANSWER_WITHIN_MS);
   const response = await fetch(BASE_PATH + path, { ...init, headers, signal });
   // A 5xx may come from a proxy in front of a dead edge, so it does not count as contact.
-  if (response.status < 500) heardAt.value = Date.now();
+  if (response.status < 500) lastResponseAt.value = Date.now();
   if (response.status !== 401 || used === null) return response;
   const problem = await problemOf(response.clone());
   // Do not sign out if the user has entered another token in the meantime.

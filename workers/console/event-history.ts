@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { ProblemError } from "../../client/errors.ts";
 import { follow } from "../../client/event-stream.ts";
-import { heardAt, send } from "./api.ts";
+import { lastResponseAt, send } from "./api.ts";
 import { refreshShown } from "./live.ts";
 import { session } from "./session.ts";
 
@@ -46,7 +46,7 @@ const MAX_STRETCHES = 60;
 /** The newest first. */
 export const changes = signal<readonly Change[]>([]);
 /** Each hub's state history, oldest first, beginning with its state when the page was opened. */
-export const lives = signal<ReadonlyMap<string, readonly Stretch[]>>(new Map());
+export const hubHistories = signal<ReadonlyMap<string, readonly Stretch[]>>(new Map());
 
 let known = new Map<string, Thing>();
 let told = 0;
@@ -60,7 +60,7 @@ export function latestEvent(kind: Kind, name: string): Thing | undefined {
 export async function followChanges(gone: AbortSignal): Promise<void> {
   known = new Map();
   changes.value = [];
-  lives.value = new Map();
+  hubHistories.value = new Map();
   while (!gone.aborted) {
     const leaving = new AbortController();
     const look = (): void => {
@@ -88,9 +88,9 @@ async function listen(signal: AbortSignal): Promise<void> {
     session.peek()?.namespaces === null ? "kinds=hubs,clusters,state&since=,0" : "kinds=hubs,clusters&since=0";
   let whole: Set<string> | null = new Set();
   for await (const { event, data } of follow({ send }, `/api/watch?${query}`, { signal, exactNumber: JSON.rawJSON })) {
-    heardAt.value = Date.now();
+    lastResponseAt.value = Date.now();
     if (event !== "complete") {
-      const place = hear(event as Kind, data as Thing);
+      const place = handleEvent(event as Kind, data as Thing);
       whole?.add(place);
     } else if (whole) {
       forgetOthers(whole);
@@ -104,7 +104,7 @@ function inSight(): Promise<void> {
   return new Promise((resolve) => document.addEventListener("visibilitychange", () => resolve(), { once: true }));
 }
 
-function hear(kind: Kind, thing: Thing): string {
+function handleEvent(kind: Kind, thing: Thing): string {
   const name = thing.key ?? (kind === "hubs" ? thing.hub_id : thing.cluster_id) ?? "";
   const place = `${kind}/${name}`;
   const before = known.get(place);
@@ -114,7 +114,7 @@ function hear(kind: Kind, thing: Thing): string {
   if (kind === "hubs") prolong(name, thing.state ?? "gone", at);
   const was = before ? wordFor(before) : null;
   const now = thing.type === "delete" ? null : wordFor(thing);
-  if (was !== now) tell({ id: told++, at, kind, name, was, now, why: thing.reason ?? "" });
+  if (was !== now) recordChange({ id: told++, at, kind, name, was, now, why: thing.reason ?? "" });
   return place;
 }
 
@@ -124,7 +124,7 @@ function wordFor({ key, value, state, draining }: Thing): string {
 }
 
 /** Inserts a change by time, because snapshot events arrive unordered. */
-function tell(change: Change): void {
+function recordChange(change: Change): void {
   const others = changes.peek();
   const older = others.findIndex(({ at }) => at <= change.at);
   changes.value = others.toSpliced(older === -1 ? others.length : older, 0, change).slice(0, MAX_CHANGES);
@@ -132,10 +132,10 @@ function tell(change: Change): void {
 }
 
 function prolong(hub: string, state: string, since: number): void {
-  const before = lives.peek().get(hub) ?? [];
+  const before = hubHistories.peek().get(hub) ?? [];
   const newest = before.at(-1);
   if (newest?.state === state || (newest && newest.since >= since)) return;
-  lives.value = new Map(lives.peek()).set(hub, [...before, { state, since }].slice(-MAX_STRETCHES));
+  hubHistories.value = new Map(hubHistories.peek()).set(hub, [...before, { state, since }].slice(-MAX_STRETCHES));
 }
 
 /** Records hubs and clusters that are missing from the snapshot as deleted. */
@@ -143,6 +143,6 @@ function forgetOthers(whole: ReadonlySet<string>): void {
   for (const [place, { hub_id, cluster_id }] of known) {
     const kind = place.split("/", 1)[0] as Kind;
     if (whole.has(place) || kind === "state") continue;
-    hear(kind, { type: "delete", ...(kind === "hubs" ? { hub_id } : { cluster_id }) } as Thing);
+    handleEvent(kind, { type: "delete", ...(kind === "hubs" ? { hub_id } : { cluster_id }) } as Thing);
   }
 }

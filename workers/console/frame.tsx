@@ -3,7 +3,7 @@ import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { linkTo, place } from "./address.ts";
-import { answer, api, heardAt } from "./api.ts";
+import { answer, api, lastResponseAt } from "./api.ts";
 import icon from "./icon.svg";
 import { shortcuts, useShortcut } from "./keys.ts";
 import { now, useLive } from "./live.ts";
@@ -112,7 +112,7 @@ const STALE_MS = 15_000;
 /** Shows the age of the data. It polls on its own, because an event-driven view may be quiet for a long time. */
 function Freshness() {
   useLive("session", () => answer(api.session.$get()));
-  const at = heardAt.value;
+  const at = lastResponseAt.value;
   if (at === null) return <p class="freshness">connecting …</p>;
   const age = now.value - at;
   if (age < LIVE_MS) return <p class="freshness">live</p>;

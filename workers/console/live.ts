@@ -2,7 +2,7 @@
 import { type Signal, signal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { ProblemBody } from "../http/index.ts";
-import { heardAt, troubleOf } from "./api.ts";
+import { lastResponseAt, troubleOf } from "./api.ts";
 
 export interface Live<T> {
   /** The last successful result, which is kept when a refetch fails. */
@@ -29,7 +29,7 @@ const followed = new Map<string, Followed>();
 /** Debounce delay for bursts of changes. */
 const SETTLE_MS = 250;
 /** Minimum interval between full refreshes under constant change. */
-const BREATH_MS = 1_000;
+const MIN_REFRESH_INTERVAL_MS = 1_000;
 /** Retry delay after a failed fetch. */
 const AGAIN_MS = 3_000;
 const TICK_MS = 1_000;
@@ -54,7 +54,7 @@ export function useLive<T>(key: string, load: () => Promise<T>, everyMs: number 
   return entry.live.value as Live<T>;
 }
 
-export function askAgain(key: string): void {
+export function refetch(key: string): void {
   const entry = followed.get(key);
   if (entry) void refresh(entry);
 }
@@ -83,7 +83,7 @@ function forgetOldest(): void {
 /** Clears the cache, because the next user may not be allowed to see its data. */
 export function forgetAll(): void {
   followed.clear();
-  heardAt.value = null;
+  lastResponseAt.value = null;
 }
 
 async function refresh(entry: Followed): Promise<void> {
@@ -113,7 +113,7 @@ let refreshedAt = 0;
 export function refreshShown(): void {
   if (isSettling) return;
   isSettling = true;
-  const waitMs = Math.max(SETTLE_MS, refreshedAt + BREATH_MS - Date.now());
+  const waitMs = Math.max(SETTLE_MS, refreshedAt + MIN_REFRESH_INTERVAL_MS - Date.now());
   setTimeout(() => {
     isSettling = false;
     refreshedAt = Date.now();
@@ -122,7 +122,7 @@ export function refreshShown(): void {
 }
 
 /** Starts the polling timer. Hidden tabs do not poll. */
-export function keepTime(): void {
+export function startPolling(): void {
   setInterval(() => {
     if (document.hidden) return;
     now.value = Date.now();

@@ -2,7 +2,7 @@ import { render } from "preact";
 import { followAddress, place } from "./address.ts";
 import { App } from "./app.tsx";
 import { followKeys } from "./keys.ts";
-import { keepTime } from "./live.ts";
+import { startPolling } from "./live.ts";
 import { takeTokenFromAddress } from "./session.ts";
 import { viewAt } from "./views.ts";
 import "./styles/colours.css";
@@ -12,22 +12,22 @@ import "./styles/parts.css";
 import "./styles/forms.css";
 
 // A deployment removes the old script chunks. If one fails to load, reload the page once an edge responds.
-addEventListener("vite:preloadError", startAnew);
+addEventListener("vite:preloadError", reloadWhenReachable);
 
 takeTokenFromAddress();
 followAddress();
 followKeys();
-keepTime();
+startPolling();
 // Preload the view while the session request is in flight.
 void viewAt(place.peek().view)?.load();
 render(<App />, document.getElementById("page") as HTMLElement);
 
 const AGAIN_MS = 2_000;
 
-function startAnew(): void {
+function reloadWhenReachable(): void {
   setTimeout(async () => {
     const page = await fetch(location.pathname, { cache: "no-store" }).catch(() => null);
     if (page?.ok) location.reload();
-    else startAnew();
+    else reloadWhenReachable();
   }, AGAIN_MS);
 }

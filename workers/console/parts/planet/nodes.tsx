@@ -6,7 +6,7 @@ import { toneOf } from "../badge.tsx";
 import type { Layout, Mark } from "./layout.ts";
 
 /** How long a state change stays highlighted. */
-const NEWS_MS = 20_000;
+const HIGHLIGHT_MS = 20_000;
 
 export function Nodes({ planet, layout, selected }: { planet: Planet; layout: Layout; selected: string | null }) {
   const states = new Map(planet.nodes.map(({ id, state }) => [id, state]));
@@ -16,7 +16,8 @@ export function Nodes({ planet, layout, selected }: { planet: Planet; layout: La
   const news = new Set(
     changes.value
       .filter(
-        ({ at, was, now: state }) => was !== null && now.value - at < NEWS_MS && toneOf(state ?? "left") !== "good",
+        ({ at, was, now: state }) =>
+          was !== null && now.value - at < HIGHLIGHT_MS && toneOf(state ?? "left") !== "good",
       )
       .map(({ name }) => name),
   );

@@ -11,7 +11,7 @@ import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
 import { may } from "../../session.ts";
-import { type Happening, KINDS, ofAudit, ofChange } from "./happenings.ts";
+import { type EventRow, KINDS, ofAudit, ofChange } from "./event-rows.ts";
 import "./events.css";
 
 const MOST = 200;
@@ -24,7 +24,7 @@ export default function EventsView() {
     return isAdmin ? answer(admin.audit.$get({ query: { limit: "100" } })) : null;
   });
   const all = [...changes.value.map(ofChange), ...(data?.entries ?? []).map(ofAudit)].sort((a, b) => b.at - a.at);
-  const frozen = useSignal<readonly Happening[] | null>(null);
+  const frozen = useSignal<readonly EventRow[] | null>(null);
   const isPaused = frozen.value !== null;
   const pause = (): void => {
     frozen.value = isPaused ? null : all;
@@ -67,11 +67,11 @@ export default function EventsView() {
   );
 }
 
-function matches({ name, what, was, now, why }: Happening, text: string): boolean {
+function matches({ name, what, was, now, why }: EventRow, text: string): boolean {
   return `${name} ${what} ${was ?? ""} ${now ?? ""} ${why}`.toLowerCase().includes(text.toLowerCase());
 }
 
-function Event({ of: { kind, at, name, what, was, now, why, href } }: { of: Happening }) {
+function Event({ of: { kind, at, name, what, was, now, why, href } }: { of: EventRow }) {
   const moment = new Date(at);
   return (
     <li>
@@ -92,6 +92,6 @@ function Event({ of: { kind, at, name, what, was, now, why, href } }: { of: Happ
   );
 }
 
-function Word({ kind, text }: { kind: Happening["kind"]; text: string }) {
+function Word({ kind, text }: { kind: EventRow["kind"]; text: string }) {
   return kind === "keys" ? <code class="short">{text}</code> : <Badge state={text} />;
 }

@@ -14,7 +14,7 @@ interface Report {
   readonly missing: readonly string[];
 }
 
-const LOOK_MS = 150;
+const POLL_MS = 150;
 /** Stop polling after this long. Hubs that have not confirmed by then are probably down. */
 const PATIENCE_MS = 15_000;
 
@@ -32,7 +32,7 @@ export function TestMessage({ hubs }: { hubs: readonly string[] }) {
       try {
         report.value = await answer(hubApi(sender).api.gossip["test-message"][":id"].$get({ param: { id: message } }));
         problem.value = null;
-        if (!report.value.complete && Date.now() < until) clock = setTimeout(look, LOOK_MS);
+        if (!report.value.complete && Date.now() < until) clock = setTimeout(look, POLL_MS);
       } catch (error) {
         problem.value = troubleOf(error);
       }

@@ -7,8 +7,8 @@ import { Waiting } from "../../parts/waiting.tsx";
 import { type Planet, usePlanet } from "../../planet.ts";
 import { ClusterDetails } from "./cluster.tsx";
 import { Detours, useDetours } from "./detours.tsx";
-import { Happened } from "./happened.tsx";
 import { HubDetails } from "./hub.tsx";
+import { RecentChanges } from "./recent-changes.tsx";
 import { Regions } from "./regions.tsx";
 import "./map.css";
 
@@ -41,7 +41,7 @@ function Shown({ planet }: { planet: Planet }) {
         {cluster !== null && <ClusterDetails key={cluster} id={cluster} />}
         <Regions planet={planet} open={region} />
         <Detours detours={detours} />
-        <Happened />
+        <RecentChanges />
       </div>
     </div>
   );

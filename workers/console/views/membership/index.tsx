@@ -13,8 +13,8 @@ import { Panel } from "../../parts/panel.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { type PlanetNode, usePlanet } from "../../planet.ts";
-import { Life, LifeLegend, SPANS, type Span } from "./life.tsx";
 import { type Known, type Member, memberFrom, membersOf } from "./members.ts";
+import { LifeLegend, SPANS, type Span, StateTimeline } from "./state-timeline.tsx";
 import { Suspicions } from "./suspicions.tsx";
 import "./membership.css";
 
@@ -121,7 +121,7 @@ function Group({ group, by, isActing, hubs, alive, span, nodes }: GroupProps) {
 const columns = (span: Span, nodes: Nodes): Column<Member>[] => [
   { title: "Hub", cell: ({ hub_id }) => <a href={linkTo("membership", { hub: hub_id })}>{hub_id}</a> },
   { title: "State", cell: (member) => <Badge state={stateOf(member, nodes)} /> },
-  { title: span.title, cell: (member) => <Life member={member} span={span} /> },
+  { title: span.title, cell: (member) => <StateTimeline member={member} span={span} /> },
   {
     title: "Since",
     cell: (member) => {

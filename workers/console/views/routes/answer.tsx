@@ -27,7 +27,7 @@ export function Answer({ asked, question }: { asked: Asked; question: Question }
       </p>
       <p class="dim">{SOURCES[chosen.latency_source]}</p>
       <Reason decision={decision} />
-      <Way decision={decision} />
+      <HubPath decision={decision} />
       {alternatives.length > 0 && (
         <>
           <h3>Alternatives</h3>
@@ -72,7 +72,7 @@ function asNow({ service, position }: Decision): Record<string, string> {
 }
 
 /** Shows the path of hubs from the answering hub to the cluster. */
-function Way({ decision: { path, chosen, path_latency_ms } }: { decision: Decision }) {
+function HubPath({ decision: { path, chosen, path_latency_ms } }: { decision: Decision }) {
   return (
     <>
       <h3>

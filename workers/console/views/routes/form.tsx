@@ -3,7 +3,7 @@ import { setQuery } from "../../address.ts";
 import type { Planet } from "../../planet.ts";
 import { useServices } from "../../services.ts";
 import type { Question } from "./ask.ts";
-import { placeSaid } from "./place.ts";
+import { parsePlace } from "./place.ts";
 
 const STRATEGIES = {
   best: "best score",
@@ -49,7 +49,7 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
         said={place}
         example="city, airport, region"
         list="places"
-        setQuery={(text) => set(placeSaid(text))}
+        setQuery={(text) => set(parsePlace(text))}
       />
       <datalist id="places">
         {regions.map((region) => (

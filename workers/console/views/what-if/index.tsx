@@ -1,6 +1,6 @@
 /** The what-if view. The edge simulates the scenario on a copy of the catalog. */
 import { queryParam, setQuery } from "../../address.ts";
-import { askAgain, useLive } from "../../live.ts";
+import { refetch, useLive } from "../../live.ts";
 import { Ago } from "../../parts/ago.tsx";
 import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
@@ -69,7 +69,7 @@ function Simulation({ scenario, planet }: { scenario: Scenario; planet: Planet }
               Simulated <Ago at={at} /> with the traffic at that time.
             </span>
           )}
-          <button type="button" onClick={() => askAgain(key)}>
+          <button type="button" onClick={() => refetch(key)}>
             Run again
           </button>
         </p>

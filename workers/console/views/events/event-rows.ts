@@ -3,7 +3,7 @@ import type { Change } from "../../event-history.ts";
 
 export const KINDS = ["hubs", "clusters", "keys", "audit"] as const;
 
-export interface Happening {
+export interface EventRow {
   readonly id: string;
   readonly kind: (typeof KINDS)[number];
   readonly at: number;
@@ -17,13 +17,13 @@ export interface Happening {
 }
 
 const KIND_OF = { hubs: "hubs", clusters: "clusters", state: "keys" } as const;
-const HREF_OF: Readonly<Record<Change["kind"], (name: string) => Happening["href"]>> = {
+const HREF_OF: Readonly<Record<Change["kind"], (name: string) => EventRow["href"]>> = {
   hubs: (hub) => ["membership", { hub }],
   clusters: (cluster) => ["map", { cluster }],
   state: (key) => ["state", { key }],
 };
 
-export function ofChange({ id, at, kind, name, was, now, why }: Change): Happening {
+export function ofChange({ id, at, kind, name, was, now, why }: Change): EventRow {
   const what = now === null ? "was removed" : was === null ? "is" : "changed:";
   const about = { at, name, what, was: now === null ? null : was, now, why };
   return { id: `change ${id}`, kind: KIND_OF[kind], ...about, href: HREF_OF[kind](name) };
@@ -39,7 +39,7 @@ interface Audited {
   readonly count: number;
 }
 
-export function ofAudit({ audit_id, at, hub_id, subject, action, target, count }: Audited): Happening {
+export function ofAudit({ audit_id, at, hub_id, subject, action, target, count }: Audited): EventRow {
   const name = target || hub_id;
   const what = count > 1 ? `${action}, ${count} times` : action;
   const why = `by ${subject || "anonymous"}, at ${hub_id}`;

@@ -9,7 +9,7 @@ import { Panel } from "../../parts/panel.tsx";
 const SHOWN = 12;
 const RECENT_MS = 900_000;
 
-export function Happened() {
+export function RecentChanges() {
   const recent = changes.value.filter(({ kind, was, now: state, at }) => {
     // Include faults from the initial snapshot, so that a page opened during an outage shows them.
     const isChange = was !== null || toneOf(state ?? "") !== "good";

@@ -1,7 +1,7 @@
 /** A timeline bar of a hub's states. */
 
 import type { VNode } from "preact";
-import { lives } from "../../event-history.ts";
+import { hubHistories } from "../../event-history.ts";
 import { now } from "../../live.ts";
 import { ago } from "../../parts/ago.tsx";
 import { toneOf } from "../../parts/badge.tsx";
@@ -21,8 +21,10 @@ export const SPANS = [
   { name: "1 d", title: "Last day", ms: 86_400_000 },
 ] as const satisfies readonly Span[];
 
-export function Life({ member: { hub_id, state, since_at }, span }: { member: Member; span: Span }) {
-  const heard = lives.value.get(hub_id) ?? [{ state, since: since_at === null ? now.value : Date.parse(since_at) }];
+export function StateTimeline({ member: { hub_id, state, since_at }, span }: { member: Member; span: Span }) {
+  const heard = hubHistories.value.get(hub_id) ?? [
+    { state, since: since_at === null ? now.value : Date.parse(since_at) },
+  ];
   const from = now.value - span.ms;
   const periods = periodsOf(heard, from, now.value);
   return (
