@@ -10,7 +10,7 @@ export interface Target extends Pick<RouteTarget, "cluster_id" | "hub_id"> {
   readonly url: string;
 }
 
-export interface Choosing {
+export interface CandidateOptions {
   readonly outliers: Outliers;
   /** Makes a new routing decision that excludes the given clusters. The result may be empty. */
   readonly others: (than: readonly ClusterId[]) => Promise<readonly Target[]>;
@@ -21,7 +21,7 @@ export interface Choosing {
 const MAX_DECISIONS = 4;
 
 export class Candidates {
-  readonly #o: Choosing;
+  readonly #o: CandidateOptions;
   /** Whether this request may serve as the trial of an ejected cluster. */
   readonly #mayTry: boolean;
   readonly #passed: ClusterId[] = [];
@@ -29,7 +29,7 @@ export class Candidates {
   #next = 0;
   #decisions = MAX_DECISIONS;
 
-  constructor(named: readonly Target[], options: Choosing, mayTry: boolean) {
+  constructor(named: readonly Target[], options: CandidateOptions, mayTry: boolean) {
     this.#o = options;
     this.#mayTry = mayTry;
     this.#order = options.outliers.order(named, mayTry, options.now());

@@ -13,9 +13,9 @@
 export type Ending = "answered" | "erred" | "unsent" | "broken" | "failed" | "timeout" | "late" | "abandoned";
 
 /** Outcomes attributable to the cluster rather than to the request or the client. */
-export type Telling = Exclude<Ending, "timeout" | "abandoned">;
+export type ClusterEnding = Exclude<Ending, "timeout" | "abandoned">;
 
-export function isTelling(ending: Ending): ending is Telling {
+export function isCausedByCluster(ending: Ending): ending is ClusterEnding {
   return ending !== "timeout" && ending !== "abandoned";
 }
 

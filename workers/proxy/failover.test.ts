@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Target } from "./candidates.ts";
-import { type Attempting, firstAnswer } from "./failover.ts";
+import { type FailoverOptions, firstAnswer } from "./failover.ts";
 import { Outliers } from "./outliers.ts";
 import { RetryBudget } from "./retry-budget.ts";
 
@@ -10,11 +10,11 @@ afterEach(() => void vi.useRealTimers());
 /** How long each cluster takes; and which never answer. */
 type Behaviour = Readonly<Record<string, number | "silent" | "refuses" | "breaks" | "is busy">>;
 
-function fixture(behaviour: Behaviour, more: Partial<Attempting> = {}, named = Number.POSITIVE_INFINITY) {
+function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, named = Number.POSITIVE_INFINITY) {
   const asked: string[] = [];
   const cancelled: string[] = [];
   const ends: string[] = [];
-  const send: Attempting["send"] = ({ cluster_id }, signal) => {
+  const send: FailoverOptions["send"] = ({ cluster_id }, signal) => {
     asked.push(cluster_id);
     const does = behaviour[cluster_id] ?? "silent";
     return new Promise((resolve, reject) => {
@@ -28,7 +28,7 @@ function fixture(behaviour: Behaviour, more: Partial<Attempting> = {}, named = N
       if (typeof does === "number") setTimeout(() => resolve(new Response(cluster_id)), does);
     });
   };
-  const about: Attempting = {
+  const about: FailoverOptions = {
     method: "GET",
     payload: { kind: "none" },
     isUpgrade: false,
@@ -196,9 +196,9 @@ test("hedging past a hanging cluster costs no retry budget", async () => {
 });
 
 /** Asks as the router would, of `behaviour`'s clusters in their order. */
-function world(behaviour: Behaviour, more: Partial<Attempting> = {}) {
+function world(behaviour: Behaviour, more: Partial<FailoverOptions> = {}) {
   const decisions: string[][] = [];
-  const others: Attempting["others"] = async (than) => {
+  const others: FailoverOptions["others"] = async (than) => {
     const left = Object.keys(behaviour).filter((id) => !than.includes(id));
     decisions.push(left.slice(0, 3));
     return left.slice(0, 3).map((cluster_id) => ({ cluster_id, hub_id: "h", url: "http://x" }));
@@ -260,7 +260,7 @@ test("a client disconnect cancels all attempts without blaming the clusters", as
 
 test("no attempt starts if the client disconnects during a new decision", async () => {
   const client = new AbortController();
-  const others: Attempting["others"] = async () => {
+  const others: FailoverOptions["others"] = async () => {
     client.abort();
     return [{ cluster_id: "b", hub_id: "h", url: "http://x" }];
   };

@@ -4,12 +4,12 @@
  */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { Attempt, discard, type Ended } from "./attempt.ts";
-import { Candidates, type Choosing, type Target } from "./candidates.ts";
-import { type Ending, isTelling, mayRepeat } from "./ending.ts";
+import { type CandidateOptions, Candidates, type Target } from "./candidates.ts";
+import { type Ending, isCausedByCluster, mayRepeat } from "./ending.ts";
 import { isSpent, type Sendable, uploadMs } from "./payload.ts";
 import type { RetryBudget } from "./retry-budget.ts";
 
-export interface Attempting extends Choosing {
+export interface FailoverOptions extends CandidateOptions {
   readonly method: string;
   readonly payload: Sendable;
   /** True for a WebSocket upgrade, which may fail over but is never hedged. */
@@ -47,10 +47,10 @@ export interface Outcome extends Ended {
 }
 
 /** Lower bound of the default hedging delay. */
-const SHORTEST_PATIENCE_MS: DurationMs = 50;
+const MIN_HEDGE_MS: DurationMs = 50;
 
 /** `named` lists the clusters of the routing decision, best first. */
-export async function firstAnswer(named: readonly [Target, ...Target[]], about: Attempting): Promise<Outcome> {
+export async function firstAnswer(named: readonly [Target, ...Target[]], about: FailoverOptions): Promise<Outcome> {
   const { method, payload, isUpgrade, gone, budget, outliers, maxAttempts, timeoutMs, now } = about;
   const startedAt = now();
   budget.earn(startedAt);
@@ -80,7 +80,7 @@ export async function firstAnswer(named: readonly [Target, ...Target[]], about: 
     ask();
     for (;;) {
       const mayHedge = isRead && attempts - unsent < maxAttempts && candidates.hasNext;
-      const patienceMs = mayHedge ? (hedgeAfterMs ?? Math.max(SHORTEST_PATIENCE_MS, leftMs() / 2)) : null;
+      const patienceMs = mayHedge ? (hedgeAfterMs ?? Math.max(MIN_HEDGE_MS, leftMs() / 2)) : null;
       const first = await firstEnded(running, patienceMs);
       if (first === null) {
         const hangs = running.some(({ target, askedAt }) => outliers.isSilent(target.cluster_id, askedAt));
@@ -111,7 +111,7 @@ export async function firstAnswer(named: readonly [Target, ...Target[]], about: 
   }
 }
 
-function begin(target: Target, leftMs: () => DurationMs, about: Attempting): Attempt<Target> {
+function begin(target: Target, leftMs: () => DurationMs, about: FailoverOptions): Attempt<Target> {
   const { payload, outliers, gone, now } = about;
   const { cluster_id } = target;
   const attempt = new Attempt(target, leftMs, about.send);
@@ -122,7 +122,7 @@ function begin(target: Target, leftMs: () => DurationMs, about: Attempting): Att
     // A streamed upload can also fail because of the client, so do not blame the cluster.
     const mayBeTheClient = payload.kind === "stream" && ending !== "unsent" && !isAnswer;
     const tookMs = now() - attempt.askedAt;
-    const isEjected = !mayBeTheClient && isTelling(ending) && outliers.note(cluster_id, ending, now(), tookMs);
+    const isEjected = !mayBeTheClient && isCausedByCluster(ending) && outliers.note(cluster_id, ending, now(), tookMs);
     const isDoubtful = isEjected || (!mayBeTheClient && ["unsent", "broken", "failed"].includes(ending));
     about.ended(target, { ending, tookMs, isCached: isAnswer && result.headers.has("age"), isEjected, isDoubtful });
   });

@@ -3,7 +3,7 @@ import type { DurationMs } from "../../hub-core/common/types.ts";
 
 const SAMPLES = 128;
 const LEAST_SAMPLES = 20;
-const RECKONED_EVERY = 16;
+const RECOMPUTE_EVERY = 16;
 const QUANTILE = 0.95;
 
 /** Recent response times of one service, measured in this isolate. */
@@ -20,7 +20,7 @@ export class AnswerTimes {
   add(tookMs: DurationMs): void {
     this.#took[this.#count % SAMPLES] = tookMs;
     this.#count += 1;
-    if (this.#count < LEAST_SAMPLES || this.#count % RECKONED_EVERY !== 0) return;
+    if (this.#count < LEAST_SAMPLES || this.#count % RECOMPUTE_EVERY !== 0) return;
     const sorted = this.#took.slice(0, this.#count).sort();
     this.#p95 = sorted[Math.floor(sorted.length * QUANTILE)] as DurationMs;
   }

@@ -26,14 +26,14 @@ test("a cluster that refuses is asked last, for longer each time, until a reques
 
 test("a cluster is trusted for one second after a response, unless it fails", () => {
   const outliers = new Outliers();
-  expect(outliers.isSound("a", 0)).toBe(false);
+  expect(outliers.respondedRecently("a", 0)).toBe(false);
   outliers.note("a", "answered", 0);
-  expect([999, 1_000].map((now) => outliers.isSound("a", now))).toEqual([true, false]);
+  expect([999, 1_000].map((now) => outliers.respondedRecently("a", now))).toEqual([true, false]);
   outliers.note("a", "broken", 10);
-  expect(outliers.isSound("a", 20)).toBe(false);
+  expect(outliers.respondedRecently("a", 20)).toBe(false);
   outliers.note("a", "answered", 30);
   outliers.note("a", "unsent", 40);
-  expect(outliers.isSound("a", 50)).toBe(false);
+  expect(outliers.respondedRecently("a", 50)).toBe(false);
 });
 
 test("only one retryable request at a time runs a trial", () => {

@@ -6,7 +6,7 @@
  * the candidates are moved back, so that a general outage does not concentrate traffic on a few.
  */
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
-import type { Telling } from "./ending.ts";
+import type { ClusterEnding } from "./ending.ts";
 import { Tally } from "./tally.ts";
 
 const FIRST_MS: DurationMs = 2_000;
@@ -15,7 +15,7 @@ const LONGEST_MS: DurationMs = 60_000;
  * Consecutive failures that eject a cluster. A refused connection is conclusive, whereas a 503 may be brief overload
  * and a 500 may be caused by the client.
  */
-const IN_A_ROW: Readonly<Record<Exclude<Telling, "answered">, number>> = {
+const FAILURES_TO_EJECT: Readonly<Record<Exclude<ClusterEnding, "answered">, number>> = {
   unsent: 1,
   broken: 3,
   failed: 3,
@@ -25,18 +25,18 @@ const IN_A_ROW: Readonly<Record<Exclude<Telling, "answered">, number>> = {
 /** If a trial request takes longer than this, another request may start a new trial. */
 const TRIAL_MS: DurationMs = 5_000;
 /** Hedging delay for a trial request, unless the cluster is normally slower than this. */
-const TRIAL_PATIENCE_MS: DurationMs = 250;
+const TRIAL_HEDGE_MS: DurationMs = 250;
 /** After this extra delay, a non-retryable request may run the trial, because some services receive no others. */
 const UNREPEATABLE_AFTER_MS: DurationMs = 10_000;
 /** How long after a response a cluster is assumed to accept connections. */
-const SOUND_MS: DurationMs = 1_000;
+const RECENT_MS: DurationMs = 1_000;
 /** Weight of the latest sample in the moving average of response times. */
 const TOOK_WEIGHT = 0.2;
 const MAX_CLUSTERS = 128;
 
-interface Seen {
+interface ClusterStats {
   tally: Tally;
-  inARow: number;
+  consecutiveFailures: number;
   /** Moving average of the response time. */
   tookMs: DurationMs;
   /** Time of the latest response. */
@@ -46,13 +46,13 @@ interface Seen {
   ejected: boolean;
   until: Millis;
   /** Number of recent ejections. Each lasts twice as long as the previous one. */
-  spells: number;
+  ejections: number;
   /** Time of the latest trial request during the ejection. */
   triedAt: Millis | null;
 }
 
 export class Outliers {
-  readonly #of = new Map<ClusterId, Seen>();
+  readonly #of = new Map<ClusterId, ClusterStats>();
 
   /** Moves ejected clusters to the end, sorted by the end of their ejection. */
   order<T extends { readonly cluster_id: ClusterId }>(
@@ -75,7 +75,7 @@ export class Outliers {
     const seen = this.#of.get(cluster);
     if (!seen?.ejected) return null;
     seen.triedAt = now;
-    return Math.max(TRIAL_PATIENCE_MS, 2 * seen.tookMs);
+    return Math.max(TRIAL_HEDGE_MS, 2 * seen.tookMs);
   }
 
   isDown(cluster: ClusterId): boolean {
@@ -83,9 +83,9 @@ export class Outliers {
   }
 
   /** Whether the cluster responded very recently and has not failed since. */
-  isSound(cluster: ClusterId, now: Millis): boolean {
+  respondedRecently(cluster: ClusterId, now: Millis): boolean {
     const seen = this.#of.get(cluster);
-    return seen !== undefined && !seen.ejected && seen.inARow === 0 && now - seen.answeredAt < SOUND_MS;
+    return seen !== undefined && !seen.ejected && seen.consecutiveFailures === 0 && now - seen.answeredAt < RECENT_MS;
   }
 
   /** Clusters that are down and not yet due for a trial. */
@@ -100,26 +100,28 @@ export class Outliers {
   }
 
   /** Records an attempt's outcome and returns whether it ejects the cluster. */
-  note(cluster: ClusterId, ending: Telling, now: Millis, tookMs: DurationMs = 0): boolean {
-    const seen = this.#of.get(cluster) ?? this.#meet(cluster);
+  note(cluster: ClusterId, ending: ClusterEnding, now: Millis, tookMs: DurationMs = 0): boolean {
+    const seen = this.#of.get(cluster) ?? this.#track(cluster);
     seen.tally.add(ending !== "answered", now);
     if (ending === "answered" || ending === "erred") seen.answeredAt = now;
     if (ending === "answered") {
-      seen.inARow = 0;
+      seen.consecutiveFailures = 0;
       seen.isDown = false;
       seen.tookMs += (tookMs - seen.tookMs) * TOOK_WEIGHT;
       // Only a trial ends an ejection. A request that was already in flight does not.
       if (seen.triedAt !== null) Object.assign(seen, { ejected: false, triedAt: null, tally: new Tally() });
       return false;
     }
-    seen.inARow += 1;
-    if (ending === "unsent" || (ending === "broken" && seen.inARow >= IN_A_ROW.broken)) seen.isDown = true;
+    seen.consecutiveFailures += 1;
+    if (ending === "unsent" || (ending === "broken" && seen.consecutiveFailures >= FAILURES_TO_EJECT.broken))
+      seen.isDown = true;
     // Concurrent requests fail together, which must count as one ejection.
     if (seen.ejected && now < seen.until) return false;
-    if (!seen.ejected && seen.inARow < IN_A_ROW[ending] && !this.#standsOut(seen, now)) return false;
-    const spells = now - seen.until > LONGEST_MS ? 0 : seen.spells;
-    const until = now + Math.min(LONGEST_MS, FIRST_MS * 2 ** spells);
-    Object.assign(seen, { ejected: true, inARow: 0, until, spells: spells + 1, triedAt: null });
+    if (!seen.ejected && seen.consecutiveFailures < FAILURES_TO_EJECT[ending] && !this.#standsOut(seen, now))
+      return false;
+    const ejections = now - seen.until > LONGEST_MS ? 0 : seen.ejections;
+    const until = now + Math.min(LONGEST_MS, FIRST_MS * 2 ** ejections);
+    Object.assign(seen, { ejected: true, consecutiveFailures: 0, until, ejections: ejections + 1, triedAt: null });
     return true;
   }
 
@@ -130,23 +132,23 @@ export class Outliers {
     return now < seen.until + (mayTry ? 0 : UNREPEATABLE_AFTER_MS) || isBeingTried;
   }
 
-  #standsOut({ tally }: Seen, now: Millis): boolean {
+  #standsOut({ tally }: ClusterStats, now: Millis): boolean {
     const others = new Tally();
     for (const seen of this.#of.values()) if (seen.tally !== tally) others.include(seen.tally, now);
     return tally.isWorseThan(others);
   }
 
-  #meet(cluster: ClusterId): Seen {
+  #track(cluster: ClusterId): ClusterStats {
     if (this.#of.size >= MAX_CLUSTERS) this.#of.delete(this.#of.keys().next().value as ClusterId);
-    const seen: Seen = {
+    const seen: ClusterStats = {
       tally: new Tally(),
-      inARow: 0,
+      consecutiveFailures: 0,
       tookMs: 0,
       answeredAt: 0,
       isDown: false,
       ejected: false,
       until: 0,
-      spells: 0,
+      ejections: 0,
       triedAt: null,
     };
     this.#of.set(cluster, seen);

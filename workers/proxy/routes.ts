@@ -111,7 +111,7 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
     },
     send: async ({ cluster_id, url: address }, given) => {
       // Test the connection first where a refusal must be distinguished from a broken connection (see listener.ts).
-      const isDoubtful = hasBroken || (isSentOnce && !outliers.isSound(cluster_id, Date.now()));
+      const isDoubtful = hasBroken || (isSentOnce && !outliers.respondedRecently(cluster_id, Date.now()));
       if (clusters && isDoubtful) await findListener(clusters, address, given);
       const signal = payload.kind === "stream" && payload.broken ? AbortSignal.any([given, payload.broken]) : given;
       const init = { method: request.method, headers, body: bodyOf(payload), signal, redirect: "manual" } as const;

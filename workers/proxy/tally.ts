@@ -5,7 +5,7 @@ const HALF_LIFE_MS: DurationMs = 10_000;
 /** Minimum sample size for comparing failure rates. */
 const LEAST_REQUESTS = 20;
 /** Failure rates must differ by this many standard errors, and by at least `LEAST_DIFFERENCE`. */
-const CLEARLY = 3;
+const MIN_STANDARD_ERRORS = 3;
 const LEAST_DIFFERENCE = 0.1;
 
 export class Tally {
@@ -33,7 +33,7 @@ export class Tally {
     const difference = this.#bad / here - others.#bad / there;
     const share = (this.#bad + others.#bad) / (here + there);
     const error = Math.sqrt(share * (1 - share) * (1 / here + 1 / there));
-    return difference > Math.max(LEAST_DIFFERENCE, CLEARLY * error);
+    return difference > Math.max(LEAST_DIFFERENCE, MIN_STANDARD_ERRORS * error);
   }
 
   #age(now: Millis): void {
