@@ -27,11 +27,11 @@ import {
   forwardedWithin,
   type Handover,
   Hubs,
+  locateHub,
   namespaceStubs,
   nearestFirst,
   onBehalfOf,
   type StubOf,
-  whereabouts,
 } from "./hubs/index.ts";
 import { type Isolate, isolateOf } from "./isolate.ts";
 import { clientPosition, coordinatesOf, networkPosition } from "./position/index.ts";
@@ -218,7 +218,7 @@ async function elsewhere(request: Request, hub: HubId, env: Env, isolate: Isolat
     : null;
   if (stranger) return refusal(caller, stranger);
   const hubs = new Hubs({ candidates: widest, stubOf: namespaceStubs(env.HUB, region), telemetry });
-  const to = await whereabouts(hub, deployment, hubs);
+  const to = await locateHub(hub, deployment, hubs);
   if (!to) {
     const { reply } = await hubs.ask({ kind: "locate", hubId: hub });
     if (!reply.ok && reply.problem.code === "hub_starting") return refusal(caller, reply.problem);

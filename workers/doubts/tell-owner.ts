@@ -2,7 +2,7 @@
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
 import type { ClusterId, DurationMs, HubId } from "../../hub-core/common/types.ts";
-import { type Hubs, regionUnreachable, whereabouts } from "../hubs/index.ts";
+import { type Hubs, locateHub, regionUnreachable } from "../hubs/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
 
 const WITHIN_MS: DurationMs = 3_000;
@@ -17,7 +17,7 @@ export interface Teller {
 export async function tellOwner(owner: HubId, clusters: readonly ClusterId[], by: Teller): Promise<void> {
   const { deployment, hubs, telemetry } = by;
   if (deployment.hosted.includes(owner)) return checkAt(owner, clusters, hubs);
-  const to = await whereabouts(owner, deployment, hubs);
+  const to = await locateHub(owner, deployment, hubs);
   const authorization = await proofFor(owner, by);
   if (!to || authorization === null) return;
   const headers = { authorization, "content-type": "application/json" };

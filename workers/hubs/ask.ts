@@ -6,8 +6,8 @@ import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
+import { locateHub } from "./locate-hub.ts";
 import { forwardedWithin } from "./patience.ts";
-import { whereabouts } from "./whereabouts.ts";
 
 const MAX_REDIRECTS = 3;
 /** Response header that names the answering hub, for debugging. */
@@ -136,7 +136,7 @@ export async function handOn(
   { withinMs, idempotencyKey, instead }: AskOptions = {},
 ): Promise<Response | Reply> {
   const { deployment, hubs, network: client, handovers, telemetry, caller } = c.env;
-  const to = redirects > MAX_REDIRECTS ? null : await whereabouts(hub, deployment, hubs);
+  const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
   if (!to) return unsettled(hub).reply;
   const { method, url, body } = instead ?? (await ownRequest(c));
   const headers = new Headers(c.req.raw.headers);

@@ -20,6 +20,7 @@ export { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 export { FROM_CLIENT, type Handover, Handovers } from "./handover.ts";
 export { namespaceStubs, type StubOf } from "./hub-stub.ts";
 export { Hubs } from "./hubs.ts";
+export { locateHub } from "./locate-hub.ts";
 export {
   allGroups,
   broadestFirst,
@@ -33,4 +34,3 @@ export { nearestFirst, widestFirst } from "./nearest.ts";
 export { onBehalfOf } from "./on-behalf-of.ts";
 export { OtherRegions } from "./other-regions.ts";
 export { agreementWithin, forwardedWithin } from "./patience.ts";
-export { whereabouts } from "./whereabouts.ts";

@@ -10,7 +10,7 @@ import type { Hubs } from "./hubs.ts";
  * Checks the configuration first, then asks this region's hubs, which learn addresses only from authenticated peers and
  * operators. Returns null if the hub is unknown or its address is not a valid edge URL.
  */
-export async function whereabouts(
+export async function locateHub(
   hub: HubId,
   { federation, region, regionUrls }: Pick<Deployment, "federation" | "region" | "regionUrls">,
   hubs: Pick<Hubs, "ask">,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
-import { whereabouts } from "./whereabouts.ts";
+import { locateHub } from "./locate-hub.ts";
 
 const FILE = `
 federation: { name: planet }
@@ -24,7 +24,7 @@ function look(hub: string, reply: Reply) {
     asked.push(request);
     return { hubId: "global-hub", reply };
   };
-  return whereabouts(hub, deployment, { ask }).then((found) => ({ found, asked }));
+  return locateHub(hub, deployment, { ask }).then((found) => ({ found, asked }));
 }
 
 const told = (address: string) => answered({ hub_id: "h", region: "us-east", address });
