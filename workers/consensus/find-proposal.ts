@@ -4,7 +4,7 @@ import { type Refusal, type Reply, refused } from "../../hub-core/common/problem
 import type { HubId } from "../../hub-core/common/types.ts";
 import { keysOutside } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { agreementWithin, askHub, askInTurn, broadestFirst, reading, spokesmenElsewhere } from "../hubs/index.ts";
+import { agreementWithin, askHub, askInTurn, broadestFirst, reading, remoteParentHubs } from "../hubs/index.ts";
 
 const UNKNOWN = "proposal_unknown";
 const STARTING = "hub_starting";
@@ -33,7 +33,7 @@ async function lookFor(c: Context<EdgeEnv>, proposalId: string, addressed: HubId
   const instead = reading(c, `/api/consensus/proposals/${encodeURIComponent(proposalId)}`);
   const here = await askInTurn(c, order, question, { effect: "read", withinMs, instead, passOn: [UNKNOWN] });
   if (addressed !== null || here.ok || ![UNKNOWN, STARTING].includes(here.problem.code)) return here;
-  const others = await spokesmenElsewhere(deployment, hubs);
+  const others = await remoteParentHubs(deployment, hubs);
   const options = { withinMs: ELSEWHERE_WITHIN_MS, instead };
   const heard = await Promise.all(others.map((hub) => askHub(c, hub, question, options)));
   const found = heard.find(({ reply }) => reply.ok)?.reply;

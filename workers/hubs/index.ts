@@ -28,7 +28,7 @@ export {
   hostedMembers,
   membersElsewhere,
   membersOf,
-  spokesmenElsewhere,
+  remoteParentHubs,
 } from "./members.ts";
 export { nearestFirst, widestFirst } from "./nearest.ts";
 export { onBehalfOf } from "./on-behalf-of.ts";

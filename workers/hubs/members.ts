@@ -66,7 +66,7 @@ export function broadestFirst({ federation, hosted }: Deployment): HubId[] {
 }
 
 /** Live regional and global hubs behind other edges. Together they cover all other groups. */
-export async function spokesmenElsewhere({ federation, hosted }: Deployment, hubs: Hubs): Promise<HubId[]> {
+export async function remoteParentHubs({ federation, hosted }: Deployment, hubs: Hubs): Promise<HubId[]> {
   const { known, isComplete } = await knownHubs(hubs);
   const heardOf = new Set(known.map(({ hub_id }) => hub_id));
   const unheard = federation.hubs.filter(({ id }) => !isComplete && !heardOf.has(id));
