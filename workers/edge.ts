@@ -7,8 +7,8 @@ import type { Position } from "../hub-core/routing/index.ts";
 import { tooManyRequests } from "./admission.ts";
 import { app } from "./app.ts";
 import { anyone, refuseRemoteWhenAuthIsOff } from "./auth/index.ts";
-import type { Tell } from "./doubts/doubts.ts";
-import { tellOwner } from "./doubts/tell-owner.ts";
+import type { SendReport } from "./doubts/doubts.ts";
+import { reportToOwner } from "./doubts/report-to-owner.ts";
 import type { EdgeBindings } from "./edge-env.ts";
 import {
   DEFECT,
@@ -174,7 +174,8 @@ function bindingsOf(about: Surroundings, network: Position, behind: HubClient): 
     catalogFeeds,
     doubt: (cluster, owner) => {
       const hubs = () => new Hubs({ candidates: widest, stubOf, telemetry });
-      const tell: Tell = (to, clusters) => tellOwner(to, clusters, { deployment, hubs: hubs(), peerKeys, telemetry });
+      const tell: SendReport = (to, clusters) =>
+        reportToOwner(to, clusters, { deployment, hubs: hubs(), peerKeys, telemetry });
       const told = doubts.add(cluster, owner, tell, Date.now());
       if (told) ctx.waitUntil(told);
     },

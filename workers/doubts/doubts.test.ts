@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Doubts, type Tell } from "./doubts.ts";
+import { Doubts, type SendReport } from "./doubts.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -7,7 +7,7 @@ afterEach(() => void vi.useRealTimers());
 function fixture() {
   const doubts = new Doubts();
   const told: string[] = [];
-  const tell: Tell = async (owner, clusters) => void told.push(`${owner}: ${clusters.join()}`);
+  const tell: SendReport = async (owner, clusters) => void told.push(`${owner}: ${clusters.join()}`);
   const add = (cluster: string, owner = "h") => doubts.add(cluster, owner, tell, Date.now()) !== null;
   return { told, add };
 }

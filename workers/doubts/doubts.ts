@@ -8,10 +8,10 @@ import { Coalescer } from "../coalescer.ts";
 const GATHER_MS: DurationMs = 50;
 /** Minimum interval between reports of one cluster. Its hub would not check it more often anyway. */
 const AGAIN_AFTER_MS: DurationMs = 1_000;
-const MAX_TOLD = 1_024;
+const MAX_REPORTED = 1_024;
 export const MAX_DOUBTS_AT_ONCE = 128;
 
-export type Tell = (owner: HubId, clusters: readonly ClusterId[]) => Promise<unknown>;
+export type SendReport = (owner: HubId, clusters: readonly ClusterId[]) => Promise<unknown>;
 
 /** One instance per isolate. */
 export class Doubts {
@@ -20,18 +20,18 @@ export class Doubts {
   readonly #coalescer = new Coalescer(GATHER_MS);
 
   /** Queues a report. The call that starts a batch gets the flush promise and must pass it to `waitUntil`. */
-  add(cluster: ClusterId, owner: HubId, tell: Tell, now: Millis): Promise<void> | null {
+  add(cluster: ClusterId, owner: HubId, tell: SendReport, now: Millis): Promise<void> | null {
     if (now - (this.#toldAt.get(cluster) ?? -Infinity) < AGAIN_AFTER_MS) return null;
     if (!this.#coalescer.isUnderWay(now)) this.#waiting.clear();
     if (this.#waiting.size >= MAX_DOUBTS_AT_ONCE) return null;
     this.#toldAt.delete(cluster);
     this.#toldAt.set(cluster, now);
-    if (this.#toldAt.size > MAX_TOLD) this.#toldAt.delete(this.#toldAt.keys().next().value as ClusterId);
+    if (this.#toldAt.size > MAX_REPORTED) this.#toldAt.delete(this.#toldAt.keys().next().value as ClusterId);
     this.#waiting.set(cluster, owner);
     return this.#coalescer.begin(now, () => this.#tell(tell));
   }
 
-  async #tell(tell: Tell): Promise<void> {
+  async #tell(tell: SendReport): Promise<void> {
     const byOwner = Map.groupBy(this.#waiting, ([, owner]) => owner);
     this.#waiting = new Map();
     await Promise.all(

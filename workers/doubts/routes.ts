@@ -7,7 +7,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { body, idSchema, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { isPeer } from "../peer/index.ts";
 import { MAX_DOUBTS_AT_ONCE } from "./doubts.ts";
-import { checkAt } from "./tell-owner.ts";
+import { checkAt } from "./report-to-owner.ts";
 
 /** Verifies the peer token before input validation, so that unauthenticated callers always get 401. */
 const proven: MiddlewareHandler<EdgeEnv> = async (c, next) => {

@@ -7,14 +7,14 @@ import type { Telemetry } from "../telemetry/index.ts";
 
 const WITHIN_MS: DurationMs = 3_000;
 
-export interface Teller {
+export interface ReportContext {
   readonly deployment: Deployment;
   readonly hubs: Hubs;
   readonly peerKeys: readonly string[];
   readonly telemetry: Telemetry;
 }
 
-export async function tellOwner(owner: HubId, clusters: readonly ClusterId[], by: Teller): Promise<void> {
+export async function reportToOwner(owner: HubId, clusters: readonly ClusterId[], by: ReportContext): Promise<void> {
   const { deployment, hubs, telemetry } = by;
   if (deployment.hosted.includes(owner)) return checkAt(owner, clusters, hubs);
   const to = await locateHub(owner, deployment, hubs);
@@ -42,7 +42,7 @@ export async function checkAt(owner: HubId, clusters: readonly ClusterId[], hubs
 }
 
 /** Builds the Authorization header. An edge authenticates as the first hub that it hosts. */
-async function proofFor(owner: HubId, { deployment, peerKeys }: Teller): Promise<string | null> {
+async function proofFor(owner: HubId, { deployment, peerKeys }: ReportContext): Promise<string | null> {
   const { federation, region, hosted } = deployment;
   const self = federation.hubs.find(({ id }) => id === hosted[0]);
   if (!self || peerKeys.length === 0) return null;
