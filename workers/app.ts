@@ -3,7 +3,7 @@ import { OpenAPIHono } from "@hono/zod-openapi";
 import { SOFTWARE_VERSION } from "../durable-objects/version.ts";
 import { agentRoutes } from "./agents/index.ts";
 import { auditRoutes } from "./audit/index.ts";
-import { opens, requires, saysWhenOff, withPermissions } from "./auth/index.ts";
+import { opens, requires, warnWhenAuthIsOff, withPermissions } from "./auth/index.ts";
 import { backupRoutes, MAX_BACKUP_BYTES } from "./backup/index.ts";
 import { consensusRoutes } from "./consensus/index.ts";
 import { decisionsRoutes } from "./decisions/index.ts";
@@ -51,7 +51,7 @@ export const MAX_BODY_BYTES = 256 * 1_024;
 const base = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid });
 base.use(requestId);
 base.use(observed);
-base.use(saysWhenOff);
+base.use(warnWhenAuthIsOff);
 // The proxy comes before the remaining middleware, because it streams bodies and keeps the service's own headers.
 base.route("/", proxyRoutes);
 base.use(securityHeaders);

@@ -41,7 +41,7 @@ export async function refusalFor(
   }
   if (!who.ok) return challenge(c, { status: 401, code: "unauthenticated", detail: who.reason }, "invalid_token");
   const held = security.rbacEnabled ? who.role : "admin";
-  const lacking = lackOf({ ...who, role: held }, role, reach);
+  const lacking = missingPermission({ ...who, role: held }, role, reach);
   c.env.caller = identified(c.env.caller, { ...who, role: roleWithin(held, who.verbs) });
   if (!lacking) return null;
   if (role === "admin")
@@ -49,7 +49,7 @@ export async function refusalFor(
   return challenge(c, { status: 403, code: "forbidden", detail: lacking }, "insufficient_scope");
 }
 
-function lackOf({ role: held, verbs, namespaces }: User, needed: Role, reach: Reach): string | null {
+function missingPermission({ role: held, verbs, namespaces }: User, needed: Role, reach: Reach): string | null {
   if (held === null || !includes(held, needed)) return `this needs the role ${needed}; the token has ${held ?? "none"}`;
   const verb = verbOf(needed);
   if (verbs?.includes(verb) === false)

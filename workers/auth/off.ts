@@ -6,7 +6,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 
 let logged = false;
 
-export const saysWhenOff: MiddlewareHandler<EdgeEnv> = async (c, next) => {
+export const warnWhenAuthIsOff: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   await next();
   if (c.env.deployment.federation.settings.security.method !== "none") return;
   if (!c.res.webSocket) c.header("x-mpreg-authentication", "none");

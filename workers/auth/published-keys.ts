@@ -15,7 +15,7 @@ const COOL_DOWN_MS: DurationMs = 30_000;
 const FIRST_RETRY_MS: DurationMs = 1_000;
 const MAX_BYTES = 262_144;
 
-export class IssuerAway extends Error {}
+export class IssuerUnreachable extends Error {}
 
 export function publishedKeys(url: URL): JWTVerifyGetKey {
   let askAgainAt: Millis = Number.NEGATIVE_INFINITY;
@@ -45,7 +45,7 @@ export function publishedKeys(url: URL): JWTVerifyGetKey {
       }
     }
     if (last) return createLocalJWKSet(last)(header, token);
-    throw new IssuerAway(url.host);
+    throw new IssuerUnreachable(url.host);
   };
 }
 

@@ -2,11 +2,11 @@
 import { decodeProtectedHeader, errors, type JWTPayload, type JWTVerifyGetKey, jwtVerify } from "jose";
 import type { TokenKeys } from "./token-keys.ts";
 
-const OF_ISSUERS = ["RS256", "ES256", "EdDSA", "Ed25519"];
+const ISSUER_ALGORITHMS = ["RS256", "ES256", "EdDSA", "Ed25519"];
 /** Accepted `typ` headers. This keeps out tokens for other purposes, such as peer tokens (RFC 8725 §3.11). */
 const TYPES = ["jwt", "at+jwt"];
 /** Disables jose's time checks. user-token.ts applies its own. */
-const WHENEVER = { clockTolerance: Number.MAX_SAFE_INTEGER };
+const SKIP_TIME_CHECKS = { clockTolerance: Number.MAX_SAFE_INTEGER };
 
 /** Returns the token's claims, or null if no key verifies the signature. */
 export async function signedClaims(token: string, keys: TokenKeys): Promise<JWTPayload | null> {
@@ -24,7 +24,7 @@ export async function signedClaims(token: string, keys: TokenKeys): Promise<JWTP
 
 async function bySecret(token: string, secrets: readonly Uint8Array[]): Promise<JWTPayload | null> {
   for (const secret of secrets) {
-    const claims = await unless(jwtVerify(token, secret, { algorithms: ["HS256"], ...WHENEVER }));
+    const claims = await unless(jwtVerify(token, secret, { algorithms: ["HS256"], ...SKIP_TIME_CHECKS }));
     if (claims) return claims;
   }
   return null;
@@ -32,7 +32,7 @@ async function bySecret(token: string, secrets: readonly Uint8Array[]): Promise<
 
 /** Verifies with the key named by `kid`, or tries every matching key if there is no `kid`. */
 async function byIssuer(token: string, issuer: JWTVerifyGetKey): Promise<JWTPayload | null> {
-  const options = { algorithms: OF_ISSUERS, ...WHENEVER };
+  const options = { algorithms: ISSUER_ALGORITHMS, ...SKIP_TIME_CHECKS };
   try {
     return (await jwtVerify(token, issuer, options)).payload;
   } catch (error) {

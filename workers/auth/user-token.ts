@@ -2,7 +2,7 @@
 import type { JWTPayload } from "jose";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { SecurityConfig } from "../../hub-core/config/index.ts";
-import { IssuerAway } from "./published-keys.ts";
+import { IssuerUnreachable } from "./published-keys.ts";
 import { highestRole, type Role } from "./roles.ts";
 import { signedClaims } from "./signature.ts";
 import type { TokenKeys } from "./token-keys.ts";
@@ -81,14 +81,14 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
       ok: true,
       subject: sub === undefined ? "" : String(sub),
       role: highestRole(roles, rules),
-      verbs: wordsOf(claims.verbs) as readonly Verb[] | null,
-      namespaces: wordsOf(claims.namespaces),
+      verbs: listClaim(claims.verbs) as readonly Verb[] | null,
+      namespaces: listClaim(claims.namespaces),
       tokenId: jti === undefined ? null : String(jti),
       issuedAt: iat === undefined ? null : iat * 1_000,
     };
     return { who, goodUntil: Math.min(exp * 1_000, Date.now() + REMEMBERED_MS) };
   } catch (error) {
-    if (!(error instanceof IssuerAway)) throw error;
+    if (!(error instanceof IssuerUnreachable)) throw error;
     const reason = "the keys of the token's issuer cannot be fetched now: try again in a moment";
     return { who: { ok: false, reason, isAway: true }, goodUntil: 0 };
   }
@@ -110,7 +110,7 @@ function faultOf(claims: JWTPayload, rules: TokenRules, now: Millis): string | n
 function lifetimeFault(claims: JWTPayload, rules: TokenRules, now: Millis): string | null {
   const { iat, exp = 0 } = claims;
   const { clockToleranceMs } = rules;
-  const longestMs = (mayLast(claims, rules) ? rules.serviceTokenExpiryMs : null) ?? rules.tokenExpiryMs;
+  const longestMs = (isServiceToken(claims, rules) ? rules.serviceTokenExpiryMs : null) ?? rules.tokenExpiryMs;
   if (iat !== undefined && !(Number(iat) * 1_000 <= now + clockToleranceMs))
     return "the token was issued in the future (iat)";
   const lifetimeMs = exp * 1_000 - (iat === undefined ? now : iat * 1_000);
@@ -121,27 +121,27 @@ function lifetimeFault(claims: JWTPayload, rules: TokenRules, now: Millis): stri
 }
 
 /** Whether the token may have the longer service lifetime: it must be read-only or limited to namespaces. */
-function mayLast({ roles, namespaces, verbs }: JWTPayload, rules: TokenRules): boolean {
+function isServiceToken({ roles, namespaces, verbs }: JWTPayload, rules: TokenRules): boolean {
   const role = rules.rbacEnabled ? highestRole(roles, rules) : "admin";
   if (role === "admin") return false;
-  const spaces = wordsOf(namespaces);
+  const spaces = listClaim(namespaces);
   const isLimited = spaces !== null && spaces.length > 0 && !spaces.includes("*");
-  return isLimited || role === "viewer" || wordsOf(verbs)?.every((verb) => verb === "read") === true;
+  return isLimited || role === "viewer" || listClaim(verbs)?.every((verb) => verb === "read") === true;
 }
 
 /** Rejects malformed `namespaces` and `verbs` claims, because ignoring them would grant more access. */
 function limitFault({ namespaces, verbs }: JWTPayload): string | null {
-  const spaces = wordsOf(namespaces);
+  const spaces = listClaim(namespaces);
   if (spaces && (spaces.length > MAX_NAMESPACES || !spaces.every((name) => /^[A-Za-z0-9._:@-]{0,128}\*?$/.test(name))))
     return `the token's namespaces are not ${MAX_NAMESPACES} names at most, each with or without a * at its end`;
   const known: readonly unknown[] = VERBS;
-  if (wordsOf(verbs)?.every((verb) => known.includes(verb)) === false)
+  if (listClaim(verbs)?.every((verb) => known.includes(verb)) === false)
     return `the token's verbs are not among ${VERBS.join(", ")}`;
   return null;
 }
 
 /** Parses a claim that is an array or a separated string, like OAuth's `scope`. Null if the claim is absent. */
-function wordsOf(claim: unknown): readonly string[] | null {
+function listClaim(claim: unknown): readonly string[] | null {
   if (claim === undefined) return null;
   if (typeof claim === "string") return claim.split(/[\s,]+/).filter((word) => word !== "");
   return Array.isArray(claim) ? claim.map(String) : [String(claim)];
