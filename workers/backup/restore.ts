@@ -40,7 +40,7 @@ export async function restoreHere(
 ): Promise<Reply<RestoredGroup>> {
   const plan = await planFor(c, backup, replace);
   if (!plan.ok) return plan;
-  const refusal = check ? undefined : await carryOut(c, plan.value);
+  const refusal = check ? undefined : await applyPlan(c, plan.value);
   if (refusal && !refusal.ok) return refusal;
   const { group, revision, keys, missing, surplus } = plan.value;
   return answered({ group, revision, keys, written: missing.length, deleted: surplus.length });
@@ -56,8 +56,8 @@ async function planFor(c: Context<EdgeEnv>, backup: GroupBackup, replace: boolea
   const ours = ([key]: readonly [string, unknown]): boolean => group === GLOBAL_GROUP || !key.startsWith(RESERVED);
   const wanted = new Map(backup.keys.map(({ key, value }) => [key, JSON.stringify(value)] as const).filter(ours));
   const here = [...present.value.keys].filter(ours);
-  const strange = here.filter(([key, value]) => wanted.get(key) !== value).map(([key]) => key);
-  if (!replace && strange.length + present.value.leased.size > 0) return notEmpty(group, strange, present.value);
+  const differing = here.filter(([key, value]) => wanted.get(key) !== value).map(([key]) => key);
+  if (!replace && differing.length + present.value.leased.size > 0) return notEmpty(group, differing, present.value);
   const surplus = [...here.map(([key]) => key), ...present.value.leased].filter(
     (key) => !wanted.has(key) && !isBalloted(key),
   );
@@ -67,19 +67,21 @@ async function planFor(c: Context<EdgeEnv>, backup: GroupBackup, replace: boolea
   return answered({ group, revision, keys: wanted.size, missing, surplus });
 }
 
-async function carryOut(c: Context<EdgeEnv>, { group, revision, missing, surplus }: Plan): Promise<Reply | undefined> {
-  const advanced = await insist(c, group, { kind: "state-advance", group, revision });
+async function applyPlan(c: Context<EdgeEnv>, { group, revision, missing, surplus }: Plan): Promise<Reply | undefined> {
+  const advanced = await writeWithRetries(c, group, { kind: "state-advance", group, revision });
   if (!advanced.ok) return advanced;
   for (const part of inParts(surplus.map((key) => [key, ""] as const))) {
     const refusal = await firstRefusal(
-      part.map(([key]) => insist(c, group, { kind: "state-delete", group, key }, "key_unknown")),
+      part.map(([key]) => writeWithRetries(c, group, { kind: "state-delete", group, key }, "key_unknown")),
     );
     if (refusal) return refusal;
   }
   const plain = missing.filter(([key]) => !isBalloted(key));
   for (const part of inParts(plain)) {
     const refusal = await firstRefusal(
-      part.map(([key, value]) => insist(c, group, { kind: "state-put", group, key, value: parseExactly(value) })),
+      part.map(([key, value]) =>
+        writeWithRetries(c, group, { kind: "state-put", group, key, value: parseExactly(value) }),
+      ),
     );
     if (refusal) return refusal;
   }
@@ -108,7 +110,7 @@ type Write =
   | { readonly kind: "state-put"; readonly group: GroupId; readonly key: string; readonly value: Json };
 
 /** Retries an idempotent write on transient errors. The error code `asGood` counts as success. */
-async function insist(c: Context<EdgeEnv>, group: GroupId, write: Write, asGood?: string): Promise<Reply> {
+async function writeWithRetries(c: Context<EdgeEnv>, group: GroupId, write: Write, asGood?: string): Promise<Reply> {
   const idempotencyKey = crypto.randomUUID();
   for (let tries = 1; ; tries++) {
     const reply = await askHere(c, group, { ...write, idempotencyKey }, { effect: "write", idempotencyKey });
@@ -137,8 +139,8 @@ function* inParts<T extends readonly [string, string]>(all: readonly T[]): Gener
   if (part.length > 0) yield part;
 }
 
-function notEmpty(group: GroupId, strange: readonly string[], { leased }: Snapshot): Reply<never> {
-  const keys = [...strange, ...leased];
+function notEmpty(group: GroupId, differing: readonly string[], { leased }: Snapshot): Reply<never> {
+  const keys = [...differing, ...leased];
   const more = keys.length > EXAMPLES ? ` and ${keys.length - EXAMPLES} more` : "";
   const detail = `Group ${group} has keys that are not as in the backup (${keys.slice(0, EXAMPLES).join(", ")}${more}), and nothing was written. A restore is for an empty federation; ?replace=everything makes this one what the backup is.`;
   return refused(409, "not_empty", detail, { group, keys: keys.length });
