@@ -24,13 +24,13 @@ import type { FrontDoorConfig } from "./front-door.ts";
 import { FrontDoor } from "./front-door-control.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { type AskedGroup, awaitGroups, type GroupPatience, groupsOf } from "./groups.ts";
-import { KeptProcess } from "./kept-process.ts";
 import { releaseLock, takeLock } from "./leftovers.ts";
 import { loadPlatformSettings } from "./platform-settings.ts";
 import { allocatePorts, type PortMap, type PortRequest, portIsFree, refuseUnusable } from "./ports.ts";
 import { Region } from "./region.ts";
 import { loadSecrets } from "./secrets.ts";
 import { startOrder } from "./start-order.ts";
+import { SupervisedProcess } from "./supervised-process.ts";
 import { AUTHENTICATION_OFF, ownToken, type Signing } from "./tokens.ts";
 import { loadTopology, type Road, registrationFault, roadsOf } from "./topology.ts";
 import { awaitClusters, patienceMs, wakeHubs } from "./wake.ts";
@@ -110,8 +110,8 @@ class Launch {
   readonly #roads: readonly Road[];
   readonly #controlKey = randomBytes(16).toString("hex");
   #regions: Region[] = [];
-  #wan: KeptProcess<Child<WanReady>> | null = null;
-  #front: KeptProcess<Child<{ url: string }>> | null = null;
+  #wan: SupervisedProcess<Child<WanReady>> | null = null;
+  #front: SupervisedProcess<Child<{ url: string }>> | null = null;
   readonly #frontDoor = new FrontDoor(() => this.#front?.process?.process);
   readonly #reserve: DiskReserve;
   #state: FederationState | null = null;
@@ -262,14 +262,14 @@ class Launch {
     };
     this.#save({});
     await writeJson(join(stateDir, "ports.json"), ports);
-    this.#wan = new KeptProcess({
+    this.#wan = new SupervisedProcess({
       name: "the WAN between the regions",
       logFile: join(stateDir, "logs/wan.log"),
       start: () => this.#startWan(ports),
       log: progress,
       changed: () => this.#save({ wan: { url: urlOf(ports, "wan"), pid: this.#wan?.process?.pid ?? 0 } }),
     });
-    this.#front = new KeptProcess({
+    this.#front = new SupervisedProcess({
       name: "the front door",
       logFile: join(stateDir, "logs/front-door.log"),
       start: () => this.#startFront(ports),

@@ -11,9 +11,9 @@ import type { RegionState } from "./federation-state.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { type HubStorage, replaceDamaged, takeInventory } from "./hub-databases.ts";
-import { KeptProcess } from "./kept-process.ts";
 import type { PlatformSettings } from "./platform-settings.ts";
 import { loadSecrets, markOf, withoutKeys, workerSecrets } from "./secrets.ts";
+import { SupervisedProcess } from "./supervised-process.ts";
 import { ownToken, type Signing } from "./tokens.ts";
 import { wakeHubs } from "./wake.ts";
 import { workerdConfig } from "./workerd-config.ts";
@@ -42,8 +42,8 @@ const STOPS_WITHIN_MS = 3_000;
 export class Region {
   readonly #plan: RegionPlan;
   #bundle: RegionState["bundle"];
-  readonly #runtime: KeptProcess<WorkerdProcess>;
-  readonly #backend: KeptProcess<Child<BackendReady>>;
+  readonly #runtime: SupervisedProcess<WorkerdProcess>;
+  readonly #backend: SupervisedProcess<Child<BackendReady>>;
   #pids = { runtime: 0, backend: 0 };
   #peerKey = "";
 
@@ -52,13 +52,13 @@ export class Region {
     this.#bundle = plan.bundle;
     const { region, stateDir, log, changed } = plan;
     const logs = join(stateDir, "logs");
-    this.#runtime = new KeptProcess({
+    this.#runtime = new SupervisedProcess({
       ...{ name: `the runtime of ${region}`, logFile: join(logs, `${region}.log`), log, changed },
       start: () => this.#startRuntime(),
       // After a restart, hubs run only once they receive a request.
       restarted: () => wakeHubs([this], () => undefined),
     });
-    this.#backend = new KeptProcess({
+    this.#backend = new SupervisedProcess({
       ...{ name: `the process of ${region}'s clusters`, logFile: join(logs, `${region}-clusters.log`), log, changed },
       start: () => this.#startBackend(),
     });

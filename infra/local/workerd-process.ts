@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { endingOf } from "./kept-process.ts";
+import { endingOf } from "./supervised-process.ts";
 
 export interface WorkerdProcess {
   readonly pid: number;

@@ -1,6 +1,6 @@
 /** Supervises a process and restarts it when it exits unexpectedly. */
 
-export interface KeptProcessOptions<P> {
+export interface SupervisedProcessOptions<P> {
   /** The process's name in log messages. */
   readonly name: string;
   readonly logFile: string;
@@ -17,8 +17,8 @@ const LONGEST_WAIT_MS = 30_000;
 /** A process that ran this long counts as stable, which resets the restart back-off. */
 const STABLE_MS = 60_000;
 
-export class KeptProcess<P extends { readonly exited: Promise<string> }> {
-  readonly #options: KeptProcessOptions<P>;
+export class SupervisedProcess<P extends { readonly exited: Promise<string> }> {
+  readonly #options: SupervisedProcessOptions<P>;
   #process: P | null = null;
   #starting: Promise<P> | null = null;
   #isWanted = false;
@@ -26,7 +26,7 @@ export class KeptProcess<P extends { readonly exited: Promise<string> }> {
   #wait = FIRST_WAIT_MS;
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(options: KeptProcessOptions<P>) {
+  constructor(options: SupervisedProcessOptions<P>) {
     this.#options = options;
   }
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { KeptProcess } from "./kept-process.ts";
+import { SupervisedProcess } from "./supervised-process.ts";
 
 beforeEach(() => {
   vi.useFakeTimers();
@@ -14,7 +14,7 @@ function kept(refusals: readonly string[] = []) {
   const log: string[] = [];
   const left = [...refusals];
   const restarted = vi.fn(async () => undefined);
-  const process = new KeptProcess({
+  const process = new SupervisedProcess({
     name: "the worker",
     logFile: "worker.log",
     start: async () => {
