@@ -12,7 +12,7 @@ import { makeDirectory, writeWhole } from "./files.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { type HubStorage, replaceDamaged, takeInventory } from "./hub-databases.ts";
 import type { PlatformSettings } from "./platform-settings.ts";
-import { loadSecrets, markOf, withoutKeys, workerSecrets } from "./secrets.ts";
+import { fingerprintOf, loadSecrets, withoutKeys, workerSecrets } from "./secrets.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
 import { ownToken, type Signing } from "./tokens.ts";
 import { wakeHubs } from "./wake.ts";
@@ -132,7 +132,7 @@ export class Region {
   async #startRuntime(): Promise<WorkerdProcess> {
     const { stateDir, region, port, federation, log } = this.#plan;
     const secrets = await loadSecrets(stateDir);
-    this.#peerKey = markOf(secrets.peerKey);
+    this.#peerKey = fingerprintOf(secrets.peerKey);
     const directory = join(stateDir, "regions", region);
     await makeDirectory(join(directory, "storage"));
     const configFile = join(directory, "workerd.capnp");

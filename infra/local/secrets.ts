@@ -14,7 +14,7 @@ export interface Secrets {
   readonly previousPeerKey?: string;
 }
 
-const MARK_LENGTH = 12;
+const FINGERPRINT_LENGTH = 12;
 
 export async function loadSecrets(stateDir: string): Promise<Secrets> {
   const kept = await readJson<Secrets>(fileIn(stateDir));
@@ -42,8 +42,8 @@ export async function changePeerKey(stateDir: string, finish: boolean): Promise<
 }
 
 /** A key's fingerprint. It is safe to show, because keys have 256 random bits. */
-export function markOf(key: string): string {
-  return createHash("sha256").update(key).digest("hex").slice(0, MARK_LENGTH);
+export function fingerprintOf(key: string): string {
+  return createHash("sha256").update(key).digest("hex").slice(0, FINGERPRINT_LENGTH);
 }
 
 /** The environment variables that pass the keys to workerd, which keeps them out of its configuration file. */

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { writeJson } from "../../local/files.ts";
-import { loadSecrets, markOf } from "../../local/secrets.ts";
+import { fingerprintOf, loadSecrets } from "../../local/secrets.ts";
 import { programFor } from "../program.ts";
 
 let stateDir: string;
@@ -20,7 +20,7 @@ afterEach(async () => {
 const started = new Map<string, string>();
 async function start(...regions: readonly string[]): Promise<void> {
   const { peerKey } = await loadSecrets(stateDir);
-  for (const region of regions) started.set(region, markOf(peerKey));
+  for (const region of regions) started.set(region, fingerprintOf(peerKey));
   const all = [...started].map(([region, peer_key]) => ({ region, peer_key, state: "running" }));
   await writeJson(join(stateDir, "federation.json"), { regions: all });
 }

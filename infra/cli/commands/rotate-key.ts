@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { FederationState } from "../../local/federation-state.ts";
-import { changePeerKey, loadSecrets, markOf } from "../../local/secrets.ts";
+import { changePeerKey, fingerprintOf, loadSecrets } from "../../local/secrets.ts";
 import { CommandError } from "../errors.ts";
 import { print } from "../output.ts";
 import { mpregLine } from "../shell.ts";
@@ -43,6 +43,6 @@ async function rotateKey({ stateDir, finish = false, json }: RotateKeyOptions): 
 
 /** Running regions that do not use the current peer key yet. */
 async function withoutKey(regions: FederationState["regions"], stateDir: string): Promise<string[]> {
-  const mark = markOf((await loadSecrets(resolve(stateDir))).peerKey);
+  const mark = fingerprintOf((await loadSecrets(resolve(stateDir))).peerKey);
   return regions.filter(({ state, peer_key }) => state !== "stopped" && peer_key !== mark).map(({ region }) => region);
 }
