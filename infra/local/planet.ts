@@ -32,7 +32,7 @@ import { loadSecrets } from "./secrets.ts";
 import { startOrder } from "./start-order.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
 import { AUTHENTICATION_OFF, ownToken, type Signing } from "./tokens.ts";
-import { loadTopology, type Road, registrationFault, roadsOf } from "./topology.ts";
+import { loadTopology, type RegionPair, regionPairsOf, registrationFault } from "./topology.ts";
 import { awaitClusters, patienceMs, wakeHubs } from "./wake.ts";
 
 export interface PlanetOptions {
@@ -107,7 +107,7 @@ function counted(count: number, noun: string): string {
 class Launch {
   readonly #options: PlanetOptions;
   readonly #federation: Federation;
-  readonly #roads: readonly Road[];
+  readonly #pairs: readonly RegionPair[];
   readonly #controlKey = randomBytes(16).toString("hex");
   #regions: Region[] = [];
   #wan: SupervisedProcess<Child<WanReady>> | null = null;
@@ -125,7 +125,7 @@ class Launch {
     this.#federation = federation;
     const databases = federation.regions.map(({ id }) => join(options.stateDir, "regions", id, "storage"));
     this.#reserve = new DiskReserve(options.stateDir, databases, options.progress);
-    this.#roads = roadsOf(federation);
+    this.#pairs = regionPairsOf(federation);
   }
 
   async run(): Promise<Planet> {
@@ -305,7 +305,7 @@ class Launch {
       { name: "control", preferred: port + 60 },
       { name: "wan", preferred: port + 61 },
       ...ids.map((id, i) => ({ name: `backend ${id}`, preferred: port + 70 + i })),
-      ...this.#roads.map(({ from, to }, i) => ({ name: `road ${from} ${to}`, preferred: port + 1_000 + i })),
+      ...this.#pairs.map(({ from, to }, i) => ({ name: `road ${from} ${to}`, preferred: port + 1_000 + i })),
     ];
     const { front: _, ...before } = (await readJson<PortMap>(join(stateDir, "ports.json"))) ?? {};
     return allocatePorts(requests, before);
@@ -313,9 +313,9 @@ class Launch {
 
   /** Edge URLs as seen from one region: its own directly, and all others through the WAN emulator. */
   #urlsFrom(id: string, ports: PortMap): Record<string, string> {
-    const across = this.#roads
-      .filter((road) => road.from === id)
-      .map((road) => [road.to, `http://${HOST}:${portOf(ports, `road ${road.from} ${road.to}`)}`] as const);
+    const across = this.#pairs
+      .filter((pair) => pair.from === id)
+      .map((pair) => [pair.to, `http://${HOST}:${portOf(ports, `road ${pair.from} ${pair.to}`)}`] as const);
     return Object.fromEntries([[id, `http://${HOST}:${portOf(ports, `edge ${id}`)}`], ...across]);
   }
 
@@ -323,10 +323,10 @@ class Launch {
     const config: WanConfig = {
       controlPort: portOf(ports, "wan"),
       controlKey: this.#controlKey,
-      roads: this.#roads.map((road) => ({
-        ...road,
-        listenPort: portOf(ports, `road ${road.from} ${road.to}`),
-        targetPort: portOf(ports, `edge ${road.to}`),
+      pairs: this.#pairs.map((pair) => ({
+        ...pair,
+        listenPort: portOf(ports, `road ${pair.from} ${pair.to}`),
+        targetPort: portOf(ports, `edge ${pair.to}`),
       })),
     };
     return startChild("wan", config, join(this.#options.stateDir, "logs/wan.log"));

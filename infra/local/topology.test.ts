@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { DEFAULT_TOPOLOGY, loadTopology, roadsOf } from "./topology.ts";
+import { DEFAULT_TOPOLOGY, loadTopology, regionPairsOf } from "./topology.ts";
 
 const planet = await loadTopology(DEFAULT_TOPOLOGY);
 
@@ -24,10 +24,10 @@ test("the planet has at least 60 clusters in every region and 6 services, none o
 });
 
 test("every pair of regions has the same round-trip time in both directions", () => {
-  const roads = roadsOf(planet);
-  expect(roads).toHaveLength(planet.regions.length * (planet.regions.length - 1));
-  for (const { from, to, rttMs } of roads) {
-    expect(roads).toContainEqual({ from: to, to: from, rttMs });
+  const pairs = regionPairsOf(planet);
+  expect(pairs).toHaveLength(planet.regions.length * (planet.regions.length - 1));
+  for (const { from, to, rttMs } of pairs) {
+    expect(pairs).toContainEqual({ from: to, to: from, rttMs });
   }
 });
 
@@ -37,8 +37,8 @@ test.each(["planet", "largest", "smallest"])(
   "%s.yaml: no round trip outlasts the probe time-out, so that distance alone makes nobody suspect",
   async (name) => {
     const federation = await loadTopology(join(topologies, `${name}.yaml`));
-    const roads = roadsOf(federation);
-    expect(roads).toHaveLength(federation.regions.length * (federation.regions.length - 1));
-    for (const { rttMs } of roads) expect(rttMs).toBeLessThan(federation.settings.membership.probeTimeoutMs);
+    const pairs = regionPairsOf(federation);
+    expect(pairs).toHaveLength(federation.regions.length * (federation.regions.length - 1));
+    for (const { rttMs } of pairs) expect(rttMs).toBeLessThan(federation.settings.membership.probeTimeoutMs);
   },
 );

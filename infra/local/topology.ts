@@ -15,7 +15,7 @@ import { readText, UnusablePath } from "./files.ts";
 export const DEFAULT_TOPOLOGY = join(ROOT, "infra/topologies/planet.yaml");
 
 /** An ordered pair of regions and the round-trip time between them. */
-export interface Road {
+export interface RegionPair {
   readonly from: string;
   readonly to: string;
   readonly rttMs: number;
@@ -37,7 +37,7 @@ export async function loadTopology(file: string): Promise<Federation> {
 }
 
 /** Every pair of regions, in both directions. */
-export function roadsOf(federation: Federation): Road[] {
+export function regionPairsOf(federation: Federation): RegionPair[] {
   const ids = federation.regions.map((region) => region.id);
   return ids.flatMap((from) =>
     ids.filter((to) => to !== from).map((to) => ({ from, to, rttMs: roundTripMs(federation, from, to) })),

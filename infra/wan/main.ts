@@ -7,7 +7,7 @@ import { PairProxy } from "./proxy.ts";
 export interface WanConfig {
   readonly controlPort: number;
   readonly controlKey: string;
-  readonly roads: readonly {
+  readonly pairs: readonly {
     readonly from: string;
     readonly to: string;
     readonly rttMs: number;
@@ -20,9 +20,9 @@ export interface WanReady {
   readonly url: string;
 }
 
-runAsChild<WanConfig, WanReady>(async ({ roads, controlPort, controlKey }) => {
+runAsChild<WanConfig, WanReady>(async ({ pairs, controlPort, controlKey }) => {
   const proxies = await Promise.all(
-    roads.map(async ({ from, to, rttMs, listenPort, targetPort }) => {
+    pairs.map(async ({ from, to, rttMs, listenPort, targetPort }) => {
       const proxy = new PairProxy({ from, to, rttMs, extraMs: 0, loss: 0, cut: false }, targetPort);
       await proxy.listen(listenPort);
       return proxy;

@@ -26,7 +26,7 @@ async function echoServer(): Promise<{ server: Server; port: number; sockets: So
   return { server, port: (server.address() as AddressInfo).port, sockets };
 }
 
-async function road(targetPort: number): Promise<PairProxy> {
+async function pair(targetPort: number): Promise<PairProxy> {
   const proxy = new PairProxy({ from: "a", to: "b", rttMs: 10, extraMs: 0, loss: 0, cut: false }, targetPort);
   await proxy.listen(0);
   cleanups.push(() => proxy.close());
@@ -53,7 +53,7 @@ async function received(socket: Socket, length: number): Promise<Buffer> {
 
 test("bytes cross both ways, whole and in order", async () => {
   const echo = await echoServer();
-  const socket = await dial((await road(echo.port)).port);
+  const socket = await dial((await pair(echo.port)).port);
   const sent = Buffer.from(Array.from({ length: 300_000 }, (_, i) => i % 251));
   const back = received(socket, sent.length);
   socket.write(sent);
@@ -62,7 +62,7 @@ test("bytes cross both ways, whole and in order", async () => {
 
 test("a target that dies resets the connection on the near side", async () => {
   const echo = await echoServer();
-  const socket = await dial((await road(echo.port)).port);
+  const socket = await dial((await pair(echo.port)).port);
   const back = received(socket, 2);
   socket.write("hi");
   await back;
@@ -75,7 +75,7 @@ test("a target that is not there resets the connection", async () => {
   const echo = await echoServer();
   echo.server.close();
   await once(echo.server, "close");
-  const proxy = await road(echo.port);
+  const proxy = await pair(echo.port);
   const socket = await dial(proxy.port);
   await once(socket, "error");
   await expect.poll(() => proxy.connections).toBe(0);
@@ -83,7 +83,7 @@ test("a target that is not there resets the connection", async () => {
 
 test("a cut swallows what is sent and keeps new connections hanging; a heal breaks both and lets the next one pass", async () => {
   const echo = await echoServer();
-  const proxy = await road(echo.port);
+  const proxy = await pair(echo.port);
   const old = await dial(proxy.port);
   const back = received(old, 1);
   old.write("1");
@@ -113,7 +113,7 @@ test("a cut swallows what is sent and keeps new connections hanging; a heal brea
 
 test("a connection that gives up during a cut is forgotten", async () => {
   const echo = await echoServer();
-  const proxy = await road(echo.port);
+  const proxy = await pair(echo.port);
   proxy.apply({ kind: "cut", reset: false });
   const socket = await dial(proxy.port);
   await expect.poll(() => proxy.connections).toBe(1);
@@ -123,7 +123,7 @@ test("a connection that gives up during a cut is forgotten", async () => {
 
 test("a cut that resets breaks what is under way", async () => {
   const echo = await echoServer();
-  const proxy = await road(echo.port);
+  const proxy = await pair(echo.port);
   const socket = await dial(proxy.port);
   const broken = once(socket, "error");
   proxy.apply({ kind: "cut", reset: true });
@@ -133,7 +133,7 @@ test("a cut that resets breaks what is under way", async () => {
 
 test("whatever clients and targets do to their connections, the next one passes and none is left", async () => {
   const echo = await echoServer();
-  const proxy = await road(echo.port);
+  const proxy = await pair(echo.port);
   const step = fc.constantFrom("write", "end", "destroy", "resetAndDestroy", "targetEnd", "targetReset", "wait");
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 6 }), async (steps) => {
