@@ -27,13 +27,13 @@ test("the reserve is released when the disk is full, and restored when there is 
   await reserve.start();
   expect([await reserveBytes(), lines]).toEqual([8 * MIB, []]);
   setFree(1);
-  await reserve.look();
+  await reserve.check();
   // The space that the reserve itself released does not count.
   setFree(9);
-  await reserve.look();
+  await reserve.check();
   expect([await reserveBytes(), lines]).toEqual([0, [expect.stringContaining("is full")]]);
   setFree(100);
-  await reserve.look();
+  await reserve.check();
   expect([await reserveBytes(), lines[1]]).toEqual([8 * MIB, expect.stringContaining("has room again")]);
   await reserve.stop();
   expect(await readdir(stateDir)).toEqual([]);

@@ -15,7 +15,7 @@ const LEAST_FREE = 4 * MIB;
 const ENOUGH_FREE = 16 * MIB;
 const LOOK_AGAIN_MS = 250;
 /** Database preallocation runs once per this many disk checks. */
-const LOOKS_PER_ROUND = 4;
+const CHECKS_PER_ROUND = 4;
 const ZEROS = Buffer.alloc(MIB);
 
 /** The directory that runtimes get as their `DISK` binding. `home` is the state directory of the planet or node. */
@@ -27,10 +27,10 @@ export class DiskReserve {
   readonly #databases: readonly string[];
   readonly #log: (line: string) => void;
   #bytes = RESERVE_BYTES;
-  #looks = 0;
+  #checks = 0;
   #preallocates = true;
   #timer: NodeJS.Timeout | null = null;
-  #looking: Promise<void> = Promise.resolve();
+  #checking: Promise<void> = Promise.resolve();
   #isFull = false;
 
   /** `databases` lists the directories that contain the hubs' SQLite files. */
@@ -49,8 +49,8 @@ export class DiskReserve {
     // Never reserve more than half of the free space.
     this.#bytes = Math.min(this.#bytes, Math.floor(free / 2));
     if (free >= 2 * LEAST_FREE) await this.#fill();
-    await this.look();
-    this.#timer = setInterval(() => void this.#inTurn(() => this.look()), LOOK_AGAIN_MS);
+    await this.check();
+    this.#timer = setInterval(() => void this.#inTurn(() => this.check()), LOOK_AGAIN_MS);
     this.#timer.unref();
   }
 
@@ -62,14 +62,14 @@ export class DiskReserve {
   /** Releases the reserved space. Call it only after all runtimes have stopped. */
   async stop(): Promise<void> {
     if (this.#timer) clearInterval(this.#timer);
-    await this.#looking;
+    await this.#checking;
     await rm(this.#directory, { recursive: true, force: true });
     await giveBack(this.#databases);
   }
 
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const free = await this.#free();
-    if (this.#looks++ % LOOKS_PER_ROUND === 0) await this.#preallocate(free);
+    if (this.#checks++ % CHECKS_PER_ROUND === 0) await this.#preallocate(free);
     let held = await this.#held();
     if (held > 0 && free < LEAST_FREE) await this.#empty();
     else if (held === 0 && free >= this.#bytes + ENOUGH_FREE) await this.#fill();
@@ -86,8 +86,8 @@ export class DiskReserve {
 
   /** Serialises work. Failures are ignored, because the timer repeats it. */
   #inTurn(work: () => Promise<void>): Promise<void> {
-    this.#looking = this.#looking.then(work).catch(() => undefined);
-    return this.#looking;
+    this.#checking = this.#checking.then(work).catch(() => undefined);
+    return this.#checking;
   }
 
   async #preallocate(free: number): Promise<void> {
