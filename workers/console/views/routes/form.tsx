@@ -46,10 +46,10 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
       </label>
       <Field
         title="Client location"
-        said={place}
+        value={place}
         example="city, airport, region"
         list="places"
-        setQuery={(text) => set(parsePlace(text))}
+        onCommit={(text) => set(parsePlace(text))}
       />
       <datalist id="places">
         {regions.map((region) => (
@@ -78,9 +78,9 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
             <Field
               key={name}
               title={title}
-              said={question[name as keyof typeof RULES] ?? ""}
+              value={question[name as keyof typeof RULES] ?? ""}
               example={example}
-              setQuery={(text) => set({ [name]: text || null })}
+              onCommit={(text) => set({ [name]: text || null })}
             />
           ))}
         </div>
@@ -91,18 +91,18 @@ export function QuestionForm({ question, planet }: { question: Question; planet:
 
 interface FieldProps {
   readonly title: string;
-  readonly said: string;
+  readonly value: string;
   readonly example: string;
   readonly list?: string;
-  readonly setQuery: (text: string) => void;
+  readonly onCommit: (text: string) => void;
 }
 
 /** An uncontrolled input, so that re-rendering does not discard what the user is typing. */
-function Field({ title, said, example, list, setQuery }: FieldProps) {
+function Field({ title, value, example, list, onCommit }: FieldProps) {
   const input = useRef<HTMLInputElement>(null);
   useLayoutEffect(() => {
-    if (input.current) input.current.value = said;
-  }, [said]);
+    if (input.current) input.current.value = value;
+  }, [value]);
   return (
     <label>
       {title}
@@ -110,7 +110,7 @@ function Field({ title, said, example, list, setQuery }: FieldProps) {
         ref={input}
         placeholder={example}
         list={list}
-        onChange={({ currentTarget }) => setQuery(currentTarget.value)}
+        onChange={({ currentTarget }) => onCommit(currentTarget.value)}
       />
     </label>
   );
