@@ -1,5 +1,7 @@
 /** Assembles the HTTP API. Handlers receive their dependencies with each request, in `EdgeBindings`. */
 import { OpenAPIHono } from "@hono/zod-openapi";
+import type { Hono } from "hono";
+import type { BlankEnv, ExtractSchema } from "hono/types";
 import { SOFTWARE_VERSION } from "../durable-objects/version.ts";
 import { agentRoutes } from "./agents/index.ts";
 import { auditRoutes } from "./audit/index.ts";
@@ -18,6 +20,7 @@ import {
   allowStyle,
   bodyLimit,
   crossOrigin,
+  type ForClients,
   failed,
   jsonBody,
   notFound,
@@ -94,7 +97,7 @@ const routes = base
 registerSecurity(routes);
 
 /** For typed clients: `hc<Api>(url)`. */
-export type Api = typeof routes;
+export type Api = Hono<BlankEnv, ForClients<ExtractSchema<typeof routes>>>;
 
 export function apiDocument() {
   const document = routes.getOpenAPI31Document({

@@ -230,10 +230,9 @@ async function elsewhere(request: Request, hub: HubId, env: Env, isolate: Isolat
   const withinMs = forwardedWithin(new URL(request.url).pathname, federation.settings);
   const said = { ...bindings.handover, client: bindings.network };
   const answered = await forward(request, to, { edge, handovers, withinMs, telemetry, caller }, said);
-  const status = answered instanceof Response ? answered.status : answered.ok ? 200 : answered.problem.status;
+  const status = answered instanceof Response ? answered.status : answered.problem.status;
   count(telemetry, caller, { method: request.method, route: "forwarded", status, startedAt });
-  if (answered instanceof Response) return answered;
-  return answered.ok ? Response.json(answered.value) : refusal(caller, answered.problem);
+  return answered instanceof Response ? answered : refusal(caller, answered.problem);
 }
 
 function refusal({ requestId, trace }: Caller, problem: Problem): Response {

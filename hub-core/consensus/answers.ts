@@ -2,10 +2,10 @@
 import { answered, type Reply } from "../common/problem.ts";
 import { hash32 } from "../common/random.ts";
 import { inMillionths } from "../common/required-votes.ts";
-import type { Json } from "../common/types.ts";
+import type { KeyInGroup } from "../wire/key-values.ts";
 import type { Command, Operation } from "../wire/log.ts";
 import type { GroupState } from "./group-state.ts";
-import type { ConsensusRequest } from "./requests.ts";
+import type { ConsensusAnswers, ConsensusRequest, ReadConsistency, WithConsistency } from "./requests.ts";
 
 export type WriteRequest = Extract<
   ConsensusRequest,
@@ -127,13 +127,18 @@ export function completed(request: WriteRequest, reply: Reply, state: GroupState
     case "proposal-withdraw":
       return state.withValue(reply);
     case "state-put":
-      return reply.ok ? { ...reply, value: { ...(reply.value as Record<string, Json>), value: request.value } } : reply;
+      return reply.ok
+        ? {
+            ...reply,
+            value: { ...(reply.value as Omit<KeyInGroup, "value">), value: request.value } satisfies KeyInGroup,
+          }
+        : reply;
     default:
       return reply;
   }
 }
 
-export function read(request: ReadRequest, state: GroupState): Reply {
+export function read(request: ReadRequest, state: GroupState): Reply<ConsensusAnswers[ReadRequest["kind"]]> {
   switch (request.kind) {
     case "state-get":
       return withConsistency(state.keyValues.get(request.key), request.consistency);
@@ -148,6 +153,6 @@ export function read(request: ReadRequest, state: GroupState): Reply {
   }
 }
 
-function withConsistency(reply: Reply, consistency: string): Reply {
-  return reply.ok ? answered({ ...(reply.value as object), consistency }, reply.status) : reply;
+function withConsistency<T>(reply: Reply<T>, consistency: ReadConsistency): Reply<WithConsistency<T>> {
+  return reply.ok ? answered({ ...reply.value, consistency }, reply.status) : reply;
 }

@@ -26,7 +26,7 @@ import {
   MAX_PENDING,
   MAX_SESSIONS,
 } from "./limits.ts";
-import { proposalAnswer } from "./proposals/proposal-answers.ts";
+import { type ProposalAnswer, type ProposalWithoutValue, proposalAnswer } from "./proposals/proposal-answers.ts";
 import { Proposals, type Validator } from "./proposals/proposals.ts";
 import { proposalUnknown } from "./proposals/refusals.ts";
 import { Sessions } from "./sessions.ts";
@@ -165,7 +165,7 @@ export class GroupState implements ReplicatedState {
   // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Returns the proposal, or 404 `proposal_unknown`. */
-  proposal(proposalId: string): Reply {
+  proposal(proposalId: string): Reply<ProposalAnswer> {
     const found = this.proposals.get(proposalId);
     return found ? answered(proposalAnswer(found, this.group)) : proposalUnknown(proposalId);
   }
@@ -176,7 +176,7 @@ export class GroupState implements ReplicatedState {
    */
   withValue(reply: Reply): Reply {
     if (!reply.ok) return reply;
-    const { proposal_id: proposalId } = reply.value as { readonly proposal_id?: string };
+    const { proposal_id: proposalId } = reply.value as Partial<ProposalWithoutValue>;
     const found = proposalId === undefined ? undefined : this.proposals.get(proposalId);
     return found ? { ...reply, value: { ...(reply.value as object), value: parseExactly(found.value) } } : reply;
   }

@@ -5,6 +5,7 @@ export { MAX_PENDING } from "./limits.ts";
 export { listProposals } from "./proposals/proposal-answers.ts";
 export type { ConsensusMessage } from "./raft/index.ts";
 export {
+  type ConsensusAnswers,
   type ConsensusRequest,
   type GroupRequest,
   isConsensusRequest,

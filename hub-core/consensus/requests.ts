@@ -1,8 +1,22 @@
 /** Requests that an edge sends to a hub for consensus and strongly consistent state. */
 
 import type { DurationMs, GroupId, Json } from "../common/types.ts";
-import type { LeasePage } from "../wire/key-values.ts";
+import type {
+  ChangesAnswer,
+  GroupRevision,
+  KeyDeleted,
+  KeyInGroup,
+  KeyList,
+  LeaseAnswer,
+  LeaseList,
+  LeasePage,
+  LeaseRevoked,
+  LeaseWithKeys,
+} from "../wire/key-values.ts";
 import type { Vote } from "../wire/log.ts";
+import type { ProposalAnswer, ProposalList } from "./proposals/proposal-answers.ts";
+import type { VoterAnswer } from "./proposals/vote-statistics.ts";
+import type { GroupStatus } from "./status.ts";
 
 export type Expectation = { readonly version: number } | null;
 
@@ -111,6 +125,29 @@ export type StrongStateRequest =
   | { readonly kind: "lease-get"; readonly group: GroupId; readonly lease: string };
 
 export type ReadConsistency = "linearizable" | "stale";
+
+export type WithConsistency<T> = T & { readonly consistency: ReadConsistency };
+
+export interface ConsensusAnswers {
+  "consensus-status": { readonly groups: Readonly<Record<GroupId, GroupStatus>> };
+  "proposal-create": ProposalAnswer;
+  "proposal-list": ProposalList;
+  "proposal-get": ProposalAnswer;
+  "proposal-vote": ProposalAnswer;
+  "proposal-withdraw": ProposalAnswer;
+  "vote-statistics": { readonly voters: readonly VoterAnswer[] };
+  "state-put": KeyInGroup;
+  "state-delete": KeyDeleted;
+  "state-advance": GroupRevision;
+  "state-get": WithConsistency<KeyInGroup>;
+  "state-list": WithConsistency<KeyList>;
+  "state-watch": ChangesAnswer;
+  "lease-grant": LeaseAnswer;
+  "lease-renew": LeaseAnswer;
+  "lease-revoke": LeaseRevoked;
+  "lease-list": LeaseList;
+  "lease-get": LeaseWithKeys;
+}
 
 const KINDS = {
   "consensus-status": true,

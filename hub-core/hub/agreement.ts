@@ -15,6 +15,7 @@ import {
 import type { HubConfig } from "../config/hub-config.ts";
 import {
   Consensus,
+  type ConsensusAnswers,
   type ConsensusContext,
   type ConsensusMessage,
   type ConsensusRequest,
@@ -193,7 +194,7 @@ export class Agreement {
     this.#publishChanges(ctx);
   }
 
-  status(now: Millis) {
+  status(now: Millis): ConsensusAnswers["consensus-status"] {
     return { groups: Object.fromEntries(this.all().map((consensus) => [consensus.group, consensus.status(now)])) };
   }
 
@@ -278,7 +279,7 @@ export class Agreement {
   }
 
   /** Answers from this hub's replicas, for the named group or for all of its groups. */
-  #overview(request: OverviewRequest): Reply {
+  #overview(request: OverviewRequest): Reply<ConsensusAnswers[OverviewRequest["kind"]]> {
     const { group } = request;
     const states = this.all().flatMap(({ state }) => (group === undefined || state.group === group ? [state] : []));
     if (group !== undefined && states.length === 0) return this.#elsewhere(group);
@@ -321,7 +322,7 @@ export class Agreement {
   }
 
   /** Redirects the request to a live member of `group`. */
-  #elsewhere(group: GroupId | undefined): Reply {
+  #elsewhere(group: GroupId | undefined): Reply<never> {
     const { catalog } = this.#o.registry;
     const { region } = this.#o.config.hub;
     const members = [...catalog.hubs()]

@@ -10,5 +10,15 @@ export {
 export { isRevocation } from "./decisions/revocations.ts";
 export { Hub } from "./hub.ts";
 export type { MetricsSnapshot } from "./reports/metrics.ts";
-export type { Caller, HubLocation, NotedAction, Question, Request } from "./requests/requests.ts";
+export type {
+  AnswerTo,
+  Caller,
+  HubLocation,
+  NotedAction,
+  Question,
+  ReplyTo,
+  Request,
+  RequestKind,
+  RequestOf,
+} from "./requests/requests.ts";
 export { needsRoom } from "./storage-status.ts";

@@ -1,7 +1,15 @@
 /** The registry's HTTP response bodies, with snake_case fields and ISO 8601 times. */
 import type { CatalogView, ClusterView, HubView } from "../common/catalog-view.ts";
 import { isoTime } from "../common/iso-time.ts";
-import { downGroupOf, type GroupId, type HubId, type Json, type Millis, type RegionId } from "../common/types.ts";
+import {
+  downGroupOf,
+  type GroupId,
+  type HubId,
+  type Json,
+  type Millis,
+  type RegionId,
+  type Tier,
+} from "../common/types.ts";
 import type { ClusterState, MemberState, SummaryRecord } from "../wire/catalog.ts";
 import { carries } from "./owned-cluster.ts";
 import type { RecordForm } from "./store-view.ts";
@@ -14,7 +22,7 @@ interface CoordinatesAnswer {
 
 export interface HubAnswer {
   readonly hub_id: HubId;
-  readonly tier: string;
+  readonly tier: Tier;
   readonly region: string;
   readonly coordinates: CoordinatesAnswer;
   readonly state: MemberState;
@@ -100,6 +108,43 @@ export interface RegionAnswer {
   readonly updated_at: string;
 }
 
+export interface ServiceDetail extends ServiceAnswer {
+  readonly by_region: readonly (Omit<ServiceAnswer, "name" | "regions"> & { readonly region: RegionId })[];
+  readonly offered_by: readonly (Pick<ClusterAnswer, "cluster_id" | "hub_id" | "region" | "namespace" | "state"> &
+    Omit<ClusterAnswer["services"][number], "name">)[];
+  readonly catalog_version: number;
+}
+
+export interface RegistryStatus {
+  readonly hubs: readonly HubAnswer[];
+  readonly clusters: { readonly total: number; readonly healthy: number; readonly draining: number };
+  readonly services: number;
+  readonly summaries: readonly RegionAnswer[];
+  readonly groups: readonly GroupAnswer[];
+  readonly catalog_version: number;
+}
+
+interface CatalogPage {
+  readonly next_cursor: string | null;
+  readonly catalog_version: number;
+}
+
+export interface RegistryAnswers {
+  "registry-status": RegistryStatus;
+  "cluster-list": CatalogPage & { readonly clusters: readonly ClusterAnswer[] };
+  "cluster-get": ClusterAnswer;
+  "service-list": CatalogPage & { readonly services: readonly ServiceAnswer[] };
+  "service-get": ServiceDetail;
+  "cluster-register": Pick<ClusterAnswer, "cluster_id" | "hub_id" | "ttl_ms"> & { readonly catalog_version: number };
+  "cluster-heartbeat": Pick<ClusterAnswer, "ttl_ms">;
+  "cluster-remove": null;
+  "cluster-check": null;
+  "cluster-drain": ClusterAnswer;
+  "cluster-undrain": ClusterAnswer;
+  "cluster-maintenance": ClusterAnswer;
+  "cluster-maintenance-end": ClusterAnswer;
+}
+
 function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
   const { hubId, tier, region, coordinates, state, incarnation, parent, record } = hub;
   return {
@@ -164,7 +209,7 @@ export function serviceAnswer(catalog: CatalogView, name: string): ServiceAnswer
 }
 
 /** Returns a service's totals, broken down by region and by cluster. */
-export function serviceDetail(catalog: CatalogView, name: string) {
+export function serviceDetail(catalog: CatalogView, name: string): ServiceDetail {
   const offers = offersOf(catalog, name);
   const summary = serviceAnswer(catalog, name);
   return {
@@ -195,7 +240,7 @@ export function serviceDetail(catalog: CatalogView, name: string) {
 export function registryStatus(
   catalog: CatalogView & { readonly clusterCount: number; readonly serviceCount: number },
   childrenOf: (hub: HubId) => readonly HubId[],
-) {
+): RegistryStatus {
   const hubs = [...catalog.hubs()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   let healthy = 0;
   let draining = 0;

@@ -1,11 +1,11 @@
 /** Handles writes to clusters that this hub owns or may take, and redirects other writes to the responsible hub. */
 import type { Metrics } from "../common/metrics.ts";
 import type { Context } from "../common/outbox.ts";
-import { answered, type Reply, refused } from "../common/problem.ts";
+import { answered, type Refusal, type Reply, refused } from "../common/problem.ts";
 import { type HubIdentity, type Millis, unreachable } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import { type ClusterRecord, recordKeys } from "../wire/catalog.ts";
-import { clusterAnswer } from "./answers.ts";
+import { type ClusterAnswer, clusterAnswer, type RegistryAnswers } from "./answers.ts";
 import type { Catalog } from "./catalog.ts";
 import { type ClusterPlace, placeOf } from "./cluster-place.ts";
 import { MAX_RECORD_BYTES } from "./limits.ts";
@@ -48,7 +48,7 @@ export class ClusterWrites {
     return this.#change(write, ctx);
   }
 
-  #change(write: OfOwned, ctx: Context): Reply {
+  #change(write: OfOwned, ctx: Context): Reply<RegistryAnswers[OfOwned["kind"]]> {
     const { now } = ctx;
     const { owned } = this.#o;
     const { clusterId } = write;
@@ -110,7 +110,7 @@ export class ClusterWrites {
     ctx.log("info", "cluster_taken_over", { cluster_id: clusterId, from: view.owner });
   }
 
-  #register(write: Register, ctx: Context): Reply {
+  #register(write: Register, ctx: Context): Reply<RegistryAnswers["cluster-register"]> {
     const { self, config, catalog, owned } = this.#o;
     const { cluster } = write;
     const mistake = validateRegistration(cluster, { self, config, catalog });
@@ -148,7 +148,7 @@ export class ClusterWrites {
   }
 
   /** Returns a redirect or a capacity error, or null if this hub should take the cluster. */
-  #elsewhere(write: Register, { region, coordinates }: ClusterPlace): Reply | null {
+  #elsewhere(write: Register, { region, coordinates }: ClusterPlace): Refusal | null {
     const { catalog, self } = this.#o;
     const view = catalog.cluster(write.cluster.clusterId);
     const owner = view && catalog.hub(view.owner);
@@ -163,7 +163,7 @@ export class ClusterWrites {
     return nearest.hubId === self.hubId ? null : redirect(nearest);
   }
 
-  #unsafe({ clusterId, startsAt, endsAt }: Maintain, now: Millis): Reply | null {
+  #unsafe({ clusterId, startsAt, endsAt }: Maintain, now: Millis): Refusal | null {
     if (endsAt <= Math.max(startsAt, now)) {
       return refused(422, "maintenance_over", "ends_at must lie in the future and after starts_at.");
     }
@@ -174,7 +174,7 @@ export class ClusterWrites {
     return refused(409, "capacity_unsafe", detail, { services: short });
   }
 
-  #show(write: OfOwned, now: Millis): Reply {
+  #show(write: OfOwned, now: Millis): Reply<ClusterAnswer> {
     const view = this.#o.catalog.cluster(write.clusterId);
     return view ? answered(clusterAnswer(view, now, "whole")) : unknown(write);
   }
@@ -183,7 +183,7 @@ export class ClusterWrites {
     return this.#o.owned.hasRoom && !this.#o.draining();
   }
 
-  #noRoom(): Reply {
+  #noRoom(): Refusal {
     const { self, catalog, owned, metrics } = this.#o;
     metrics.count("registry_registrations_refused_total", 1, { code: "capacity_exhausted" });
     const here = { used: owned.size, capacity: owned.capacity, draining: this.#o.draining() };
@@ -192,12 +192,12 @@ export class ClusterWrites {
   }
 }
 
-function unknown({ kind, clusterId }: OfOwned): Reply {
+function unknown({ kind, clusterId }: OfOwned): Refusal {
   const advice = kind === "cluster-heartbeat" ? " Register it again." : "";
   return refused(404, "cluster_unknown", `No cluster "${clusterId}" is registered.${advice}`);
 }
 
-function checkSize(record: ClusterRecord): Reply | null {
+function checkSize(record: ClusterRecord): Refusal | null {
   const size = recordSize(recordKeys.cluster(record.clusterId), record);
   if (size instanceof RangeError)
     return refused(422, "record_invalid", `The registration cannot be kept: ${size.message}.`);

@@ -3,7 +3,7 @@ import { covers } from "../common/namespaces.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { HubIdentity, Millis } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
-import { clusterAnswer, serviceAnswer, serviceDetail } from "./answers.ts";
+import { clusterAnswer, type RegistryAnswers, type ServiceDetail, serviceAnswer, serviceDetail } from "./answers.ts";
 import type { Catalog } from "./catalog.ts";
 import type { ClusterFilter } from "./registry-requests.ts";
 import { formAt } from "./store-view.ts";
@@ -11,7 +11,12 @@ import { formAt } from "./store-view.ts";
 const DEFAULT_PAGE = 100;
 const MAX_PAGE = 1_000;
 
-export function listClusters(catalog: Catalog, self: HubIdentity, filter: ClusterFilter, now: Millis): Reply {
+export function listClusters(
+  catalog: Catalog,
+  self: HubIdentity,
+  filter: ClusterFilter,
+  now: Millis,
+): Reply<RegistryAnswers["cluster-list"]> {
   const { ids, next } = page(
     filter.service === undefined
       ? catalog.sortedClusterIds()
@@ -29,13 +34,16 @@ export function listClusters(catalog: Catalog, self: HubIdentity, filter: Cluste
   return answered({ clusters, next_cursor: next, catalog_version: catalog.version });
 }
 
-export function listServices(catalog: Catalog, asked: Pick<ClusterFilter, "cursor" | "limit">): Reply {
+export function listServices(
+  catalog: Catalog,
+  asked: Pick<ClusterFilter, "cursor" | "limit">,
+): Reply<RegistryAnswers["service-list"]> {
   const { ids, next } = page([...catalog.services()].sort(), { limit: MAX_PAGE, ...asked }, () => true);
   const services = ids.map((name) => serviceAnswer(catalog, name));
   return answered({ services, next_cursor: next, catalog_version: catalog.version });
 }
 
-export function getService(catalog: Catalog, name: string): Reply {
+export function getService(catalog: Catalog, name: string): Reply<ServiceDetail> {
   const detail = serviceDetail(catalog, name);
   if (detail.clusters > 0) return answered(detail);
   return refused(404, "service_unknown", `No cluster offers a service named "${name}".`);

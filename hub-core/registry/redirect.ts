@@ -1,11 +1,9 @@
 /** Replies that make the edge forward a write to another hub. */
-
 import type { HubView } from "../common/catalog-view.ts";
-import type { Reply } from "../common/problem.ts";
-import { refused } from "../common/problem.ts";
+import { type Refusal, type Reply, refused } from "../common/problem.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../common/types.ts";
 
-export function redirect(hub: HubView): Reply {
+export function redirect(hub: HubView): Refusal {
   const detail = `Ask ${hub.hubId}, which owns the cluster or is the nearest hub with room.`;
   return refused(421, "redirect", detail, { hub_id: hub.hubId, region: hub.region });
 }

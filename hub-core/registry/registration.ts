@@ -1,5 +1,5 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
-import { type Reply, refused } from "../common/problem.ts";
+import { type Reply, refused, type Refusal } from "../common/problem.ts";
 import type { HubIdentity } from "../common/types.ts";
 import {
   type ClusterId,
@@ -120,7 +120,7 @@ interface Surroundings {
   readonly catalog: Catalog;
 }
 
-export function validateRegistration({ clusterId, region }: ClusterRegistration, around: Surroundings): Reply | null {
+export function validateRegistration({ clusterId, region }: ClusterRegistration, around: Surroundings): Refusal | null {
   const { self, config, catalog } = around;
   const isHub = clusterId === self.hubId || config.seeds.some(({ hubId }) => hubId === clusterId);
   if (isHub || catalog.hub(clusterId)) {

@@ -4,7 +4,7 @@ import { answered, type Reply, refused } from "../common/problem.ts";
 import { Random } from "../common/random.ts";
 import { invariant, type Millis } from "../common/types.ts";
 import type { Mirror, MirrorSource } from "../mirror/index.ts";
-import { type RouteQuestion, Router } from "../routing/index.ts";
+import { type RouteQuestion, Router, type RoutingAnswers } from "../routing/index.ts";
 import { History } from "./history.ts";
 
 export interface MadeDecision {
@@ -19,6 +19,14 @@ export interface MadeDecision {
 /** Each decision takes a few hundred bytes. */
 const MAX_DECISIONS = 4_096;
 const MAX_GRAPH_CACHE = 100;
+
+export interface DecisionAnswer {
+  readonly decision_id: string;
+  readonly made_at: string;
+  readonly catalog_version: number;
+  readonly question: Omit<RouteQuestion, "decisionId" | "maxAgeMs"> & { readonly max_age_ms: number | null };
+  readonly replayable: boolean;
+}
 
 export class DecisionLog {
   readonly #made = new Map<string, MadeDecision>();
@@ -45,7 +53,7 @@ export class DecisionLog {
   }
 
   /** Returns a decision's inputs, or 404 `decision_unknown`. */
-  get(id: string): Reply {
+  get(id: string): Reply<DecisionAnswer> {
     const made = this.#made.get(id);
     if (!made) return unknown(id);
     const { question, at, version } = made;
@@ -60,7 +68,7 @@ export class DecisionLog {
   }
 
   /** Recomputes a decision's original answer. Returns 410 `compacted` if its catalog version is no longer retained. */
-  replay(id: string): Reply {
+  replay(id: string): Reply<RoutingAnswers["route"]> {
     const made = this.#made.get(id);
     if (!made) return unknown(id);
     const catalog = this.#history.at(made.version);

@@ -1,2 +1,2 @@
 /** Public API of decision replay. Other modules import only this file. */
-export { DecisionLog, type MadeDecision } from "./decision-log.ts";
+export { type DecisionAnswer, DecisionLog, type MadeDecision } from "./decision-log.ts";

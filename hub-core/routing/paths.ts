@@ -1,7 +1,8 @@
 /** Builds the responses of `GET /api/paths` and `GET /api/topology`. */
 import type { CatalogView, ClusterView, HubView } from "../common/catalog-view.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
-import type { HubId } from "../common/types.ts";
+import type { Coordinates, HubId, RegionId, Tier } from "../common/types.ts";
+import type { ClusterState, MemberState } from "../wire/catalog.ts";
 import { backedUp, disjointPair } from "./disjoint.ts";
 import type { NodePath } from "./graph.ts";
 import { costOf, type HubGraph, hubIdsOf } from "./hub-graph.ts";
@@ -20,6 +21,37 @@ export interface PathsAnswer {
    * shorter path of the best disjoint pair. Absent if a single link failure can disconnect the two hubs.
    */
   readonly disjoint_backup?: PathAnswer & { readonly primary: PathAnswer };
+}
+
+interface TopologyNode {
+  readonly id: string;
+  readonly kind: "hub" | "cluster";
+  readonly region: RegionId;
+  readonly position: Coordinates;
+  readonly coordinates: Coordinates;
+  readonly state: MemberState | ClusterState;
+  /** Only hubs have `tier` and `parent`. */
+  readonly tier?: Tier;
+  readonly parent?: HubId | null;
+  /** Only clusters have `hub_id`, `vouched` and `services`. */
+  readonly hub_id?: HubId;
+  readonly vouched?: boolean;
+  readonly services?: readonly string[];
+}
+
+interface TopologyEdge {
+  readonly from: HubId;
+  readonly to: string;
+  readonly kind: HubGraph["edges"][number]["kind"] | "cluster";
+  readonly measured: boolean;
+  readonly rtt_ms: number | null;
+  readonly loss: number | null;
+  readonly utilisation: number | null;
+}
+
+export interface TopologyAnswer {
+  readonly nodes: readonly TopologyNode[];
+  readonly edges: readonly TopologyEdge[];
 }
 
 /** Fails with 404 `hub_unknown`, 400 `k_out_of_range`, or 503 `no_path` if one of the hubs is down or cut off. */
@@ -51,7 +83,7 @@ function describe(graph: HubGraph, path: NodePath): PathAnswer {
 }
 
 /** Returns all hubs and clusters as nodes, and the links between them as edges. */
-export function answerTopology(view: CatalogView, graph: HubGraph): Reply<{ nodes: unknown[]; edges: unknown[] }> {
+export function answerTopology(view: CatalogView, graph: HubGraph): Reply<TopologyAnswer> {
   const hubs = [...view.hubs()].sort((a, b) => (a.hubId < b.hubId ? -1 : 1));
   const clusters = [...view.clusters()].sort((a, b) => (a.record.clusterId < b.record.clusterId ? -1 : 1));
   return answered({
@@ -60,11 +92,11 @@ export function answerTopology(view: CatalogView, graph: HubGraph): Reply<{ node
   });
 }
 
-function hubNode({ hubId: id, tier, region, parent, coordinates, state }: HubView) {
+function hubNode({ hubId: id, tier, region, parent, coordinates, state }: HubView): TopologyNode {
   return { id, kind: "hub", tier, region, parent, position: coordinates, coordinates, state };
 }
 
-function clusterNode({ owner, record, vouched }: ClusterView) {
+function clusterNode({ owner, record, vouched }: ClusterView): TopologyNode {
   const { clusterId: id, region, coordinates, state, services } = record;
   const offered = services.map(({ name }) => name);
   return {
@@ -80,7 +112,10 @@ function clusterNode({ owner, record, vouched }: ClusterView) {
   };
 }
 
-function hubEdge({ hubs }: HubGraph, { a, b, kind, measured, rttMs, loss, utilisation }: HubGraph["edges"][number]) {
+function hubEdge(
+  { hubs }: HubGraph,
+  { a, b, kind, measured, rttMs, loss, utilisation }: HubGraph["edges"][number],
+): TopologyEdge {
   return {
     from: (hubs[a] as HubView).hubId,
     to: (hubs[b] as HubView).hubId,
@@ -93,7 +128,7 @@ function hubEdge({ hubs }: HubGraph, { a, b, kind, measured, rttMs, loss, utilis
 }
 
 /** The edge from a cluster to its owner. Health checks measure its round-trip time, but not loss or utilisation. */
-function clusterEdge({ owner, record: { clusterId, checkRttMs } }: ClusterView) {
+function clusterEdge({ owner, record: { clusterId, checkRttMs } }: ClusterView): TopologyEdge {
   const measured = checkRttMs !== null;
   return { from: owner, to: clusterId, kind: "cluster", measured, rtt_ms: checkRttMs, loss: null, utilisation: null };
 }

@@ -20,7 +20,8 @@ import { type Explanation, explain } from "./explain.ts";
 import { hubIdsOf } from "./hub-graph.ts";
 import { slotAt, sourceAt } from "./latency-column.ts";
 import type { LatencyModel, LatencySource } from "./latency-model.ts";
-import { answerPaths, answerTopology } from "./paths.ts";
+import type { LatencyReport } from "./latency-report.ts";
+import { answerPaths, answerTopology, type PathsAnswer, type TopologyAnswer } from "./paths.ts";
 import { positionOf } from "./position-of.ts";
 import type { LatencyObservation, Position, PositionSource, RouteQuestion, RoutingRequest } from "./question.ts";
 import { type Basis, RoutingTables } from "./routing-tables.ts";
@@ -62,6 +63,15 @@ export interface RouteAnswer {
   /** The client's arm, if the service has a traffic split. */
   readonly split?: SplitAnswer;
   readonly explain?: Explanation;
+}
+
+export interface RoutingAnswers {
+  /** `synced` is false while the hub has not caught up with the others since its start. */
+  route: RouteAnswer & { readonly synced: boolean };
+  paths: PathsAnswer;
+  topology: TopologyAnswer;
+  "latency-report": Pick<LatencyReport, "ignored"> & { readonly accepted: number; readonly catalog_version: number };
+  "latency-bounds": { readonly accepted: number };
 }
 
 /** A cluster's share of the clients, and their expected round-trip time. */

@@ -87,6 +87,14 @@ export type StateRequest =
       readonly limit?: number | undefined;
     };
 
+export interface StateAnswers {
+  "state-eventual-put": EventualValue;
+  "state-eventual-delete": Omit<EventualValue, "type" | "siblings" | "context">;
+  "state-eventual-get": EventualValue;
+  "state-eventual-list": { readonly keys: readonly EventualValue[]; readonly next_cursor: string | null };
+  "state-conflicts": { readonly conflicts: readonly Conflict[]; readonly next_cursor: string | null };
+}
+
 export interface EventualValue {
   readonly key: string;
   readonly type: KeyType;

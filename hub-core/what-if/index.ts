@@ -1,3 +1,3 @@
 /** Public API of what-if simulation. Other modules import only this file. */
 export { streamsOf } from "./traffic.ts";
-export { whatIf } from "./what-if.ts";
+export { type Consequences, whatIf } from "./what-if.ts";

@@ -1,7 +1,7 @@
 /** The interface through which consensus reads and writes a group's strong keys. */
 import type { Namespaces } from "../common/namespaces.ts";
 import type { Reply } from "../common/problem.ts";
-import type { Millis } from "../common/types.ts";
+import type { GroupId, Json, Millis } from "../common/types.ts";
 import type { Reader, Writer } from "./bytes.ts";
 import type { OperationOf } from "./log.ts";
 
@@ -37,16 +37,16 @@ export interface KeyValues {
   // ── Answers, with the field names of docs/API.md ───────────────────────────────────────────────────────────────────
 
   /** Returns the key, or 404 `key_unknown`. */
-  get(key: string): Reply;
-  list(asked: KeyPage): Reply;
+  get(key: string): Reply<KeyInGroup>;
+  list(asked: KeyPage): Reply<KeyList>;
   /**
    * Returns the changes after `since`, which are none for a future revision. Fails with 410 `compacted` if they are no
    * longer retained.
    */
   changes(asked: ChangesPage): Reply<ChangesAnswer>;
   /** Returns the lease, or 404 `lease_unknown`. */
-  lease(lease: string): Reply;
-  leases(asked: LeasePage): Reply;
+  lease(lease: string): Reply<LeaseWithKeys>;
+  leases(asked: LeasePage): Reply<LeaseList>;
   usage(): KeyValueUsage;
 }
 
@@ -71,15 +71,65 @@ export interface ChangesPage {
   readonly maxBytes?: number | undefined;
 }
 
-export interface ChangesAnswer {
-  readonly changes: readonly ChangeAnswer[];
-  /** The revision up to which this page is complete. Pass it as the next `since`. */
+export interface GroupRevision {
   readonly revision: number;
+  readonly group: GroupId;
 }
 
-export interface ChangeAnswer {
-  readonly type: "put" | "delete";
+export interface KeyAnswer {
   readonly key: string;
+  readonly value: Json;
+  readonly version: number;
+  readonly create_revision: number;
+  readonly fencing_token: number;
+  readonly lease: string | null;
+}
+
+export interface KeyInGroup extends KeyAnswer, GroupRevision {}
+
+export interface KeyDeleted extends GroupRevision {
+  readonly key: string;
+  readonly deleted: true;
+  readonly version: number;
+}
+
+export interface KeyList extends GroupRevision {
+  readonly keys: readonly KeyAnswer[];
+  readonly next_cursor: string | null;
+}
+
+export interface LeaseAnswer {
+  readonly lease_id: string;
+  readonly ttl_ms: number;
+  readonly granted_at: string;
+  readonly expires_at: string;
+  readonly group: GroupId;
+}
+
+export interface LeaseWithKeys extends LeaseAnswer {
+  readonly keys: readonly string[];
+}
+
+export interface LeaseRevoked extends GroupRevision {
+  readonly lease_id: string;
+  readonly revoked: true;
+  readonly keys_deleted: number;
+}
+
+export interface LeaseList {
+  readonly leases: readonly LeaseWithKeys[];
+  readonly next_cursor: string | null;
+  readonly group: GroupId;
+}
+
+export type ChangeAnswer =
+  | ({ readonly type: "put"; readonly revision: number } & KeyAnswer)
+  | { readonly type: "delete"; readonly revision: number; readonly key: string };
+
+export interface ChangesAnswer {
+  readonly group: GroupId;
+  readonly changes: readonly ChangeAnswer[];
+  /** The revision up to which this page is complete. Pass it as the next `since`. */
   readonly revision: number;
 }
 

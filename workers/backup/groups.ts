@@ -9,10 +9,6 @@ import { askHere } from "./reach.ts";
 
 const MOST_REGIONS = 1_000;
 
-interface Decided {
-  readonly keys: readonly { readonly key: string; readonly value: { readonly state: string } }[];
-}
-
 export async function groupsOf(c: Context<EdgeEnv>): Promise<GroupId[]> {
   const page = { prefix: REGIONS, limit: MOST_REGIONS, consistency: "stale" } as const;
   const [all, decided] = await Promise.all([
@@ -21,6 +17,8 @@ export async function groupsOf(c: Context<EdgeEnv>): Promise<GroupId[]> {
   ]);
   // Ignore a failure here. Reading the groups themselves will fail and report it.
   const { keys } = decided.ok ? (decided.value as Decided) : { keys: [] };
-  const removed = keys.filter(({ value }) => value.state === "removed").map(({ key }) => key.slice(REGIONS.length));
+  const removed = keys
+    .filter(({ value }) => (value as { readonly state: string }).state === "removed")
+    .map(({ key }) => key.slice(REGIONS.length));
   return all.filter((group) => !removed.includes(group));
 }

@@ -5,7 +5,7 @@
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, GroupId } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import {
   agreementWithin,
@@ -26,12 +26,12 @@ export function isHere({ env }: Context<EdgeEnv>, group: GroupId): boolean {
   return hostedMembers(group, env.deployment).length > 0;
 }
 
-export function askHere(
+export function askHere<K extends RequestKind>(
   c: Context<EdgeEnv>,
   group: GroupId,
-  question: HubRequest,
+  question: RequestOf<K>,
   options: Omit<TurnOptions, "withinMs">,
-): Promise<Reply> {
+): Promise<ReplyTo<K>> {
   const { deployment } = c.env;
   const withinMs = agreementWithin(deployment.federation.settings.consensus);
   return askInTurn(c, hostedMembers(group, deployment), question, { withinMs, ...options });
@@ -45,7 +45,7 @@ export async function askElsewhere<T>(
   body: unknown,
 ): Promise<Reply<T>> {
   const { deployment, hubs, handover } = c.env;
-  let last: Reply | null = null;
+  let last: Reply<T> | null = null;
   // Never redirect twice: a nonzero count means that another edge already expected the group here.
   const members = handover.redirects > 0 ? [] : membersOf(group, deployment, hubs);
   for await (const hub of members) {
@@ -55,9 +55,9 @@ export async function askElsewhere<T>(
     const answer = await handOn(c, hub, 1, { withinMs: GROUP_WITHIN_MS, instead });
     last =
       answer instanceof Response
-        ? await replyOf(answer).catch((error: unknown) => regionUnreachable(hub, error, c.env.telemetry))
+        ? await replyOf<T>(answer).catch((error: unknown) => regionUnreachable(hub, error, c.env.telemetry))
         : answer;
     if (last.ok || last.problem.status !== 503) break;
   }
-  return (last ?? (await groupUnknown(group, deployment, hubs))) as Reply<T>;
+  return last ?? groupUnknown(group, deployment, hubs);
 }

@@ -5,25 +5,13 @@
 import type { Context } from "hono";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
 import type { GroupId } from "../../hub-core/common/types.ts";
+import type { ReplyTo } from "../../hub-core/hub/index.ts";
+import type { KeyAnswer } from "../../hub-core/wire/key-values.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { askHere } from "./reach.ts";
 
-interface Held {
-  readonly key: string;
-  readonly value?: unknown;
-  readonly lease?: string | null;
-}
-
-interface KeyPage {
-  readonly keys: readonly Held[];
-  readonly next_cursor: string | null;
-  readonly revision: number;
-}
-
-interface Changes {
-  readonly changes: readonly (Held & { readonly type: "put" | "delete" })[];
-  readonly revision: number;
-}
+/** A deleted key has only its name. */
+type Held = Pick<KeyAnswer, "key"> & Partial<KeyAnswer>;
 
 export interface Snapshot {
   readonly revision: number;
@@ -61,13 +49,13 @@ export async function snapshotOf(c: Context<EdgeEnv>, group: GroupId): Promise<R
   return answered({ revision: at ?? 0, keys, leased });
 }
 
-async function listed(c: Context<EdgeEnv>, group: GroupId, cursor: string): Promise<Reply<KeyPage>> {
+function listed(c: Context<EdgeEnv>, group: GroupId, cursor: string): Promise<ReplyTo<"state-list">> {
   const page = { prefix: "", limit: PAGE, ...(cursor === "" ? {} : { cursor }) };
   const question = { kind: "state-list", group, consistency: "linearizable", ...page } as const;
-  return (await askHere(c, group, question, { effect: "read" })) as Reply<KeyPage>;
+  return askHere(c, group, question, { effect: "read" });
 }
 
-async function changedSince(c: Context<EdgeEnv>, group: GroupId, since: number): Promise<Reply<Changes>> {
+function changedSince(c: Context<EdgeEnv>, group: GroupId, since: number): Promise<ReplyTo<"state-watch">> {
   const question = { kind: "state-watch", group, prefix: "", since, waitMs: 0, limit: PAGE } as const;
-  return (await askHere(c, group, question, { effect: "read" })) as Reply<Changes>;
+  return askHere(c, group, question, { effect: "read" });
 }

@@ -1,7 +1,8 @@
 /** Searches for a proposal. Only members of its group know it, and its id does not reveal the group. */
 import type { Context } from "hono";
-import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
+import type { AnswerTo, ReplyTo } from "../../hub-core/hub/index.ts";
 import { keysOutside } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { agreementWithin, askHub, askInTurn, broadestFirst, reading, remoteParentHubs } from "../hubs/index.ts";
@@ -18,14 +19,18 @@ export async function findProposal(
   c: Context<EdgeEnv>,
   proposalId: string,
   addressed: HubId | null = c.env.addressed,
-): Promise<Reply> {
+): Promise<ReplyTo<"proposal-get">> {
   const found = await lookFor(c, proposalId, addressed);
   if (!found.ok || !c.env.caller.namespaces) return found;
   const outside = keysOutside(c, (found.value as { readonly key: string }).key);
   return outside ? { ok: false, problem: outside } : found;
 }
 
-async function lookFor(c: Context<EdgeEnv>, proposalId: string, addressed: HubId | null): Promise<Reply> {
+async function lookFor(
+  c: Context<EdgeEnv>,
+  proposalId: string,
+  addressed: HubId | null,
+): Promise<ReplyTo<"proposal-get">> {
   const question = { kind: "proposal-get", proposalId } as const;
   const { deployment, hubs } = c.env;
   const order = addressed === null ? broadestFirst(deployment) : [addressed];
@@ -70,10 +75,6 @@ export async function ofAnotherGroup(c: Context<EdgeEnv>, proposalId: string): P
   return refused(403, "not_a_voter", detail, { voters });
 }
 
-function electorateOf(proposal: unknown): readonly HubId[] {
-  const { voters, joint } = proposal as {
-    readonly voters: readonly HubId[];
-    readonly joint?: { voters: readonly HubId[] };
-  };
+function electorateOf({ voters, joint }: AnswerTo<"proposal-get">): readonly HubId[] {
   return [...voters, ...(joint?.voters ?? [])];
 }

@@ -1,9 +1,9 @@
 /** Routes for consensus status, proposals and votes. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import { type Problem, type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Problem, refused } from "../../hub-core/common/problem.ts";
 import type { GroupId, Json } from "../../hub-core/common/types.ts";
-import { type Request as HubRequest, RESERVED } from "../../hub-core/hub/index.ts";
+import { type AnswerTo, RESERVED, type ReplyTo, type RequestKind, type RequestOf } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP, VALUE_BYTES } from "../../hub-core/wire/log.ts";
 import { keysOutside, refusalFor } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -19,20 +19,14 @@ import {
   postVote,
 } from "./descriptions.ts";
 import { findProposal, ofAnotherGroup, votersHere } from "./find-proposal.ts";
-import type {
-  consensusStatusSchema,
-  createProposalSchema,
-  proposalPageSchema,
-  proposalSchema,
-  voteStatisticsSchema,
-} from "./schemas.ts";
+import type { createProposalSchema, proposalPageSchema, proposalSchema, voteStatisticsSchema } from "./schemas.ts";
 
 export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getConsensusStatus, async (c) => {
     const { group } = c.req.valid("query");
     const reply = await look(c, group, { kind: "consensus-status" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    const status = reply.value as z.output<typeof consensusStatusSchema>;
+    const status = reply.value as AnswerTo<"consensus-status">;
     if (group === undefined) return c.json(status, 200);
     const groups = only(group, status.groups);
     return groups ? c.json({ groups }, 200) : sendProblem(c, notOf(group, status.groups));
@@ -102,7 +96,7 @@ export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
     return c.json(reply.value as z.output<typeof voteStatisticsSchema>, 200);
   });
 
-type Groups = z.output<typeof consensusStatusSchema>["groups"];
+type Groups = AnswerTo<"consensus-status">["groups"];
 
 function only(group: GroupId, groups: Groups): Groups | null {
   const found = Object.entries(groups).filter(([id]) => id === group);
@@ -122,7 +116,11 @@ async function forbiddenKey(c: Context<EdgeEnv>, key: string): Promise<Response 
 }
 
 /** Reads from a member of `group`, or by default from the hub in this region that belongs to the most groups. */
-function look(c: Context<EdgeEnv>, group: GroupId | undefined, question: HubRequest): Promise<Reply> {
+function look<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  group: GroupId | undefined,
+  question: RequestOf<K>,
+): Promise<ReplyTo<K>> {
   const { addressed, deployment } = c.env;
   if (group !== undefined) return askGroup(c, group, question, { effect: "read" });
   const order = addressed === null ? broadestFirst(deployment) : [addressed];
@@ -130,7 +128,10 @@ function look(c: Context<EdgeEnv>, group: GroupId | undefined, question: HubRequ
   return askInTurn(c, order, question, { effect: "read", withinMs });
 }
 
-async function propose(c: Context<EdgeEnv>, proposal: z.output<typeof createProposalSchema>): Promise<Reply> {
+async function propose(
+  c: Context<EdgeEnv>,
+  proposal: z.output<typeof createProposalSchema>,
+): Promise<ReplyTo<"proposal-create">> {
   const { kind, key, expect, threshold, timeout_ms: timeoutMs } = proposal;
   // User values keep their exact digits. In MPREG's own settings, 5.0 equals 5.
   const { value } = key.startsWith(RESERVED)

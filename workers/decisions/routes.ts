@@ -1,25 +1,19 @@
 /** Routes that read the effective configuration and change it by ballot. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, Json } from "../../hub-core/common/types.ts";
-import { CONFIG_KEY } from "../../hub-core/hub/index.ts";
+import { type AnswerTo, CONFIG_KEY } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask, askGroup, reading, writeKey } from "../hubs/index.ts";
 import { getConfig, putConfig } from "./descriptions.ts";
-import type { configSchema, decidedSchema } from "./schemas.ts";
+import type { configSchema, Decided, decidedSchema } from "./schemas.ts";
 
 /** How long to wait for a ballot. Hubs vote one second after it opens, so that operators can vote first. */
 const DECIDED_WITHIN_MS: DurationMs = 6_000;
 const LOOK_AGAIN_MS: DurationMs = 200;
-
-interface Proposal {
-  readonly proposal_id: string;
-  readonly state: "pending" | "committed" | "rejected" | "expired";
-  readonly votes: readonly { readonly hub_id: string; readonly vote: string; readonly reason?: string }[];
-}
 
 interface Decision {
   readonly key: string;
@@ -43,7 +37,11 @@ export const decisionsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   });
 
 /** Opens a ballot and waits. Returns 200 if committed, 202 if still pending, or 409 with the voters' reasons. */
-export async function decide(c: Context<EdgeEnv>, decision: Decision, ask: typeof askGroup = askGroup): Promise<Reply> {
+export async function decide(
+  c: Context<EdgeEnv>,
+  decision: Decision,
+  ask: typeof askGroup = askGroup,
+): Promise<Reply<Decided>> {
   const { idempotencyKey } = decision;
   const ballot = { kind: "proposal-create", proposalKind: "ballot", group: GLOBAL_GROUP, ...decision } as const;
   const opened = await ask(c, GLOBAL_GROUP, ballot, { effect: "write", idempotencyKey });
@@ -53,15 +51,16 @@ export async function decide(c: Context<EdgeEnv>, decision: Decision, ask: typeo
   const instead = reading(c, `/api/consensus/proposals/${encodeURIComponent(proposalId)}`);
   for (;;) {
     const seen = await ask(c, GLOBAL_GROUP, { kind: "proposal-get", proposalId }, { effect: "read", instead });
-    const proposal = (seen.ok ? seen.value : opened.value) as Proposal;
-    if (proposal.state === "committed") return { ok: true, status: 200, value: proposal };
-    if (proposal.state !== "pending") return refusedBy(proposal);
-    if (Date.now() >= until) return { ok: true, status: 202, value: proposal };
+    const proposal = seen.ok ? seen.value : opened.value;
+    const { state } = proposal;
+    if (state === "committed") return { ok: true, status: 200, value: { ...proposal, state } };
+    if (state !== "pending") return refusedBy(proposal);
+    if (Date.now() >= until) return { ok: true, status: 202, value: { ...proposal, state } };
     await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
   }
 }
 
-function refusedBy({ proposal_id, state, votes }: Proposal): Reply {
+function refusedBy({ proposal_id, state, votes }: AnswerTo<"proposal-get">): Refusal {
   const against = votes
     .filter(({ vote }) => vote === "no")
     .map(({ hub_id, reason }) => `${hub_id}: ${reason ?? "no reason"}`);

@@ -1,6 +1,7 @@
 /** Request and response schemas for the runtime configuration. */
 import { z } from "@hono/zod-openapi";
 import { hotSettings } from "../../hub-core/config/index.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 
 // Rebuilt from its shape, because the bundle creates the core's schemas before zod gains `.openapi()`.
 export const agreedSchema = z.strictObject(hotSettings.shape).openapi("AgreedConfig", {
@@ -17,6 +18,8 @@ export const configSchema = z
       .openapi({ description: "What the federation has agreed on, over what the hub's file says" }),
   })
   .openapi("Config");
+
+export type Decided = AnswerTo<"proposal-get"> & { readonly state: "pending" | "committed" };
 
 export const decidedSchema = z
   .looseObject({

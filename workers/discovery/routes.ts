@@ -3,6 +3,7 @@ import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
 import type { RegionId } from "../../hub-core/common/types.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { refusalOfRevoked, requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { choice, problems, refuseInvalid, sendProblem } from "../http/index.ts";
@@ -34,23 +35,6 @@ const getTargets = createRoute({
     ...problems,
   },
 });
-
-interface HubLine {
-  readonly hub_id: string;
-  readonly tier: string;
-  readonly region: RegionId;
-  readonly state: string;
-}
-
-interface ClusterPage {
-  readonly clusters: readonly {
-    readonly cluster_id: string;
-    readonly hub_id: string;
-    readonly region: RegionId;
-    readonly endpoints: readonly { readonly url: string }[];
-  }[];
-  readonly next_cursor: string | null;
-}
 
 export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(
   getTargets,
@@ -99,7 +83,9 @@ async function hubs(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
 }
 
 /** Lists hubs from the configuration when none is reachable, so that they are still monitored during an outage. */
-function configured(c: Context<EdgeEnv>): Omit<HubLine, "state">[] {
+function configured(
+  c: Context<EdgeEnv>,
+): Pick<AnswerTo<"registry-status">["hubs"][number], "hub_id" | "tier" | "region">[] {
   return c.env.deployment.federation.hubs.map(({ id, tier, region }) => ({ hub_id: id, tier, region }));
 }
 

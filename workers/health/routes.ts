@@ -51,5 +51,5 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const edge = { requests, oldest_at: oldest === null ? null : new Date(oldest).toISOString() };
     // Omit region-wide figures when the request addresses a single hub.
     const region_memory = c.env.addressed === null ? await regionMemoryAt(c.env.hubs) : null;
-    return c.json({ ...(reply.value as object), edge, region_memory } as never, 200);
+    return c.json({ ...(reply.value as object), edge, region_memory }, 200);
   });

@@ -1,5 +1,6 @@
 import { z } from "@hono/zod-openapi";
 import { TIERS } from "../../hub-core/common/types.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { idSchema } from "../http/index.ts";
 
 const check = z.object({
@@ -52,3 +53,5 @@ export const statusSchema = healthSchema
     }),
   })
   .openapi("Status");
+
+export type Status = AnswerTo<"status"> & Pick<z.output<typeof statusSchema>, "edge" | "region_memory">;

@@ -20,3 +20,4 @@ export { PROBLEM_TYPE, type ProblemBody, problemBody, problemSchema, retryAfter,
 export { REQUEST_ID_HEADER, requestId, requestIdOf } from "./request-id.ts";
 export { MAX_HEADER_BYTES, requestLimits } from "./request-limits.ts";
 export { allowStyle, securityHeaders, usualHeaders } from "./security-headers.ts";
+export { type ForClients, jsonOf } from "./typed-answer.ts";

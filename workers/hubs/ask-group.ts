@@ -1,8 +1,7 @@
 /** Sends a consensus request to the addressed hub, or else to the members of the group. */
 import type { Context } from "hono";
-import type { Reply } from "../../hub-core/common/problem.ts";
 import type { GroupId, HubId } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { askInTurn, type TurnOptions } from "./ask-in-turn.ts";
 import { groupUnknown, membersOf } from "./members.ts";
@@ -14,12 +13,12 @@ type GroupOptions = Omit<TurnOptions, "withinMs"> & { readonly withinMs?: TurnOp
  * A write should carry `writeKey`, which makes failover to the next member safe. Fails with 404 `group_unknown`, or
  * with 504 `outcome_unknown` if no hub reported the result of a write.
  */
-export async function askGroup(
+export async function askGroup<K extends RequestKind>(
   c: Context<EdgeEnv>,
   group: GroupId,
-  question: HubRequest,
+  question: RequestOf<K>,
   options: GroupOptions,
-): Promise<Reply> {
+): Promise<ReplyTo<K>> {
   const { addressed, deployment, hubs } = c.env;
   const patient = { withinMs: agreementWithin(deployment.federation.settings.consensus), ...options };
   if (addressed !== null) return askInTurn(c, [addressed], question, patient);

@@ -3,9 +3,9 @@
  * hub is tried. Writes are not, because a write can be reported as not applied only if no other hub has it.
  */
 import type { Context } from "hono";
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import { type DurationMs, type HubId, unreachable } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type AskOptions, answeredBy, askHub } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
@@ -36,12 +36,12 @@ export interface TurnOptions {
   readonly passOn?: readonly string[];
 }
 
-export async function askInTurn(
+export async function askInTurn<K extends RequestKind>(
   c: Context<EdgeEnv>,
   order: AsyncIterable<HubId> | Iterable<HubId>,
-  question: HubRequest,
+  question: RequestOf<K>,
   options: TurnOptions,
-): Promise<Reply> {
+): Promise<ReplyTo<K>> {
   const turn = new Turn(c, question, options);
   for await (const hub of order) {
     const answer = await turn.ask(hub);
@@ -60,18 +60,18 @@ type Standing =
   /** The hub may have applied the request, or may still do so. */
   | "unknown";
 
-class Turn {
+class Turn<K extends RequestKind> {
   readonly #c: Context<EdgeEnv>;
-  readonly #question: HubRequest;
+  readonly #question: RequestOf<K>;
   readonly #o: TurnOptions;
   readonly #deadline: number;
   readonly #asked: HubId[] = [];
-  readonly #waiting = new Set<Promise<Asked>>();
-  readonly #heard: Asked[] = [];
+  readonly #waiting = new Set<Promise<Asked<K>>>();
+  readonly #heard: Asked<K>[] = [];
   /** Regions whose edge did not respond. Their other hubs are skipped. */
   readonly #silentRegions = new Set<unknown>();
 
-  constructor(c: Context<EdgeEnv>, question: HubRequest, options: TurnOptions) {
+  constructor(c: Context<EdgeEnv>, question: RequestOf<K>, options: TurnOptions) {
     this.#c = c;
     this.#question = question;
     this.#o = options;
@@ -79,7 +79,7 @@ class Turn {
   }
 
   /** Returns the final reply, or null if the next hub should be tried. */
-  async ask(hub: HubId): Promise<Asked | null> {
+  async ask(hub: HubId): Promise<Asked<K> | null> {
     const { federation } = this.#c.env.deployment;
     if (this.#silentRegions.has(federation.hubs.find(({ id }) => id === hub)?.region)) return null;
     this.#asked.push(hub);
@@ -117,7 +117,7 @@ class Turn {
   }
 
   /** Waits for outstanding requests, then returns the most informative error if none succeeded. */
-  async end(): Promise<Reply> {
+  async end(): Promise<ReplyTo<K>> {
     const isTold = this.#o.effect === "read" && this.#lacksQuorum;
     while (this.#waiting.size > 0 && !isTold) {
       const answer = await this.#listen(Infinity);
@@ -131,7 +131,7 @@ class Turn {
     return refused(503, "hub_unreachable", "no hub is known that could answer", { hubs: [] });
   }
 
-  async #listen(patienceMs: DurationMs): Promise<Asked | null> {
+  async #listen(patienceMs: DurationMs): Promise<Asked<K> | null> {
     const first = await soonest([...this.#waiting], patienceMs);
     if (!first) return null;
     this.#waiting.delete(first.of);
@@ -167,7 +167,7 @@ class Turn {
     return !reply.ok && this.#o.passOn?.includes(reply.problem.code) === true;
   }
 
-  #outcomeUnknown(reply: Reply): Reply {
+  #outcomeUnknown(reply: Reply): Refusal {
     const { idempotencyKey, effect } = this.#o;
     // Suggest a retry only if every hub can deduplicate the write by its key.
     const key = effect === "write" && idempotencyKey !== undefined ? { idempotency_key: idempotencyKey } : null;
@@ -183,15 +183,15 @@ class Turn {
 }
 
 /** Whether the hub itself timed out and replied `outcome_unknown`. */
-function saysUnknown(reply: Reply): reply is Reply<never> & { readonly ok: false } {
+function saysUnknown(reply: Reply): reply is Refusal {
   return !reply.ok && reply.problem.code === "outcome_unknown";
 }
 
 /** Returns the first reply, or null if none arrives within `patienceMs`. */
-async function soonest(
-  waiting: readonly Promise<Asked>[],
+async function soonest<K extends RequestKind>(
+  waiting: readonly Promise<Asked<K>>[],
   patienceMs: DurationMs,
-): Promise<{ of: Promise<Asked>; asked: Asked } | null> {
+): Promise<{ of: Promise<Asked<K>>; asked: Asked<K> } | null> {
   let clock: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<null>((resolve) => {
     if (patienceMs !== Infinity) clock = setTimeout(() => resolve(null), patienceMs);

@@ -1,15 +1,14 @@
 /** Sends a request to a hub with a complete catalog, in another region if this region's hubs are still starting. */
 import type { Context } from "hono";
-import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import type { Elsewhere } from "./other-regions.ts";
 
 /** Writes that are safe to apply at two hubs. If two hubs register the same cluster, one of them yields. */
-const HARMLESS: ReadonlySet<HubRequest["kind"]> = new Set(["cluster-heartbeat", "cluster-check", "cluster-register"]);
+const HARMLESS: ReadonlySet<RequestKind> = new Set(["cluster-heartbeat", "cluster-check", "cluster-register"]);
 
 const DEATH_NOTICED_WITHIN_MS: DurationMs = 5_000;
 const LOOK_AGAIN_MS: DurationMs = 250;
@@ -26,11 +25,11 @@ export interface SyncedOptions extends AskOptions {
  * Waits while all reachable hubs are still starting. Other regions receive the client's HTTP request (or `instead`), so
  * it must be equivalent to `question`.
  */
-export async function askSynced(
+export async function askSynced<K extends RequestKind>(
   c: Context<EdgeEnv>,
-  question: HubRequest,
+  question: RequestOf<K>,
   options: SyncedOptions = {},
-): Promise<Reply> {
+): Promise<ReplyTo<K>> {
   const { addressed, handover } = c.env;
   // Do not wait on a forwarded or explicitly addressed request. Its sender decides how to retry.
   const mayWait = addressed === null && handover.passed.length === 0;
@@ -43,11 +42,11 @@ export async function askSynced(
   }
 }
 
-async function askOnce(
+async function askOnce<K extends RequestKind>(
   c: Context<EdgeEnv>,
-  question: HubRequest,
+  question: RequestOf<K>,
   { whenSilent, ...options }: SyncedOptions,
-): Promise<Reply> {
+): Promise<ReplyTo<K>> {
   const { addressed, handover, otherRegions } = c.env;
   const mayRepeat = (options.instead?.method ?? c.req.method) === "GET" || HARMLESS.has(question.kind);
   const here =
@@ -67,23 +66,26 @@ async function askOnce(
  * Reads a record in full detail. Local hubs hold full records only for their own region, so a record owned elsewhere is
  * read from the highest-tier hub.
  */
-export async function askFullest(c: Context<EdgeEnv>, question: HubRequest): Promise<Reply> {
+export async function askFullest(
+  c: Context<EdgeEnv>,
+  question: RequestOf<"cluster-get">,
+): Promise<ReplyTo<"cluster-get">> {
   const reply = await askSynced(c, question);
   const { candidates } = c.env.hubs;
   const widest = candidates.at(-1);
-  const ownedHere = reply.ok && c.env.deployment.hosted.includes(String((reply.value as { hub_id?: unknown }).hub_id));
+  const ownedHere = reply.ok && c.env.deployment.hosted.includes(reply.value.hub_id);
   if (widest === undefined || candidates.length === 1 || ownedHere) return reply;
   const fuller = await c.env.hubs.askAt(widest, question);
   return fuller.reply.ok && !isIncomplete(fuller.reply) ? fuller.reply : reply;
 }
 
 /** Retries while hubs still redirect to a dead owner, until they detect the failure and adopt its clusters. */
-async function askOwner(
+async function askOwner<K extends RequestKind>(
   c: Context<EdgeEnv>,
-  question: HubRequest,
+  question: RequestOf<K>,
   mayRepeat: boolean,
   options: AskOptions,
-): Promise<Asked> {
+): Promise<Asked<K>> {
   const deadline = Date.now() + DEATH_NOTICED_WITHIN_MS;
   for (;;) {
     const asked = await askNearest(c, question, options);
@@ -101,7 +103,7 @@ function isOwnerAway({ reply }: Asked, mayRepeat: boolean): boolean {
 }
 
 /** Placeholder result when the client addressed one hub, so other regions are not tried. */
-const UNASKED: Elsewhere = { answer: null, isStarting: true };
+const UNASKED: Elsewhere<never> = { answer: null, isStarting: true };
 
 function isSilent({ reply }: Asked): boolean {
   return !reply.ok && reply.problem.code === "hub_unreachable";

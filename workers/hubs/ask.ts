@@ -1,8 +1,8 @@
 /** Sends a request to a hub and follows redirects to other hubs. */
 import type { Context } from "hono";
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
@@ -52,33 +52,46 @@ export function reading({ req }: Context<EdgeEnv>, path: string): Instead {
 }
 
 /** Returns the reply of the first candidate hub that responds. */
-export async function ask(c: Context<EdgeEnv>, question: HubRequest, options: AskOptions = {}): Promise<Reply> {
+export async function ask<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  question: RequestOf<K>,
+  options: AskOptions = {},
+): Promise<ReplyTo<K>> {
   return answeredBy(c, await askNearest(c, question, options));
 }
 
 /** Like `ask`, but also returns the hub's id and leaves the response header unset. */
-export async function askNearest(c: Context<EdgeEnv>, question: HubRequest, options: AskOptions): Promise<Asked> {
+export async function askNearest<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  question: RequestOf<K>,
+  options: AskOptions,
+): Promise<Asked<K>> {
   return followed(c, question, await c.env.hubs.ask(question, options.withinMs), options);
 }
 
 /** Asks a specific hub, in this or another region. */
-export async function askHub(
+export async function askHub<K extends RequestKind>(
   c: Context<EdgeEnv>,
   hub: HubId,
-  question: HubRequest,
+  question: RequestOf<K>,
   options: AskOptions = {},
-): Promise<Asked> {
+): Promise<Asked<K>> {
   const { hubs, deployment, handover } = c.env;
   if (!deployment.hosted.includes(hub)) return askElsewhere(c, hub, handover.redirects, options);
   return followed(c, question, await hubs.askAt(hub, question, options.withinMs), options);
 }
 
-export function answeredBy(c: Context<EdgeEnv>, { hubId, reply }: Asked): Reply {
+export function answeredBy<K extends RequestKind>(c: Context<EdgeEnv>, { hubId, reply }: Asked<K>): ReplyTo<K> {
   c.header(HUB_HEADER, hubId);
   return reply;
 }
 
-async function followed(c: Context<EdgeEnv>, question: HubRequest, first: Asked, options: AskOptions): Promise<Asked> {
+async function followed<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  question: RequestOf<K>,
+  first: Asked<K>,
+  options: AskOptions,
+): Promise<Asked<K>> {
   const { hubs, deployment, handover } = c.env;
   let asked = first;
   // A vote is cast for one specific hub, so it is never redirected.
@@ -93,7 +106,7 @@ async function followed(c: Context<EdgeEnv>, question: HubRequest, first: Asked,
 }
 
 /** Asks all hubs of the region after a 404, for data that only one of them has. */
-export async function askAny(c: Context<EdgeEnv>, question: HubRequest): Promise<Reply> {
+export async function askAny<K extends RequestKind>(c: Context<EdgeEnv>, question: RequestOf<K>): Promise<ReplyTo<K>> {
   const reply = await ask(c, question);
   if (reply.ok || (reply.problem.status !== 404 && reply.problem.code !== "hub_starting")) return reply;
   const others = await c.env.hubs.askEach(question);
@@ -101,7 +114,7 @@ export async function askAny(c: Context<EdgeEnv>, question: HubRequest): Promise
 }
 
 /** Marks a redirected write as assigned to its target, which prevents redirect loops. */
-function sentOn(question: HubRequest, redirects: number): HubRequest {
+function sentOn<K extends RequestKind>(question: RequestOf<K>, redirects: number): RequestOf<K> {
   switch (question.kind) {
     case "cluster-register":
     case "cluster-check":
@@ -117,11 +130,16 @@ function sentOn(question: HubRequest, redirects: number): HubRequest {
   }
 }
 
-async function askElsewhere(c: Context<EdgeEnv>, hub: HubId, redirects: number, options: AskOptions): Promise<Asked> {
+async function askElsewhere<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  hub: HubId,
+  redirects: number,
+  options: AskOptions,
+): Promise<Asked<K>> {
   const answer = await handOn(c, hub, redirects, options);
   const reply =
     answer instanceof Response
-      ? await replyOf(answer).catch((e) => regionUnreachable(hub, e, c.env.telemetry))
+      ? await replyOf<AnswerTo<K>>(answer).catch((e) => regionUnreachable(hub, e, c.env.telemetry))
       : answer;
   const code = reply.ok ? null : reply.problem.code;
   // `hub_unknown` would mislead the client, which never named the redirect target.
@@ -134,7 +152,7 @@ export async function handOn(
   hub: HubId,
   redirects: number,
   { withinMs, idempotencyKey, instead }: AskOptions = {},
-): Promise<Response | Reply> {
+): Promise<Response | Refusal> {
   const { deployment, hubs, network: client, handovers, telemetry, caller } = c.env;
   const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
   if (!to) return unsettled(hub).reply;
@@ -165,7 +183,7 @@ function describeBody(headers: Headers, body: string | null): void {
 }
 
 /** The error for a redirect loop, which occurs briefly after concurrent writes to a cluster or a hub failure. */
-function unsettled(hubId: HubId): Asked {
+function unsettled(hubId: HubId): { readonly hubId: HubId; readonly reply: Refusal } {
   const detail = `the hubs do not agree yet which of them it is that answers; ${hubId} was named: try again`;
   return { hubId, reply: refused(503, "owner_unsettled", detail, { hub_id: hubId }) };
 }

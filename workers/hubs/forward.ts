@@ -1,6 +1,6 @@
 /** Forwards a request to the region that hosts its hub. */
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../hub-core/common/types.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
 import { REQUEST_ID_HEADER } from "../http/index.ts";
@@ -41,7 +41,7 @@ export async function forward(
   to: Destination,
   from: Sender,
   said: Handover,
-): Promise<Response | Reply<never>> {
+): Promise<Response | Refusal> {
   const { passed } = said;
   if (passed.includes(from.edge) || passed.length >= MAX_FORWARDS) {
     const detail = `hub ${to.hub} was looked for at ${[...passed, from.edge].join(" → ")} and is at none of them`;
@@ -73,7 +73,7 @@ export function regionUnreachable(
   error: unknown,
   { log, metrics }: Telemetry,
   region: RegionId | null = null,
-): Reply<never> {
+): Refusal {
   metrics.count("edge_regions_unreachable_total", 1, { to: region ?? "unknown" });
   log("warn", "region_unreachable", { hub_id: hub, to: region, error: String(error) });
   const where = region === null ? "the edge" : `the edge of region ${region},`;
@@ -85,14 +85,14 @@ export function regionUnreachable(
 }
 
 /** Converts another edge's HTTP response to a hub `Reply`. */
-export async function replyOf(response: Response): Promise<Reply> {
+export async function replyOf<T>(response: Response): Promise<Reply<T>> {
   const text = await response.text();
   const value: unknown = text === "" ? null : parse(text);
   if (value === undefined) {
     const detail = "the other region's edge answered something else";
     return refused(503, "region_unreachable", detail, NOT_REACHED.includes(response.status) ? { reached: false } : {});
   }
-  if (response.ok) return { ok: true, status: response.status, value };
+  if (response.ok) return { ok: true, status: response.status, value: value as T };
   const { type: _type, title: _title, status, detail, code, ...extra } = value as Record<string, unknown>;
   return refused(Number(status ?? response.status), String(code ?? "refused"), String(detail ?? ""), extra);
 }

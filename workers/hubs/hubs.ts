@@ -1,14 +1,14 @@
 /** Sends requests to this region's hubs, failing over in order. */
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 import { AGAIN_AFTER_MS, mayRepeat, wasRestarted } from "./restarted.ts";
 
-export interface Asked {
+export interface Asked<K extends RequestKind = RequestKind> {
   readonly hubId: HubId;
-  readonly reply: Reply;
+  readonly reply: ReplyTo<K>;
 }
 
 /** Timeout before failing over to the next hub. Waking an evicted hub takes only tens of milliseconds. */
@@ -46,35 +46,35 @@ export class Hubs {
    * Returns the reply of the first hub that is synced and has neither left nor started draining. Falls back to an
    * unsynced hub, then to any hub that replied, and finally to 503 `hub_unreachable`.
    */
-  async ask(request: HubRequest, withinMs?: DurationMs): Promise<Asked> {
+  async ask<K extends RequestKind>(request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
     const { candidates } = this.#o;
-    let fallback: Asked | null = null;
+    let fallback: Asked<K> | null = null;
     for (const hubId of candidates) {
-      const reply = await this.#attempt(hubId, (stub) => stub.ask(request), mayRepeat(request), withinMs);
+      const reply = await this.#ask<K>(hubId, request, withinMs);
       if (reply && !hasLeft(reply) && !isIncomplete(reply)) return { hubId, reply };
       if (reply && (fallback === null || hasLeft(fallback.reply))) fallback = { hubId, reply };
     }
     return fallback ?? { hubId: candidates[0] ?? "", reply: unreachable(candidates) };
   }
 
-  async askAt(hubId: HubId, request: HubRequest, withinMs?: DurationMs): Promise<Asked> {
-    const reply = await this.#attempt(hubId, (stub) => stub.ask(request), mayRepeat(request), withinMs);
+  async askAt<K extends RequestKind>(hubId: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<Asked<K>> {
+    const reply = await this.#ask<K>(hubId, request, withinMs);
     return { hubId, reply: reply ?? unreachable([hubId]) };
   }
 
   /** Asks all candidates in parallel and omits those that do not reply. */
-  async askEach(request: HubRequest): Promise<Asked[]> {
+  async askEach<K extends RequestKind>(request: RequestOf<K>): Promise<Asked<K>[]> {
     const asked = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
         hubId,
-        reply: await this.#attempt(hubId, (stub) => stub.ask(request), mayRepeat(request)),
+        reply: await this.#ask<K>(hubId, request),
       })),
     );
     return asked.flatMap(({ hubId, reply }) => (reply ? [{ hubId, reply }] : []));
   }
 
   /** Sends the hub addresses to every candidate. Each keeps those that are relevant to it. */
-  async introduce(hubs: readonly HubIdentity[]): Promise<Asked[]> {
+  async introduce(hubs: readonly HubIdentity[]): Promise<{ hubId: HubId; reply: Reply }[]> {
     const told = await Promise.all(
       this.#o.candidates.map(async (hubId) => ({
         hubId,
@@ -82,6 +82,16 @@ export class Hubs {
       })),
     );
     return told.map(({ hubId, reply }) => ({ hubId, reply: reply ?? unreachable([hubId]) }));
+  }
+
+  /** Types do not cross the call to an object. The core checks its answers against the same `AnswerTo` map. */
+  #ask<K extends RequestKind>(hubId: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<ReplyTo<K> | null> {
+    return this.#attempt(
+      hubId,
+      (stub) => stub.ask(request),
+      mayRepeat(request),
+      withinMs,
+    ) as Promise<ReplyTo<K> | null>;
   }
 
   /** Returns null if the RPC fails or times out. */
@@ -133,7 +143,7 @@ export function isIncomplete(reply: Reply): boolean {
   return reply.synced === false || (reply.value as { synced?: unknown } | null)?.synced === false;
 }
 
-function unreachable(hubs: readonly HubId[]): Reply {
+function unreachable(hubs: readonly HubId[]): Refusal {
   return refused(
     503,
     "hub_unreachable",

@@ -1,7 +1,7 @@
 /** Determines a group's member hubs and the order in which an edge tries them. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import {
   downGroupOf,
   type GroupId,
@@ -10,6 +10,7 @@ import {
   type Tier,
   upGroupOf,
 } from "../../hub-core/common/types.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { type Hubs, isIncomplete } from "./hubs.ts";
 
@@ -18,15 +19,12 @@ interface Placed {
   readonly region: RegionId;
 }
 
-interface KnownHub extends Placed {
-  readonly hub_id: HubId;
-  readonly state: string;
-}
+type KnownHub = AnswerTo<"registry-status">["hubs"][number];
 
 /** The hubs in this region's catalog. `failure` is the error if the catalog could not be read. */
 interface Heard {
   readonly known: readonly KnownHub[];
-  readonly failure: Reply | null;
+  readonly failure: Refusal | null;
   /** False if this region's hubs have not synced yet, so the list may be incomplete. */
   readonly isComplete: boolean;
 }
@@ -84,7 +82,7 @@ export async function allGroups({ federation }: Deployment, hubs: Hubs): Promise
 }
 
 /** The error for a group without known members: 404, or 503 while this region's hubs are starting. */
-export async function groupUnknown(group: GroupId, { federation }: Deployment, hubs: Hubs): Promise<Reply> {
+export async function groupUnknown(group: GroupId, { federation }: Deployment, hubs: Hubs): Promise<Refusal> {
   const { known, failure, isComplete } = await knownHubs(hubs);
   if (failure) return failure;
   const groups = groupsOf([...federation.hubs, ...known]);
@@ -120,13 +118,12 @@ function isMember(hub: Placed, group: GroupId): boolean {
   return downGroupOf(hub) === group || upGroupOf(hub) === group;
 }
 
-function isGone({ state }: KnownHub): boolean {
+function isGone({ state }: { readonly state: string }): boolean {
   return state === "failed" || state === "left";
 }
 
 async function knownHubs(hubs: Hubs): Promise<Heard> {
   const { reply } = await hubs.ask({ kind: "registry-status" });
   if (!reply.ok) return { known: [], failure: reply, isComplete: false };
-  const { hubs: known } = reply.value as { readonly hubs: readonly KnownHub[] };
-  return { known, failure: null, isComplete: !isIncomplete(reply) };
+  return { known: reply.value.hubs, failure: null, isComplete: !isIncomplete(reply) };
 }

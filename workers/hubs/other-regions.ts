@@ -5,7 +5,7 @@
 import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type AskOptions, askHub } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
@@ -32,9 +32,9 @@ const UNCERTAIN: ReadonlySet<string> = new Set(["hub_unreachable", "region_unrea
 /** `starting`: the hub replied but is not synced yet. `silent`: it was unavailable. */
 type Failure = "starting" | "silent";
 
-export interface Elsewhere {
+export interface Elsewhere<K extends RequestKind> {
   /** The first usable reply. Null means that there was none and nothing was changed. */
-  readonly answer: Asked | null;
+  readonly answer: Asked<K> | null;
   /** True if a remote hub is still starting, so a retry may succeed. */
   readonly isStarting: boolean;
 }
@@ -50,7 +50,11 @@ export class OtherRegions {
   readonly #resting = new Map<HubId, { readonly until: Millis; readonly failure: Failure }>();
   #underWay = 0;
 
-  async ask(c: Context<EdgeEnv>, question: HubRequest, options: ElsewhereOptions): Promise<Elsewhere> {
+  async ask<K extends RequestKind>(
+    c: Context<EdgeEnv>,
+    question: RequestOf<K>,
+    options: ElsewhereOptions,
+  ): Promise<Elsewhere<K>> {
     if (this.#underWay >= MAX_AT_ONCE) return { answer: null, isStarting: true };
     this.#underWay += 1;
     try {
@@ -60,11 +64,11 @@ export class OtherRegions {
     }
   }
 
-  async #inTurn(
+  async #inTurn<K extends RequestKind>(
     c: Context<EdgeEnv>,
-    question: HubRequest,
+    question: RequestOf<K>,
     { mayRepeat, ...options }: ElsewhereOptions,
-  ): Promise<Elsewhere> {
+  ): Promise<Elsewhere<K>> {
     let isStarting = false;
     let asked = 0;
     for await (const hub of this.#order(c)) {

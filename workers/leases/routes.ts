@@ -70,7 +70,7 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   .openapi(postLease, async (c) => {
     const { ttl_ms: ttlMs, scope: group = GLOBAL_GROUP } = c.req.valid("json");
     const idempotencyKey = writeKey(c);
-    const question = { kind: "lease-grant", group, ttlMs, idempotencyKey } as const;
+    const question = { kind: "lease-get", group, ttlMs, idempotencyKey } as const;
     const reply = await askGroup(c, group, question, { effect: "write", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value as z.output<typeof leaseSchema>, 201);

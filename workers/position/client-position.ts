@@ -36,10 +36,9 @@ export function clientPosition(query: PositionQuery, network: () => Position, fi
 }
 
 /** Adds the resolved place to a response's position. Hubs and edges of earlier releases omit it. */
-export function withPlaceTaken<T>(answer: T, taken: PlaceTaken | undefined): T {
+export function withPlaceTaken<T extends { readonly position: object }>(answer: T, taken: PlaceTaken | undefined): T {
   if (!taken) return answer;
-  const { position } = answer as { readonly position?: object };
-  return { ...answer, position: { ...position, ...taken } };
+  return { ...answer, position: { ...answer.position, ...taken } };
 }
 
 /** Formats suggestions as a suffix for an error message. */

@@ -95,7 +95,7 @@ export const registryStatusSchema = z
         clusters: z.int().nullable(),
         capacity: z.int().nullable(),
         load: z.number().nullable(),
-        draining: z.boolean().optional(),
+        draining: z.boolean().nullish(),
         version: z.string().nullable(),
       }),
     ),

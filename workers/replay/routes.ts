@@ -1,13 +1,12 @@
 /** Routes that look up and replay past routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { idSchema, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askAny, type Instead, reading } from "../hubs/index.ts";
-import { decisionSchema, outsideNamespaces } from "../routing/index.ts";
+import { type Decision, decisionSchema, outsideNamespaces } from "../routing/index.ts";
 
 const madeSchema = z
   .looseObject({
@@ -54,11 +53,11 @@ export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const instead = { ...reading(c, `${pathOf(decisionId)}/replay`), method: "POST" };
     const reply = await askWhoeverDecided(c, { kind: "decision-replay", decisionId }, instead);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof decisionSchema>, 200);
+    return c.json(reply.value as Decision, 200);
   });
 
 /** Looks up a decision. If routing requires a token, the decision must be within the caller's namespaces. */
-async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Reply> {
+async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<ReplyTo<"decision-get">> {
   await c.env.tellDecisions();
   const made = await askWhoeverDecided(c, { kind: "decision-get", decisionId }, reading(c, pathOf(decisionId)));
   const isOpen = c.env.deployment.federation.settings.security.open.includes("/api/route");
@@ -70,7 +69,11 @@ async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Re
 const pathOf = (decisionId: string): string => `/api/decisions/${encodeURIComponent(decisionId)}`;
 
 /** Also tries other regions, which may have made the decision while this region's hubs were starting. */
-async function askWhoeverDecided(c: Context<EdgeEnv>, question: HubRequest, instead: Instead): Promise<Reply> {
+async function askWhoeverDecided<K extends RequestKind>(
+  c: Context<EdgeEnv>,
+  question: RequestOf<K>,
+  instead: Instead,
+): Promise<ReplyTo<K>> {
   const here = await askAny(c, question);
   const isUnknown = !here.ok && (here.problem.status === 404 || here.problem.code === "hub_starting");
   if (!isUnknown || c.env.addressed !== null) return here;

@@ -75,11 +75,11 @@ export const revocationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseIn
     const question = { kind: "state-list", group: GLOBAL_GROUP, consistency: "stale", ...page } as const;
     const reply = await askGroup(c, GLOBAL_GROUP, question, { effect: "read" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    const { keys, next_cursor } = reply.value as {
-      readonly keys: readonly Stored[];
-      readonly next_cursor: string | null;
-    };
-    return c.json({ revocations: keys.map(told), next_cursor }, 200);
+    const { keys, next_cursor } = reply.value;
+    return c.json(
+      { revocations: keys.map(({ key, value }) => told({ key, value: value as unknown as Revocation })), next_cursor },
+      200,
+    );
   })
   .openapi(deleteRevocation, async (c) => {
     const { kind, id } = c.req.valid("param");

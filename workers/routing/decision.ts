@@ -1,8 +1,9 @@
 /** Makes a routing decision from this isolate's mirror if that is reliable, and otherwise asks a hub. */
 import type { Context } from "hono";
 import { covers, type Namespaces } from "../../hub-core/common/namespaces.ts";
-import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
+import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import type { RouteAnswer, RouteQuestion } from "../../hub-core/routing/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { answeredBy, askSynced, reading } from "../hubs/index.ts";
@@ -11,7 +12,7 @@ import type { Decided } from "./edge-router.ts";
 
 const PATH = "/api/route";
 
-export async function decisionOf(c: Context<EdgeEnv>, question: RouteQuestion): Promise<Reply> {
+export async function decisionOf(c: Context<EdgeEnv>, question: RouteQuestion): Promise<ReplyTo<"route">> {
   const { decider, addressed, caller } = c.env;
   c.env.decisionId = question.decisionId;
   const outside = outsideNamespaces(question, caller.namespaces ?? null);
@@ -65,7 +66,7 @@ function counted(c: Context<EdgeEnv>, own: Decided): Decided {
 }
 
 /** Counts a decision made at the edge in the same metric that hubs use. */
-export function countDecision({ metrics }: Telemetry, reply: Reply): void {
+export function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
   const [outcome, source] = reply.ok
     ? ["chosen", (reply.value as RouteAnswer).chosen.latency_source]
     : [reply.problem.code, "none"];

@@ -8,16 +8,16 @@ import { answered, type Reply, refused } from "../../hub-core/common/problem.ts"
 import { Random } from "../../hub-core/common/random.ts";
 import { type DurationMs, type HubId, invariant, type Millis } from "../../hub-core/common/types.ts";
 import type { Settings, Splits } from "../../hub-core/config/index.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
-import { Follower, type Mirror, type MirrorAnswer } from "../../hub-core/mirror/index.ts";
-import { onItsSide, type RouteQuestion, Router } from "../../hub-core/routing/index.ts";
+import type { AnswerTo, Request as HubRequest, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
+import { Follower, type Mirror } from "../../hub-core/mirror/index.ts";
+import { onItsSide, type RouteAnswer, type RouteQuestion, Router } from "../../hub-core/routing/index.ts";
 import { DecodeError } from "../../hub-core/wire/codec.ts";
 import { isolateLog } from "../telemetry/index.ts";
 import { OwnDecisions } from "./own-decisions.ts";
 import { OwnWrites } from "./own-writes.ts";
 
 export interface Decided {
-  readonly reply: Reply;
+  readonly reply: ReplyTo<"route">;
   /** The hub whose catalog the decision is based on. */
   readonly hubId: HubId;
   /** False if a hub may have a better answer and should be asked. */
@@ -26,7 +26,7 @@ export interface Decided {
 
 export interface HubClient {
   /** Asks `first`, failing over to the region's other hubs. */
-  ask(first: HubId | null, request: HubRequest): Promise<Reply>;
+  ask<K extends RequestKind>(first: HubId | null, request: RequestOf<K>): Promise<ReplyTo<K>>;
   /** Sends to `hub` only, without failover. */
   tell(hub: HubId, request: HubRequest): Promise<unknown>;
   /** Keeps work running after the response is sent (`waitUntil`). */
@@ -41,11 +41,6 @@ export interface Held {
   readonly heardAt: Millis;
   readonly synced: boolean;
   readonly splits: Splits;
-}
-
-interface Told extends MirrorAnswer {
-  readonly synced: boolean;
-  readonly splits?: Splits;
 }
 
 /** Mirror refreshes per gossip interval while there is traffic. */
@@ -126,7 +121,7 @@ export class EdgeRouter {
     }
   }
 
-  #heard(answer: Told, askedAt: Millis): boolean {
+  #heard(answer: AnswerTo<"mirror">, askedAt: Millis): boolean {
     // Hubs of older builds do not send splits.
     const told = { heardAt: askedAt, synced: answer.synced, splits: answer.splits ?? {} };
     try {
@@ -155,7 +150,7 @@ export class EdgeRouter {
   }
 }
 
-function withSynced(reply: Reply, synced: boolean): Reply {
+function withSynced(reply: Reply<RouteAnswer>, synced: boolean): ReplyTo<"route"> {
   if (reply.ok) return answered({ ...(reply.value as object), synced }, reply.status);
   const { status, code, detail, extra } = reply.problem;
   return refused(status, code, detail, { ...extra, synced });

@@ -3,4 +3,4 @@ export type { HubClient } from "./edge-router.ts";
 export { PlainQueries } from "./plain-queries.ts";
 export { plainRoute } from "./plain-route.ts";
 export { questionOf, routingRoutes } from "./routes.ts";
-export { decisionSchema, routeQuerySchema } from "./schemas.ts";
+export { type Decision, decisionSchema, routeQuerySchema } from "./schemas.ts";

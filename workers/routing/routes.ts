@@ -8,6 +8,7 @@ import { ask, askSynced, writeOptions } from "../hubs/index.ts";
 import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../position/index.ts";
 import { decisionOf } from "./decision.ts";
 import {
+  type Decision,
   decisionSchema,
   observationsSchema,
   pathsQuerySchema,
@@ -69,7 +70,7 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
     const reply = await decisionOf(c, questionOf(query, found.position, c.req.raw.headers));
     c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(withPlaceTaken(reply.value as z.output<typeof decisionSchema>, found.taken), 200);
+    return c.json(withPlaceTaken(reply.value as Decision, found.taken), 200);
   })
   .openapi(getPaths, async (c) => {
     const reply = await askSynced(c, { kind: "paths", ...c.req.valid("query") });

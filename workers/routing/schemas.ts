@@ -1,8 +1,17 @@
 import { z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE, TIERS } from "../../hub-core/common/types.ts";
 import { versionRange } from "../../hub-core/common/version-range.ts";
-import { MAX_EXCLUDED, MAX_LIMIT, POSITION_SOURCES, SELECTED_BY, STRATEGIES } from "../../hub-core/routing/index.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
+import {
+  MAX_EXCLUDED,
+  MAX_LIMIT,
+  POSITION_SOURCES,
+  type RouteTarget,
+  SELECTED_BY,
+  STRATEGIES,
+} from "../../hub-core/routing/index.ts";
 import { choice, coordinatesSchema, idSchema, tagSchema } from "../http/index.ts";
+import type { PlaceTaken } from "../position/client-position.ts";
 
 /** A decimal number in a query, such as `0.10000000000000001` or `1e-7`. An empty value is an error, not zero. */
 const number = z
@@ -125,6 +134,15 @@ const selectionSchema = z
       .openapi({ description: "The clusters that counted as equal, the chosen one included" }),
   })
   .openapi("Selection", { description: "Why this one of the clusters that may be used" });
+
+/** A registration needs an endpoint. Only the hypothetical clusters of a simulation have no URL. */
+type Reachable = RouteTarget & { readonly url: string };
+
+export interface Decision extends AnswerTo<"route"> {
+  readonly chosen: Reachable;
+  readonly alternatives: readonly Reachable[];
+  readonly position: AnswerTo<"route">["position"] & Partial<PlaceTaken>;
+}
 
 export const decisionSchema = z
   .looseObject({

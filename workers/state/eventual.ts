@@ -1,7 +1,7 @@
 /** Reads and writes eventual keys at the nearest hub, which applies writes immediately. */
 import type { Context } from "hono";
-import type { Reply } from "../../hub-core/common/problem.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
+import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import type { EventualOp } from "../../hub-core/state/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { askInTurn, askSynced, membersElsewhere, writeKey } from "../hubs/index.ts";
@@ -9,14 +9,14 @@ import { askInTurn, askSynced, membersElsewhere, writeKey } from "../hubs/index.
 const WITHIN_MS = 6_000;
 
 /** Hubs do not share idempotency keys for eventual writes, so only idempotent operations fail over. */
-export function putEventual(c: Context<EdgeEnv>, key: string, op: EventualOp): Promise<Reply> {
+export function putEventual(c: Context<EdgeEnv>, key: string, op: EventualOp): Promise<ReplyTo<"state-eventual-put">> {
   const idempotencyKey = writeKey(c);
   const effect = mayBeRepeated(op) ? "write" : "write-once";
   const question = { kind: "state-eventual-put", key, op, idempotencyKey } as const;
   return askInTurn(c, c.env.hubs.candidates, question, { withinMs: WITHIN_MS, effect, idempotencyKey });
 }
 
-export function deleteEventual(c: Context<EdgeEnv>, key: string): Promise<Reply> {
+export function deleteEventual(c: Context<EdgeEnv>, key: string): Promise<ReplyTo<"state-eventual-delete">> {
   const idempotencyKey = writeKey(c);
   const question = { kind: "state-eventual-delete", key, idempotencyKey } as const;
   return askInTurn(c, withOthers(c), question, { withinMs: WITHIN_MS, effect: "write", idempotencyKey });
@@ -28,7 +28,7 @@ async function* withOthers({ env: { addressed, deployment, hubs } }: Context<Edg
   if (addressed === null) yield* membersElsewhere(deployment, hubs);
 }
 
-export function getEventual(c: Context<EdgeEnv>, key: string): Promise<Reply> {
+export function getEventual(c: Context<EdgeEnv>, key: string): Promise<ReplyTo<"state-eventual-get">> {
   return askSynced(c, { kind: "state-eventual-get", key });
 }
 

@@ -2,6 +2,7 @@
 import type { Context } from "hono";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { GroupId } from "../../hub-core/common/types.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { keysOutside } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -17,6 +18,6 @@ export async function leaseOutside(c: Context<EdgeEnv>, group: GroupId, lease: s
 }
 
 /** The same check for a lease that has already been fetched. */
-export function leasedOutside(c: Context<EdgeEnv>, lease: unknown): Problem | null {
-  return c.env.caller.namespaces ? keysOutside(c, ...(lease as { readonly keys: readonly string[] }).keys) : null;
+export function leasedOutside(c: Context<EdgeEnv>, lease: AnswerTo<"lease-get">): Problem | null {
+  return c.env.caller.namespaces ? keysOutside(c, ...lease.keys) : null;
 }

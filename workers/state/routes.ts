@@ -1,8 +1,8 @@
 /** Routes for strong and eventual keys. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import type { Reply } from "../../hub-core/common/problem.ts";
 import type { Fence } from "../../hub-core/consensus/requests.ts";
+import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { eventualOpSchema } from "../../hub-core/state/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { keysOutside, prefixOutside, requires } from "../auth/index.ts";
@@ -68,7 +68,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const value = exactBody(c) ?? null;
     const tooDeep = jsonFault(value, Number.POSITIVE_INFINITY);
     if (tooDeep !== null) return sendProblem(c, invalid([{ path: "body", message: tooDeep }]));
-    let reply: Reply;
+    let reply: ReplyTo<"state-put" | "state-eventual-put">;
     if (consistency === "eventual") {
       const misplaced = onlyStrong({
         "query.scope": scope,
@@ -91,7 +91,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const outside = keysOutside(c, key, ...keysOf(fence));
     if (outside) return sendProblem(c, outside);
     const expect = expectationOf(c.req.valid("header"));
-    let reply: Reply;
+    let reply: ReplyTo<"state-delete" | "state-eventual-delete">;
     if (consistency === "eventual") {
       const misplaced = onlyStrong({
         "query.scope": scope,
@@ -116,7 +116,7 @@ async function found(
   c: Context<EdgeEnv>,
   key: string,
   { consistency, scope }: z.output<typeof getQuerySchema>,
-): Promise<Reply> {
+): Promise<ReplyTo<"state-get" | "state-eventual-get">> {
   if (consistency === "eventual") {
     const misplaced = onlyStrong({ "query.scope": scope });
     return misplaced ? { ok: false, problem: misplaced } : getEventual(c, key);

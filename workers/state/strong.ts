@@ -1,8 +1,9 @@
 /** Reads and writes strong keys through their Raft group. */
 import type { Context } from "hono";
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
+import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import type { GroupId, Json } from "../../hub-core/common/types.ts";
 import type { Expectation, Fence, ReadConsistency } from "../../hub-core/consensus/requests.ts";
+import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP, VALUE_BYTES } from "../../hub-core/wire/log.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { jsonBytes } from "../http/index.ts";
@@ -26,7 +27,7 @@ export function putStrong(
     lease,
     value,
   }: StrongWrite & { readonly lease: string | undefined; readonly value: Json },
-): Promise<Reply> | Reply {
+): Promise<ReplyTo<"state-put">> | Refusal {
   const bytes = jsonBytes(value);
   if (bytes > VALUE_BYTES) {
     const detail = `the value has ${bytes} bytes of JSON, and ${VALUE_BYTES} fit`;
@@ -38,7 +39,10 @@ export function putStrong(
   return askGroup(c, group, { kind: "state-put", ...write }, { effect: "write", idempotencyKey });
 }
 
-export function deleteStrong(c: Context<EdgeEnv>, { key, scope, expect, fence }: StrongWrite): Promise<Reply> {
+export function deleteStrong(
+  c: Context<EdgeEnv>,
+  { key, scope, expect, fence }: StrongWrite,
+): Promise<ReplyTo<"state-delete">> {
   const group = scope ?? GLOBAL_GROUP;
   const idempotencyKey = writeKey(c);
   const write = { ...given({ expect, fence }), group, key, idempotencyKey };
@@ -50,7 +54,7 @@ export function getStrong(
   key: string,
   scope: GroupId | undefined,
   consistency: ReadConsistency,
-): Promise<Reply> {
+): Promise<ReplyTo<"state-get">> {
   const group = scope ?? GLOBAL_GROUP;
   return askGroup(c, group, { kind: "state-get", group, key, consistency }, { effect: "read" });
 }

@@ -47,18 +47,3 @@ export function expectedPosition(kinds: readonly Kind[]): string {
   ];
   return `${parts.join(", a comma and ")}, as the id of an event of ${kinds.join(",")} says it`;
 }
-
-/** A hub's reply to `state-watch`. */
-export interface Changes {
-  /** In the order of their revisions. */
-  readonly changes: readonly {
-    readonly type: "put" | "delete";
-    readonly key: string;
-    readonly revision: number;
-    /** `version` and `value` are present only for a put. */
-    readonly version?: number;
-    readonly value?: unknown;
-  }[];
-  /** The revision up to which all changes have been delivered. */
-  readonly revision: number;
-}

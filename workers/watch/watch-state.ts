@@ -1,11 +1,10 @@
 /** Watches strong keys by long-polling a hub in this region. */
 import type { Context } from "hono";
 import { answered, type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
-import { type DurationMs, type GroupId, type HubId, invariant } from "../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { DurationMs, GroupId, HubId } from "../../hub-core/common/types.ts";
+import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { groupUnknown, handOn, hostedMembers, membersOf, redirectOf } from "../hubs/index.ts";
-import type { Changes } from "./schemas.ts";
 import { MAX_NEWS_BYTES, type News, type Source } from "./source.ts";
 
 /** Duration of a long poll, and thus the interval between keep-alives. */
@@ -35,7 +34,7 @@ export async function watchState(c: Context<EdgeEnv>, watched: Watched): Promise
   const target = redirectOf(begun);
   if (target === null) return begun;
   if (deployment.hosted.includes(target)) return begin(new Polls(c, [target], watched));
-  return streamOrRefusal(await handOn(c, target, handover.redirects + 1));
+  return await handOn(c, target, handover.redirects + 1);
 }
 
 /** Forwards the whole watch to the first reachable edge that hosts a member of the group. */
@@ -44,17 +43,12 @@ async function elsewhere(c: Context<EdgeEnv>, group: GroupId): Promise<Response 
   let refusal: Refusal | null = null;
   let tries = 0;
   for await (const member of membersOf(group, deployment, hubs)) {
-    const answer = streamOrRefusal(await handOn(c, member, handover.redirects));
+    const answer = await handOn(c, member, handover.redirects);
     if (answer instanceof Response) return answer;
     refusal ??= answer;
     if (++tries === MAX_EDGES) break;
   }
-  return refusal ?? streamOrRefusal(await groupUnknown(group, deployment, hubs));
-}
-
-function streamOrRefusal(answer: Response | Reply): Response | Refusal {
-  invariant(answer instanceof Response || !answer.ok, "what is no stream is a refusal");
-  return answer;
+  return refusal ?? (await groupUnknown(group, deployment, hubs));
 }
 
 async function begin(polls: Polls): Promise<Reply<Source>> {
@@ -77,7 +71,7 @@ async function begin(polls: Polls): Promise<Reply<Source>> {
 }
 
 /** Only the last change of a revision gets a position, so that a resuming client cannot skip the others. */
-function newsOf({ changes, revision }: Changes): News {
+function newsOf({ changes, revision }: AnswerTo<"state-watch">): News {
   const told = changes.map((change, i) => ({
     event: "state",
     data: JSON.stringify(change),
@@ -107,17 +101,16 @@ class Polls {
     return reply.ok ? (reply.value as { readonly revision: number }).revision : reply;
   }
 
-  async poll(since: number, waitMs: DurationMs): Promise<Reply<Changes>> {
+  poll(since: number, waitMs: DurationMs): Promise<ReplyTo<"state-watch">> {
     this.asked += 1;
     const { group, prefix } = this.#watched;
     const question = { kind: "state-watch", group, prefix, since, waitMs, limit: CHANGES_AT_ONCE } as const;
-    const reply = await this.#ask({ ...question, maxBytes: MAX_NEWS_BYTES }, waitMs);
-    return reply as Reply<Changes>;
+    return this.#ask({ ...question, maxBytes: MAX_NEWS_BYTES }, waitMs);
   }
 
   /** Returns the reply of the first hub that is reachable and has not left. */
-  async #ask(question: HubRequest, waitMs: DurationMs): Promise<Reply> {
-    let refusal: Reply | null = null;
+  async #ask<K extends RequestKind>(question: RequestOf<K>, waitMs: DurationMs): Promise<ReplyTo<K>> {
+    let refusal: Refusal | null = null;
     for (const hub of this.#order) {
       const { reply } = await this.#c.env.hubs.askAt(hub, question, waitMs + MARGIN_MS);
       const passed = !reply.ok && ["hub_left", "hub_unreachable"].includes(reply.problem.code);

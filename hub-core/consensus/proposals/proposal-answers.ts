@@ -3,7 +3,8 @@ import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import { asThreshold, requiredVotes } from "../../common/required-votes.ts";
-import type { GroupId } from "../../common/types.ts";
+import type { GroupId, HubId, Json } from "../../common/types.ts";
+import type { Vote } from "../../wire/log.ts";
 import { type Proposal, sizeOf } from "./proposal.ts";
 
 const DEFAULT_PAGE = 100;
@@ -17,13 +18,49 @@ export interface ProposalPage {
   readonly limit?: number | undefined;
 }
 
+export interface VoteAnswer {
+  readonly hub_id: HubId;
+  readonly vote: Vote;
+  readonly reason?: string;
+  readonly at: string;
+  readonly by: "operator" | "hub";
+}
+
+export interface ProposalAnswer {
+  readonly proposal_id: string;
+  readonly group: GroupId;
+  readonly proposer: HubId;
+  readonly kind: Proposal["kind"];
+  readonly key: string;
+  readonly value: Json;
+  readonly state: Proposal["state"];
+  readonly threshold: number;
+  readonly required_votes: number;
+  readonly voters: readonly HubId[];
+  /** The previous voters, if the proposal was opened during a change of voters. They must agree too. */
+  readonly joint?: { readonly voters: readonly HubId[]; readonly required_votes: number };
+  readonly votes: readonly VoteAnswer[];
+  readonly created_at: string;
+  readonly expires_at: string;
+  readonly decided_at?: string;
+  readonly index?: number;
+  readonly reason?: string;
+}
+
+export type ProposalWithoutValue = Omit<ProposalAnswer, "value">;
+
+export interface ProposalList {
+  readonly proposals: readonly ProposalAnswer[];
+  readonly next_cursor: string | null;
+}
+
 export interface ProposalsOfGroup {
   readonly group: GroupId;
   readonly proposals: Iterable<Proposal>;
 }
 
 /** Formats a proposal without its value. This form is cached as the reply to a command. */
-export function proposalSummary(proposal: Proposal, group: GroupId) {
+export function proposalSummary(proposal: Proposal, group: GroupId): ProposalWithoutValue {
   const { proposalId, proposer, kind, key, state, electorate, votes, openedAt, expiresAt, decided, reason } = proposal;
   const { voters, outgoing, threshold } = electorate;
   return {
@@ -53,12 +90,15 @@ export function proposalSummary(proposal: Proposal, group: GroupId) {
   };
 }
 
-export function proposalAnswer(proposal: Proposal, group: GroupId) {
+export function proposalAnswer(proposal: Proposal, group: GroupId): ProposalAnswer {
   return { ...proposalSummary(proposal, group), value: parseExactly(proposal.value) };
 }
 
 /** Returns one page of the proposals of all groups, newest first. */
-export function listProposals(groups: Iterable<ProposalsOfGroup>, { state, cursor, limit }: ProposalPage): Reply {
+export function listProposals(
+  groups: Iterable<ProposalsOfGroup>,
+  { state, cursor, limit }: ProposalPage,
+): Reply<ProposalList> {
   const after = cursor === undefined ? null : parseCursor(cursor);
   const found = [...groups]
     .flatMap(({ group, proposals }) => [...proposals].map((proposal) => ({ group, proposal })))

@@ -1,5 +1,4 @@
 /** Proposals and votes. Only log entries change them, so every replica reaches the same decision. */
-
 import { isJson } from "../../common/is-json.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import type { GroupId, HubId, Json, Millis } from "../../common/types.ts";
@@ -17,7 +16,7 @@ import {
   MAX_PROPOSAL_MS,
 } from "../limits.ts";
 import { decide, decidedByCommit, electorateOf, mayVote, type Proposal, proposal, sizeOf } from "./proposal.ts";
-import { proposalSummary } from "./proposal-answers.ts";
+import { type ProposalWithoutValue, proposalSummary } from "./proposal-answers.ts";
 import {
   alreadyDecided,
   alreadyVoted,
@@ -86,7 +85,7 @@ export class Proposals {
    * Returns 201 if decided immediately and 202 if pending. Errors: 400 `invalid_value`, 409 `proposal_exists`, 429
    * `too_many_proposals`.
    */
-  propose(asked: OperationOf<"propose">, proposer: HubId, context: ApplyContext): Reply {
+  propose(asked: OperationOf<"propose">, proposer: HubId, context: ApplyContext): Reply<ProposalWithoutValue> {
     if (this.get(asked.proposalId)) return proposalExists(asked.proposalId);
     if (!isJson(asked.value)) return notJson(asked.key);
     const opened = open(asked, proposer, context);
@@ -110,7 +109,11 @@ export class Proposals {
    * Records a vote. Repeating it has no effect. Errors: 404 `proposal_unknown`, 403 `not_a_voter`, 409
    * `already_decided`, 409 `already_voted`.
    */
-  vote({ kind: _, proposalId, ...cast }: OperationOf<"vote">, from: HubId, context: ApplyContext): Reply {
+  vote(
+    { kind: _, proposalId, ...cast }: OperationOf<"vote">,
+    from: HubId,
+    context: ApplyContext,
+  ): Reply<ProposalWithoutValue> {
     const found = this.get(proposalId);
     if (!found) return proposalUnknown(proposalId);
     const { voter, vote } = cast;
@@ -123,7 +126,7 @@ export class Proposals {
   }
 
   /** Withdraws a pending proposal. Errors: 404 `proposal_unknown`, 409 `already_decided`. */
-  withdraw(proposalId: string, context: ApplyContext): Reply {
+  withdraw(proposalId: string, context: ApplyContext): Reply<ProposalWithoutValue> {
     const found = this.get(proposalId);
     if (!found) return proposalUnknown(proposalId);
     if (found.state !== "pending") return alreadyDecided(found);

@@ -22,6 +22,16 @@ type VoterRecord = Decoded<typeof record>;
 
 const stored = list(record, MAX_VOTERS_RECORDED);
 
+export interface VoterAnswer {
+  readonly hub_id: HubId;
+  readonly group: GroupId;
+  readonly yes: number;
+  readonly no: number;
+  readonly missed: number;
+  readonly median_latency_ms: number | null;
+  readonly last_vote: { readonly proposal_id: string; readonly vote: Vote; readonly at: string } | null;
+}
+
 export class VoteStatistics {
   /** Records by voter, least recently updated first. */
   #records = new Map<HubId, VoterRecord>();
@@ -46,7 +56,7 @@ export class VoteStatistics {
   }
 
   /** Returns the statistics in API format, sorted by hub id. */
-  answers(group: GroupId) {
+  answers(group: GroupId): VoterAnswer[] {
     return [...this.#records.values()]
       .sort((a, b) => (a.voter < b.voter ? -1 : 1))
       .map(({ voter, yes, no, missed, latencies, last }) => ({

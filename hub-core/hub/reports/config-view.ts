@@ -3,11 +3,13 @@ import type { HubId } from "../../common/types.ts";
 import type { HubConfig } from "../../config/hub-config.ts";
 import type { Hub } from "../hub.ts";
 
+type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+
 export interface ConfigAnswer {
   readonly hub_id: HubId;
-  readonly effective: Record<string, unknown>;
+  readonly effective: Sections;
   /** The settings changed by ballot, with the key names of the configuration file. */
-  readonly agreed: unknown;
+  readonly agreed: Sections;
 }
 
 export function configOf(hub: Pick<Hub, "config" | "decisions" | "self">): ConfigAnswer {
@@ -24,7 +26,7 @@ export function describeConfig({
   state,
   routing,
   limits,
-}: HubConfig): Record<string, unknown> {
+}: HubConfig): Sections {
   return {
     network: { max_connections_per_node: network.maxConnections, connection_timeout_ms: network.connectionTimeoutMs },
     gossip: {

@@ -1,21 +1,46 @@
 /** Builds the response of `GET /api/status`. */
-
-import type { HubId, Millis } from "../../common/types.ts";
+import type { GroupId, HubId, Millis } from "../../common/types.ts";
 import type { GroupStatus } from "../../consensus/index.ts";
+import type { EventualStatus } from "../../state/index.ts";
 import { MEMBER_STATES, type MemberState } from "../../wire/catalog.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
-import { describeConfig } from "./config-view.ts";
+import { type ConfigAnswer, describeConfig } from "./config-view.ts";
 import { type CostEstimate, estimateCost } from "./cost.ts";
-import type { HealthParts } from "./health.ts";
-import { healthOf } from "./health.ts";
-import { childrenOf, limitsOf } from "./limits.ts";
+import { type Health, type HealthParts, healthOf } from "./health.ts";
+import { childrenOf, limitsOf, type Usage } from "./limits.ts";
 import { type GroupSurvives, survives } from "./survives.ts";
 
 type StatusParts = HealthParts &
   Pick<Hub, "config" | "coordination" | "eventual" | "incarnation" | "metrics" | "router" | "writeRate">;
 
-export function statusOf(hub: StatusParts, now: Millis): Record<string, unknown> {
+export interface HubStatus extends Health {
+  readonly incarnation: number;
+  readonly config: ConfigAnswer["effective"];
+  readonly parent: HubId | null;
+  readonly children: readonly HubId[];
+  readonly members: Record<MemberState, number>;
+  readonly groups: Record<GroupId, ReturnType<Group["membership"]["status"]>>;
+  readonly consensus: ReturnType<typeof consensusOf>;
+  readonly coordination: Record<GroupId, CoordinationStatus>;
+  readonly catalog: Readonly<Record<"hubs" | "clusters" | "services" | "version", number>>;
+  readonly state: EventualStatus;
+  readonly links: readonly LinkStatus[];
+  readonly limits: Record<string, Usage>;
+  readonly cost: CostEstimate;
+}
+
+interface LinkStatus {
+  readonly peer: HubId;
+  readonly dialled_by: HubId;
+  readonly protocol_version: number | null;
+  readonly opened_at: string;
+  readonly last_heard_at: string;
+  readonly bytes_sent: number;
+  readonly bytes_received: number;
+}
+
+export function statusOf(hub: StatusParts, now: Millis): HubStatus {
   const byGroup = <T>(view: (group: Group) => T): Record<string, T> =>
     Object.fromEntries(hub.groups.map((group) => [group.id, view(group)]));
   return {

@@ -1,5 +1,4 @@
 /** Dispatches client requests to the state machines, and handles those that involve several of them. */
-
 import type { LogFields } from "../../common/log-events.ts";
 import type { Context } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
@@ -23,7 +22,7 @@ import { healthOf } from "../reports/health.ts";
 import { type MetricsParts, metricsOf } from "../reports/metrics.ts";
 import { statusOf } from "../reports/status.ts";
 import { refusalFor } from "./authority.ts";
-import type { Caller, HubLocation, Request } from "./requests.ts";
+import type { AnswerTo, Caller, HubLocation, ReplyTo, Request } from "./requests.ts";
 import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 
 type TestStart = Extract<Request, { kind: "test-message-start" }>;
@@ -112,7 +111,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "mirror":
       // Retain this catalog version for replay, because the edge will route with it.
       hub.decided.mark();
-      return answered({
+      return answered<AnswerTo<"mirror">>({
         ...hub.mirror.since(request),
         synced: hub.catchUp.done(now),
         splits: hub.config.routing.splits,
@@ -139,7 +138,9 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
       return hub.registry.once(request, begin, ctx);
     }
     case "gossip-stats":
-      return answered({ group: Object.fromEntries(hub.groups.map(({ id, gossip }) => [id, gossip.stats()])) });
+      return answered<AnswerTo<"gossip-stats">>({
+        group: Object.fromEntries(hub.groups.map(({ id, gossip }) => [id, gossip.stats()])),
+      });
     case "test-message-start":
       return startTest(hub, request, ctx);
     case "test-message-report":
@@ -148,7 +149,9 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
       return hub.registry.once(request, () => reportLatency(hub, request.observations, ctx), ctx);
     case "latency-bounds": {
       const news = hub.router.shorter(request.observations);
-      return news.length === 0 ? answered({ accepted: 0 }, 202) : reportLatency(hub, news, ctx);
+      return news.length === 0
+        ? answered<AnswerTo<"latency-bounds">>({ accepted: 0 }, 202)
+        : reportLatency(hub, news, ctx);
     }
     case "route":
       return route(hub, request, now);
@@ -174,12 +177,12 @@ function awaitNews(
   ctx: StepContext,
 ) {
   hub.waits.submit(request, waitMs, ctx, (answer, later) => {
-    later.reply(id, answered({ ...answer, synced: hub.catchUp.done(later.now) }));
+    later.reply(id, answered<AnswerTo<"mirror">>({ ...answer, synced: hub.catchUp.done(later.now) }));
   });
 }
 
 /** Reads the metrics and then stores the counters. That write is counted in the next scrape. */
-function tellMetrics(hub: MetricsParts & Pick<Hub, "keptCounts">, ctx: Context): Reply {
+function tellMetrics(hub: MetricsParts & Pick<Hub, "keptCounts">, ctx: Context): ReplyTo<"metrics"> {
   const told = metricsOf(hub, ctx.now);
   hub.keptCounts.keep(ctx);
   return answered(told);
@@ -190,7 +193,7 @@ function route(
   hub: Pick<Hub, "catchUp" | "config" | "decided" | "registry" | "router">,
   request: Extract<Request, { kind: "route" }>,
   now: Millis,
-): Reply {
+): ReplyTo<"route"> {
   const question = onItsSide(request.question, hub.config.routing.splits);
   const synced = hub.catchUp.done(now);
   const reply = hub.router.route(question, now);
@@ -215,7 +218,7 @@ function startTest(
   hub: Pick<Hub, "registry" | "self" | "tests">,
   { payload, idempotencyKey: key }: TestStart,
   ctx: Context,
-): Reply {
+): ReplyTo<"test-message-start"> {
   const earlier = key === undefined ? undefined : hub.tests.startedWith(key);
   if (earlier) {
     if (earlier.payload === JSON.stringify(payload)) return answered(earlier.started, 202);
@@ -236,14 +239,18 @@ function reachable(hub: Pick<Hub, "registry" | "self">): HubId[] {
   return [...others, hub.self.hubId].sort();
 }
 
-function reportTest(hub: Pick<Hub, "self" | "tests">, messageId: string, now: Millis): Reply {
+function reportTest(hub: Pick<Hub, "self" | "tests">, messageId: string, now: Millis): ReplyTo<"test-message-report"> {
   const report = hub.tests.report(messageId, now);
   return report
     ? answered(report)
     : refused(404, "message_unknown", `${hub.self.hubId} started no test message ${messageId}, or has forgotten it`);
 }
 
-function reportLatency(hub: Pick<Hub, "registry">, observations: readonly LatencyObservation[], ctx: Context): Reply {
+function reportLatency(
+  hub: Pick<Hub, "registry">,
+  observations: readonly LatencyObservation[],
+  ctx: Context,
+): ReplyTo<"latency-report"> {
   const report = latencyRecords(observations, hub.registry.catalog, ctx.now);
   if (!report.ok) return report;
   const { publications, ignored } = report.value;

@@ -1,16 +1,37 @@
 /** Requests from an edge to a hub. Each state machine defines its own requests and answers. */
-import type { LogQuery } from "../../common/log-events.ts";
+
+import type { MetricsSnapshot } from "";
+import type { LogPage, LogQuery } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
+import type { Reply } from "../../common/problem.ts";
 import type { DurationMs, HubId, Millis, RegionId } from "../../common/types.ts";
-import type { ConsensusRequest } from "../../consensus/index.ts";
-import type { GossipRequest } from "../../gossip/index.ts";
-import type { MirrorRequest } from "../../mirror/index.ts";
-import type { RegistryRequest } from "../../registry/index.ts";
-import type { MadeDecision } from "../../replay/index.ts";
-import type { RoutingRequest } from "../../routing/index.ts";
-import type { StateRequest } from "../../state/index.ts";
+import type { Splits } from "../../config/index.ts";
+import type { ConsensusAnswers, ConsensusRequest } from "../../consensus/index.ts";
+import type { GossipAnswers, GossipRequest } from "../../gossip/index.ts";
+import type { MirrorAnswer, MirrorRequest } from "../../mirror/index.ts";
+import type { RegistryAnswers, RegistryRequest } from "../../registry/index.ts";
+import type { DecisionAnswer, MadeDecision } from "../../replay/index.ts";
+import type { RoutingAnswers, RoutingRequest } from "../../routing/index.ts";
+import type { StateAnswers, StateRequest } from "../../state/index.ts";
+import type { AuditPage } from "../audit/listing.ts";
+import type { Departed, Departing } from "../departure.ts";
+import type { DrainAnswer } from "../draining.ts";
+import type { ConfigAnswer } from "../reports/config-view.ts";
+import type { Health } from "../reports/health.ts";
+import type { HubStatus } from "../reports/status.ts";
 
 export type Request = ConsensusRequest | GossipRequest | RegistryRequest | RoutingRequest | StateRequest | HubRequest;
+
+export type RequestKind = Request["kind"];
+
+interface Answers extends ConsensusAnswers, GossipAnswers, RegistryAnswers, RoutingAnswers, StateAnswers, HubAnswers {}
+
+/** The value of a successful reply. This line does not compile while a request kind has no answer type. */
+export type AnswerTo<Kind extends RequestKind> = Answers[Kind];
+export type ReplyTo<Kind extends RequestKind> = Reply<AnswerTo<Kind>>;
+
+/** As a parameter type, it lets the compiler infer `Kind` and still reject unknown fields. */
+export type RequestOf<Kind extends RequestKind> = Request & { readonly kind: Kind };
 
 /** The caller as authenticated by the edge. */
 export interface Caller {
@@ -61,6 +82,24 @@ export type HubRequest =
   | ({ readonly kind: "log-read" } & LogQuery)
   /** Returns a hub's region and address, or 404 `hub_unknown`. */
   | { readonly kind: "locate"; readonly hubId: HubId };
+
+interface HubAnswers {
+  health: Health;
+  status: HubStatus;
+  metrics: MetricsSnapshot;
+  mirror: MirrorAnswer & { readonly synced: boolean; readonly splits?: Splits };
+  "decisions-made": null;
+  "decision-get": DecisionAnswer;
+  "decision-replay": RoutingAnswers["route"];
+  config: ConfigAnswer;
+  drain: DrainAnswer;
+  undrain: DrainAnswer;
+  shutdown: Departing | Departed;
+  "audit-list": AuditPage;
+  "audit-note": null;
+  "log-read": LogPage;
+  locate: HubLocation;
+}
 
 export type NotedAction = "backup" | "restore" | "introduce" | "refused";
 

@@ -8,7 +8,7 @@ import { answered, type Reply, refused } from "../../common/problem.ts";
 import { type HubId, type Millis, unreachable } from "../../common/types.ts";
 import { type RecordBody, type Rumor, readStateKey, recordKeys, type StateRecord } from "../../wire/catalog.ts";
 import { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
-import type { Conflict, EventualStatus, EventualValue, StateRequest } from "../requests.ts";
+import type { Conflict, EventualStatus, EventualValue, StateAnswers, StateRequest } from "../requests.ts";
 import { Conflicts } from "./conflicts.ts";
 import { newestStamp } from "./contribution.ts";
 import { isOnBehalf, type Source } from "./eventual-key.ts";
@@ -182,7 +182,11 @@ export class EventualState {
     }
   }
 
-  #list({ prefix, cursor, limit }: Extract<StateRequest, { kind: "state-eventual-list" }>): Reply {
+  #list({
+    prefix,
+    cursor,
+    limit,
+  }: Extract<StateRequest, { kind: "state-eventual-list" }>): Reply<StateAnswers["state-eventual-list"]> {
     const size = pageSize(limit);
     const keys: EventualValue[] = [];
     let bytes = 0;
@@ -197,7 +201,11 @@ export class EventualState {
     return answered({ keys, next_cursor: null });
   }
 
-  #listConflicts({ prefix = "", cursor, limit }: Extract<StateRequest, { kind: "state-conflicts" }>): Reply {
+  #listConflicts({
+    prefix = "",
+    cursor,
+    limit,
+  }: Extract<StateRequest, { kind: "state-conflicts" }>): Reply<StateAnswers["state-conflicts"]> {
     const before = cursor === undefined ? Number.POSITIVE_INFINITY : Number(cursor);
     if (Number.isNaN(before))
       return refused(400, "cursor_invalid", "The cursor is none that a page of conflicts gave. Begin without one.");

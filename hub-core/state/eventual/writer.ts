@@ -6,7 +6,7 @@ import { recordKeys } from "../../wire/catalog.ts";
 import { type Contribution, MAX_CONTRIBUTION_BYTES } from "../../wire/state-records.ts";
 import { type Actor, actorOf, type Dot } from "../clocks/dot.ts";
 import type { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
-import type { EventualDelete, EventualOp, EventualPut, EventualValue } from "../requests.ts";
+import type { EventualDelete, EventualOp, EventualPut, EventualValue, StateAnswers } from "../requests.ts";
 import { EMPTY, join, type KeyState, withVectorEntry } from "../types/key-state.ts";
 import { type KeyType, removeAll } from "../types/key-type.ts";
 import { sizeOf, toContribution } from "./contribution.ts";
@@ -30,7 +30,7 @@ export class Writer {
     this.#actor = actorOf(options.self, options.replica);
   }
 
-  put({ key, op }: EventualPut, ctx: Context): Reply {
+  put({ key, op }: EventualPut, ctx: Context): Reply<EventualValue> {
     const { config } = this.#options;
     const wanted = parseOp(op);
     if (isRefusal(wanted)) return wanted;
@@ -46,7 +46,7 @@ export class Writer {
     return answered(read(key, after, config.state) ?? nothingLeft(key, wanted, after), isNew ? 201 : 200);
   }
 
-  delete({ key }: EventualDelete, ctx: Context): Reply {
+  delete({ key }: EventualDelete, ctx: Context): Reply<StateAnswers["state-eventual-delete"]> {
     const { config } = this.#options;
     const mistake = validateKey(key, config.state) ?? this.#checkClock(ctx.now);
     if (mistake) return mistake;

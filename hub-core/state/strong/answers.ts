@@ -3,22 +3,24 @@ import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { coversKey } from "../../common/namespaces.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
-import type { GroupId, Json } from "../../common/types.ts";
-import type { ChangesAnswer, ChangesPage, KeyPage, LeasePage } from "../../wire/key-values.ts";
+import type { GroupId } from "../../common/types.ts";
+import type {
+  ChangeAnswer,
+  ChangesAnswer,
+  ChangesPage,
+  KeyAnswer,
+  KeyList,
+  KeyPage,
+  LeaseAnswer,
+  LeaseList,
+  LeasePage,
+  LeaseWithKeys,
+} from "../../wire/key-values.ts";
 import type { KeySpace } from "./key-space.ts";
 import type { Lease } from "./leases.ts";
 import { DEFAULT_PAGE, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
 import { type StoredKey, utf8Bytes } from "./stored-key.ts";
 import type { Change } from "./watch-history.ts";
-
-export interface KeyAnswer {
-  readonly key: string;
-  readonly value: Json;
-  readonly version: number;
-  readonly create_revision: number;
-  readonly fencing_token: number;
-  readonly lease: string | null;
-}
 
 /** Returns a key's metadata without its value. */
 export function metadataOf(key: StoredKey): Omit<KeyAnswer, "value"> {
@@ -35,7 +37,7 @@ export function keyAnswer(key: StoredKey): KeyAnswer {
   return { ...metadataOf(key), value: parseExactly(key.value) };
 }
 
-export function listKeys(space: KeySpace, group: GroupId, { prefix, cursor, limit }: KeyPage): Reply {
+export function listKeys(space: KeySpace, group: GroupId, { prefix, cursor, limit }: KeyPage): Reply<KeyList> {
   const size = pageSize(limit);
   const keys: KeyAnswer[] = [];
   let bytes = 0;
@@ -61,7 +63,7 @@ export function changesSince(
   const history = space.history.since(since);
   if (history === null) return compacted(space, since);
   const size = pageSize(limit);
-  const changes: ReturnType<typeof changeAnswer>[] = [];
+  const changes: ChangeAnswer[] = [];
   let bytes = 0;
   let reached = since;
   for (const change of history) {
@@ -82,13 +84,11 @@ function compacted(space: KeySpace, since: number): Reply<never> {
   return refused(410, "compacted", detail, { compacted_revision: forgotten, revision: space.revision });
 }
 
-function changeAnswer({ revision, key, put }: Change) {
-  return put === null
-    ? { type: "delete" as const, key, revision }
-    : { type: "put" as const, ...keyAnswer(put), revision };
+function changeAnswer({ revision, key, put }: Change): ChangeAnswer {
+  return put === null ? { type: "delete", key, revision } : { type: "put", ...keyAnswer(put), revision };
 }
 
-export function leaseAnswer({ lease, ttlMs, grantedAt, expiresAt }: Lease, group: GroupId) {
+export function leaseAnswer({ lease, ttlMs, grantedAt, expiresAt }: Lease, group: GroupId): LeaseAnswer {
   return { lease_id: lease, ttl_ms: ttlMs, granted_at: isoTime(grantedAt), expires_at: isoTime(expiresAt), group };
 }
 
@@ -96,8 +96,8 @@ export function listLeases(
   sorted: readonly Lease[],
   group: GroupId,
   { cursor = "", limit, within = null }: LeasePage,
-): Reply {
-  const leases: (ReturnType<typeof leaseAnswer> & { readonly keys: readonly string[] })[] = [];
+): Reply<LeaseList> {
+  const leases: LeaseWithKeys[] = [];
   let bytes = 0;
   for (const lease of sorted.filter((each) => each.lease > cursor)) {
     const keys = [...lease.keys].sort();

@@ -11,11 +11,19 @@ import type {
   ChangesPage,
   Expectation,
   Fence,
+  GroupRevision,
+  KeyDeleted,
+  KeyInGroup,
+  KeyList,
   KeyPage,
   KeyValueOperation,
   KeyValues,
   KeyValueUsage,
+  LeaseAnswer,
+  LeaseList,
   LeasePage,
+  LeaseRevoked,
+  LeaseWithKeys,
 } from "../../wire/key-values.ts";
 import type { OperationOf } from "../../wire/log.ts";
 import { changesSince, keyAnswer, leaseAnswer, listKeys, listLeases, metadataOf } from "./answers.ts";
@@ -64,7 +72,7 @@ export class StrongKeyValues implements KeyValues {
         return this.#delete(operation);
       case "advance":
         this.#space.advance(operation.revision);
-        return answered({ revision: this.revision, group: this.#group });
+        return answered<GroupRevision>({ revision: this.revision, group: this.#group });
       case "lease-grant":
         return this.#grant(operation.lease, operation.ttlMs, at);
       case "lease-renew":
@@ -82,7 +90,7 @@ export class StrongKeyValues implements KeyValues {
 
   // ── Writes ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #put({ key, value, expect, fence, lease }: OperationOf<"put">): Reply {
+  #put({ key, value, expect, fence, lease }: OperationOf<"put">): Reply<Omit<KeyInGroup, "value">> {
     const before = this.#space.get(key);
     const refusal = this.#precondition(key, expect, fence);
     if (refusal) return refusal;
@@ -96,7 +104,7 @@ export class StrongKeyValues implements KeyValues {
     return answered({ ...metadataOf(put), revision: put.version, group: this.#group }, before ? 200 : 201);
   }
 
-  #delete({ key, expect, fence }: OperationOf<"delete">): Reply {
+  #delete({ key, expect, fence }: OperationOf<"delete">): Reply<KeyDeleted> {
     const refusal = this.#precondition(key, expect, fence);
     if (refusal) return refusal;
     const before = this.#space.get(key);
@@ -117,7 +125,7 @@ export class StrongKeyValues implements KeyValues {
 
   // ── Leases ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #grant(name: string, ttlMs: number, at: Millis): Reply {
+  #grant(name: string, ttlMs: number, at: Millis): Reply<LeaseAnswer> {
     if (ttlMs < MIN_LEASE_MS || ttlMs > MAX_LEASE_MS) return leaseTtl(ttlMs);
     if (this.#leases.get(name)) return leaseExists(name);
     if (this.#leases.size >= MAX_LEASES) return noRoom("lease", this.usage());
@@ -126,14 +134,14 @@ export class StrongKeyValues implements KeyValues {
     return answered(leaseAnswer(lease, this.#group), 201);
   }
 
-  #renew(name: string, at: Millis): Reply {
+  #renew(name: string, at: Millis): Reply<LeaseAnswer> {
     const lease = this.#leases.get(name);
     if (!lease) return leaseUnknown(name);
     this.#leases.extend(lease, at);
     return answered(leaseAnswer(lease, this.#group));
   }
 
-  #revoke(name: string): Reply {
+  #revoke(name: string): Reply<LeaseRevoked> {
     const lease = this.#leases.get(name);
     if (!lease) return leaseUnknown(name);
     const keys = lease.keys.size;
@@ -174,13 +182,13 @@ export class StrongKeyValues implements KeyValues {
 
   // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  get(key: string): Reply {
+  get(key: string): Reply<KeyInGroup> {
     const held = this.#space.get(key);
     if (!held) return keyUnknown(key);
     return answered({ ...keyAnswer(held), revision: this.revision, group: this.#group });
   }
 
-  list(asked: KeyPage): Reply {
+  list(asked: KeyPage): Reply<KeyList> {
     return listKeys(this.#space, this.#group, asked);
   }
 
@@ -188,13 +196,13 @@ export class StrongKeyValues implements KeyValues {
     return changesSince(this.#space, this.#group, asked);
   }
 
-  lease(name: string): Reply {
+  lease(name: string): Reply<LeaseWithKeys> {
     const lease = this.#leases.get(name);
     if (!lease) return leaseUnknown(name);
     return answered({ ...leaseAnswer(lease, this.#group), keys: [...lease.keys].sort() });
   }
 
-  leases(asked: LeasePage): Reply {
+  leases(asked: LeasePage): Reply<LeaseList> {
     return listLeases(this.#leases.sorted(), this.#group, asked);
   }
 

@@ -4,7 +4,7 @@
  */
 import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
-import type { Request as HubRequest } from "../../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
 import { Mirror, type MirrorAnswer } from "../../../hub-core/mirror/index.ts";
 import { DecodeError } from "../../../hub-core/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
@@ -15,7 +15,7 @@ import { put, type Thing } from "./shown.ts";
 /** Hub access of the current request. Workers cannot share stubs between requests. */
 export interface Hubs {
   /** Asks `first`, failing over to the region's other hubs. */
-  ask(first: HubId, request: HubRequest, withinMs: DurationMs): Promise<Reply>;
+  ask<K extends RequestKind>(first: HubId, request: RequestOf<K>, withinMs: DurationMs): Promise<ReplyTo<K>>;
   /** Keeps work running after the client disconnects (`waitUntil`). */
   keep(work: Promise<unknown>): void;
 }
@@ -97,13 +97,13 @@ export class CatalogFeed {
     if (pauseMs > 0 && waitMs > 0) await new Promise((resolve) => setTimeout(resolve, pauseMs));
     const askedAt = Date.now();
     this.#askedAt = askedAt;
-    const question = {
+    const question: RequestOf<"mirror"> = {
       kind: "mirror",
       standing: this.#mirror?.standing ?? null,
       protocolVersion: NEWEST_VERSION,
       waitMs,
     };
-    const reply = await hubs.ask(this.#hubId, question as HubRequest, waitMs + MARGIN_MS);
+    const reply = await hubs.ask(this.#hubId, question, waitMs + MARGIN_MS);
     if (!reply.ok) return reply;
     const answer = reply.value as MirrorAnswer & { readonly synced: boolean };
     // Ignore an unsynced hub, whose missing entries would look like deletions.

@@ -2,6 +2,7 @@
 import type { Context } from "hono";
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
+import type { ReplyTo, RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
 import { revocationOf } from "../../auth/index.ts";
 import type { EdgeEnv } from "../../edge-env.ts";
 import type { CatalogPosition, Kind } from "../position.ts";
@@ -206,7 +207,7 @@ class CountedHubs implements Hubs {
     return revocationOf(this.#c);
   }
 
-  async ask(...[first, request, withinMs]: Parameters<Hubs["ask"]>): ReturnType<Hubs["ask"]> {
+  async ask<K extends RequestKind>(first: HubId, request: RequestOf<K>, withinMs: DurationMs): Promise<ReplyTo<K>> {
     this.asked += 1;
     const { hubs } = this.#c.env;
     const others = hubs.candidates.filter((id) => id !== first);
