@@ -5,7 +5,7 @@ import { ProblemError, problemOf } from "./errors.ts";
 import { type FollowOptions, follow, type ReadOptions } from "./event-stream.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
 import { SERVICE_WITHIN_MS } from "./patience.ts";
-import { type Decision, type EdgeApi, PATHS_ONLY, typed } from "./typed.ts";
+import { type BodyOf, type Decision, type EdgeApi, PATHS_ONLY, typed } from "./typed.ts";
 
 /** Query parameters of `GET /api/route`. */
 export interface RouteQuestion {
@@ -59,10 +59,6 @@ export interface ConnectOptions extends EdgesOptions {
    */
   readonly exactNumber?: ExactNumber;
 }
-
-type Good = 200 | 201 | 202 | 204;
-type BodyOf<R> =
-  R extends ClientResponse<infer T, infer Status, string> ? ([Status] extends [Good] ? T : never) : never;
 
 export interface Client {
   /** Returns the best cluster for a service. Throws `ProblemError` with `no_eligible_cluster` if there is none. */

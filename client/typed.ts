@@ -1,5 +1,5 @@
 /** A typed HTTP client, derived from the edge's route definitions. */
-import { hc, type InferResponseType } from "hono/client";
+import { type ClientResponse, hc, type InferResponseType } from "hono/client";
 import type { Api } from "../workers/app.ts";
 
 /** Placeholder origin. Hono's client only builds the path, and the caller picks the edge. */
@@ -9,3 +9,7 @@ export const typed = (through: typeof fetch) => hc<Api>(PATHS_ONLY, { fetch: thr
 
 export type EdgeApi = ReturnType<typeof typed>;
 export type Decision = InferResponseType<EdgeApi["api"]["route"]["$get"], 200>;
+
+type Success = 200 | 201 | 202 | 204;
+export type BodyOf<R> =
+  R extends ClientResponse<infer T, infer Status, string> ? ([Status] extends [Success] ? T : never) : never;

@@ -1,5 +1,5 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
-import { type Reply, refused, type Refusal } from "../common/problem.ts";
+import { type Refusal, refused } from "../common/problem.ts";
 import type { HubIdentity } from "../common/types.ts";
 import {
   type ClusterId,

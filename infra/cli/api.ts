@@ -1,20 +1,30 @@
 /** Calls the HTTP API and turns its errors into messages for the user. */
 import { Edges } from "../../client/edges.ts";
 import { type Problem, reasonOf, UnreachableError } from "../../client/errors.ts";
+import { type BodyOf, type EdgeApi, PATHS_ONLY, typed } from "../../client/typed.ts";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import { fetchFault } from "../agent/fetch-fault.ts";
-import { CommandError, EXIT } from "./errors.ts";
+import { CommandError, EXIT, usageError } from "./errors.ts";
 import type { Target } from "./target.ts";
 
-export interface ApiAnswer {
+interface Refused {
   readonly status: number;
   readonly body: unknown;
 }
 
+type Outcome<T> = { readonly ok: true; readonly status: number; readonly body: T } | ({ readonly ok: false } & Refused);
+
+/** One call of the typed client, such as `({ api }) => api.topology.$get()`. */
+export type ApiCall<R> = (edge: EdgeApi) => Promise<R>;
+
+/** The query, path parameters and body that a call takes. */
+export type InputOf<Call extends (input: never) => unknown> = Parameters<Call>[0];
+
 const TIMEOUT_MS = 15_000;
 
 export interface CallOptions {
-  readonly headers?: Readonly<Record<string, string>>;
+  /** The hub that must answer. By default the edge chooses one. */
+  readonly hub?: string | undefined;
   /** Overrides the default timeout, for example for consensus requests. */
   readonly timeoutMs?: number;
 }
@@ -24,34 +34,57 @@ export function edgesOf({ url, token }: Target, timeoutMs = TIMEOUT_MS): Edges {
   return new Edges({ edges: [url], token, timeoutMs, attempts: 1 });
 }
 
-export async function call(
+export async function call<R>(
   target: Target,
-  method: string,
-  path: string,
-  body?: unknown,
-  { headers = {}, timeoutMs = TIMEOUT_MS }: CallOptions = {},
-): Promise<ApiAnswer> {
-  const response = await edgesOf(target, timeoutMs)
-    .send(path, {
-      method,
-      headers: {
-        accept: "application/json",
-        ...(body === undefined ? {} : { "content-type": "application/json" }),
-        ...headers,
-      },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-    })
-    .catch((error: unknown) => {
-      throw error instanceof UnreachableError ? silent(target, error) : error;
-    });
+  made: ApiCall<R>,
+  { hub, timeoutMs }: CallOptions = {},
+): Promise<Outcome<BodyOf<R>>> {
+  let requestLine = "";
+  const edge = typed((url, init) => {
+    const path = `${hub === undefined ? "" : `/hubs/${segment(hub)}`}${String(url).slice(PATHS_ONLY.length)}`;
+    const headers = new Headers(init?.headers);
+    headers.set("accept", "application/json");
+    requestLine = `${init?.method} ${target.url}${path}`;
+    return edgesOf(target, timeoutMs).send(path, { ...init, headers });
+  });
+  const response = (await made(edge).catch((error: unknown) => {
+    throw error instanceof UnreachableError ? silent(target, error) : error;
+  })) as Response;
+  const { ok, status } = response;
   const text = await response.text();
   try {
-    return { status: response.status, body: text === "" ? null : parseExactly(text) };
+    return { ok, status, body: (text === "" ? null : parseExactly(text)) as BodyOf<R> };
   } catch {
-    throw new CommandError(
-      `${method} ${target.url}${path} answered ${response.status} with something that is not JSON: is that an edge?`,
-    );
+    throw new CommandError(`${requestLine} answered ${status} with something that is not JSON: is that an edge?`);
   }
+}
+
+/** The body of a successful answer. A refusal response. Throws `CommandError` its reason. */
+export async function callOk<R>(target: Target, made: ApiCall<R>, options?: CallOptions): Promise<BodyOf<R>> {
+  const answer = await call(target, made, options);
+  if (answer.ok) return answer.body;
+  throw problemError(answer);
+}
+
+/** Every page of a list. `read` passes `page` on that holds its query. */
+export async function allPages<Page extends { readonly next_cursor: string | null }>(
+  read: (page: { readonly limit: string; readonly cursor: string | undefined }) => Promise<Page>,
+): Promise<Page[]> {
+  const pages: Page[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await read({ limit: "1000", cursor });
+    pages.push(page);
+    cursor = page.next_cursor ?? undefined;
+  } while (cursor !== undefined);
+  return pages;
+}
+
+/** Encodes a path parameter, which the typed client inserts as it is. */
+export function segment(name: string): string {
+  // In a URL, these would address the list or its parent.
+  if (/^\.{0,2}$/.test(name)) throw usageError(`expected a name or an id, not "${name}"`);
+  return encodeURIComponent(name);
 }
 
 function silent({ url }: Target, { cause }: UnreachableError): CommandError {
@@ -62,31 +95,6 @@ function silent({ url }: Target, { cause }: UnreachableError): CommandError {
   return new CommandError(
     `${url} does not answer (${reasonOf(cause)}): check with npx --no-install mpreg network-test --target ${url}`,
   );
-}
-
-/** Returns the body of a 2xx response. Throws `CommandError` for any other status. */
-export async function callOk<T>(
-  target: Target,
-  method: string,
-  path: string,
-  body?: unknown,
-  options?: CallOptions,
-): Promise<T> {
-  const answer = await call(target, method, path, body, options);
-  if (answer.status >= 200 && answer.status < 300) return answer.body as T;
-  throw problemError(answer);
-}
-
-/** Fetches all pages of a list. `field` is the property that holds a page's items. */
-export async function allPages<T>(target: Target, path: string, field: string): Promise<T[]> {
-  const first = `${path}${path.includes("?") ? "&" : "?"}limit=1000`;
-  const items: T[] = [];
-  for (let next = first; ; ) {
-    const page = await callOk<Readonly<Record<string, unknown>>>(target, "GET", next);
-    items.push(...(page[field] as readonly T[]));
-    if (typeof page.next_cursor !== "string") return items;
-    next = `${first}&cursor=${encodeURIComponent(page.next_cursor)}`;
-  }
 }
 
 /** The problem with which an edge refused a call. It is empty for any other error. */
@@ -110,7 +118,7 @@ export function isTransient(error: unknown): error is CommandError {
   return error instanceof CommandError && error.exitCode === EXIT.failed && (status === 429 || status >= 500);
 }
 
-export function problemError({ status, body }: ApiAnswer): CommandError {
+export function problemError({ status, body }: Refused): CommandError {
   const problem = (body ?? {}) as Partial<Problem>;
   const code = problem.code === undefined ? "" : ` ${problem.code}`;
   const reason = problem.detail ?? problem.title ?? "no reason was given";

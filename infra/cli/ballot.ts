@@ -1,6 +1,7 @@
 /** A decision about the federation itself, which the hubs of the global group vote on. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { callOk } from "./api.ts";
+import type { Proposal } from "../../client/answers.ts";
+import { callOk, segment } from "./api.ts";
 import { CommandError, EXIT } from "./errors.ts";
 import { mpregLine } from "./shell.ts";
 import type { Target } from "./target.ts";
@@ -11,24 +12,19 @@ interface Ballot {
   readonly expect?: { readonly version: number };
 }
 
-interface Proposal {
-  readonly proposal_id: string;
-  readonly state: "pending" | "committed" | "rejected" | "expired";
-  readonly votes: readonly { readonly hub_id: string; readonly vote: "yes" | "no"; readonly reason?: string | null }[];
-}
-
-const PROPOSALS = "/api/consensus/proposals";
 /** Longer than the default `consensus.proposal_timeout`, after which a ballot expires. */
 const DECIDED_WITHIN_MS = 15_000;
 const POLL_MS = 200;
 
 /** Throws unless the ballot is committed. `subject` names what would have changed. */
 export async function passBallot(target: Target, ballot: Ballot, subject: string, stateDir: string): Promise<Proposal> {
-  let proposal = await callOk<Proposal>(target, "POST", PROPOSALS, { group: "global", kind: "ballot", ...ballot });
+  const json = { group: "global", kind: "ballot", ...ballot } as const;
+  let proposal = await callOk(target, ({ api }) => api.consensus.proposals.$post({ header: {}, json }));
+  const param = { id: segment(proposal.proposal_id) };
   const until = Date.now() + DECIDED_WITHIN_MS;
   while (proposal.state === "pending" && Date.now() < until) {
     await sleep(POLL_MS);
-    proposal = await callOk<Proposal>(target, "GET", `${PROPOSALS}/${encodeURIComponent(proposal.proposal_id)}`);
+    proposal = await callOk(target, ({ api }) => api.consensus.proposals[":id"].$get({ param }));
   }
   if (proposal.state === "committed") return proposal;
   if (proposal.state === "pending") {

@@ -1,19 +1,34 @@
 /** Lists names from the catalog and resolves what the user typed to one of them. */
-import { allPages, call, callOk, problemError } from "./api.ts";
+
+import type { Cluster, ServicePage } from "../../client/answers.ts";
+import type { BodyOf, EdgeApi } from "../../client/typed.ts";
+import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment } from "./api.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
-import type { NamedHub } from "./hubs-named.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
 import type { Target } from "./target.ts";
 
 export type Noun = "cluster" | "service" | "hub" | "region";
 
+export async function allClusters(
+  target: Target,
+  filter: InputOf<EdgeApi["api"]["clusters"]["$get"]>["query"] = {},
+): Promise<Cluster[]> {
+  const pages = await allPages((page) =>
+    callOk(target, ({ api }) => api.clusters.$get({ query: { ...filter, ...page } })),
+  );
+  return pages.flatMap(({ clusters }) => clusters);
+}
+
+export async function allServices(target: Target): Promise<ServicePage["services"]> {
+  const pages = await allPages((query) => callOk(target, ({ api }) => api.services.$get({ query })));
+  return pages.flatMap(({ services }) => services);
+}
+
 export async function namesOf(target: Target, noun: Noun): Promise<string[]> {
-  if (noun === "cluster")
-    return (await allPages<{ cluster_id: string }>(target, "/api/clusters", "clusters")).map((one) => one.cluster_id);
-  if (noun === "service")
-    return (await allPages<{ name: string }>(target, "/api/services", "services")).map((one) => one.name);
-  const { hubs } = await callOk<{ hubs: readonly NamedHub[] }>(target, "GET", "/api/registry/status");
+  if (noun === "cluster") return (await allClusters(target)).map((one) => one.cluster_id);
+  if (noun === "service") return (await allServices(target)).map((one) => one.name);
+  const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
   return [...new Set(hubs.map((hub) => (noun === "hub" ? hub.hub_id : hub.region)))].sort();
 }
 
@@ -27,17 +42,17 @@ export async function nameOf(target: Target, noun: Noun, typed: string, stateDir
 }
 
 /** Tries the name as it was typed first, because listing a large catalog takes many requests. */
-export async function recordOf<T>(
+export async function recordOf<R>(
   target: Target,
   noun: "cluster" | "service",
   typed: string,
   stateDir: string,
-): Promise<T> {
+  read: (name: string) => ApiCall<R>,
+): Promise<BodyOf<R>> {
   // Reject "", "." and "..", because the URL would then address the list or its parent.
   if (/^\.{0,2}$/.test(typed)) throw usageError(`expected the name of a ${noun}, not "${typed}"`);
-  const pathOf = (name: string): string => `/api/${noun}s/${encodeURIComponent(name)}`;
-  const answer = await call(target, "GET", pathOf(typed));
-  if (answer.status === 200) return answer.body as T;
+  const answer = await call(target, read(segment(typed)));
+  if (answer.ok) return answer.body;
   if (answer.status !== 404 && answer.status !== 400) throw problemError(answer);
-  return callOk<T>(target, "GET", pathOf(await nameOf(target, noun, typed, stateDir)));
+  return callOk(target, read(segment(await nameOf(target, noun, typed, stateDir))));
 }

@@ -1,16 +1,13 @@
 /** Resolves the name of a hub or a region to hubs. */
+
+import type { ListedHub } from "../../client/answers.ts";
 import { callOk } from "./api.ts";
 import { usageError } from "./errors.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
 import type { Target } from "./target.ts";
 
-export interface NamedHub {
-  readonly hub_id: string;
-  readonly region: string;
-  readonly tier: string;
-  readonly state: string;
-}
+export type NamedHub = Pick<ListedHub, "hub_id" | "region" | "tier" | "state">;
 
 /** The named hub, or the named region's hubs with the lowest tier first. Includes only hubs in one of `states`. */
 export async function hubsNamed(
@@ -19,7 +16,7 @@ export async function hubsNamed(
   stateDir: string,
   states: readonly string[] = ["alive", "suspect"],
 ): Promise<NamedHub[]> {
-  const { hubs } = await callOk<{ hubs: readonly NamedHub[] }>(target, "GET", "/api/registry/status");
+  const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
   const regions = [...new Set(hubs.map(({ region }) => region))].sort();
   const known = [...regions, ...hubs.map(({ hub_id }) => hub_id)];
   const name = knownName(typed, known) ?? typed;
@@ -53,6 +50,6 @@ async function nameAt(target: Target, typed: string, nameOf: (hub: NamedHub) => 
   const name = typed.trim();
   // A name that already looks canonical needs no lookup.
   if (/^[a-z\d.-]+$/.test(name)) return name;
-  const { hubs } = await callOk<{ hubs: readonly NamedHub[] }>(target, "GET", "/api/registry/status");
+  const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
   return knownName(name, hubs.map(nameOf)) ?? name;
 }

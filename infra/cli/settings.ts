@@ -1,4 +1,6 @@
 /** A hub's settings under the names and in the units of the configuration file, as `mpreg config` shows and changes them. */
+
+import type { HubSettings } from "../../client/answers.ts";
 import { fromText, unified } from "../../hub-core/config/from-text.ts";
 import { hotSettings } from "../../hub-core/config/hot-settings.ts";
 import { knownKeys, schemaAt } from "../../hub-core/config/schema-walk.ts";
@@ -6,13 +8,6 @@ import { usageError } from "./errors.ts";
 import { suggestion } from "./parse-name.ts";
 
 export type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
-
-/** The answer of `GET /admin/config`. */
-export interface HubSettings {
-  readonly hub_id: string;
-  readonly effective: Sections;
-  readonly agreed: Sections;
-}
 
 export interface Setting {
   readonly name: string;

@@ -1,5 +1,6 @@
 /** Wakes the hubs after a start by polling them until they are healthy. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { RegistryStatus } from "../../client/answers.ts";
 import { awaitRegion, type RegionAddress } from "../rollout/region-health.ts";
 
 const UP = { build: null, least: "up" } as const;
@@ -68,7 +69,7 @@ async function clusterCount(url: string, viewerToken: string): Promise<number> {
       headers: { authorization: `Bearer ${viewerToken}` },
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });
-    const body = (await response.json()) as { clusters?: { healthy?: number } };
+    const body = (await response.json()) as Partial<RegistryStatus>;
     return body.clusters?.healthy ?? 0;
   } catch {
     // Count an error as zero. The caller polls until its deadline.

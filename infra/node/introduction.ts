@@ -1,4 +1,6 @@
 /** Introduces other hubs to a node's hub: nodes that share its state directory, and seeds. */
+
+import type { Health } from "../../client/answers.ts";
 import type { HubIdentity } from "../../hub-core/common/types.ts";
 import type { Seed } from "../../hub-core/config/index.ts";
 import type { HubApi } from "./hub-api.ts";
@@ -22,12 +24,6 @@ interface Contact {
   isFound: boolean;
   /** The outcome of the last attempt. It is logged only when it changes. */
   finding: string | null;
-}
-
-interface Health {
-  readonly node_id?: string;
-  readonly uptime_ms: number;
-  readonly checks?: { readonly membership_protocol: { readonly status: string } };
 }
 
 const RETRY_MS = 500;

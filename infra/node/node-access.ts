@@ -1,6 +1,7 @@
 /** A node's access.json, which lets commands on the same machine reach the node and sign tokens for it. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import type { Health } from "../../client/answers.ts";
 import { signingKey } from "../../hub-core/common/shared-key.ts";
 import { readJson, writeJson } from "../local/files.ts";
 import { loadSecrets } from "../local/secrets.ts";
@@ -83,7 +84,7 @@ interface Condition {
 
 async function probe(node: LocalNode, token?: string): Promise<Condition> {
   const [health, status] = await Promise.all([
-    askNode<{ status: string }>(node, "/health", token),
+    askNode<Health>(node, "/health", token),
     askNode<Partial<HubStatus>>(node, "/api/status", token),
   ]);
   return { isLinked: Boolean(status?.links?.length), isServing: health !== null && health.status !== "unhealthy" };

@@ -1,5 +1,7 @@
 /** Drains, undrains and shuts down hubs. The API calls are idempotent and report progress, so they are polled. */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import type * as answers from "../../client/answers.ts";
 import { all } from "./all.ts";
 
 /** An edge URL and a token for calling hubs through it. */
@@ -8,25 +10,13 @@ export interface Access {
   readonly token: () => string | Promise<string>;
 }
 
+type Optional<T, Key extends keyof T> = Omit<T, Key> & Partial<Pick<T, Key>>;
+
 /** Response of `POST /admin/drain`. Older builds omit the optional fields. */
-export interface Drain {
-  readonly hub_id: string;
-  readonly draining: boolean;
-  readonly clusters: number;
-  readonly coordinates: readonly string[];
-  readonly groups?: readonly string[];
-  readonly handed_over?: boolean;
-}
+export type Drain = Optional<answers.Drain, "groups" | "handed_over">;
 
 /** Response of `POST /admin/shutdown`. */
-export interface Departure {
-  readonly hub_id: string;
-  readonly state: "finishing" | "left";
-  readonly requests?: number;
-  readonly clusters: number;
-  readonly groups?: readonly string[];
-  readonly told?: readonly string[];
-}
+export type Departure = Optional<answers.Merged<answers.Departure>, "requests" | "groups">;
 
 export interface Following<T> {
   readonly withinMs: number;

@@ -1,11 +1,9 @@
 /** Waits for an edge's requests in flight before it is stopped. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { HubStatus } from "../../client/answers.ts";
 import type { Access } from "./hub-duties.ts";
 
-interface Waiting {
-  readonly requests: number;
-  readonly oldest_at: string | null;
-}
+type Waiting = HubStatus["edge"];
 
 export interface Patience {
   readonly withinMs: number;
@@ -50,7 +48,7 @@ async function waitingAt({ url, token }: Access, hub: string): Promise<Waiting |
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });
     if (!response.ok) return null;
-    const said = (await response.json()) as { readonly edge?: Waiting };
+    const said = (await response.json()) as Partial<HubStatus>;
     return said.edge ?? NOBODY;
   } catch {
     return null;

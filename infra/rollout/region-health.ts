@@ -1,5 +1,7 @@
 /** Waits until all hubs of a region respond, run the expected build and are synced. Draining hubs count as healthy. */
+
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Health as HubHealth } from "../../client/answers.ts";
 import type { Access } from "./hub-duties.ts";
 
 export interface RegionAddress {
@@ -87,15 +89,9 @@ export interface Running {
   readonly draining: boolean;
 }
 
-interface Health {
-  readonly node_id?: string;
-  readonly status?: string;
-  readonly build?: string | null;
-  readonly synced?: boolean;
-  readonly draining?: boolean;
-  /** Describes a response that did not come from a hub. */
+interface Health extends Partial<HubHealth> {
+  /** Status and body, to report an answer that did not come from a hub. */
   readonly said?: string;
-  readonly checks?: Readonly<Record<string, { readonly status: string; readonly details: unknown }>>;
 }
 
 async function troubleOf(

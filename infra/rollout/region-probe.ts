@@ -1,5 +1,6 @@
 /** Smoke tests of a region during an update, through its public API. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { HubStatus, RegistryStatus, ServicePage } from "../../client/answers.ts";
 import type { Access } from "./hub-duties.ts";
 import type { RegionAddress } from "./region-health.ts";
 
@@ -50,7 +51,7 @@ function routeTo(service: string): Question {
 async function servicesAt(access: Access): Promise<readonly string[]> {
   const response = await get(access, `/api/services?limit=${MOST_ROUTED}`).catch(() => null);
   if (!response?.ok) return [];
-  return ((await response.json()) as { services: readonly { name: string }[] }).services.map(({ name }) => name);
+  return ((await response.json()) as ServicePage).services.map(({ name }) => name);
 }
 
 async function failureOf(access: Access, { path, isWell }: Question): Promise<string | null> {
@@ -67,14 +68,8 @@ async function failureOf(access: Access, { path, isWell }: Question): Promise<st
 export async function clustersAt(access: Access, { hubs }: RegionAddress): Promise<number> {
   const response = await get(access, "/api/registry/status").catch(() => null);
   if (!response?.ok) return 0;
-  const all = ((await response.json()) as { hubs: readonly { hub_id: string; clusters?: number | null }[] }).hubs;
+  const all = ((await response.json()) as RegistryStatus).hubs;
   return all.reduce((sum, { hub_id, clusters }) => sum + (hubs.includes(hub_id) ? (clusters ?? 0) : 0), 0);
-}
-
-interface Status {
-  readonly consensus?: Readonly<
-    Record<string, { readonly survives?: { readonly regions_at_risk: readonly string[] | null } }>
-  >;
 }
 
 /** Whether the global group would lose its quorum without `region`, according to a member in another region. */
@@ -87,7 +82,7 @@ export async function isNeeded(
     for (const hub of hubs) {
       const response = await get({ url, token }, `/hubs/${encodeURIComponent(hub)}/api/status`).catch(() => null);
       if (!response?.ok) continue;
-      const survives = ((await response.json()) as Status).consensus?.global?.survives;
+      const survives = ((await response.json()) as Partial<HubStatus>).consensus?.global?.survives;
       if (survives) return survives.regions_at_risk?.includes(region) ?? true;
     }
   }

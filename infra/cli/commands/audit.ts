@@ -1,31 +1,15 @@
 /** `mpreg audit`: who changed what. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
+import type { AuditPage } from "../../../client/answers.ts";
 import { callOk } from "../api.ts";
 import { hubAt } from "../hubs-named.ts";
 import { print, printLine, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
-import { withQuery } from "./values.ts";
 
-interface AuditEntry {
-  readonly audit_id: string;
-  readonly at: string;
-  readonly last_at: string;
-  readonly hub_id: string;
-  readonly subject: string | null;
-  readonly role: string | null;
-  readonly action: string;
-  readonly target: string;
-  readonly count: number;
-  readonly unsettled: number;
-}
-
-interface Page {
-  readonly entries: readonly AuditEntry[];
-  readonly next_cursor: string | null;
-}
+type AuditEntry = AuditPage["entries"][number];
 
 interface AuditOptions extends TargetOptions {
   readonly subject?: string;
@@ -76,7 +60,7 @@ function nothing({ target }: AuditOptions): string {
 }
 
 /** Prints new entries until the process is stopped or its output is closed. */
-async function follow(target: Target, options: AuditOptions, first: Page): Promise<void> {
+async function follow(target: Target, options: AuditOptions, first: AuditPage): Promise<void> {
   let told = new Map<string, string>();
   const gone = new AbortController();
   process.stdout.once("error", () => gone.abort());
@@ -91,11 +75,17 @@ async function follow(target: Target, options: AuditOptions, first: Page): Promi
   }
 }
 
-async function read(target: Target, options: AuditOptions, since: string | undefined, limit?: string): Promise<Page> {
+async function read(
+  target: Target,
+  options: AuditOptions,
+  since: string | undefined,
+  limit?: string,
+): Promise<AuditPage> {
   const { subject, target: changed } = options;
   const hub = options.hub && (await hubAt(target, options.hub));
   const action = options.action?.trim().toLowerCase();
-  return callOk(target, "GET", withQuery("/admin/audit", { subject, action, target: changed, hub, since, limit }));
+  const query = { subject, action, target: changed, hub, since, limit };
+  return callOk(target, ({ admin }) => admin.audit.$get({ query }));
 }
 
 const times = ({ count, unsettled }: AuditEntry): string =>

@@ -1,5 +1,6 @@
 /** `mpreg backup` and `mpreg restore`: save the strong keys to a file and load them again. */
 import { type Command, Option } from "commander";
+import type { Restored } from "../../../client/answers.ts";
 import { BackupWriter, BadBackup, inspect, readBackup } from "../../backup/backup-file.ts";
 import { type BackupDocument, type Summary, withoutGroups } from "../../backup/documents.ts";
 import type { Secret } from "../../backup/seal.ts";
@@ -9,7 +10,6 @@ import { CommandError, usageError } from "../errors.ts";
 import { endSteps, print, step, terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
-import { withQuery } from "./values.ts";
 
 export interface SecretOptions {
   readonly keyFile?: string;
@@ -22,18 +22,8 @@ interface BackupOptions extends TargetOptions, SecretOptions {
 }
 
 interface RestoreOptions extends TargetOptions, SecretOptions {
-  readonly replace?: string;
+  readonly replace?: "everything";
   readonly without?: readonly string[];
-}
-
-export interface Restored {
-  readonly groups: readonly {
-    readonly group: string;
-    readonly revision: number;
-    readonly keys: number;
-    readonly written: number;
-    readonly deleted: number;
-  }[];
 }
 
 /** Timeout per group. A restore commits thousands of keys. */
@@ -101,8 +91,8 @@ export async function backupTo(file: string, secret: Secret | null, target: Targ
   }
 }
 
-function taken(target: Target, groups: readonly string[]): Promise<BackupDocument> {
-  return callOk(target, "POST", "/admin/backup", { groups }, { timeoutMs: GROUP_WITHIN_MS });
+function taken(target: Target, groups: string[]): Promise<BackupDocument> {
+  return callOk(target, ({ admin }) => admin.backup.$post({ json: { groups } }), { timeoutMs: GROUP_WITHIN_MS });
 }
 
 /** Checks all groups before writing any. The global group comes last, because its decisions may remove regions. */
@@ -117,7 +107,7 @@ export async function restoreFrom(
   if (unknown !== undefined)
     throw usageError(`--without ${unknown}: regions in ${file}: ${all.filter((group) => group !== GLOBAL).join(", ")}`);
   const groups = all.filter((group) => !without.includes(group));
-  const send = async (query: Record<string, string>, doing: string): Promise<Restored["groups"]> => {
+  const send = async (query: { check?: "only" }, doing: string): Promise<Restored["groups"]> => {
     const answered: Restored["groups"][number][] = [];
     for (const withGlobal of [false, true]) {
       for await (const read of readBackup(file, secret)) {
@@ -126,8 +116,8 @@ export async function restoreFrom(
         step(
           `${doing} ${answered.length + 1} of ${groups.length}: ${document.groups.map(({ group }) => group).join(", ")}`,
         );
-        const path = withQuery("/admin/restore", { replace, ...query });
-        const answer = await callOk<Restored>(target, "POST", path, document, { timeoutMs: GROUP_WITHIN_MS });
+        const input = { query: { replace, ...query }, json: document };
+        const answer = await callOk(target, ({ admin }) => admin.restore.$post(input), { timeoutMs: GROUP_WITHIN_MS });
         answered.push(...answer.groups);
       }
     }

@@ -1,36 +1,13 @@
 /** Clusters as `mpreg clusters` prints them. */
+
+import type { Cluster } from "../../../client/answers.ts";
 import { terminalWidth } from "../output.ts";
 import { spoken } from "../parse-time.ts";
 import { percent, properties, table } from "../table.ts";
-import { OFFER_COLUMNS, type Offer } from "./services.ts";
+import { OFFER_COLUMNS } from "./services.ts";
 import { shortValue } from "./values.ts";
 
-export interface Window {
-  readonly starts_at: string;
-  readonly ends_at: string;
-}
-
-export interface Cluster {
-  readonly cluster_id: string;
-  readonly hub_id: string;
-  readonly home_hub_id: string;
-  readonly region: string;
-  readonly namespace: string;
-  readonly jurisdiction: string | null;
-  readonly state: string;
-  readonly reason?: string;
-  readonly state_since_at: string;
-  /** False while its hub is down and no other has adopted it. */
-  readonly vouched: boolean;
-  readonly load: number;
-  readonly in_flight: number;
-  readonly endpoints: readonly { readonly url: string }[];
-  readonly services: readonly (Offer & { readonly name: string })[];
-  readonly health_check: { readonly url: string; readonly interval_ms: number; readonly timeout_ms: number } | null;
-  readonly ttl_ms: number | null;
-  readonly maintenance: Window | null;
-  readonly metadata?: object | null;
-}
+export type Window = NonNullable<Cluster["maintenance"]>;
 
 export function clusterTable(clusters: readonly Cluster[]): string {
   return table(

@@ -1,14 +1,15 @@
 /** `mpreg clusters`: inspect clusters, and take them out of service. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
-import { allPages, callOk } from "../api.ts";
-import { nameOf, recordOf } from "../catalog.ts";
+import type { Cluster } from "../../../client/answers.ts";
+import type { EdgeApi } from "../../../client/typed.ts";
+import { callOk, type InputOf, segment } from "../api.ts";
+import { allClusters, nameOf, recordOf } from "../catalog.ts";
 import { EXIT, usageError } from "../errors.ts";
 import { print } from "../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../parse-time.ts";
 import { resolveTarget, type Target, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
-import { type Cluster, clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
-import { withQuery } from "./values.ts";
+import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 
 interface ListOptions extends TargetOptions {
   readonly service?: string;
@@ -23,6 +24,9 @@ interface WindowOptions {
   readonly until?: string;
   readonly end?: boolean;
 }
+
+type ClusterApi = EdgeApi["api"]["clusters"][":id"];
+type Input = InputOf<ClusterApi["$delete"]>;
 
 const STATES = ["passing", "warning", "critical", "draining", "maintenance"];
 /** A hub starts a requested check within a second, and its result needs a moment to reach other hubs. */
@@ -42,10 +46,10 @@ export function clustersCommand(clusters: Command): Command {
     .action(list);
   verb("show", "Show one cluster, and why it is in its state.").action(show);
   verb("drain", "Stop sending new clients to a cluster.").action((id: string, options: TargetOptions) =>
-    change(id, options, "POST", "drain"),
+    change(id, options, (cluster, input) => cluster.drain.$post(input)),
   );
   verb("undrain", "Send clients to a drained cluster again.").action((id: string, options: TargetOptions) =>
-    change(id, options, "POST", "undrain"),
+    change(id, options, (cluster, input) => cluster.undrain.$post(input)),
   );
   verb("check", "Check a cluster's health now, and exit with 1 if it is critical.").action(check);
   verb("maintenance", "Take a cluster out of service for a time, if the others can carry its load.")
@@ -63,37 +67,45 @@ async function list({ region: typedRegion, ...options }: ListOptions): Promise<v
   const target = await resolveTarget(options, "viewer");
   const region = typedRegion && (await nameOf(target, "region", typedRegion, stateDir));
   const service = options.service && (await nameOf(target, "service", options.service, stateDir));
-  const path = withQuery("/api/clusters", { service, region, state, tag, namespace });
-  const clusters = await allPages<Cluster>(target, path, "clusters");
+  const clusters = await allClusters(target, { service, region, state, tag, namespace });
   print(options.json, { clusters }, () => (clusters.length === 0 ? "no clusters found" : clusterTable(clusters)));
 }
 
 async function show(id: string, options: TargetOptions): Promise<void> {
-  const cluster = await recordOf<Cluster>(await resolveTarget(options, "viewer"), "cluster", id, options.stateDir);
+  const cluster = await clusterNamed(await resolveTarget(options, "viewer"), id, options);
   print(options.json, cluster, () => clusterDetails(cluster));
 }
 
-async function find(id: string, options: TargetOptions): Promise<{ target: Target; cluster: Cluster; path: string }> {
+function clusterNamed(target: Target, typed: string, { stateDir }: TargetOptions): Promise<Cluster> {
+  return recordOf(
+    target,
+    "cluster",
+    typed,
+    stateDir,
+    (id) => (edge) => edge.api.clusters[":id"].$get({ param: { id } }),
+  );
+}
+
+async function find(id: string, options: TargetOptions): Promise<{ target: Target; cluster: Cluster; input: Input }> {
   const target = await resolveTarget(options, "operator");
-  const cluster = await recordOf<Cluster>(target, "cluster", id, options.stateDir);
-  return { target, cluster, path: `/api/clusters/${encodeURIComponent(cluster.cluster_id)}` };
+  const cluster = await clusterNamed(target, id, options);
+  return { target, cluster, input: { param: { id: segment(cluster.cluster_id) }, header: {} } };
 }
 
 async function change(
   id: string,
   options: TargetOptions,
-  method: string,
-  action: string,
-  body?: Window,
+  write: (cluster: ClusterApi, input: Input) => ReturnType<ClusterApi["drain"]["$post"]>,
 ): Promise<void> {
-  const { target, path } = await find(id, options);
-  const changed = await callOk<Cluster>(target, method, `${path}/${action}`, body);
+  const { target, input } = await find(id, options);
+  const changed = await callOk(target, ({ api }) => write(api.clusters[":id"], input));
   print(options.json, changed, () => clusterSummary(changed));
 }
 
 function maintain(id: string, options: TargetOptions & WindowOptions): Promise<void> {
-  if (options.end) return change(id, options, "DELETE", "maintenance");
-  return change(id, options, "POST", "maintenance", windowOf(options, Date.now()));
+  if (options.end) return change(id, options, (cluster, input) => cluster.maintenance.$delete(input));
+  const json = windowOf(options, Date.now());
+  return change(id, options, (cluster, input) => cluster.maintenance.$post({ ...input, json }));
 }
 
 export function windowOf({ from = "now", for: length, until }: WindowOptions, now: number): Window {
@@ -111,21 +123,21 @@ export function windowOf({ from = "now", for: length, until }: WindowOptions, no
 
 /** A check that changes nothing leaves no trace in the record. So this waits for a new state, or until the check must have ended. */
 async function check(id: string, options: TargetOptions): Promise<void> {
-  const { target, cluster: before, path } = await find(id, options);
-  await callOk(target, "POST", `${path}/check`);
+  const { target, cluster: before, input } = await find(id, options);
+  await callOk(target, ({ api }) => api.clusters[":id"].check.$post(input));
   const until = Date.now() + CHECK_DELAY_MS + (before.health_check?.timeout_ms ?? 0);
   let cluster = before;
   while (cluster.state === before.state && Date.now() < until) {
     await sleep(POLL_MS);
-    cluster = await callOk<Cluster>(target, "GET", path);
+    cluster = await callOk(target, ({ api }) => api.clusters[":id"].$get(input));
   }
   print(options.json, cluster, () => clusterSummary(cluster));
   if (cluster.state === "critical") process.exitCode = EXIT.failed;
 }
 
 async function remove(id: string, options: TargetOptions): Promise<void> {
-  const { target, cluster, path } = await find(id, options);
-  await callOk(target, "DELETE", path);
+  const { target, cluster, input } = await find(id, options);
+  await callOk(target, ({ api }) => api.clusters[":id"].$delete(input));
   const { cluster_id } = cluster;
   print(
     options.json,

@@ -8,7 +8,6 @@ import { nameOf } from "../catalog.ts";
 import { print, terminalWidth } from "../output.ts";
 import {
   changeableName,
-  type HubSettings,
   parseSetting,
   type Sections,
   type Setting,
@@ -48,8 +47,8 @@ export function configCommand(config: Command): Command {
 
 async function get(typed: string | undefined, options: TargetOptions & { readonly hub?: string }): Promise<void> {
   const target = await resolveTarget(options, "admin");
-  const prefix = options.hub === undefined ? "" : `/hubs/${await nameOf(target, "hub", options.hub, options.stateDir)}`;
-  const answer = await callOk<HubSettings>(target, "GET", `${prefix}/admin/config`);
+  const hub = options.hub === undefined ? undefined : await nameOf(target, "hub", options.hub, options.stateDir);
+  const answer = await callOk(target, ({ admin }) => admin.config.$get(), { hub });
   const settings = typed === undefined ? settingsOf(answer) : selected(settingsOf(answer), typed);
   print(options.json, { hub_id: answer.hub_id, settings }, () => {
     // A single value is printed alone, for use in scripts.
@@ -101,15 +100,19 @@ async function agree(target: Target, name: string, value: unknown, stateDir: str
 }
 
 async function readAgreed(target: Target): Promise<Agreed> {
-  const found = callOk<Agreed>(target, "GET", `/api/state/${KEY}?consistency=linearizable`);
-  return (await nullOn("key_unknown", found)) ?? { value: {}, version: 0 };
+  const input = { param: { key: KEY }, query: { consistency: "linearizable" } };
+  const found = await nullOn(
+    "key_unknown",
+    callOk(target, ({ api }) => api.state[":key{.+}"].$get(input)),
+  );
+  return found ? { value: found.value as Sections, version: Number(found.version) } : { value: {}, version: 0 };
 }
 
 /** Local hubs receive a decision a moment after the vote. Without this wait, the next `config get` could show the old value. */
 async function applied(target: Target, agreed: Sections): Promise<void> {
   const until = Date.now() + APPLIED_WITHIN_MS;
   while (Date.now() < until) {
-    const answer = await callOk<HubSettings>(target, "GET", "/admin/config").catch(() => null);
+    const answer = await callOk(target, ({ admin }) => admin.config.$get()).catch(() => null);
     if (isDeepStrictEqual(answer?.agreed, agreed)) return;
     await sleep(POLL_MS);
   }

@@ -1,16 +1,6 @@
-/** The table of hubs that `mpreg status` and `mpreg hubs` print. */
-import type { NamedHub } from "../hubs-named.ts";
+import type { ListedHub } from "../../../client/answers.ts";
 import { terminalWidth } from "../output.ts";
 import { percent, table } from "../table.ts";
-
-export interface ListedHub extends NamedHub {
-  readonly parent: string | null;
-  /** Null until the hub's own record has arrived, like the fields below. */
-  readonly clusters: number | null;
-  readonly capacity: number | null;
-  readonly load: number | null;
-  readonly draining: boolean | null;
-}
 
 const TIERS = ["global", "regional", "local"];
 

@@ -1,27 +1,13 @@
 /** `mpreg hubs`: the hubs as the catalog lists them, and what one of them reports about itself. */
 import type { Command } from "commander";
+import type { HubStatus, ListedHub } from "../../../client/answers.ts";
 import { callOk, isTransient } from "../api.ts";
 import { nameOf } from "../catalog.ts";
 import { EXIT } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { percent, properties, table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
-import { hubTable, type ListedHub } from "./hub-table.ts";
-
-/** The part of `GET /api/status` that is printed. */
-interface HubStatus {
-  readonly status: string;
-  readonly version: string;
-  readonly build: string | null;
-  readonly uptime_ms: number;
-  readonly children: readonly string[];
-  readonly links: readonly { readonly peer: string }[];
-  readonly checks: Readonly<Record<string, { readonly status: string; readonly details: string }>>;
-  readonly consensus: Readonly<
-    Record<string, { readonly role: string; readonly leader: string | null; readonly term: number }>
-  >;
-  readonly limits: Readonly<Record<string, { readonly used: number; readonly max: number }>>;
-}
+import { hubTable } from "./hub-table.ts";
 
 const LIMITS_SHOWN = 3;
 
@@ -36,7 +22,7 @@ export function hubsCommand(hubs: Command): Command {
 }
 
 async function listedHubs(target: Target): Promise<readonly ListedHub[]> {
-  return (await callOk<{ hubs: readonly ListedHub[] }>(target, "GET", "/api/registry/status")).hubs;
+  return (await callOk(target, ({ api }) => api.registry.status.$get())).hubs;
 }
 
 async function list({ region: typed, ...options }: TargetOptions): Promise<void> {
@@ -51,7 +37,7 @@ async function show(typed: string, options: TargetOptions): Promise<void> {
   const id = await nameOf(target, "hub", typed, options.stateDir);
   const listed = (await listedHubs(target)).filter(({ hub_id }) => hub_id === id);
   try {
-    const status = await callOk<HubStatus>(target, "GET", `/hubs/${id}/api/status`);
+    const status = await callOk(target, ({ api }) => api.status.$get(), { hub: id });
     print(options.json, { ...listed[0], status }, () => [hubTable(listed), ...details(status)].join("\n\n"));
   } catch (error) {
     if (!isTransient(error)) throw error;

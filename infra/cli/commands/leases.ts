@@ -1,26 +1,21 @@
 /** `mpreg leases`: leases, and the keys that are deleted when they end. */
 import type { Command } from "commander";
-import { allPages, callOk, nullOn } from "../api.ts";
+import type { Lease } from "../../../client/answers.ts";
+import type { EdgeApi } from "../../../client/typed.ts";
+import { allPages, callOk, type InputOf, nullOn, segment } from "../api.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { durationMs, spoken } from "../parse-time.ts";
 import { properties, table } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 import { readScopes, regionalScopes, scopeOption, unavailableLine } from "./scopes.ts";
-import { scopeOf, withQuery } from "./values.ts";
+import { scopeOf } from "./values.ts";
 
 interface LeaseOptions extends TargetOptions {
   readonly scope?: string;
 }
 
-interface Lease {
-  readonly lease_id: string;
-  readonly group: string;
-  readonly ttl_ms: number;
-  readonly granted_at: string;
-  readonly expires_at: string;
-  readonly keys?: readonly string[];
-}
+type Input = InputOf<EdgeApi["api"]["leases"][":id"]["$put"]>;
 
 export function leasesCommand(leases: Command): Command {
   const verb = (name: string, description: string): Command =>
@@ -43,10 +38,10 @@ export function leasesCommand(leases: Command): Command {
 async function list(options: LeaseOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const { answers, unavailable } = await readScopes(await scopesOf(target, options), (scope) =>
-    allPages<Lease>(target, withQuery("/api/leases", { scope }), "leases"),
+    allPages((page) => callOk(target, ({ api }) => api.leases.$get({ query: { scope, ...page } }))),
   );
   if (answers.length === 0) throw new CommandError(unavailable.map(unavailableLine).join("\n"));
-  const leases = answers.flat();
+  const leases = answers.flat().flatMap((page) => page.leases);
   print(options.json, { leases, unavailable }, () =>
     [leaseTable(leases), ...unavailable.map(unavailableLine)].join("\n"),
   );
@@ -70,20 +65,21 @@ async function grant(ttl: string, options: LeaseOptions): Promise<void> {
   const ttl_ms = durationMs(ttl, "the TTL", { unit: "s", leastMs: 1_000, mostMs: 86_400_000 });
   const target = await resolveTarget(options, "operator");
   const scope = await scopeOf(target, options.scope);
-  const lease = await callOk<Lease>(target, "POST", "/api/leases", { ttl_ms, scope });
+  const lease = await callOk(target, ({ api }) => api.leases.$post({ header: {}, json: { ttl_ms, scope } }));
   print(options.json, lease, () => lease.lease_id);
 }
 
 async function renew(id: string, options: LeaseOptions): Promise<void> {
   const target = await resolveTarget(options, "operator");
-  const lease = await callOk<Lease>(target, "PUT", (await find(target, id, options)).path);
+  const { input } = await find(target, id, options);
+  const lease = await callOk(target, ({ api }) => api.leases[":id"].$put(input));
   print(options.json, lease, () => `${lease.lease_id} expires at ${lease.expires_at}`);
 }
 
 async function revoke(id: string, options: LeaseOptions): Promise<void> {
   const target = await resolveTarget(options, "operator");
-  const { lease, path } = await find(target, id, options);
-  await callOk(target, "DELETE", path);
+  const { lease, input } = await find(target, id, options);
+  await callOk(target, ({ api }) => api.leases[":id"].$delete(input));
   print(
     options.json,
     { ...lease, revoked: true },
@@ -97,13 +93,16 @@ async function scopesOf(target: Target, options: LeaseOptions): Promise<string[]
 }
 
 /** An id does not say which scope its lease belongs to. */
-async function find(target: Target, typed: string, options: LeaseOptions): Promise<{ lease: Lease; path: string }> {
+async function find(target: Target, typed: string, options: LeaseOptions): Promise<{ lease: Lease; input: Input }> {
   const id = typed.trim();
   if (!/^\w/.test(id)) throw usageError(`expected the id of a lease, not "${typed}"`);
   const { answers, unavailable } = await readScopes(await scopesOf(target, options), async (scope) => {
-    const path = withQuery(`/api/leases/${encodeURIComponent(id)}`, { scope });
-    const lease = await nullOn("lease_unknown", callOk<Lease>(target, "GET", path));
-    return lease ? [{ lease, path }] : [];
+    const input = { param: { id: segment(id) }, query: { scope }, header: {} };
+    const lease = await nullOn(
+      "lease_unknown",
+      callOk(target, ({ api }) => api.leases[":id"].$get(input)),
+    );
+    return lease ? [{ lease, input }] : [];
   });
   const [found, other] = answers.flat();
   if (other) throw usageError(`several scopes have a lease ${id}: choose one with --scope`);
@@ -114,7 +113,7 @@ async function find(target: Target, typed: string, options: LeaseOptions): Promi
   throw new CommandError(detail, EXIT.failed, { status: 404, code: "lease_unknown", detail });
 }
 
-function keysOf({ keys = [] }: Lease): string {
+function keysOf({ keys }: Lease): string {
   return keys.join(", ") || "none";
 }
 

@@ -1,11 +1,13 @@
 /** `mpreg state list`: the first page of keys of each scope, and how to get the rest. */
+
+import type { KeyPage, Merged } from "../../../client/answers.ts";
 import { callOk } from "../api.ts";
 import { print, terminalWidth } from "../output.ts";
 import { quoted } from "../shell.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions } from "../target.ts";
 import { readScopes, regionalScopes, scopeName, unavailableLine } from "./scopes.ts";
-import { scopeOf, shortValue, withQuery } from "./values.ts";
+import { scopeOf, shortValue } from "./values.ts";
 
 interface ListOptions extends TargetOptions {
   readonly consistency?: string;
@@ -14,18 +16,9 @@ interface ListOptions extends TargetOptions {
   readonly cursor?: string;
 }
 
-interface ListedKey {
-  readonly key: string;
-  readonly type?: string;
-  readonly value: unknown;
-  readonly version?: number | string;
-  readonly siblings?: readonly unknown[];
-}
-
-interface Page {
+interface Page extends Pick<KeyPage, "next_cursor"> {
   readonly scope: string;
-  readonly keys: readonly ListedKey[];
-  readonly next_cursor: string | null;
+  readonly keys: readonly Merged<KeyPage["keys"][number]>[];
 }
 
 /** Eventual keys have no scope. They are listed as if they had this one. */
@@ -36,8 +29,8 @@ export async function listKeys(prefix: string | undefined, options: ListOptions)
   const target = await resolveTarget(options, "viewer");
   const { limit, cursor } = options;
   const read = async (scope: string | undefined, consistency = options.consistency): Promise<Page> => {
-    const path = withQuery("/api/state", { prefix, consistency, scope, limit, cursor });
-    const page = await callOk<Page>(target, "GET", path, undefined, { timeoutMs: TIMEOUT_MS });
+    const query = { prefix, consistency, scope, limit, cursor };
+    const page = await callOk(target, ({ api }) => api.state.$get({ query }), { timeoutMs: TIMEOUT_MS });
     return { ...page, scope: consistency === EVENTUAL ? EVENTUAL : (scope ?? "global") };
   };
   const first = await read(await scopeOf(target, options.scope));

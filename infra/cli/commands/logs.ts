@@ -1,7 +1,7 @@
 /** `mpreg logs`: the recent log lines of hubs, merged by time. They come through the API, so it does not matter where hubs run. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
-import { LOG_LEVELS, type LogLevel, type LogLine, type LogPage } from "../../../hub-core/common/log-events.ts";
+import { LOG_LEVELS, type LogLevel, type LogLine } from "../../../hub-core/common/log-events.ts";
 import { callOk, isTransient, problemIn } from "../api.ts";
 import { namesOf } from "../catalog.ts";
 import { CommandError } from "../errors.ts";
@@ -10,7 +10,6 @@ import { printLine, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
 import { pastTime } from "../parse-time.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
-import { withQuery } from "./values.ts";
 
 interface LogsOptions extends TargetOptions {
   readonly follow?: boolean;
@@ -84,9 +83,10 @@ class LogReader {
 
   /** The lines since the last call. An outage is reported once, on standard error. */
   async next(): Promise<readonly LogLine[]> {
-    const path = withQuery(`/hubs/${this.#hub}/admin/logs`, { level: this.#options.level, after: this.#position });
+    const query = { level: this.#options.level, after: this.#position };
     try {
-      const page = await callOk<LogPage>(await resolveTarget(this.#options, "admin"), "GET", path);
+      const target = await resolveTarget(this.#options, "admin");
+      const page = await callOk(target, ({ admin }) => admin.logs.$get({ query }), { hub: this.#hub });
       if (page.gap) progress(`${this.#hub}: lines may be missing here, because it restarted or logged very fast`);
       this.#position = page.position;
       this.isDown = false;

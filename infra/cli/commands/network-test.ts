@@ -6,6 +6,7 @@ import { connect, isIP } from "node:net";
 import { performance } from "node:perf_hooks";
 import { connect as connectTls } from "node:tls";
 import type { Command } from "commander";
+import type { Health } from "../../../client/answers.ts";
 import { reasonOf } from "../../../client/errors.ts";
 import { checkProblem } from "../../../hub-core/common/check-outcome.ts";
 import { fetchFault } from "../../agent/fetch-fault.ts";
@@ -180,7 +181,7 @@ async function health(url: URL, token: string | undefined): Promise<string> {
         ? "A proxy may have failed to reach the hub"
         : "This is not a hub's port. Use its listen_port";
     throw new NotAHub(`HTTP ${response.status} without JSON. ${advice}`);
-  })) as { status?: string; node_id?: string; region?: string };
+  })) as Partial<Health>;
   const said = `${body.status ?? "no status"}, hub ${body.node_id ?? "?"} in ${body.region ?? "?"}`;
   if (response.status !== 200) throw new Error(`HTTP ${response.status}: ${said}`);
   return said;

@@ -1,6 +1,8 @@
 /** `mpreg proposals`: list, create, vote on and withdraw proposals. */
 import { type Command, Option } from "commander";
-import { call, callOk, problemError } from "../api.ts";
+import type { Proposal } from "../../../client/answers.ts";
+import type { EdgeApi } from "../../../client/typed.ts";
+import { callOk, type InputOf, segment } from "../api.ts";
 import { EXIT, usageError } from "../errors.ts";
 import { hubAt } from "../hubs-named.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
@@ -11,34 +13,7 @@ import { mpregLine, quoted } from "../shell.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { idempotency } from "./state.ts";
-import { groupOf, shortValue, withQuery } from "./values.ts";
-
-interface Proposal {
-  readonly proposal_id: string;
-  readonly group: string;
-  readonly proposer: string;
-  readonly kind: string;
-  readonly key: string;
-  readonly value: unknown;
-  readonly state: "pending" | "committed" | "rejected" | "expired";
-  readonly threshold: number;
-  readonly required_votes: number;
-  readonly voters?: readonly string[];
-  readonly votes: readonly Vote[];
-  readonly created_at: string;
-  readonly expires_at: string;
-  readonly decided_at?: string | null;
-  readonly index?: number | null;
-  readonly reason?: string;
-}
-
-interface Vote {
-  readonly hub_id: string;
-  readonly vote: "yes" | "no";
-  readonly reason?: string | null;
-  readonly at: string;
-  readonly by?: string;
-}
+import { groupOf, shortValue } from "./values.ts";
 
 interface ListOptions extends TargetOptions {
   readonly state?: string;
@@ -67,8 +42,7 @@ interface WithdrawOptions extends TargetOptions {
 }
 
 /** Longer than the hubs' default proposal timeout, within which a write commits or fails. */
-const TIMEOUT_MS = 30_000;
-const PATH = "/api/consensus/proposals";
+const UNTIL_DECIDED = { timeoutMs: 30_000 };
 
 export function proposalsCommand(proposals: Command): Command {
   const part = (name: string, description: string): Command =>
@@ -109,8 +83,8 @@ export function proposalsCommand(proposals: Command): Command {
 async function list(options: ListOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const group = options.group && (await groupOf(target, options.group));
-  const path = withQuery(PATH, { state: options.state, group, limit: options.limit });
-  const page = await callOk<{ proposals: readonly Proposal[]; next_cursor: string | null }>(target, "GET", path);
+  const query = { state: options.state, group, limit: options.limit };
+  const page = await callOk(target, ({ api }) => api.consensus.proposals.$get({ query }));
   print(options.json, page, () => {
     if (page.proposals.length === 0) return "no proposals";
     const more = page.next_cursor === null ? "" : "\nand more: --limit shows up to 1000";
@@ -120,7 +94,9 @@ async function list(options: ListOptions): Promise<void> {
 
 async function show(id: string, options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
-  const proposal = await callOk<Proposal>(target, "GET", `${PATH}/${encodeURIComponent(id)}`);
+  const proposal = await callOk(target, ({ api }) =>
+    api.consensus.proposals[":id"].$get({ param: { id: segment(id) } }),
+  );
   print(options.json, proposal, () => details(proposal));
 }
 
@@ -128,9 +104,8 @@ async function create(key: string, typed: string | undefined, options: CreateOpt
   const given = proposalBody(key, await givenValue(typed, options), options);
   const target = await resolveTarget(options, "operator");
   const body = options.group === undefined ? given : { ...given, group: await groupOf(target, options.group) };
-  const answer = await call(target, "POST", PATH, body, written(options.idempotencyKey));
-  if (answer.status !== 201 && answer.status !== 202) throw problemError(answer);
-  const proposal = answer.body as Proposal;
+  const input = { header: idempotency(options.idempotencyKey), json: body };
+  const proposal = await callOk(target, ({ api }) => api.consensus.proposals.$post(input), UNTIL_DECIDED);
   print(options.json, proposal, () => {
     if (proposal.state === "rejected" || proposal.state === "expired") return outcome(proposal);
     const lines = [outcome(proposal), `value: ${describedValue(proposal.value)}`];
@@ -145,18 +120,21 @@ async function vote(id: string, typed: string, options: VoteOptions): Promise<vo
   const choice = typed.trim().toLowerCase();
   if (choice !== "yes" && choice !== "no") throw usageError(`vote yes or no, not ${typed}`);
   const target = await resolveTarget(options, "operator");
-  const hub = options.as === undefined ? "" : `/hubs/${encodeURIComponent(await hubAt(target, options.as))}`;
-  const path = `${hub}${PATH}/${encodeURIComponent(id)}/votes`;
-  const body = { vote: choice, ...(options.reason === undefined ? {} : { reason: options.reason }) };
-  const proposal = await callOk<Proposal>(target, "POST", path, body, written(options.idempotencyKey));
+  const hub = options.as === undefined ? undefined : await hubAt(target, options.as);
+  const input = { param: { id: segment(id) }, header: idempotency(options.idempotencyKey) };
+  const json = { vote: choice, reason: options.reason };
+  const proposal = await callOk(target, ({ api }) => api.consensus.proposals[":id"].votes.$post({ ...input, json }), {
+    ...UNTIL_DECIDED,
+    hub,
+  });
   print(options.json, proposal, () => outcome(proposal));
 }
 
 async function withdraw(id: string, options: WithdrawOptions): Promise<void> {
   // Use the admin role, because the proposal may be a federation decision.
   const target = await resolveTarget(options, "admin");
-  const path = `${PATH}/${encodeURIComponent(id)}`;
-  const proposal = await callOk<Proposal>(target, "DELETE", path, undefined, written(options.idempotencyKey));
+  const input = { param: { id: segment(id) }, header: idempotency(options.idempotencyKey) };
+  const proposal = await callOk(target, ({ api }) => api.consensus.proposals[":id"].$delete(input), UNTIL_DECIDED);
   print(options.json, proposal, () => outcome(proposal));
 }
 
@@ -164,7 +142,7 @@ export function proposalBody(
   key: string,
   value: unknown,
   options: Omit<CreateOptions, keyof TargetOptions>,
-): Record<string, unknown> {
+): InputOf<EdgeApi["api"]["consensus"]["proposals"]["$post"]>["json"] {
   const { threshold, timeout, ifVersion, ifAbsent } = options;
   if (ifVersion !== undefined && ifAbsent) throw usageError("--if-version and --if-absent exclude each other");
   const version = ifVersion === undefined ? undefined : wholeNumber(ifVersion, "--if-version", { least: 1 });
@@ -176,13 +154,6 @@ export function proposalBody(
     ...(timeout === undefined ? {} : { timeout_ms: durationMs(timeout, "--timeout", { unit: "ms", leastMs: 1 }) }),
     ...(version === undefined ? {} : { expect: { version } }),
     ...(ifAbsent ? { expect: { version: 0 } } : {}),
-  };
-}
-
-function written(idempotencyKey: string | undefined) {
-  return {
-    timeoutMs: TIMEOUT_MS,
-    headers: idempotency(idempotencyKey),
   };
 }
 

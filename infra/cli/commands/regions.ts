@@ -46,17 +46,12 @@ export function regionsCommand(regions: Command): Command {
 
 async function list(options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
-  const { hubs } = await callOk<{ hubs: readonly { region: string; state: string }[] }>(
-    target,
-    "GET",
-    "/api/registry/status",
+  const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
+  const query = { consistency: "stale", prefix: PREFIX, limit: "1000" };
+  const decided = await callOk(target, ({ api }) => api.state.$get({ query }));
+  const states = new Map(
+    decided.keys.map(({ key, value }) => [key.slice(PREFIX.length), (value as Pick<Region, "state">).state]),
   );
-  const decided = await callOk<{ keys: readonly { key: string; value: { state: Region["state"] } }[] }>(
-    target,
-    "GET",
-    `/api/state?consistency=stale&prefix=${encodeURIComponent(PREFIX)}&limit=1000`,
-  );
-  const states = new Map(decided.keys.map(({ key, value }) => [key.slice(PREFIX.length), value.state]));
   const names = [...new Set([...hubs.map(({ region }) => region), ...states.keys()])].sort();
   const all: Region[] = names.map((region) => {
     const there = hubs.filter((hub) => hub.region === region);

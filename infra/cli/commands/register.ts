@@ -1,8 +1,9 @@
 /** `mpreg register`: registers a cluster from flags or from a file in the API's format. */
 import type { Command } from "commander";
+import type { EdgeApi } from "../../../client/typed.ts";
 import { formatError, readRegistration } from "../../../hub-core/config/index.ts";
 import { readText } from "../../local/files.ts";
-import { call, problemError } from "../api.ts";
+import { call, type InputOf, problemError } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { regionAt } from "../hubs-named.ts";
 import { print } from "../output.ts";
@@ -25,13 +26,6 @@ interface RegisterOptions extends TargetOptions {
   readonly healthUrl?: string;
   readonly healthInterval?: string;
   readonly ttl?: string;
-}
-
-interface Registered {
-  readonly cluster_id: string;
-  readonly hub_id: string;
-  readonly catalog_version: number;
-  readonly ttl_ms: number | null;
 }
 
 const USUAL_INTERVAL_MS = 5_000;
@@ -59,9 +53,11 @@ async function register(options: RegisterOptions): Promise<void> {
   const { clusterRegion } = options;
   const body =
     clusterRegion === undefined ? given : { ...(given as object), region: await regionAt(target, clusterRegion) };
-  const answer = await call(target, "POST", "/api/clusters", body);
-  if (answer.status !== 200 && answer.status !== 201) throw problemError(answer);
-  const { cluster_id: id, hub_id: hub, catalog_version: version } = answer.body as Registered;
+  // A file may hold anything. The edge validates it.
+  const json = body as InputOf<EdgeApi["api"]["clusters"]["$post"]>["json"];
+  const answer = await call(target, ({ api }) => api.clusters.$post({ header: {}, json }));
+  if (!answer.ok) throw problemError(answer);
+  const { cluster_id: id, hub_id: hub, catalog_version: version } = answer.body;
   print(options.json, answer.body, () =>
     [
       `${id} is ${answer.status === 201 ? "registered" : "replaced"} at ${hub}, catalog version ${version}`,

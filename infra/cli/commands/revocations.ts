@@ -1,29 +1,20 @@
 /** `mpreg token revoke`, `unrevoke` and `revocations`: manage revoked tokens. */
 import type { Command } from "commander";
 import { decodeJwt, type JWTPayload } from "jose";
+import type { Revocation } from "../../../client/answers.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { callOk } from "../api.ts";
+import { callOk, segment } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
-
-interface Revocation {
-  readonly token_id?: string;
-  readonly subject?: string;
-  readonly revoked_at: string;
-  readonly expires_at: string;
-  readonly issued_before_at?: string;
-  readonly reason?: string;
-}
 
 interface RevokeOptions extends TargetOptions {
   readonly subject?: string;
   readonly reason?: string;
 }
 
-const PATH = "/admin/revocations";
-const PAGE = 1_000;
+const PAGE = "1000";
 const UNCHECKED =
   "Issued tokens are not recorded, so nobody can tell whether there is such a token: check what you typed.";
 
@@ -46,7 +37,9 @@ export function addRevocations(token: Command): void {
 async function revoke(token: string | undefined, options: RevokeOptions): Promise<void> {
   const { subject, reason } = options;
   const what = { ...named(token, subject), ...(reason !== undefined && { reason }) };
-  const revoked = await callOk<Revocation>(await resolveTarget(options, "admin"), "POST", PATH, what);
+  const revoked = await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
+    admin.revocations.$post({ header: {}, json: what }),
+  );
   const whose =
     revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;
   const sentence = `revoked: ${whose}. Every hub refuses them as soon as it hears of it, within seconds.`;
@@ -55,15 +48,19 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
 
 async function unrevoke(id: string | undefined, options: RevokeOptions): Promise<void> {
   const { token_id, subject } = named(id, options.subject);
-  const path =
-    subject === undefined ? `tokens/${encodeURIComponent(token_id ?? "")}` : `subjects/${encodeURIComponent(subject)}`;
-  await callOk(await resolveTarget(options, "admin"), "DELETE", `${PATH}/${path}`);
-  print(options.json, { path }, () => "taken back: it counts again until it expires");
+  const param = {
+    kind: subject === undefined ? "tokens" : "subjects",
+    id: segment(subject ?? token_id ?? ""),
+  } as const;
+  await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
+    admin.revocations[":kind"][":id"].$delete({ param, header: {} }),
+  );
+  print(options.json, { path: `${param.kind}/${param.id}` }, () => "taken back: it counts again until it expires");
 }
 
 async function list(options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "admin");
-  const { revocations } = await callOk<{ revocations: readonly Revocation[] }>(target, "GET", `${PATH}?limit=${PAGE}`);
+  const { revocations } = await callOk(target, ({ admin }) => admin.revocations.$get({ query: { limit: PAGE } }));
   print(options.json, { revocations }, () => {
     if (revocations.length === 0) return "nothing is revoked";
     return table(

@@ -1,14 +1,14 @@
 /** `mpreg route`: where a client should go, and why. */
+
 import { type Command, Option } from "commander";
-import { call, problemError } from "../api.ts";
+import type { Decision, EdgeApi } from "../../../client/typed.ts";
+import { call, type InputOf, problemError } from "../api.ts";
 import { CommandError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
-
 import { separateNames } from "../parse-name.ts";
 import { coordinates, wholeNumber } from "../parse-number.ts";
 import { durationMs } from "../parse-time.ts";
 import { type Column, table, wrapped } from "../table.ts";
-
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 
 interface RouteOptions extends TargetOptions {
@@ -28,59 +28,10 @@ interface RouteOptions extends TargetOptions {
   readonly explain?: boolean;
 }
 
-interface Choice {
-  readonly cluster_id: string;
-  readonly hub_id: string;
-  readonly region: string;
-  readonly url: string;
-  readonly expected_latency_ms: number;
-  readonly latency_source: string;
-  readonly score: number;
-}
-
-interface Candidate {
-  readonly cluster_id: string;
-  readonly eligible: boolean;
-  readonly filtered_by?: string;
-  readonly score?: number;
-  readonly terms?: Readonly<Record<"latency" | "load" | "health" | "cost" | "policy" | "tier", number>>;
-  readonly equal?: true;
-  /** Current load and client demand, both as fractions of the cluster's capacity. */
-  readonly load?: number;
-  readonly demand?: number;
-}
-
-/** A traffic split: a share of the clients that goes to one version or set of tags. */
-interface Split {
-  readonly version?: string;
-  readonly tags?: readonly string[];
-  readonly share: number;
-  readonly kept: boolean;
-}
-
-export interface Decision {
-  readonly decision_id: string;
-  readonly service: string;
-  readonly chosen: Choice;
-  readonly alternatives: readonly Choice[];
-  readonly path: readonly string[];
-  readonly path_latency_ms: number | null;
-  readonly catalog_version: number;
-  readonly data_age_ms: number;
-  readonly synced?: boolean;
-  readonly position: {
-    readonly latitude: number;
-    readonly longitude: number;
-    readonly source: string;
-    readonly place?: string;
-    readonly other_places?: readonly string[];
-  };
-  /** Absent in responses from older builds. */
-  readonly selection?: { readonly reason: string };
-  readonly spilled?: { readonly from: string; readonly because: string };
-  readonly split?: Split;
-  readonly explain?: { readonly candidates: readonly Candidate[] };
-}
+type Choice = Decision["chosen"];
+type Candidate = NonNullable<Decision["explain"]>["candidates"][number];
+type Split = NonNullable<Decision["split"]>;
+type RouteQuery = InputOf<EdgeApi["api"]["route"]["$get"]>["query"];
 
 export function routeCommand(command: Command): Command {
   command
@@ -111,9 +62,9 @@ export function routeCommand(command: Command): Command {
 async function route(options: RouteOptions): Promise<void> {
   const asked = query(options);
   const target = await resolveTarget(options, "viewer");
-  const answer = await call(target, "GET", `/api/route?${asked}`);
-  if (answer.status === 200) {
-    print(options.json, answer.body, () => decisionText(answer.body as Decision, options.from));
+  const answer = await call(target, ({ api }) => api.route.$get({ query: asked }));
+  if (answer.ok) {
+    print(options.json, answer.body, () => decisionText(answer.body, options.from));
     return;
   }
   const { explain } = (answer.body ?? {}) as Pick<Decision, "explain">;
@@ -122,28 +73,24 @@ async function route(options: RouteOptions): Promise<void> {
   throw new CommandError(`${problem.message}\n\n${candidates(explain.candidates)}`, undefined, answer.body);
 }
 
-export function query(options: Omit<RouteOptions, "stateDir">): URLSearchParams {
+export function query(options: Omit<RouteOptions, "stateDir">): RouteQuery {
   const position = coordinates(options.lat, options.lon);
-  const given: Readonly<Record<string, string | undefined>> = {
-    service: options.service,
-    from: options.from,
+  return {
+    service: options.service.trim(),
+    from: options.from?.trim(),
     lat: position && String(position.latitude),
     lon: position && String(position.longitude),
     tags: options.tags && separateNames(options.tags).join(),
-    version: options.serviceVersion,
-    namespace: options.namespace,
-    jurisdiction: options.jurisdiction,
+    version: options.serviceVersion?.trim(),
+    namespace: options.namespace?.trim(),
+    jurisdiction: options.jurisdiction?.trim(),
     exclude: options.exclude && separateNames(options.exclude).join(),
     sticky: options.sticky,
     limit: options.limit && String(wholeNumber(options.limit, "--limit", { least: 1 })),
     max_age_ms: options.maxAge && String(durationMs(options.maxAge, "--max-age", { unit: "ms" })),
-    strategy: options.strategy,
+    strategy: options.strategy?.trim(),
     explain: options.explain ? "1" : undefined,
   };
-  const parameters = new URLSearchParams();
-  for (const [name, value] of Object.entries(given))
-    if (value !== undefined) parameters.set(name, name === "sticky" ? value : value.trim());
-  return parameters;
 }
 
 export function decisionText(found: Decision, from: string | undefined): string {

@@ -1,37 +1,16 @@
 /** `mpreg services`: what the clusters offer. */
 import type { Command } from "commander";
-import { allPages } from "../api.ts";
-import { recordOf } from "../catalog.ts";
+import type { Cluster, ServiceDetail, ServicePage } from "../../../client/answers.ts";
+import { allServices, recordOf } from "../catalog.ts";
 import { print, terminalWidth } from "../output.ts";
 import { type Column, percent, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 
-interface Usage {
-  readonly capacity: number | null;
-  readonly load: number;
-}
-
+type Usage = Pick<Service, "capacity" | "load">;
+type Service = ServicePage["services"][number];
+type Totals = Omit<ServiceDetail["by_region"][number], "region">;
 /** A service at one cluster. */
-export interface Offer extends Usage {
-  readonly version: string | null;
-  readonly tags: readonly string[];
-  readonly healthy: boolean;
-}
-
-interface Totals extends Usage {
-  readonly clusters: number;
-  readonly healthy: number;
-}
-
-interface Service extends Totals {
-  readonly name: string;
-  readonly regions: readonly string[];
-}
-
-interface ServiceDetail extends Service {
-  readonly by_region: readonly (Totals & { readonly region: string })[];
-  readonly offered_by: readonly (Offer & Readonly<Record<"cluster_id" | "region" | "state", string>>)[];
-}
+type Offer = Omit<Cluster["services"][number], "name">;
 
 const USAGE_COLUMNS: readonly Column<Usage>[] = [
   { title: "capacity", value: ({ capacity }) => capacity ?? "no limit", align: "right" },
@@ -61,13 +40,19 @@ export function servicesCommand(services: Command): Command {
 }
 
 async function list(options: TargetOptions): Promise<void> {
-  const services = await allPages<Service>(await resolveTarget(options, "viewer"), "/api/services", "services");
+  const services = await allServices(await resolveTarget(options, "viewer"));
   print(options.json, { services }, () => (services.length === 0 ? "no services" : serviceTable(services)));
 }
 
-async function show(name: string, options: TargetOptions): Promise<void> {
+async function show(typed: string, options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
-  const service = await recordOf<ServiceDetail>(target, "service", name, options.stateDir);
+  const service = await recordOf(
+    target,
+    "service",
+    typed,
+    options.stateDir,
+    (name) => (edge) => edge.api.services[":name"].$get({ param: { name } }),
+  );
   print(options.json, service, () =>
     [
       serviceTable([service]),

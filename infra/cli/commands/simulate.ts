@@ -1,6 +1,7 @@
 /** `mpreg simulate`: predicts the effect of a failure, a drain or a new cluster. */
 import type { Command } from "commander";
-import { type ApiAnswer, call, callOk, problemError } from "../api.ts";
+import type { Consequences } from "../../../client/answers.ts";
+import { call, callOk, problemError, problemIn } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { knownName, separateNames, suggestion } from "../parse-name.ts";
@@ -9,44 +10,13 @@ import { offeredService, SERVICE_FORM } from "../parse-service.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 
-interface Latency {
-  readonly mean: number | null;
-  readonly p95: number | null;
-}
-
-interface Move {
-  readonly from: string;
-  readonly service: string;
-  readonly in_flight: number;
-  readonly before: Readonly<Record<string, number>>;
-  readonly after: Readonly<Record<string, number>>;
-  readonly by?: { readonly before: string | null; readonly after: string | null };
-}
-
-interface Filled {
-  readonly cluster_id: string;
-  readonly service: string;
-  readonly load_before: number;
-  readonly load_after: number;
-  readonly overloaded: boolean;
-}
-
-interface Consequences {
-  readonly moves: readonly Move[];
-  readonly filled: readonly Filled[];
-  readonly unserved: { readonly before: number; readonly after: number };
-  readonly latency_ms: { readonly before: Latency; readonly after: Latency };
-}
-
-interface Topology {
-  readonly nodes: readonly { readonly id: string; readonly region?: string }[];
-}
+type Move = Consequences["moves"][number];
 
 interface SimulateOptions extends TargetOptions {
-  readonly fail?: readonly string[];
-  readonly drain?: readonly string[];
-  readonly add?: readonly string[];
-  readonly demand?: readonly string[];
+  readonly fail?: string[];
+  readonly drain?: string[];
+  readonly add?: string[];
+  readonly demand?: string[];
 }
 
 export function simulateCommand(command: Command): Command {
@@ -66,22 +36,22 @@ async function run(options: SimulateOptions): Promise<void> {
     );
   const target = await resolveTarget(options, "viewer");
   const supposed = { add: add.map(addedOf), ...(demand && { demand: demand.map(demandOf) }) };
-  const ask = (failing: readonly string[], draining: readonly string[]): Promise<ApiAnswer> =>
-    call(target, "POST", "/api/simulate", { fail: failing, drain: draining, ...supposed });
+  const ask = (failing: string[], draining: string[]) =>
+    call(target, ({ api }) => api.simulate.$post({ json: { fail: failing, drain: draining, ...supposed } }));
   let answer = await ask(fail, drain);
-  if ((answer.body as { readonly code?: string } | null)?.code === "id_unknown") {
+  if (!answer.ok && problemIn(problemError(answer)).code === "id_unknown") {
     const known = await namesAt(target);
     answer = await ask(fail.map(known), drain.map(known));
   }
-  if (answer.status !== 200) throw problemError(answer);
-  const consequences = answer.body as Consequences;
+  if (!answer.ok) throw problemError(answer);
+  const consequences = answer.body;
   print(options.json, consequences, () => told(consequences));
 }
 
 /** Returns a function that resolves user input to a hub, cluster or region id. */
 async function namesAt(target: Target): Promise<(typed: string) => string> {
-  const { nodes } = await callOk<Topology>(target, "GET", "/api/topology");
-  const all = [...new Set(nodes.flatMap(({ id, region }) => [id, ...(region === undefined ? [] : [region])]))];
+  const { nodes } = await callOk(target, ({ api }) => api.topology.$get());
+  const all = [...new Set(nodes.flatMap(({ id, region }) => [id, region]))];
   return (typed) => {
     const name = knownName(typed, all);
     if (name !== undefined) return name;
@@ -149,7 +119,7 @@ const NOTES: readonly (readonly [string, string])[] = [
 
 /** Footnotes that explain why one place's clients go to several clusters. */
 function notes(moves: readonly Move[]): string[] {
-  const reasons = new Set(moves.flatMap(({ by }) => (by ? [by.before, by.after] : [])));
+  const reasons = new Set<string | null>(moves.flatMap(({ by }) => (by ? [by.before, by.after] : [])));
   return NOTES.flatMap(([reason, note]) => (reasons.has(reason) ? [note] : []));
 }
 

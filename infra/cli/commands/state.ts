@@ -1,7 +1,9 @@
 /** `mpreg state`: reads and writes strong and eventual keys. */
 import { type Command, Option } from "commander";
+import type { Key } from "../../../client/answers.ts";
+import type { EdgeApi } from "../../../client/typed.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { call, callOk, problemError } from "../api.ts";
+import { call, callOk, type InputOf, problemError } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
 import { print } from "../output.ts";
@@ -9,7 +11,7 @@ import { wholeNumber } from "../parse-number.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 import { listKeys } from "./list-keys.ts";
 import { scopeOption } from "./scopes.ts";
-import { keyPath, scopeOf, withQuery } from "./values.ts";
+import { keyParam, scopeOf } from "./values.ts";
 import { type WatchOptions, watchKeys } from "./watch-keys.ts";
 
 interface ReadOptions extends TargetOptions {
@@ -25,17 +27,7 @@ interface WriteOptions extends ReadOptions, ValueOptions {
   readonly idempotencyKey?: string;
 }
 
-interface Key {
-  readonly key: string;
-  readonly type?: string;
-  readonly value: unknown;
-  readonly version?: number | string;
-  readonly revision?: number;
-  readonly group?: string;
-  readonly consistency?: string;
-  readonly siblings?: readonly unknown[];
-  readonly fencing_token?: number;
-}
+type WriteInput = InputOf<EdgeApi["api"]["state"][":key{.+}"]["$put"]>;
 
 const TIMEOUT_MS = 30_000;
 
@@ -85,8 +77,8 @@ export function stateCommand(state: Command): Command {
 async function get(key: string, options: ReadOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const { consistency } = options;
-  const path = withQuery(keyPath(key), { consistency, scope: await scopeOf(target, options.scope) });
-  const found = await callOk<Key>(target, "GET", path, undefined, { timeoutMs: TIMEOUT_MS });
+  const input = { param: keyParam(key), query: { consistency, scope: await scopeOf(target, options.scope) } };
+  const found: Key = await callOk(target, ({ api }) => api.state[":key{.+}"].$get(input), { timeoutMs: TIMEOUT_MS });
   print(options.json, found, () => {
     const values = found.siblings ?? [found.value];
     return [standing(found), ...values.map((value) => JSON.stringify(value, null, 2))].join("\n");
@@ -96,15 +88,15 @@ async function get(key: string, options: ReadOptions): Promise<void> {
 async function put(key: string, typed: string | undefined, options: WriteOptions): Promise<void> {
   const value = await givenValue(typed, options);
   const isEventual = options.consistency === "eventual";
-  const headers = preconditions(options);
+  const header = preconditions(options);
   const target = await resolveTarget(options, "operator");
-  const path = await writePath(target, key, options);
-  const answer = await call(target, "PUT", path, isEventual ? operationOf(value) : value, {
-    headers,
+  const input = { param: keyParam(key), query: await writeQuery(target, options), header };
+  const json = isEventual ? operationOf(value) : value;
+  const answer = await call(target, ({ api }) => api.state[":key{.+}"].$put({ ...input, json }), {
     timeoutMs: TIMEOUT_MS,
   });
-  if (answer.status !== 200 && answer.status !== 201) throw problemError(answer);
-  const written = answer.body as Key;
+  if (!answer.ok) throw problemError(answer);
+  const written = answer.body;
   print(options.json, written, () => {
     const done = `${answer.status === 201 ? "created" : "written"}: ${standing(written)}`;
     return isEventual ? done : `${done}\nvalue: ${describedValue(written.value ?? value)}`;
@@ -118,20 +110,20 @@ function operationOf(value: unknown): unknown {
 }
 
 async function remove(key: string, options: WriteOptions): Promise<void> {
-  const headers = preconditions(options);
+  const header = preconditions(options);
   const target = await resolveTarget(options, "operator");
-  const path = await writePath(target, key, options);
-  const deleted = await callOk<Key>(target, "DELETE", path, undefined, { headers, timeoutMs: TIMEOUT_MS });
+  const input = { param: keyParam(key), query: await writeQuery(target, options), header };
+  const deleted = await callOk(target, ({ api }) => api.state[":key{.+}"].$delete(input), { timeoutMs: TIMEOUT_MS });
   print(options.json, deleted, () => `deleted: ${standing(deleted)}`);
 }
 
-async function writePath(target: Target, key: string, options: WriteOptions): Promise<string> {
+async function writeQuery(target: Target, options: WriteOptions): Promise<WriteInput["query"]> {
   const { consistency, lease, fence } = options;
-  return withQuery(keyPath(key), { consistency, scope: await scopeOf(target, options.scope), lease, fence });
+  return { consistency, scope: await scopeOf(target, options.scope), lease, fence };
 }
 
 /** Builds the Idempotency-Key header, rejecting characters that are invalid in a header. */
-export function idempotency(typed: string | undefined): Readonly<Record<string, string>> {
+export function idempotency(typed: string | undefined): { readonly "idempotency-key"?: string } {
   if (typed === undefined) return {};
   const key = typedValue(typed, "header");
   if (key.ok) return { "idempotency-key": key.value };
@@ -140,7 +132,7 @@ export function idempotency(typed: string | undefined): Readonly<Record<string, 
 
 export function preconditions(
   options: Pick<WriteOptions, "ifVersion" | "ifAbsent" | "idempotencyKey">,
-): Record<string, string> {
+): WriteInput["header"] {
   const { ifVersion, ifAbsent, idempotencyKey } = options;
   if (ifVersion !== undefined && ifAbsent) throw usageError("--if-version and --if-absent exclude each other");
   return {

@@ -1,20 +1,18 @@
 /** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
+
+import type { Health } from "../../../client/answers.ts";
 import { askNode, runningNodes } from "../../node/node-access.ts";
 import { call } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
 import type { Target, TargetOptions } from "../target.ts";
 
-/** The part of `GET /health` that is read here. */
-export interface ToldHealth {
-  readonly node_id?: string;
-  readonly status?: string;
-  readonly checks?: Readonly<Record<string, { readonly status: string; readonly details: string }>>;
-}
+/** A 503 of `GET /health` carries either the health or a problem, so every field may be missing. */
+export type ToldHealth = Partial<Health>;
 
 /** The first detail of each failing check. Hubs list faults before informational notes. */
-export function faultsOf({ checks = {} }: ToldHealth): string[] {
-  const ill = Object.values(checks).filter(({ status }) => status === "degraded" || status === "unhealthy");
+export function faultsOf({ checks }: ToldHealth): string[] {
+  const ill = Object.values(checks ?? {}).filter(({ status }) => status === "degraded" || status === "unhealthy");
   return [...new Set(ill.flatMap(({ details }) => details.split("; ").slice(0, 1)))];
 }
 
@@ -27,7 +25,7 @@ export function faultLines(
 
 /** The health of the hub that answers at the target. A hub that could not join is in no other hub's tables. */
 export async function answeringHub(target: Target): Promise<ToldHealth | null> {
-  const answer = await call(target, "GET", "/health").catch(() => null);
+  const answer = await call(target, ({ health }) => health.$get()).catch(() => null);
   const health = answer?.body as ToldHealth | null | undefined;
   return health?.checks ? health : null;
 }

@@ -1,41 +1,21 @@
 /** The table of Raft groups in `mpreg status`. */
-import { call } from "../api.ts";
+import type { HubStatus } from "../../../client/answers.ts";
+import { callOk } from "../api.ts";
+import type { NamedHub } from "../hubs-named.ts";
 import { terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 import type { Target } from "../target.ts";
 
-interface GroupStatus {
-  readonly role: string;
-  readonly term: number;
-  readonly leader: string | null;
-  readonly voters: readonly string[];
-  readonly learners: readonly string[];
-  readonly required_votes: number;
-  readonly commit_index: number;
-  readonly quorum?: { readonly have: number; readonly need: number };
-  readonly survives?: {
-    /** Number of simultaneous hub failures that the group always tolerates. */
-    readonly may_lose: number;
-    /** Regions whose loss would cost the quorum. Null if the whole group is in one region. */
-    readonly regions_at_risk: readonly string[] | null;
-  } | null;
-}
+type GroupStatus = HubStatus["consensus"][string];
 
 /** Status by group, taken from the most up-to-date hub. */
 export type Agreement = Readonly<Record<string, GroupStatus>>;
-
-interface Hub {
-  readonly hub_id: string;
-  readonly tier: string;
-  readonly region: string;
-  readonly state: string;
-}
 
 /** The status is null if none of the group's hubs responded. */
 type Line = readonly [group: string, status: GroupStatus | null];
 
 /** Asks the regional hubs, which together cover all groups. If their reports differ, the leader's wins. */
-export async function agreementOf(target: Target, hubs: readonly Hub[]): Promise<Agreement> {
+export async function agreementOf(target: Target, hubs: readonly NamedHub[]): Promise<Agreement> {
   const alive = hubs.filter(({ state }) => state === "alive");
   const regional = alive.filter(({ tier }) => tier === "regional");
   const asked = regional.length > 0 ? regional : alive.slice(0, 1);
@@ -57,15 +37,14 @@ function better(a: GroupStatus, b: GroupStatus): boolean {
 /** Returns no groups for an unreachable hub. The hub table already shows the failure. */
 async function consensusAt(target: Target, hub: string): Promise<Agreement> {
   try {
-    const { status, body } = await call(target, "GET", `/hubs/${encodeURIComponent(hub)}/api/status`);
-    return status === 200 ? ((body as { readonly consensus?: Agreement }).consensus ?? {}) : {};
+    return (await callOk(target, ({ api }) => api.status.$get(), { hub })).consensus ?? {};
   } catch {
     return {};
   }
 }
 
 /** Lists all expected groups, followed by warnings about regions whose loss would cost a quorum. */
-export function groupTable(agreement: Agreement, hubs: readonly Hub[]): string {
+export function groupTable(agreement: Agreement, hubs: readonly NamedHub[]): string {
   const width = terminalWidth();
   const lines = groupLines(agreement, hubs);
   const rows = table(
@@ -87,7 +66,7 @@ export function groupTable(agreement: Agreement, hubs: readonly Hub[]): string {
 }
 
 /** One line per group, except for regions whose hubs have all left. */
-function groupLines(agreement: Agreement, hubs: readonly Hub[]): Line[] {
+function groupLines(agreement: Agreement, hubs: readonly NamedHub[]): Line[] {
   const regions = hubs.filter(({ tier, state }) => tier !== "global" && state !== "left").map(({ region }) => region);
   const groups = new Set([...Object.keys(agreement), ...regions]);
   return [...groups]

@@ -1,5 +1,7 @@
 /** `mpreg status`: the federation at a glance. */
+
 import type { Command } from "commander";
+import type { Cluster, HubStatus, RegistryStatus } from "../../../client/answers.ts";
 import { type FederationState, isAlive, readFederationState } from "../../local/federation-state.ts";
 import { keptDamaged } from "../../local/hub-databases.ts";
 import { call, callOk } from "../api.ts";
@@ -8,7 +10,7 @@ import { hubAt } from "../hubs-named.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
-import { hubTable, type ListedHub } from "./hub-table.ts";
+import { hubTable } from "./hub-table.ts";
 import {
   answeringHub,
   damagedLines,
@@ -20,28 +22,9 @@ import {
 } from "./status-faults.ts";
 import { type Agreement, agreementOf, groupTable } from "./status-groups.ts";
 
-interface RegistryStatus {
-  readonly hubs: readonly ListedHub[];
-  readonly clusters: { readonly total: number; readonly healthy: number; readonly draining: number };
-  readonly services: number;
-  /** Absent in responses from older builds. */
-  readonly summaries?: readonly Summary[];
-}
+type Summary = RegistryStatus["summaries"][number];
 
-interface Summary {
-  readonly region: string;
-  readonly clusters: number;
-  readonly healthy: number;
-  readonly services: readonly unknown[];
-  readonly updated_at: string;
-}
-
-interface CriticalCluster {
-  readonly cluster_id: string;
-  readonly region: string;
-  /** Absent if the answering hub is a local hub of another region. */
-  readonly reason?: string | undefined;
-}
+type CriticalCluster = Pick<Cluster, "cluster_id" | "region" | "reason">;
 
 interface RegionLine {
   readonly region: string;
@@ -56,10 +39,7 @@ interface RegionLine {
   readonly memory: Memory | null;
 }
 
-interface Memory {
-  readonly used: number;
-  readonly max: number;
-}
+type Memory = NonNullable<HubStatus["region_memory"]>;
 
 export function statusCommand(command: Command): Command {
   return withTarget(command)
@@ -67,15 +47,11 @@ export function statusCommand(command: Command): Command {
     .action(async (options: TargetOptions & { hub?: string }) => {
       const target = await resolveTarget(options, "viewer");
       if (options.hub !== undefined) {
-        const one = await callOk<unknown>(
-          target,
-          "GET",
-          `/hubs/${encodeURIComponent(await hubAt(target, options.hub))}/api/status`,
-        );
+        const one = await callOk(target, ({ api }) => api.status.$get(), { hub: await hubAt(target, options.hub) });
         print(options.json, one, () => JSON.stringify(one, null, 2));
         return;
       }
-      const registry = await callOk<RegistryStatus>(target, "GET", "/api/registry/status");
+      const registry = await callOk(target, ({ api }) => api.registry.status.$get());
       const state = options.url === undefined ? await readFederationState(options.stateDir) : null;
       const regions = state ? await regionLines(state, target) : [];
       const consensus = await agreementOf(target, registry.hubs);
@@ -103,9 +79,9 @@ const MOST_CRITICAL = 10;
 /** The first few critical clusters, with the reason for their state. */
 async function criticalClusters({ clusters }: RegistryStatus, target: Target): Promise<readonly CriticalCluster[]> {
   if (clusters.total === clusters.healthy) return [];
-  const { body } = await call(target, "GET", `/api/clusters?state=critical&limit=${MOST_CRITICAL}`);
-  const page = (body ?? {}) as { readonly clusters?: readonly CriticalCluster[] };
-  return (page.clusters ?? []).map(({ cluster_id, region, reason }) => ({ cluster_id, region, reason }));
+  const query = { state: "critical", limit: String(MOST_CRITICAL) };
+  const page = await call(target, ({ api }) => api.clusters.$get({ query }));
+  return (page.ok ? page.body.clusters : []).map(({ cluster_id, region, reason }) => ({ cluster_id, region, reason }));
 }
 
 function reasons(critical: readonly CriticalCluster[]): string[] {
@@ -124,11 +100,11 @@ function regionLines(state: FederationState, { token }: Target): Promise<RegionL
       if (running === "stopped") return { ...line, health: "-" };
       try {
         const [{ body }, status] = await Promise.all([
-          call({ url, token }, "GET", "/health"),
-          call({ url, token }, "GET", "/api/status"),
+          call({ url, token }, ({ health }) => health.$get()),
+          call({ url, token }, ({ api }) => api.status.$get()),
         ]);
         const told = body as ToldHealth;
-        const { region_memory: memory = null } = (status.body ?? {}) as { readonly region_memory?: Memory | null };
+        const memory = (status.ok && status.body.region_memory) || null;
         return { ...line, health: told.status ?? "?", faults: faultsOf(told), memory };
       } catch {
         // An unreachable region is a result to show, not an error.

@@ -1,36 +1,17 @@
 /** `mpreg topology`: prints hubs, clusters and the measured links between them. */
 import type { Command } from "commander";
+import type { Topology } from "../../../client/answers.ts";
 import { callOk } from "../api.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
-
-interface Topology {
-  readonly nodes: readonly {
-    readonly id: string;
-    readonly kind: string;
-    readonly region?: string;
-    readonly state?: string;
-    readonly latitude?: number;
-    readonly longitude?: number;
-    readonly coordinates?: { readonly latitude: number; readonly longitude: number };
-  }[];
-  readonly edges: readonly {
-    readonly from: string;
-    readonly to: string;
-    readonly kind?: string;
-    readonly rtt_ms: number | null;
-    readonly loss?: number | null;
-    readonly utilisation?: number | null;
-  }[];
-}
 
 export function topologyCommand(command: Command): Command {
   return withTarget(command)
     .option("--clusters", "include the clusters")
     .action(async (options: TargetOptions & { clusters?: boolean }) => {
       const target = await resolveTarget(options, "viewer");
-      const topology = await callOk<Topology>(target, "GET", "/api/topology");
+      const topology = await callOk(target, ({ api }) => api.topology.$get());
       print(options.json, topology, () => graph(topology, options.clusters ?? false));
     });
 }
@@ -49,7 +30,7 @@ function graph(topology: Topology, withClusters: boolean): string {
         { title: "kind", value: (node) => node.kind },
         { title: "region", value: (node) => node.region },
         { title: "state", value: (node) => node.state },
-        { title: "position", value: position },
+        { title: "position", value: ({ coordinates: at }) => `${at.latitude.toFixed(2)}, ${at.longitude.toFixed(2)}` },
       ],
       nodes,
       terminalWidth(),
@@ -68,9 +49,4 @@ function graph(topology: Topology, withClusters: boolean): string {
       terminalWidth(),
     ),
   ].join("\n");
-}
-
-function position(node: Topology["nodes"][number]): string | null {
-  const { latitude, longitude } = node.coordinates ?? node;
-  return latitude === undefined || longitude === undefined ? null : `${latitude.toFixed(2)}, ${longitude.toFixed(2)}`;
 }

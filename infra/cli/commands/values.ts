@@ -18,7 +18,7 @@ export async function groupOf(target: Target, typed: string): Promise<string> {
 }
 
 /** The API path of a key. Slashes stay unencoded where possible. */
-export function keyPath(key: string): string {
+export function keyParam(key: string): { key: string } {
   if (key === "") throw usageError("a key is not empty");
   if (key === "conflicts")
     throw usageError("no key is named conflicts: that is the report of concurrent writes, GET /api/state/conflicts");
@@ -26,7 +26,7 @@ export function keyPath(key: string): string {
     throw usageError(`no key is named ${key}, because a URL cannot end in it: name it otherwise`);
   // URL parsing would resolve `.` and `..` segments, so encode the slashes of keys that contain them.
   const hidden = key.split("/").map((part) => (/^\.{1,2}$/.test(part) ? null : encodeURIComponent(part)));
-  return `/api/state/${hidden.includes(null) ? encodeURIComponent(key) : hidden.join("/")}`;
+  return { key: hidden.includes(null) ? encodeURIComponent(key) : hidden.join("/") };
 }
 
 /** Formats a value on one line, for a table cell. */

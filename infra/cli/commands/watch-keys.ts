@@ -1,4 +1,6 @@
 /** `mpreg state watch`: a line for each change of a strong key. */
+
+import type { KeyEvent, Merged } from "../../../client/answers.ts";
 import { usageError } from "../errors.ts";
 import { followed } from "../event-stream.ts";
 import { printLine } from "../output.ts";
@@ -11,13 +13,7 @@ export interface WatchOptions extends TargetOptions {
   readonly since?: string;
 }
 
-interface Change {
-  readonly type: "put" | "delete";
-  readonly key: string;
-  readonly value?: unknown;
-  readonly version?: number;
-  readonly revision: number;
-}
+type Change = Merged<KeyEvent>;
 
 /** Runs until the process is stopped or the watch falls behind the retained history. */
 export async function watchKeys(prefix: string, options: WatchOptions): Promise<void> {

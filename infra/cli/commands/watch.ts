@@ -1,22 +1,14 @@
 /** `mpreg watch`: a line for each change of a hub or a cluster. */
+
 import { type Command, Option } from "commander";
+import type { CatalogEvent, Merged } from "../../../client/answers.ts";
 import { CommandError } from "../errors.ts";
 import { followed } from "../event-stream.ts";
 import { printLine, progress } from "../output.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 import { withQuery } from "./values.ts";
 
-interface Thing {
-  readonly type: "put" | "delete";
-  readonly hub_id?: string;
-  readonly cluster_id?: string;
-  readonly region?: string;
-  readonly state?: string;
-  readonly reason?: string;
-  readonly draining?: boolean | null;
-  /** For a cluster: false while its hub is down and no other hub has adopted it. */
-  readonly vouched?: boolean;
-}
+type Thing = Merged<CatalogEvent>;
 
 type Kind = "hubs" | "clusters";
 

@@ -1,7 +1,9 @@
 /** A lock is a strong key that exists only as long as its holder renews a lease. See "A lock" in docs/STATE.md. */
 import { hostname } from "node:os";
-import { type CallOptions, callOk, nullOn, problemIn } from "../api.ts";
-import { keyPath, withQuery } from "../commands/values.ts";
+import type { Key } from "../../../client/answers.ts";
+import type { BodyOf, EdgeApi } from "../../../client/typed.ts";
+import { type ApiCall, type CallOptions, callOk, type InputOf, nullOn, problemIn, segment } from "../api.ts";
+import { keyParam } from "../commands/values.ts";
 import { CommandError } from "../errors.ts";
 import type { Target } from "../target.ts";
 
@@ -13,12 +15,7 @@ export interface LockOptions {
   readonly ttlMs: number;
 }
 
-export interface Holder {
-  /** Null: the key is an ordinary one, which never expires. */
-  readonly lease: string | null;
-  readonly fencing_token: number;
-  readonly value: unknown;
-}
+export type Holder = Pick<Extract<Key, { fencing_token: number }>, "lease" | "fencing_token" | "value">;
 
 export interface Grant {
   readonly lease: string;
@@ -38,19 +35,26 @@ export class Lock {
 
   /** The current holder, or null if the lock is free. */
   holder(): Promise<Holder | null> {
-    const path = withQuery(keyPath(this.#o.key), { scope: this.#o.scope, consistency: "linearizable" });
-    return nullOn("key_unknown", this.#call<Holder>("GET", path));
+    const param = keyParam(this.#o.key);
+    const query = { scope: this.#o.scope, consistency: "linearizable" };
+    // A linearizable read never returns an eventual key.
+    return nullOn(
+      "key_unknown",
+      this.#call(({ api }) => api.state[":key{.+}"].$get({ param, query })) as Promise<Holder>,
+    );
   }
 
   /** Returns null if another process acquired the lock first. */
   async tryAcquire(): Promise<Grant | null> {
     const { key, scope, ttlMs } = this.#o;
     const requestedAt = performance.now();
-    const { lease_id: lease } = await this.#call<{ lease_id: string }>("POST", "/api/leases", { ttl_ms: ttlMs, scope });
+    const { lease_id: lease } = await this.#call(({ api }) =>
+      api.leases.$post({ header: {}, json: { ttl_ms: ttlMs, scope } }),
+    );
     try {
-      const path = withQuery(keyPath(key), { scope, lease });
+      const input = { param: keyParam(key), query: { scope, lease }, header: { "if-none-match": "*" } } as const;
       const value = { host: hostname(), pid: process.pid };
-      const written = await this.#call<Holder>("PUT", path, value, { headers: { "if-none-match": "*" } });
+      const written = (await this.#call(({ api }) => api.state[":key{.+}"].$put({ ...input, json: value }))) as Holder;
       if (performance.now() - requestedAt > ttlMs / 2)
         throw new CommandError(`acquiring ${key} took more than half of --ttl: try again, or use a longer one`);
       return { lease, fencingToken: written.fencing_token, requestedAt };
@@ -65,20 +69,23 @@ export class Lock {
   /** Returns false if the lease has ended. The timeout leaves room for a retry within the TTL. */
   async renew(lease: string): Promise<boolean> {
     const timeoutMs = Math.min(LONGEST_CALL_MS, this.#o.ttlMs / 3);
-    const renewal = this.#call("PUT", this.#leasePath(lease), undefined, { timeoutMs });
+    const renewal = this.#call(({ api }) => api.leases[":id"].$put(this.#leaseInput(lease)), { timeoutMs });
     return (await nullOn("lease_unknown", renewal)) !== null;
   }
 
   /** Ends the lease instead of deleting the key, which may belong to the next holder by now. */
   async release(lease: string): Promise<void> {
-    await nullOn("lease_unknown", this.#call("DELETE", this.#leasePath(lease)));
+    await nullOn(
+      "lease_unknown",
+      this.#call(({ api }) => api.leases[":id"].$delete(this.#leaseInput(lease))),
+    );
   }
 
-  #leasePath(lease: string): string {
-    return withQuery(`/api/leases/${encodeURIComponent(lease)}`, { scope: this.#o.scope });
+  #leaseInput(lease: string): InputOf<EdgeApi["api"]["leases"][":id"]["$put"]> {
+    return { param: { id: segment(lease) }, query: { scope: this.#o.scope }, header: {} };
   }
 
-  async #call<T>(method: string, path: string, body?: unknown, options?: CallOptions): Promise<T> {
-    return callOk<T>(await this.#o.target(), method, path, body, options);
+  async #call<R>(made: ApiCall<R>, options?: CallOptions): Promise<BodyOf<R>> {
+    return callOk(await this.#o.target(), made, options);
   }
 }

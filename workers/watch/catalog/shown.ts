@@ -9,17 +9,22 @@ export type Thing =
   | { readonly kind: "hubs"; readonly view: HubView; readonly since: Millis }
   | { readonly kind: "clusters"; readonly view: ClusterView };
 
+export type CatalogEvent =
+  | ({ readonly type: "put" } & ReturnType<typeof hub | typeof cluster>)
+  | { readonly type: "delete"; readonly hub_id: string }
+  | { readonly type: "delete"; readonly cluster_id: string };
+
 export function isVisible(thing: Thing, namespaces: Namespaces): boolean {
   return thing.kind === "hubs" || covers(namespaces, thing.view.record.namespace);
 }
 
-export const put = (thing: Thing): object => ({
+export const put = (thing: Thing): CatalogEvent => ({
   type: "put",
   ...(thing.kind === "hubs" ? hub(thing) : cluster(thing)),
 });
 
-export function deleted(kind: Thing["kind"], name: string): object {
-  return { type: "delete", [kind === "hubs" ? "hub_id" : "cluster_id"]: name };
+export function deleted(kind: Thing["kind"], name: string): CatalogEvent {
+  return kind === "hubs" ? { type: "delete", hub_id: name } : { type: "delete", cluster_id: name };
 }
 
 const at = ({ latitude, longitude }: Coordinates): Coordinates => ({ latitude, longitude });

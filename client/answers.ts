@@ -1,0 +1,33 @@
+/** Names for the API's answers, for the command line and other tools. All are derived from the routes. */
+import type { BodyOf, EdgeApi } from "./typed.ts";
+
+export type { CatalogEvent, KeyEvent } from "../workers/watch/index.ts";
+
+type AnswerOf<Call extends (...input: never[]) => unknown> = BodyOf<Awaited<ReturnType<Call>>>;
+
+/** One type for all members of a union. A field that only some of them have is optional. */
+export type Merged<T, All = T> = T extends unknown
+  ? T & { readonly [K in Exclude<KeyOfAny<All>, keyof T>]?: never }
+  : never;
+type KeyOfAny<T> = T extends unknown ? keyof T : never;
+
+export type Health = AnswerOf<EdgeApi["health"]["$get"]>;
+export type HubStatus = AnswerOf<EdgeApi["api"]["status"]["$get"]>;
+export type RegistryStatus = AnswerOf<EdgeApi["api"]["registry"]["status"]["$get"]>;
+export type Cluster = AnswerOf<EdgeApi["api"]["clusters"][":id"]["$get"]>;
+export type ServicePage = AnswerOf<EdgeApi["api"]["services"]["$get"]>;
+export type ServiceDetail = AnswerOf<EdgeApi["api"]["services"][":name"]["$get"]>;
+export type Topology = AnswerOf<EdgeApi["api"]["topology"]["$get"]>;
+export type Consequences = AnswerOf<EdgeApi["api"]["simulate"]["$post"]>;
+export type Proposal = AnswerOf<EdgeApi["api"]["consensus"]["proposals"][":id"]["$get"]>;
+export type Lease = AnswerOf<EdgeApi["api"]["leases"][":id"]["$get"]>;
+export type KeyPage = AnswerOf<EdgeApi["api"]["state"]["$get"]>;
+export type AuditPage = AnswerOf<EdgeApi["admin"]["audit"]["$get"]>;
+export type HubSettings = AnswerOf<EdgeApi["admin"]["config"]["$get"]>;
+export type Drain = AnswerOf<EdgeApi["admin"]["drain"]["$post"]>;
+export type Departure = AnswerOf<EdgeApi["admin"]["shutdown"]["$post"]>;
+export type Restored = AnswerOf<EdgeApi["admin"]["restore"]["$post"]>;
+export type Revocation = AnswerOf<EdgeApi["admin"]["revocations"]["$post"]>;
+export type ListedHub = RegistryStatus["hubs"][number];
+/** A strong or an eventual key, as it is read, written or deleted. */
+export type Key = Merged<AnswerOf<EdgeApi["api"]["state"][":key{.+}"]["$get" | "$put" | "$delete"]>>;
