@@ -1,8 +1,9 @@
 /** Route that lists the audit log. */
-import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
+import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask } from "../hubs/index.ts";
 import { auditPageSchema, auditQuerySchema } from "./schemas.ts";
 
@@ -14,11 +15,11 @@ const getAudit = createRoute({
   summary: "Who changed what, newest first: the latest changes of every hub",
   middleware: requires("admin"),
   request: { query: auditQuerySchema },
-  responses: { 200: json(auditPageSchema, "A page of changes"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"audit-list">>()(auditPageSchema, "A page of changes"), ...problems },
 });
 
 export const auditRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getAudit, async (c) => {
   const reply = await ask(c, { kind: "audit-list", ...c.req.valid("query") });
   if (!reply.ok) return sendProblem(c, reply.problem);
-  return c.json(reply.value as z.output<typeof auditPageSchema>, 200);
+  return c.json(reply.value, 200);
 });

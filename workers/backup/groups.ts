@@ -16,7 +16,7 @@ export async function groupsOf(c: Context<EdgeEnv>): Promise<GroupId[]> {
     askHere(c, GLOBAL_GROUP, { kind: "state-list", group: GLOBAL_GROUP, ...page }, { effect: "read" }),
   ]);
   // Ignore a failure here. Reading the groups themselves will fail and report it.
-  const { keys } = decided.ok ? (decided.value as Decided) : { keys: [] };
+  const { keys } = decided.ok ? decided.value : { keys: [] };
   const removed = keys
     .filter(({ value }) => (value as { readonly state: string }).state === "removed")
     .map(({ key }) => key.slice(REGIONS.length));

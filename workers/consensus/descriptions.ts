@@ -1,7 +1,8 @@
 /** OpenAPI route definitions for proposals and votes. */
 import { createRoute, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
-import { body, idempotencyHeader, idSchema, json, problems } from "../http/index.ts";
+import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../http/index.ts";
 import {
   consensusStatusSchema,
   createProposalSchema,
@@ -24,7 +25,7 @@ export const getConsensusStatus = createRoute({
   path: "/api/consensus/status",
   summary: "The groups of this hub: who leads, who votes, how far they are",
   request: { query: votesQuerySchema },
-  responses: { 200: json(consensusStatusSchema, "By group"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"consensus-status">>()(consensusStatusSchema, "By group"), ...problems },
 });
 
 export const postProposal = createRoute({
@@ -34,7 +35,11 @@ export const postProposal = createRoute({
   path: "/api/consensus/proposals",
   summary: "Propose a value for a key: agreed by the hubs at once, or put to their vote",
   request: { headers: idempotencyHeader, body: body(createProposalSchema) },
-  responses: { 201: json(proposalSchema, "Decided"), 202: json(proposalSchema, "Pending"), ...problems },
+  responses: {
+    201: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Decided"),
+    202: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Pending"),
+    ...problems,
+  },
 });
 
 export const listProposals = createRoute({
@@ -44,7 +49,7 @@ export const listProposals = createRoute({
   path: "/api/consensus/proposals",
   summary: "Proposals of this hub's groups, the newest first, page by page",
   request: { query: proposalsQuerySchema },
-  responses: { 200: json(proposalPageSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"proposal-list">>()(proposalPageSchema, "One page"), ...problems },
 });
 
 export const getProposal = createRoute({
@@ -54,7 +59,7 @@ export const getProposal = createRoute({
   path: "/api/consensus/proposals/{id}",
   summary: "One proposal, of whichever group",
   request: { params },
-  responses: { 200: json(proposalSchema, "The proposal"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "The proposal"), ...problems },
 });
 
 export const deleteProposal = createRoute({
@@ -64,7 +69,10 @@ export const deleteProposal = createRoute({
   path: "/api/consensus/proposals/{id}",
   summary: "Withdraw a proposal that is still pending; one under mpreg/ takes the role admin",
   request: { params, headers: idempotencyHeader },
-  responses: { 200: json(proposalSchema, "Rejected, with the reason withdrawn"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Rejected, with the reason withdrawn"),
+    ...problems,
+  },
 });
 
 export const postVote = createRoute({
@@ -74,7 +82,7 @@ export const postVote = createRoute({
   path: "/api/consensus/proposals/{id}/votes",
   summary: "Vote for the hub that the path names, else for the nearest that has a vote",
   request: { params, headers: idempotencyHeader, body: body(voteSchema) },
-  responses: { 200: json(proposalSchema, "Counted"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Counted"), ...problems },
 });
 
 export const getVoteStatistics = createRoute({
@@ -84,5 +92,5 @@ export const getVoteStatistics = createRoute({
   path: "/api/consensus/votes",
   summary: "How each voter has voted so far",
   request: { query: votesQuerySchema },
-  responses: { 200: json(voteStatisticsSchema, "By voter"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"vote-statistics">>()(voteStatisticsSchema, "By voter"), ...problems },
 });

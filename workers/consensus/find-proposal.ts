@@ -22,7 +22,7 @@ export async function findProposal(
 ): Promise<ReplyTo<"proposal-get">> {
   const found = await lookFor(c, proposalId, addressed);
   if (!found.ok || !c.env.caller.namespaces) return found;
-  const outside = keysOutside(c, (found.value as { readonly key: string }).key);
+  const outside = keysOutside(c, found.value.key);
   return outside ? { ok: false, problem: outside } : found;
 }
 

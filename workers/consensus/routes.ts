@@ -19,14 +19,14 @@ import {
   postVote,
 } from "./descriptions.ts";
 import { findProposal, ofAnotherGroup, votersHere } from "./find-proposal.ts";
-import type { createProposalSchema, proposalPageSchema, proposalSchema, voteStatisticsSchema } from "./schemas.ts";
+import type { createProposalSchema } from "./schemas.ts";
 
 export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getConsensusStatus, async (c) => {
     const { group } = c.req.valid("query");
     const reply = await look(c, group, { kind: "consensus-status" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    const status = reply.value as AnswerTo<"consensus-status">;
+    const status = reply.value;
     if (group === undefined) return c.json(status, 200);
     const groups = only(group, status.groups);
     return groups ? c.json({ groups }, 200) : sendProblem(c, notOf(group, status.groups));
@@ -39,14 +39,14 @@ export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
     if (forbidden) return forbidden as never;
     const reply = await propose(c, proposal);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof proposalSchema>, reply.status === 201 ? 201 : 202);
+    return c.json(reply.value, reply.status === 201 ? 201 : 202);
   })
   .openapi(listProposals, async (c) => {
     const { group, state, cursor, limit } = c.req.valid("query");
     const filter = { ...(group && { group }), ...(state && { state }), ...(cursor && { cursor }) };
     const reply = await look(c, group, { kind: "proposal-list", limit, ...filter });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    const page = reply.value as z.output<typeof proposalPageSchema>;
+    const page = reply.value;
     if (!c.env.caller.namespaces) return c.json(page, 200);
     // Filtering by namespace shortens the page, but its cursor stays valid.
     return c.json({ ...page, proposals: page.proposals.filter(({ key }) => !keysOutside(c, key)) }, 200);
@@ -54,20 +54,20 @@ export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   .openapi(getProposal, async (c) => {
     const reply = await findProposal(c, c.req.valid("param").id);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof proposalSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(deleteProposal, async (c) => {
     const proposalId = c.req.valid("param").id;
     const known = await findProposal(c, proposalId);
     if (!known.ok) return sendProblem(c, known.problem);
-    const { group, key } = known.value as z.output<typeof proposalSchema>;
+    const { group, key } = known.value;
     const forbidden = await forbiddenKey(c, key);
     if (forbidden) return forbidden as never;
     const idempotencyKey = writeKey(c);
     const question = { kind: "proposal-withdraw", proposalId, idempotencyKey } as const;
     const reply = await askGroup(c, group, question, { effect: "write", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof proposalSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postVote, async (c) => {
     const { vote, reason } = c.req.valid("json");
@@ -87,13 +87,13 @@ export const consensusRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
     const refusal = isUnknown ? await ofAnotherGroup(c, proposalId) : null;
     if (refusal) return sendProblem(c, refusal.problem);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof proposalSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(getVoteStatistics, async (c) => {
     const { group } = c.req.valid("query");
     const reply = await look(c, group, { kind: "vote-statistics", ...(group && { group }) });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof voteStatisticsSchema>, 200);
+    return c.json(reply.value, 200);
   });
 
 type Groups = AnswerTo<"consensus-status">["groups"];

@@ -1,8 +1,9 @@
 /** OpenAPI route definitions for the runtime configuration. */
 import { createRoute } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
-import { body, idempotencyHeader, json, mustNotBeEmpty, problems } from "../http/index.ts";
-import { agreedSchema, configSchema, decidedSchema } from "./schemas.ts";
+import { body, idempotencyHeader, jsonOf, mustNotBeEmpty, problems } from "../http/index.ts";
+import { agreedSchema, configSchema, type Decided, decidedSchema } from "./schemas.ts";
 
 const admin = { tags: ["Administration"], middleware: requires("admin") };
 
@@ -12,7 +13,7 @@ export const getConfig = createRoute({
   method: "get",
   path: "/admin/config",
   summary: "The configuration of a hub as it is in force, and what of it is agreed",
-  responses: { 200: json(configSchema, "The configuration, without secrets"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"config">>()(configSchema, "The configuration, without secrets"), ...problems },
 });
 
 export const putConfig = createRoute({
@@ -25,8 +26,8 @@ export const putConfig = createRoute({
     "Change what may change while hubs run: put to the vote of the global group, in force on every hub once agreed",
   request: { headers: idempotencyHeader, body: body(agreedSchema) },
   responses: {
-    200: json(decidedSchema, "Agreed, and in force"),
-    202: json(decidedSchema, "Open still: look at the proposal"),
+    200: jsonOf<Decided>()(decidedSchema, "Agreed, and in force"),
+    202: jsonOf<Decided>()(decidedSchema, "Open still: look at the proposal"),
     ...problems,
   },
 });

@@ -1,5 +1,5 @@
 /** Routes that read the effective configuration and change it by ballot. */
-import { OpenAPIHono, type z } from "@hono/zod-openapi";
+import { OpenAPIHono } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, Json } from "../../hub-core/common/types.ts";
@@ -9,7 +9,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask, askGroup, reading, writeKey } from "../hubs/index.ts";
 import { getConfig, putConfig } from "./descriptions.ts";
-import type { configSchema, Decided, decidedSchema } from "./schemas.ts";
+import type { Decided } from "./schemas.ts";
 
 /** How long to wait for a ballot. Hubs vote one second after it opens, so that operators can vote first. */
 const DECIDED_WITHIN_MS: DurationMs = 6_000;
@@ -27,13 +27,13 @@ export const decisionsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
   .openapi(getConfig, async (c) => {
     const reply = await ask(c, { kind: "config" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof configSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(putConfig, async (c) => {
     const decision = { key: CONFIG_KEY, value: c.req.valid("json") as Json, idempotencyKey: writeKey(c) };
     const reply = await decide(c, decision);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof decidedSchema>, reply.status === 200 ? 200 : 202);
+    return c.json(reply.value, reply.status === 200 ? 200 : 202);
   });
 
 /** Opens a ballot and waits. Returns 200 if committed, 202 if still pending, or 409 with the voters' reasons. */
@@ -46,7 +46,7 @@ export async function decide(
   const ballot = { kind: "proposal-create", proposalKind: "ballot", group: GLOBAL_GROUP, ...decision } as const;
   const opened = await ask(c, GLOBAL_GROUP, ballot, { effect: "write", idempotencyKey });
   if (!opened.ok) return opened;
-  const { proposal_id: proposalId } = opened.value as Proposal;
+  const { proposal_id: proposalId } = opened.value;
   const until = Date.now() + DECIDED_WITHIN_MS;
   const instead = reading(c, `/api/consensus/proposals/${encodeURIComponent(proposalId)}`);
   for (;;) {

@@ -73,9 +73,7 @@ function edges(c: Context<EdgeEnv>): TargetGroup[] {
 async function hubs(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
   const reply = await ask(c, { kind: "registry-status" });
   if (!reply.ok && reply.problem.code !== "hub_unreachable") return reply;
-  const known = reply.ok
-    ? (reply.value as { readonly hubs: readonly HubLine[] }).hubs.filter(({ state }) => state !== "left")
-    : configured(c);
+  const known = reply.ok ? reply.value.hubs.filter(({ state }) => state !== "left") : configured(c);
   const value = known.map(({ hub_id, tier, region }) =>
     targetAt(`${urlOf(c, region)}/hubs/${encodeURIComponent(hub_id)}`, "hub", { region, hub: hub_id, tier }),
   );
@@ -99,7 +97,7 @@ async function clusters(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
       ...(cursor !== undefined && { cursor }),
     });
     if (!reply.ok) return reply;
-    const page = reply.value as ClusterPage;
+    const page = reply.value;
     for (const { cluster_id, hub_id, region, endpoints } of page.clusters) {
       const labels = { region, hub: hub_id, cluster: cluster_id };
       value.push(...endpoints.map(({ url }) => targetAt(url, "cluster", labels)));

@@ -1,8 +1,9 @@
 /** Routes that drain and undrain a hub. A draining hub hands over its work but keeps serving requests. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { idempotencyHeader, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { writeOptions } from "../hubs/index.ts";
 
 const drainSchema = z
@@ -28,7 +29,10 @@ const postDrain = createRoute({
   summary: "The hub hands over its leadership and its clusters, and takes no more, until it is undrained",
   middleware: requires("admin"),
   request: { headers: idempotencyHeader },
-  responses: { 200: json(drainSchema, "It drains; asked again, how far it has come"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"drain">>()(drainSchema, "It drains; asked again, how far it has come"),
+    ...problems,
+  },
 });
 
 const postUndrain = createRoute({
@@ -39,7 +43,7 @@ const postUndrain = createRoute({
   summary: "The hub takes part again, also one that was shut down; its clusters come home",
   middleware: requires("admin"),
   request: { headers: idempotencyHeader },
-  responses: { 200: json(drainSchema, "It takes part again"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"drain">>()(drainSchema, "It takes part again"), ...problems },
 });
 
 export const drainRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
@@ -49,7 +53,7 @@ export const drainRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const { idempotencyKey } = writeOptions(c);
     const { reply } = await hubs.askAt(hubs.candidates[0] ?? "", { kind: "drain", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof drainSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postUndrain, async (c) => {
     const { hubs } = c.env;
@@ -60,5 +64,5 @@ export const drainRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const isAway = !first.reply.ok && first.reply.problem.code === "hub_unreachable";
     const { reply } = isAway ? await ask() : first;
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof drainSchema>, 200);
+    return c.json(reply.value, 200);
   });

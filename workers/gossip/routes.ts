@@ -1,9 +1,18 @@
 /** Routes for gossip statistics and test messages. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Json } from "../../hub-core/common/types.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { idempotencyHeader, idSchema, json, mayBeEmpty, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import {
+  idempotencyHeader,
+  idSchema,
+  jsonOf,
+  mayBeEmpty,
+  problems,
+  refuseInvalid,
+  sendProblem,
+} from "../http/index.ts";
 import { ask, askAny, writeOptions } from "../hubs/index.ts";
 import { gossipStatsSchema, testMessageReportSchema, testMessageSchema, testMessageStartedSchema } from "./schemas.ts";
 
@@ -14,7 +23,7 @@ const getStats = createRoute({
   tags: ["Gossip"],
   summary: "What gossip has sent, received and repaired, by group",
   middleware: requires("viewer"),
-  responses: { 200: json(gossipStatsSchema, "Counters by group"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"gossip-stats">>()(gossipStatsSchema, "Counters by group"), ...problems },
 });
 
 const postTestMessage = createRoute({
@@ -28,7 +37,7 @@ const postTestMessage = createRoute({
     headers: idempotencyHeader,
     body: { required: false, content: { "application/json": { schema: testMessageSchema } } },
   },
-  responses: { 202: json(testMessageStartedSchema, "On its way"), ...problems },
+  responses: { 202: jsonOf<AnswerTo<"test-message-start">>()(testMessageStartedSchema, "On its way"), ...problems },
 });
 
 const getTestMessage = createRoute({
@@ -39,14 +48,17 @@ const getTestMessage = createRoute({
   summary: "Which hubs have acknowledged the message",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
-  responses: { 200: json(testMessageReportSchema, "Receipts so far"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"test-message-report">>()(testMessageReportSchema, "Receipts so far"),
+    ...problems,
+  },
 });
 
 export const gossipRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getStats, async (c) => {
     const reply = await ask(c, { kind: "gossip-stats" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof gossipStatsSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postTestMessage, async (c) => {
     const { payload } = c.req.valid("json");
@@ -57,10 +69,10 @@ export const gossipRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
       ...(idempotencyKey === undefined ? {} : { idempotencyKey }),
     });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof testMessageStartedSchema>, 202);
+    return c.json(reply.value, 202);
   })
   .openapi(getTestMessage, async (c) => {
     const reply = await askAny(c, { kind: "test-message-report", messageId: c.req.valid("param").id });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof testMessageReportSchema>, 200);
+    return c.json(reply.value, 200);
   });

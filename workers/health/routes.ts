@@ -1,12 +1,21 @@
 /** Routes for a hub's health and status. */
-import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
+import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { opens, requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { json, PROBLEM_TYPE, problemBody, problemSchema, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import {
+  jsonOf,
+  PROBLEM_TYPE,
+  problemBody,
+  problemSchema,
+  problems,
+  refuseInvalid,
+  sendProblem,
+} from "../http/index.ts";
 import { ask } from "../hubs/index.ts";
 import { regionMemoryAt } from "../metrics/index.ts";
 import { openRequests } from "../open-requests.ts";
-import { healthSchema, statusSchema } from "./schemas.ts";
+import { healthSchema, type Status, statusSchema } from "./schemas.ts";
 
 const getHealth = createRoute({
   operationId: "getHealth",
@@ -16,7 +25,7 @@ const getHealth = createRoute({
   summary: "Whether the hub is well",
   middleware: opens("/health"),
   responses: {
-    200: json(healthSchema, "Healthy or degraded"),
+    200: jsonOf<AnswerTo<"health">>()(healthSchema, "Healthy or degraded"),
     503: {
       description: "Unhealthy or draining; or no hub answers",
       content: { "application/json": { schema: healthSchema }, "application/problem+json": { schema: problemSchema } },
@@ -32,7 +41,7 @@ const getStatus = createRoute({
   tags: ["Health"],
   summary: "What the hub is doing, its limits and what it costs",
   middleware: requires("viewer"),
-  responses: { 200: json(statusSchema, "The hub's status"), ...problems },
+  responses: { 200: jsonOf<Status>()(statusSchema, "The hub's status"), ...problems },
 });
 
 export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
@@ -41,7 +50,7 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     if (!reply.ok && reply.problem.status === 401) return sendProblem(c, reply.problem) as never;
     // A hub that cannot report its health counts as unhealthy, so every error becomes 503.
     if (!reply.ok) return c.json(problemBody({ ...reply.problem, status: 503 }), 503, { "content-type": PROBLEM_TYPE });
-    const health = reply.value as z.output<typeof healthSchema>;
+    const health = reply.value;
     return c.json(health, health.status === "unhealthy" || health.draining ? 503 : 200);
   })
   .openapi(getStatus, async (c) => {
@@ -51,5 +60,5 @@ export const healthRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const edge = { requests, oldest_at: oldest === null ? null : new Date(oldest).toISOString() };
     // Omit region-wide figures when the request addresses a single hub.
     const region_memory = c.env.addressed === null ? await regionMemoryAt(c.env.hubs) : null;
-    return c.json({ ...(reply.value as object), edge, region_memory }, 200);
+    return c.json({ ...reply.value, edge, region_memory }, 200);
   });

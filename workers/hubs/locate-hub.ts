@@ -2,7 +2,6 @@
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { edgeUrl } from "../../durable-objects/links/index.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
-import type { HubLocation } from "../../hub-core/hub/index.ts";
 import type { Destination } from "./forward.ts";
 import type { Hubs } from "./hubs.ts";
 
@@ -20,7 +19,7 @@ export async function locateHub(
   if (named && url !== undefined) return { hub, region: named.region, url };
   const { reply } = await hubs.ask({ kind: "locate", hubId: hub });
   if (!reply.ok) return null;
-  const told = reply.value as HubLocation;
+  const told = reply.value;
   const address = edgeUrl(told.address);
   return address === null ? null : { hub, region: told.region, url: address };
 }

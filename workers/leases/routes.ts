@@ -1,9 +1,10 @@
 /** Routes for leases. A lease's keys are deleted when its holder stops renewing it. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { body, idempotencyHeader, idSchema, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { body, idempotencyHeader, idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askGroup, writeKey } from "../hubs/index.ts";
 import { leasedOutside, leaseOutside } from "../state/index.ts";
 import { grantSchema, leaseListQuerySchema, leasePageSchema, leaseQuerySchema, leaseSchema } from "./schemas.ts";
@@ -19,7 +20,7 @@ const postLease = createRoute({
   path: "/api/leases",
   summary: "Grant a lease: keys written with it go when it ends",
   request: { headers: idempotencyHeader, body: body(grantSchema) },
-  responses: { 201: json(leaseSchema, "Granted"), ...problems },
+  responses: { 201: jsonOf<AnswerTo<"lease-grant">>()(leaseSchema, "Granted"), ...problems },
 });
 
 const listLeases = createRoute({
@@ -30,7 +31,7 @@ const listLeases = createRoute({
   path: "/api/leases",
   summary: "The leases of one scope with their keys, page by page",
   request: { query: leaseListQuerySchema },
-  responses: { 200: json(leasePageSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"lease-list">>()(leasePageSchema, "One page"), ...problems },
 });
 
 const getLease = createRoute({
@@ -41,7 +42,7 @@ const getLease = createRoute({
   path: "/api/leases/{id}",
   summary: "One lease",
   request: { params, query: leaseQuerySchema },
-  responses: { 200: json(leaseSchema, "The lease"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"lease-grant">>()(leaseSchema, "The lease"), ...problems },
 });
 
 const putLease = createRoute({
@@ -52,7 +53,7 @@ const putLease = createRoute({
   path: "/api/leases/{id}",
   summary: "Renew a lease for its whole time again",
   request: { params, query: leaseQuerySchema, headers: idempotencyHeader },
-  responses: { 200: json(leaseSchema, "Renewed"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"lease-grant">>()(leaseSchema, "Renewed"), ...problems },
 });
 
 const deleteLease = createRoute({
@@ -73,13 +74,13 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const question = { kind: "lease-get", group, ttlMs, idempotencyKey } as const;
     const reply = await askGroup(c, group, question, { effect: "write", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof leaseSchema>, 201);
+    return c.json(reply.value, 201);
   })
   .openapi(listLeases, async (c) => {
     const { scope: group = GLOBAL_GROUP, ...page } = c.req.valid("query");
     const reply = await askGroup(c, group, { kind: "lease-list", group, ...page }, { effect: "read" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof leasePageSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(getLease, async (c) => {
     const { scope: group = GLOBAL_GROUP } = c.req.valid("query");
@@ -88,7 +89,7 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     if (!reply.ok) return sendProblem(c, reply.problem);
     const outside = leasedOutside(c, reply.value);
     if (outside) return sendProblem(c, outside);
-    return c.json(reply.value as z.output<typeof leaseSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(putLease, async (c) => {
     const { scope: group = GLOBAL_GROUP } = c.req.valid("query");
@@ -105,7 +106,7 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
       { effect: "write", ...once },
     );
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof leaseSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(deleteLease, async (c) => {
     const { scope: group = GLOBAL_GROUP } = c.req.valid("query");

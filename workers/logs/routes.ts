@@ -1,8 +1,9 @@
 /** A hub's recent log lines. They name every change and its author, so they need the same role as the audit trail. */
-import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
+import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask } from "../hubs/index.ts";
 import { logPageSchema, logQuerySchema } from "./schemas.ts";
 
@@ -14,11 +15,14 @@ const getLogs = createRoute({
   summary: "The recent log lines of one hub, oldest first",
   middleware: requires("admin"),
   request: { query: logQuerySchema },
-  responses: { 200: json(logPageSchema, "The lines that the hub has in memory"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"log-read">>()(logPageSchema, "The lines that the hub has in memory"),
+    ...problems,
+  },
 });
 
 export const logRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getLogs, async (c) => {
   const reply = await ask(c, { kind: "log-read", ...c.req.valid("query") });
   if (!reply.ok) return sendProblem(c, reply.problem);
-  return c.json(reply.value as z.output<typeof logPageSchema>, 200);
+  return c.json(reply.value, 200);
 });

@@ -27,5 +27,5 @@ export function regionMemory(hubs: readonly MetricsSnapshot[]): RegionMemory {
 
 export async function regionMemoryAt(hubs: Pick<Hubs, "askEach">): Promise<RegionMemory> {
   const asked = await hubs.askEach({ kind: "metrics" });
-  return regionMemory(asked.flatMap(({ reply }) => (reply.ok ? [reply.value as MetricsSnapshot] : [])));
+  return regionMemory(asked.flatMap(({ reply }) => (reply.ok ? [reply.value] : [])));
 }

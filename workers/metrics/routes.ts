@@ -1,6 +1,5 @@
 /** Serves Prometheus metrics for all hubs of this region, or for the addressed hub. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import type { MetricsSnapshot } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { problems, refuseInvalid, sendProblem } from "../http/index.ts";
@@ -24,7 +23,7 @@ export const metricsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
   await c.env.handInCounts();
   const asked = await hubs.askEach({ kind: "metrics" });
   const snapshots = asked.flatMap(({ hubId, reply }) =>
-    reply.ok ? [{ shared: { hub: hubId, region: deployment.region.id }, metrics: reply.value as MetricsSnapshot }] : [],
+    reply.ok ? [{ shared: { hub: hubId, region: deployment.region.id }, metrics: reply.value }] : [],
   );
   if (snapshots.length === 0) {
     const refusal = asked.find(({ reply }) => !reply.ok && reply.problem.status === 401)?.reply;

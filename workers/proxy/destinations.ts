@@ -48,7 +48,7 @@ export class Destinations {
       decisionId: crypto.randomUUID(),
     };
     const reply = await decisionOf(this.#c, question);
-    const decision = reply.ok ? (reply.value as RouteAnswer) : null;
+    const decision = reply.ok ? reply.value : null;
     const found = decision === null ? [] : reachable(decision, this.#c.env);
     if (decision === null || found.length === 0) {
       this.#c.env.decisionId = this.decisionId;

@@ -82,7 +82,7 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
   const question = questionOf({ ...said.data, limit: CANDIDATES }, network, request.headers);
   const reply = await decisionOf(c, question);
   if (!reply.ok) return sendProblem(c, reply.problem);
-  const decision = reply.value as RouteAnswer;
+  const decision = reply.value;
   const destinations = new Destinations(c, question, decision);
   const [best, ...others] = destinations.named;
   if (!best) return sendProblem(c, unaddressed(decision));

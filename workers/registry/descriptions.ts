@@ -1,8 +1,9 @@
 /** OpenAPI route definitions for the registry. */
 import { createRoute, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { heartbeatSchema, registrationSchema } from "../../hub-core/registry/index.ts";
 import { requires } from "../auth/index.ts";
-import { body, idempotencyHeader, idSchema, json, mayBeEmpty, problems } from "../http/index.ts";
+import { body, idempotencyHeader, idSchema, jsonOf, mayBeEmpty, problems } from "../http/index.ts";
 import {
   clusterFiltersSchema,
   clusterPageSchema,
@@ -23,7 +24,7 @@ export const getRegistryStatus = createRoute({
   method: "get",
   path: "/api/registry/status",
   summary: "Every hub of the federation, and the clusters in numbers",
-  responses: { 200: json(registryStatusSchema, "As this hub sees it"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"registry-status">>()(registryStatusSchema, "As this hub sees it"), ...problems },
 });
 
 export const postCluster = createRoute({
@@ -33,7 +34,11 @@ export const postCluster = createRoute({
   path: "/api/clusters",
   summary: "Register a cluster with the nearest hub that has room; the same id again replaces",
   request: { headers: idempotencyHeader, body: body(registrationSchema) },
-  responses: { 200: json(registeredSchema, "Replaced"), 201: json(registeredSchema, "Registered"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"cluster-register">>()(registeredSchema, "Replaced"),
+    201: jsonOf<AnswerTo<"cluster-register">>()(registeredSchema, "Registered"),
+    ...problems,
+  },
 });
 
 export const listClusters = createRoute({
@@ -43,7 +48,7 @@ export const listClusters = createRoute({
   path: "/api/clusters",
   summary: "Clusters, filtered, page by page",
   request: { query: clusterFiltersSchema },
-  responses: { 200: json(clusterPageSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-list">>()(clusterPageSchema, "One page"), ...problems },
 });
 
 export const getCluster = createRoute({
@@ -53,7 +58,7 @@ export const getCluster = createRoute({
   path: "/api/clusters/{id}",
   summary: "One cluster",
   request: { params },
-  responses: { 200: json(clusterSchema, "The cluster"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster"), ...problems },
 });
 
 export const deleteCluster = createRoute({
@@ -78,7 +83,7 @@ export const putHeartbeat = createRoute({
     headers: idempotencyHeader,
     body: { required: false, content: { "application/json": { schema: heartbeatSchema } } },
   },
-  responses: { 200: json(heartbeatAnswerSchema, "Heard"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-heartbeat">>()(heartbeatAnswerSchema, "Heard"), ...problems },
 });
 
 export const postCheck = createRoute({
@@ -100,7 +105,7 @@ export const postDrain = createRoute({
   path: "/api/clusters/{id}/drain",
   summary: "No new traffic",
   request: { params, headers: idempotencyHeader },
-  responses: { 200: json(clusterSchema, "Draining"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "Draining"), ...problems },
 });
 
 export const postUndrain = createRoute({
@@ -110,7 +115,7 @@ export const postUndrain = createRoute({
   path: "/api/clusters/{id}/undrain",
   summary: "Traffic again, ramped up",
   request: { params, headers: idempotencyHeader },
-  responses: { 200: json(clusterSchema, "On its way back"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "On its way back"), ...problems },
 });
 
 export const postMaintenance = createRoute({
@@ -120,7 +125,7 @@ export const postMaintenance = createRoute({
   path: "/api/clusters/{id}/maintenance",
   summary: "No traffic in a window; refused when the rest could not carry the load",
   request: { params, headers: idempotencyHeader, body: body(maintenanceSchema) },
-  responses: { 200: json(clusterSchema, "Announced"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "Announced"), ...problems },
 });
 
 export const deleteMaintenance = createRoute({
@@ -130,5 +135,5 @@ export const deleteMaintenance = createRoute({
   path: "/api/clusters/{id}/maintenance",
   summary: "End a maintenance window early, or cancel a planned one",
   request: { params, headers: idempotencyHeader },
-  responses: { 200: json(clusterSchema, "The cluster, without a window"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, without a window"), ...problems },
 });

@@ -1,5 +1,5 @@
 /** Routes that register, list, drain and remove clusters. */
-import { OpenAPIHono, type z } from "@hono/zod-openapi";
+import { OpenAPIHono } from "@hono/zod-openapi";
 import type { Json } from "../../hub-core/common/types.ts";
 import { registrationOf, reportOf } from "../../hub-core/registry/index.ts";
 import { METADATA_BYTES } from "../../hub-core/wire/catalog.ts";
@@ -19,19 +19,12 @@ import {
   postUndrain,
   putHeartbeat,
 } from "./descriptions.ts";
-import type {
-  clusterPageSchema,
-  clusterSchema,
-  heartbeatAnswerSchema,
-  registeredSchema,
-  registryStatusSchema,
-} from "./schemas.ts";
 
 export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getRegistryStatus, async (c) => {
     const reply = await askSynced(c, { kind: "registry-status" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof registryStatusSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postCluster, async (c) => {
     const { metadata } = exactBody(c) as { readonly metadata?: Json };
@@ -41,17 +34,17 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     const cluster = { ...registrationOf(c.req.valid("json")), metadata };
     const reply = await askSynced(c, { kind: "cluster-register", cluster, ...writeOptions(c) });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof registeredSchema>, reply.status === 201 ? 201 : 200);
+    return c.json(reply.value, reply.status === 201 ? 201 : 200);
   })
   .openapi(listClusters, async (c) => {
     const reply = await askSynced(c, { kind: "cluster-list", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof clusterPageSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(getCluster, async (c) => {
     const reply = await askFullest(c, { kind: "cluster-get", clusterId: c.req.valid("param").id });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof clusterSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(deleteCluster, async (c) => {
     const reply = await askSynced(c, {
@@ -67,7 +60,7 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     const clusterId = c.req.valid("param").id;
     const reply = await askSynced(c, { kind: "cluster-heartbeat", clusterId, ...report, ...writeOptions(c) });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof heartbeatAnswerSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postCheck, async (c) => {
     const reply = await askSynced(c, { kind: "cluster-check", clusterId: c.req.valid("param").id, ...writeOptions(c) });
@@ -77,7 +70,7 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
   .openapi(postDrain, async (c) => {
     const reply = await askSynced(c, { kind: "cluster-drain", clusterId: c.req.valid("param").id, ...writeOptions(c) });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof clusterSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postUndrain, async (c) => {
     const reply = await askSynced(c, {
@@ -86,13 +79,13 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
       ...writeOptions(c),
     });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof clusterSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(deleteMaintenance, async (c) => {
     const clusterId = c.req.valid("param").id;
     const reply = await askSynced(c, { kind: "cluster-maintenance-end", clusterId, ...writeOptions(c) });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof clusterSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postMaintenance, async (c) => {
     const { starts_at, ends_at } = c.req.valid("json");
@@ -100,5 +93,5 @@ export const registryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     const clusterId = c.req.valid("param").id;
     const reply = await askSynced(c, { kind: "cluster-maintenance", clusterId, ...window, ...writeOptions(c) });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof clusterSchema>, 200);
+    return c.json(reply.value, 200);
   });

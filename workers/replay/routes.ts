@@ -1,10 +1,10 @@
 /** Routes that look up and replay past routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
+import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { idSchema, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askAny, type Instead, reading } from "../hubs/index.ts";
 import { type Decision, decisionSchema, outsideNamespaces } from "../routing/index.ts";
 
@@ -26,7 +26,10 @@ const getDecision = createRoute({
   summary: "A decision, with what it was made from",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
-  responses: { 200: json(madeSchema, "The question, the moment, and the version of the catalog"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"decision-get">>()(madeSchema, "The question, the moment, and the version of the catalog"),
+    ...problems,
+  },
 });
 
 const postReplay = createRoute({
@@ -37,14 +40,17 @@ const postReplay = createRoute({
   summary: "The same question asked again of the catalog of then: the answer that it gave, byte for byte",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
-  responses: { 200: json(decisionSchema, "As it was; 410 compacted when the catalog of then is gone"), ...problems },
+  responses: {
+    200: jsonOf<Decision>()(decisionSchema, "As it was; 410 compacted when the catalog of then is gone"),
+    ...problems,
+  },
 });
 
 export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getDecision, async (c) => {
     const reply = await madeDecision(c, c.req.valid("param").id);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof madeSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postReplay, async (c) => {
     const made = await madeDecision(c, c.req.valid("param").id);
@@ -62,7 +68,7 @@ async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<Re
   const made = await askWhoeverDecided(c, { kind: "decision-get", decisionId }, reading(c, pathOf(decisionId)));
   const isOpen = c.env.deployment.federation.settings.security.open.includes("/api/route");
   if (!made.ok || isOpen) return made;
-  const { question } = made.value as { readonly question: { readonly namespace: string | null } };
+  const { question } = made.value;
   return outsideNamespaces(question, c.env.caller.namespaces ?? null) ?? made;
 }
 

@@ -4,7 +4,7 @@ import { covers, type Namespaces } from "../../hub-core/common/namespaces.ts";
 import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
-import type { RouteAnswer, RouteQuestion } from "../../hub-core/routing/index.ts";
+import type { RouteQuestion } from "../../hub-core/routing/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { answeredBy, askSynced, reading } from "../hubs/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
@@ -67,8 +67,6 @@ function counted(c: Context<EdgeEnv>, own: Decided): Decided {
 
 /** Counts a decision made at the edge in the same metric that hubs use. */
 export function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
-  const [outcome, source] = reply.ok
-    ? ["chosen", (reply.value as RouteAnswer).chosen.latency_source]
-    : [reply.problem.code, "none"];
+  const [outcome, source] = reply.ok ? ["chosen", reply.value.chosen.latency_source] : [reply.problem.code, "none"];
   metrics.count("routing_decisions_total", 1, { outcome, source });
 }

@@ -117,7 +117,7 @@ export class EdgeRouter {
       const reply = await hubs.ask(this.#follower.hubId, request);
       // Stop on an error, or if a newer refresh has started.
       if (!reply.ok || this.#askedAt !== begunAt) return;
-      isCurrent = this.#heard(reply.value as Told, askedAt);
+      isCurrent = this.#heard(reply.value, askedAt);
     }
   }
 
@@ -151,7 +151,7 @@ export class EdgeRouter {
 }
 
 function withSynced(reply: Reply<RouteAnswer>, synced: boolean): ReplyTo<"route"> {
-  if (reply.ok) return answered({ ...(reply.value as object), synced }, reply.status);
+  if (reply.ok) return answered({ ...reply.value, synced }, reply.status);
   const { status, code, detail, extra } = reply.problem;
   return refused(status, code, detail, { ...extra, synced });
 }

@@ -1,9 +1,10 @@
 /** HTTP routes for routing decisions, paths, topology and latency reports. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import { opens, requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { body, clientOf, idempotencyHeader, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { body, clientOf, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask, askSynced, writeOptions } from "../hubs/index.ts";
 import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../position/index.ts";
 import { decisionOf } from "./decision.ts";
@@ -26,7 +27,7 @@ const getRoute = createRoute({
   summary: "The best healthy cluster for a client, with the reason",
   middleware: opens("/api/route"),
   request: { query: routeQuerySchema },
-  responses: { 200: json(decisionSchema, "The decision"), ...problems },
+  responses: { 200: jsonOf<Decision>()(decisionSchema, "The decision"), ...problems },
 });
 
 const getPaths = createRoute({
@@ -37,7 +38,7 @@ const getPaths = createRoute({
   summary: "The k shortest loop-free paths between two hubs",
   middleware: requires("viewer"),
   request: { query: pathsQuerySchema },
-  responses: { 200: json(pathsSchema, "Paths, shortest first"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"paths">>()(pathsSchema, "Paths, shortest first"), ...problems },
 });
 
 const getTopology = createRoute({
@@ -47,7 +48,7 @@ const getTopology = createRoute({
   tags: ["Routing"],
   summary: "Hubs, clusters and the measured links between them",
   middleware: requires("viewer"),
-  responses: { 200: json(topologySchema, "The graph"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"topology">>()(topologySchema, "The graph"), ...problems },
 });
 
 const postLatency = createRoute({
@@ -58,7 +59,10 @@ const postLatency = createRoute({
   summary: "Report round trips that were measured elsewhere",
   middleware: requires("operator"),
   request: { headers: idempotencyHeader, body: body(observationsSchema) },
-  responses: { 202: json(reportedSchema, "How many were taken into account, and which were not"), ...problems },
+  responses: {
+    202: jsonOf<AnswerTo<"latency-report">>()(reportedSchema, "How many were taken into account, and which were not"),
+    ...problems,
+  },
 });
 
 export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
@@ -75,19 +79,19 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
   .openapi(getPaths, async (c) => {
     const reply = await askSynced(c, { kind: "paths", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof pathsSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(getTopology, async (c) => {
     const reply = await askSynced(c, { kind: "topology" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof topologySchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(postLatency, async (c) => {
     const observations = c.req.valid("json").map((told) => observationOf(told, c.env.findPlace));
     const { idempotencyKey } = writeOptions(c);
     const reply = await ask(c, { kind: "latency-report", observations, idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof reportedSchema>, 202);
+    return c.json(reply.value, 202);
   });
 
 export function questionOf(

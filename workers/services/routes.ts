@@ -1,8 +1,9 @@
 /** Routes that list services and the clusters that offer them. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { idSchema, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askSynced } from "../hubs/index.ts";
 import { serviceSchema, servicesQuerySchema, servicesSchema } from "./schemas.ts";
 
@@ -14,7 +15,7 @@ const listServices = createRoute({
   summary: "Every service, with how many clusters offer it and where",
   middleware: requires("viewer"),
   request: { query: servicesQuerySchema },
-  responses: { 200: json(servicesSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"service-list">>()(servicesSchema, "One page"), ...problems },
 });
 
 const getService = createRoute({
@@ -25,17 +26,17 @@ const getService = createRoute({
   summary: "One service, region by region and cluster by cluster",
   middleware: requires("viewer"),
   request: { params: z.object({ name: idSchema }) },
-  responses: { 200: json(serviceSchema, "The service"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"service-get">>()(serviceSchema, "The service"), ...problems },
 });
 
 export const servicesRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(listServices, async (c) => {
     const reply = await askSynced(c, { kind: "service-list", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof servicesSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(getService, async (c) => {
     const reply = await askSynced(c, { kind: "service-get", name: c.req.valid("param").name });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof serviceSchema>, 200);
+    return c.json(reply.value, 200);
   });

@@ -1,8 +1,9 @@
 /** Route for a hub's graceful shutdown. Other hubs mark it as `left` without waiting for failure detection. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { choice, idempotencyHeader, json, mayBeEmpty, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { choice, idempotencyHeader, jsonOf, mayBeEmpty, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { writeOptions } from "../hubs/index.ts";
 
 const shutdownSchema = z
@@ -50,7 +51,10 @@ const postShutdown = createRoute({
     query: shutdownQuery,
     body: { required: false, content: { "application/json": { schema: shutdownSchema } } },
   },
-  responses: { 202: json(departureSchema, "It is going, or has left; asked again, how far it has come"), ...problems },
+  responses: {
+    202: jsonOf<AnswerTo<"shutdown">>()(departureSchema, "It is going, or has left; asked again, how far it has come"),
+    ...problems,
+  },
 });
 
 export const shutdownRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(
@@ -70,6 +74,6 @@ export const shutdownRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     // Do not fail over: if the hub is slow, that would shut down a second hub.
     const { reply } = await hubs.askAt(hubs.candidates[0] ?? "", question);
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof departureSchema>, 202);
+    return c.json(reply.value, 202);
   },
 );

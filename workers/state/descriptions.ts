@@ -1,7 +1,8 @@
 /** OpenAPI route definitions for keys. */
 import { createRoute, z } from "@hono/zod-openapi";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { requires } from "../auth/index.ts";
-import { body, json, mustNotBeEmpty, problems } from "../http/index.ts";
+import { body, jsonOf, mustNotBeEmpty, problems } from "../http/index.ts";
 import { decodable, keySchema } from "./keys.ts";
 import { writeHeadersSchema } from "./preconditions.ts";
 import {
@@ -32,7 +33,7 @@ export const listKeys = createRoute({
   path: "/api/state",
   summary: "Keys under a prefix, page by page",
   request: { query: listQuerySchema },
-  responses: { 200: json(keyPageSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"state-list" | "state-eventual-list">>()(keyPageSchema, "One page"), ...problems },
 });
 
 export const listConflicts = createRoute({
@@ -42,7 +43,7 @@ export const listConflicts = createRoute({
   path: "/api/state/conflicts",
   summary: "Concurrent writes of eventual keys that were seen, and the strategy that settled them",
   request: { query: conflictsQuerySchema },
-  responses: { 200: json(conflictsSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"state-conflicts">>()(conflictsSchema, "One page"), ...problems },
 });
 
 export const getKey = createRoute({
@@ -53,7 +54,10 @@ export const getKey = createRoute({
   path: KEY_PATH,
   summary: "One key",
   request: { params, query: getQuerySchema },
-  responses: { 200: { ...json(getAnswerSchema, "The key"), ...etag }, ...problems },
+  responses: {
+    200: { ...jsonOf<AnswerTo<"state-get" | "state-eventual-get">>()(getAnswerSchema, "The key"), ...etag },
+    ...problems,
+  },
 });
 
 export const putKey = createRoute({
@@ -65,8 +69,8 @@ export const putKey = createRoute({
   summary: "Write a key, if its version is what you think it is",
   request: { params, query: putQuerySchema, headers: writeHeadersSchema, body: body(putBodySchema) },
   responses: {
-    200: { ...json(putAnswerSchema, "Replaced"), ...etag },
-    201: { ...json(putAnswerSchema, "Created"), ...etag },
+    200: { ...jsonOf<AnswerTo<"state-put" | "state-eventual-put">>()(putAnswerSchema, "Replaced"), ...etag },
+    201: { ...jsonOf<AnswerTo<"state-put" | "state-eventual-put">>()(putAnswerSchema, "Created"), ...etag },
     ...problems,
   },
 });
@@ -79,5 +83,8 @@ export const deleteKey = createRoute({
   path: KEY_PATH,
   summary: "Delete a key, if its version is what you think it is",
   request: { params, query: deleteQuerySchema, headers: writeHeadersSchema },
-  responses: { 200: json(deletedSchema, "Deleted"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"state-delete" | "state-eventual-delete">>()(deletedSchema, "Deleted"),
+    ...problems,
+  },
 });

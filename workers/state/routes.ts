@@ -13,14 +13,7 @@ import { deleteKey, getKey, listConflicts, listKeys, putKey } from "./descriptio
 import { deleteEventual, getEventual, putEventual } from "./eventual.ts";
 import { leaseOutside } from "./lease-outside.ts";
 import { etagOf, expectationOf } from "./preconditions.ts";
-import type {
-  conflictsSchema,
-  deletedSchema,
-  getAnswerSchema,
-  getQuerySchema,
-  keyPageSchema,
-  putAnswerSchema,
-} from "./schemas.ts";
+import type { getQuerySchema } from "./schemas.ts";
 import { deleteStrong, getStrong, putStrong } from "./strong.ts";
 
 export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
@@ -38,7 +31,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
         ? await askSynced(c, { kind: "state-eventual-list", ...page })
         : await askGroup(c, group, { kind: "state-list", group, consistency, ...paged(page) }, { effect: "read" });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof keyPageSchema>, 200);
+    return c.json(reply.value, 200);
   })
   // Must precede the key route, which would also match this path.
   .openapi(listConflicts, async (c) => {
@@ -46,7 +39,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     if (outside) return sendProblem(c, outside);
     const reply = await askSynced(c, { kind: "state-conflicts", ...c.req.valid("query") });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof conflictsSchema>, 200);
+    return c.json(reply.value, 200);
   })
   .openapi(getKey, async (c) => {
     const { key } = c.req.valid("param");
@@ -54,7 +47,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     if (outside) return sendProblem(c, outside);
     const reply = await found(c, key, c.req.valid("query"));
     if (!reply.ok) return sendProblem(c, reply.problem);
-    const value = reply.value as z.output<typeof getAnswerSchema>;
+    const value = reply.value;
     return c.json(value, 200, etagOf(value.version));
   })
   .openapi(putKey, async (c) => {
@@ -82,7 +75,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
       reply = await putEventual(c, key, write.data);
     } else reply = await putStrong(c, { key, scope, expect, fence, lease, value });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    const written = reply.value as z.output<typeof putAnswerSchema>;
+    const written = reply.value;
     return c.json(written, reply.status === 201 ? 201 : 200, etagOf(written.version));
   })
   .openapi(deleteKey, async (c) => {
@@ -102,7 +95,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
       reply = await deleteEventual(c, key);
     } else reply = await deleteStrong(c, { key, scope, expect, fence });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof deletedSchema>, 200);
+    return c.json(reply.value, 200);
   });
 
 /** An empty key gets a helpful 400 instead of a 404. */

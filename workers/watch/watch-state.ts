@@ -98,7 +98,7 @@ class Polls {
     const { group, prefix, since } = this.#watched;
     if (since !== null) return since;
     const reply = await this.#ask({ kind: "state-list", group, prefix, limit: 1, consistency: "stale" }, 0);
-    return reply.ok ? (reply.value as { readonly revision: number }).revision : reply;
+    return reply.ok ? reply.value.revision : reply;
   }
 
   poll(since: number, waitMs: DurationMs): Promise<ReplyTo<"state-watch">> {

@@ -1,12 +1,11 @@
 /** The what-if simulation route. It runs at the edge on a copy of the catalog, so that it does not block a hub. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Json } from "../../hub-core/common/types.ts";
-import type { MirrorAnswer } from "../../hub-core/mirror/index.ts";
-import { streamsOf, whatIf } from "../../hub-core/what-if/index.ts";
+import { type Consequences, streamsOf, whatIf } from "../../hub-core/what-if/index.ts";
 import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { body, invalid, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { body, invalid, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask } from "../hubs/index.ts";
 import { didYouMean } from "../position/index.ts";
 import { consequencesSchema, suppositionSchema } from "./schemas.ts";
@@ -21,7 +20,7 @@ const postSimulate = createRoute({
     "What if this failed, that drained, another were there: who moves, who fills up, how far clients go. Touches nothing",
   middleware: requires("viewer"),
   request: { body: body(suppositionSchema) },
-  responses: { 200: json(consequencesSchema, "Before and after"), ...problems },
+  responses: { 200: jsonOf<Consequences>()(consequencesSchema, "Before and after"), ...problems },
 });
 
 /** Limits spelling suggestions, because each takes milliseconds and a request can name 1,000 places. */
@@ -49,10 +48,10 @@ export const whatIfRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const streams = demands ? streamsOf(demands, requestMs) : null;
     const consequences = await inTurn(async () => {
       const reply = await ask(c, { kind: "mirror", standing: null, protocolVersion: NEWEST_VERSION });
-      return reply.ok ? unhurried(whatIf(reply.value as MirrorAnswer, supposition, streams, Date.now())) : reply;
+      return reply.ok ? unhurried(whatIf(reply.value, supposition, streams, Date.now())) : reply;
     });
     if (!consequences.ok) return sendProblem(c, consequences.problem);
-    return c.json(consequences.value as z.output<typeof consequencesSchema>, 200);
+    return c.json(consequences.value, 200);
   },
 );
 

@@ -105,7 +105,7 @@ export class CatalogFeed {
     };
     const reply = await hubs.ask(this.#hubId, question, waitMs + MARGIN_MS);
     if (!reply.ok) return reply;
-    const answer = reply.value as MirrorAnswer & { readonly synced: boolean };
+    const answer = reply.value;
     // Ignore an unsynced hub, whose missing entries would look like deletions.
     this.#isBehind = this.#mirror !== null && !answer.synced;
     if (this.#askedAt === askedAt && !this.#isBehind) this.#take(answer);

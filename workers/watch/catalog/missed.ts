@@ -1,7 +1,7 @@
 /** Fetches changes from a hub when a client resumes from a position older than this isolate's history. */
 import type { Namespaces } from "../../../hub-core/common/namespaces.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
-import { decodeItems, type Item, type MirrorAnswer } from "../../../hub-core/mirror/index.ts";
+import { decodeItems, type Item } from "../../../hub-core/mirror/index.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import type { Change, Standing } from "./changes.ts";
 import type { Hubs } from "./feed.ts";
@@ -19,7 +19,7 @@ export async function missedSince(since: Standing, hubs: Hubs, namespaces: Names
   const question = { kind: "mirror", standing: since, protocolVersion: NEWEST_VERSION } as const;
   const reply = await hubs.ask(since.hubId, question, ANSWER_WITHIN_MS);
   if (!reply.ok) return null;
-  const { hub_id: hubId, version, whole, changes, protocol_version } = reply.value as MirrorAnswer;
+  const { hub_id: hubId, version, whole, changes, protocol_version } = reply.value;
   if (whole !== null || hubId !== since.hubId) return null;
   const standing = { hubId, version };
   // The hub sends the newest change first.
