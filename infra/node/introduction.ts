@@ -1,6 +1,6 @@
 /** Introduces other hubs to a node's hub: nodes that share its state directory, and seeds. */
 
-import type { Health } from "../../client/answers.ts";
+import type { Health, RegistryStatus } from "../../client/answers.ts";
 import type { HubIdentity } from "../../hub-core/common/types.ts";
 import type { Seed } from "../../hub-core/config/index.ts";
 import type { HubApi } from "./hub-api.ts";
@@ -98,10 +98,7 @@ export class Introducer {
   async #identify({ hubId, url }: Seed): Promise<IntroducedHub> {
     const { api, hub } = this.#o;
     const id = hubId ?? (await api<Health>(url, "/health")).node_id ?? "";
-    const { hubs = [] } = await api<{ hubs?: Omit<IntroducedHub, "address">[] }>(
-      url,
-      pathAt(id, "/api/registry/status"),
-    );
+    const { hubs = [] } = await api<Partial<RegistryStatus>>(url, pathAt(id, "/api/registry/status"));
     const otherGlobal = hubs.find(
       ({ tier, hub_id }) => tier === "global" && hub.tier === "global" && hub_id !== hub.hubId,
     );

@@ -1,14 +1,9 @@
 /** Logs why a node has not joined its federation, and what to change. */
+
+import type { HubStatus } from "../../client/answers.ts";
 import { isLoopback, type NodeFile } from "../../hub-core/config/index.ts";
 import type { TopicLog } from "./node-log.ts";
 import { pause } from "./pause.ts";
-
-/** The part of `GET /api/status` that is read here. */
-export interface HubStatus {
-  readonly links: readonly { readonly peer: string }[];
-  readonly children: readonly string[];
-  readonly checks: { readonly membership_protocol: { readonly status: string; readonly details: string } };
-}
 
 interface Watch {
   readonly node: NodeFile;
