@@ -30,4 +30,4 @@ export type Restored = AnswerOf<EdgeApi["admin"]["restore"]["$post"]>;
 export type Revocation = AnswerOf<EdgeApi["admin"]["revocations"]["$post"]>;
 export type ListedHub = RegistryStatus["hubs"][number];
 /** A strong or an eventual key, as it is read, written or deleted. */
-export type Key = Merged<AnswerOf<EdgeApi["api"]["state"][":key{.+}"]["$get" | "$put" | "$delete"]>>;
+export type Key = Merged<AnswerOf<EdgeApi["api"]["state"][":key{[^]+}"]["$get" | "$put" | "$delete"]>>;

@@ -1,13 +1,12 @@
 /** A node's access.json, which lets commands on the same machine reach the node and sign tokens for it. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { Health } from "../../client/answers.ts";
+import type { Health, HubStatus } from "../../client/answers.ts";
 import { signingKey } from "../../hub-core/common/shared-key.ts";
 import { readJson, writeJson } from "../local/files.ts";
 import { loadSecrets } from "../local/secrets.ts";
 import { ownToken, type Role, type Signing } from "../local/tokens.ts";
 import { hubApi } from "./hub-api.ts";
-import type { HubStatus } from "./join-advice.ts";
 import { nodeOf } from "./neighbours.ts";
 
 interface NodeAccess {

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join, relative } from "node:path";
+import type { HubStatus } from "../../client/answers.ts";
 import type { NodeFile } from "../../hub-core/config/index.ts";
 import { buildConsole, CONSOLE_FILES } from "../console/build.ts";
 import { bundleWorker } from "../local/bundle.ts";
@@ -12,7 +13,7 @@ import { issueToken, type Role } from "../local/tokens.ts";
 import { type Certificates, logCertificate, readCertificates, renewal } from "./certificates.ts";
 import { hubApi } from "./hub-api.ts";
 import { Introducer } from "./introduction.ts";
-import { adviseUntilJoined, type HubStatus } from "./join-advice.ts";
+import { adviseUntilJoined } from "./join-advice.ts";
 import { bindAddress, serveMetrics } from "./metrics-port.ts";
 import { announce, nodeOf, withdraw } from "./neighbours.ts";
 import { announcements, homeOf, recordAccess } from "./node-access.ts";

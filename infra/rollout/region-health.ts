@@ -131,7 +131,9 @@ function parsed(text: string): Health | null {
   }
 }
 
-function illness({ status, checks = {} }: Health): string {
-  const ill = Object.entries(checks).filter(([, check]) => check.status !== "healthy" && check.status !== "disabled");
+function illness({ status, checks }: Health): string {
+  const ill = Object.entries(checks ?? {}).filter(
+    ([, check]) => check.status === "degraded" || check.status === "unhealthy",
+  );
   return `${status ?? "says nothing"} (${ill.map(([name, { details }]) => `${name}: ${String(details)}`).join("; ")})`;
 }

@@ -46,4 +46,10 @@ export type ForClients<Routes> = {
   [Path in keyof Routes]: { [Method in keyof Routes[Path]]: WithWritableOutput<Routes[Path][Method]> };
 };
 type WithWritableOutput<Endpoint> = { [K in keyof Endpoint]: K extends "output" ? Writable<Endpoint[K]> : Endpoint[K] };
-type Writable<T> = JSONValue extends T ? T : { -readonly [K in keyof T]: Writable<T[K]> };
+type Writable<T> = JSONValue extends T
+  ? T
+  : [T] extends [string]
+    ? Unnamed<T>
+    : { -readonly [K in keyof T]: Writable<T[K]> };
+/** The same union without its alias. The client's declaration files would import that from the core, which is not published. */
+type Unnamed<T> = Exclude<T | symbol, symbol>;

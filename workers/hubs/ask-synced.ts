@@ -59,7 +59,7 @@ async function askOnce<K extends RequestKind>(
   const isUpToUs = !there.isStarting || question.kind === "cluster-register";
   const isConditional = "onlyIfSynced" in question && question.onlyIfSynced === true;
   const mayDecide = isRefused && isConditional && isUpToUs && handover.passed.length === 0;
-  return answeredBy(c, mayDecide ? await askNearest(c, { ...question, onlyIfSynced: false }, options) : here);
+  return answeredBy(c, mayDecide ? await askNearest<K>(c, { ...question, onlyIfSynced: false }, options) : here);
 }
 
 /**

@@ -22,7 +22,7 @@ function look(hub: string, reply: Reply) {
   const asked: unknown[] = [];
   const ask = async (request: unknown) => {
     asked.push(request);
-    return { hubId: "global-hub", reply };
+    return { hubId: "global-hub", reply: reply as Reply<never> };
   };
   return locateHub(hub, deployment, { ask }).then((found) => ({ found, asked }));
 }

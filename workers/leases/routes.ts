@@ -42,7 +42,7 @@ const getLease = createRoute({
   path: "/api/leases/{id}",
   summary: "One lease",
   request: { params, query: leaseQuerySchema },
-  responses: { 200: jsonOf<AnswerTo<"lease-grant">>()(leaseSchema, "The lease"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"lease-get">>()(leaseSchema, "The lease"), ...problems },
 });
 
 const putLease = createRoute({
@@ -71,7 +71,7 @@ export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   .openapi(postLease, async (c) => {
     const { ttl_ms: ttlMs, scope: group = GLOBAL_GROUP } = c.req.valid("json");
     const idempotencyKey = writeKey(c);
-    const question = { kind: "lease-get", group, ttlMs, idempotencyKey } as const;
+    const question = { kind: "lease-grant", group, ttlMs, idempotencyKey } as const;
     const reply = await askGroup(c, group, question, { effect: "write", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
     return c.json(reply.value, 201);

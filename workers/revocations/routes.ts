@@ -7,9 +7,11 @@ import { REVOKED, REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation } from "../.
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { body, idempotencyHeader, invalid, json, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { body, idempotencyHeader, invalid, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askGroup, writeKey } from "../hubs/index.ts";
 import {
+  type RevocationAnswer,
+  type RevocationPage,
   revocationPageSchema,
   revocationSchema,
   revocationsQuerySchema,
@@ -27,8 +29,8 @@ const postRevocation = createRoute({
   summary: "Revoke a token, or all of a subject: every hub refuses them as soon as it has heard",
   request: { headers: idempotencyHeader, body: body(revokeSchema) },
   responses: {
-    200: json(revocationSchema, "Revoked; it was before"),
-    201: json(revocationSchema, "Revoked"),
+    200: jsonOf<RevocationAnswer>()(revocationSchema, "Revoked; it was before"),
+    201: jsonOf<RevocationAnswer>()(revocationSchema, "Revoked"),
     ...problems,
   },
 });
@@ -40,7 +42,7 @@ const listRevocations = createRoute({
   path: "/admin/revocations",
   summary: "What is revoked, as the hub that answers knows it",
   request: { query: revocationsQuerySchema },
-  responses: { 200: json(revocationPageSchema, "One page"), ...problems },
+  responses: { 200: jsonOf<RevocationPage>()(revocationPageSchema, "One page"), ...problems },
 });
 
 const deleteRevocation = createRoute({
@@ -118,7 +120,7 @@ function revocationOf(asked: z.output<typeof revokeSchema>, longestMs: number): 
   };
 }
 
-function told({ key, value }: Stored): z.output<typeof revocationSchema> {
+function told({ key, value }: Stored): RevocationAnswer {
   const isToken = key.startsWith(REVOKED_TOKENS);
   const name = key.slice((isToken ? REVOKED_TOKENS : REVOKED_SUBJECTS).length);
   return { ...(isToken ? { token_id: name } : { subject: name }), ...value };

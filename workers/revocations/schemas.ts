@@ -1,4 +1,5 @@
 import { z } from "@hono/zod-openapi";
+import type { Revocation } from "../../hub-core/hub/index.ts";
 import { cursorSchema, limitSchema } from "../http/index.ts";
 
 /** A token id or subject. It becomes part of a strong key, so it must be valid in one. */
@@ -29,6 +30,13 @@ export const revokeSchema = z
     message: "is for a subject: one token is revoked whenever it was issued",
   })
   .openapi("Revoke");
+
+export type RevocationAnswer = Revocation & { readonly token_id?: string; readonly subject?: string };
+
+export interface RevocationPage {
+  readonly revocations: readonly RevocationAnswer[];
+  readonly next_cursor: string | null;
+}
 
 export const revocationSchema = z
   .looseObject({

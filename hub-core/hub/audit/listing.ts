@@ -3,7 +3,7 @@ import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
 import type { AuditRecord } from "../../wire/audit-records.ts";
-import type { AuditFilter } from "../requests/requests.ts";
+import type { AuditFilter, Caller } from "../requests/requests.ts";
 
 const DEFAULT_PAGE = 100;
 const MAX_PAGE = 1_000;
@@ -19,7 +19,7 @@ export interface AuditEntry {
   readonly last_at: string;
   readonly hub_id: HubId;
   readonly subject: string | null;
-  readonly role: string | null;
+  readonly role: Caller["role"];
   readonly action: string;
   readonly target: string;
   readonly count: number;

@@ -13,7 +13,7 @@ export interface ConfigAnswer {
 }
 
 export function configOf(hub: Pick<Hub, "config" | "decisions" | "self">): ConfigAnswer {
-  return { hub_id: hub.self.hubId, effective: describeConfig(hub.config), agreed: hub.decisions.agreed };
+  return { hub_id: hub.self.hubId, effective: describeConfig(hub.config), agreed: hub.decisions.agreed as Sections };
 }
 
 /** Returns the settings with snake_case names. They contain no secrets. */

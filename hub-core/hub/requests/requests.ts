@@ -1,6 +1,5 @@
 /** Requests from an edge to a hub. Each state machine defines its own requests and answers. */
 
-import type { MetricsSnapshot } from "";
 import type { LogPage, LogQuery } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Reply } from "../../common/problem.ts";
@@ -18,6 +17,7 @@ import type { Departed, Departing } from "../departure.ts";
 import type { DrainAnswer } from "../draining.ts";
 import type { ConfigAnswer } from "../reports/config-view.ts";
 import type { Health } from "../reports/health.ts";
+import type { MetricsSnapshot } from "../reports/metrics.ts";
 import type { HubStatus } from "../reports/status.ts";
 
 export type Request = ConsensusRequest | GossipRequest | RegistryRequest | RoutingRequest | StateRequest | HubRequest;

@@ -27,7 +27,9 @@ test("the table fits a narrow terminal, and shows how often", () => {
     target: "global:config/rate",
     count: 12,
     unsettled: 1,
-  };
+    request_id: null,
+    token_id: null,
+  } as const;
   const wide = auditTable([entry], 140).split("\n");
   expect(wide[1]).toContain("12× 1 unsettled");
   expect(

@@ -13,7 +13,7 @@ import { clusterDetails, clusterSummary, clusterTable, type Window } from "./clu
 
 interface ListOptions extends TargetOptions {
   readonly service?: string;
-  readonly state?: string;
+  readonly state?: Cluster["state"];
   readonly tag?: string;
   readonly namespace?: string;
 }

@@ -100,10 +100,10 @@ async function agree(target: Target, name: string, value: unknown, stateDir: str
 }
 
 async function readAgreed(target: Target): Promise<Agreed> {
-  const input = { param: { key: KEY }, query: { consistency: "linearizable" } };
+  const input = { param: { key: KEY }, query: { consistency: "linearizable" } } as const;
   const found = await nullOn(
     "key_unknown",
-    callOk(target, ({ api }) => api.state[":key{.+}"].$get(input)),
+    callOk(target, ({ api }) => api.state[":key{[^]+}"].$get(input)),
   );
   return found ? { value: found.value as Sections, version: Number(found.version) } : { value: {}, version: 0 };
 }

@@ -74,11 +74,13 @@ test("only limited tokens may be long-lived, and the error explains what is miss
 });
 
 test("a route query contains only the given flags", () => {
-  expect(query({ service: "checkout", from: "São Paulo", explain: true }).toString()).toBe(
-    "service=checkout&from=S%C3%A3o+Paulo&explain=1",
-  );
+  expect(query({ service: "checkout", from: "São Paulo", explain: true })).toEqual({
+    service: "checkout",
+    from: "São Paulo",
+    explain: "1",
+  });
   const typed = { lat: "52,52", lon: "13.4° E", tags: "gpu, ssd", maxAge: "5s" };
-  expect(Object.fromEntries(query({ service: "checkout", ...typed }))).toEqual({
+  expect(query({ service: "checkout", ...typed })).toEqual({
     service: "checkout",
     lat: "52.52",
     lon: "13.4",

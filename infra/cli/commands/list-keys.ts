@@ -10,7 +10,7 @@ import { readScopes, regionalScopes, scopeName, unavailableLine } from "./scopes
 import { scopeOf, shortValue } from "./values.ts";
 
 interface ListOptions extends TargetOptions {
-  readonly consistency?: string;
+  readonly consistency?: "linearizable" | "stale" | "eventual";
   readonly scope?: string;
   readonly limit?: string;
   readonly cursor?: string;

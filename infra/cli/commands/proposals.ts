@@ -16,7 +16,7 @@ import { idempotency } from "./state.ts";
 import { groupOf, shortValue } from "./values.ts";
 
 interface ListOptions extends TargetOptions {
-  readonly state?: string;
+  readonly state?: "active" | "decided";
   readonly group?: string;
   readonly limit?: string;
 }
@@ -122,7 +122,7 @@ async function vote(id: string, typed: string, options: VoteOptions): Promise<vo
   const target = await resolveTarget(options, "operator");
   const hub = options.as === undefined ? undefined : await hubAt(target, options.as);
   const input = { param: { id: segment(id) }, header: idempotency(options.idempotencyKey) };
-  const json = { vote: choice, reason: options.reason };
+  const json = { vote: choice, reason: options.reason } as const;
   const proposal = await callOk(target, ({ api }) => api.consensus.proposals[":id"].votes.$post({ ...input, json }), {
     ...UNTIL_DECIDED,
     hub,

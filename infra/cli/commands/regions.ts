@@ -47,7 +47,7 @@ export function regionsCommand(regions: Command): Command {
 async function list(options: TargetOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const { hubs } = await callOk(target, ({ api }) => api.registry.status.$get());
-  const query = { consistency: "stale", prefix: PREFIX, limit: "1000" };
+  const query = { consistency: "stale", prefix: PREFIX, limit: "1000" } as const;
   const decided = await callOk(target, ({ api }) => api.state.$get({ query }));
   const states = new Map(
     decided.keys.map(({ key, value }) => [key.slice(PREFIX.length), (value as Pick<Region, "state">).state]),

@@ -24,7 +24,7 @@ interface RouteOptions extends TargetOptions {
   readonly sticky?: string;
   readonly limit?: string;
   readonly maxAge?: string;
-  readonly strategy?: string;
+  readonly strategy?: RouteQuery["strategy"];
   readonly explain?: boolean;
 }
 
@@ -88,7 +88,7 @@ export function query(options: Omit<RouteOptions, "stateDir">): RouteQuery {
     sticky: options.sticky,
     limit: options.limit && String(wholeNumber(options.limit, "--limit", { least: 1 })),
     max_age_ms: options.maxAge && String(durationMs(options.maxAge, "--max-age", { unit: "ms" })),
-    strategy: options.strategy?.trim(),
+    strategy: options.strategy,
     explain: options.explain ? "1" : undefined,
   };
 }

@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
 import { events, type StreamEvent } from "../../../client/event-stream.ts";
 import { testEdge } from "./edge.test-helper.ts";
-import { keyPath } from "./values.ts";
+import { keyParam } from "./values.ts";
 
 const edge = testEdge();
 const KEY = { key: "a/b", value: { n: 1 }, version: 3, revision: 9, group: "global", consistency: "linearizable" };
 
 test("a key's slashes stay in the path, unless it has dot segments", () => {
   for (const key of ["a/b", "caf\u00e9 50%?#", "a/../b", "a//b/"]) {
-    const { pathname } = new URL(keyPath(key), "http://edge");
+    const { pathname } = new URL(`/api/state/${keyParam(key).key}`, "http://edge");
     expect(decodeURIComponent(pathname)).toBe(`/api/state/${key}`);
   }
-  expect(() => keyPath("conflicts")).toThrow("the report of concurrent writes");
+  expect(() => keyParam("conflicts")).toThrow("the report of concurrent writes");
 });
 
 test("`state put` sends its flags and prints the result", async () => {

@@ -15,11 +15,13 @@ import { keyParam, scopeOf } from "./values.ts";
 import { type WatchOptions, watchKeys } from "./watch-keys.ts";
 
 interface ReadOptions extends TargetOptions {
-  readonly consistency?: string;
+  readonly consistency?: "linearizable" | "stale" | "eventual";
   readonly scope?: string;
 }
 
-interface WriteOptions extends ReadOptions, ValueOptions {
+interface WriteOptions extends TargetOptions, ValueOptions {
+  readonly consistency?: "strong" | "eventual";
+  readonly scope?: string;
   readonly ifVersion?: string;
   readonly ifAbsent?: boolean;
   readonly lease?: string;
@@ -27,7 +29,7 @@ interface WriteOptions extends ReadOptions, ValueOptions {
   readonly idempotencyKey?: string;
 }
 
-type WriteInput = InputOf<EdgeApi["api"]["state"][":key{.+}"]["$put"]>;
+type WriteInput = InputOf<EdgeApi["api"]["state"][":key{[^]+}"]["$put"]>;
 
 const TIMEOUT_MS = 30_000;
 
@@ -78,7 +80,7 @@ async function get(key: string, options: ReadOptions): Promise<void> {
   const target = await resolveTarget(options, "viewer");
   const { consistency } = options;
   const input = { param: keyParam(key), query: { consistency, scope: await scopeOf(target, options.scope) } };
-  const found: Key = await callOk(target, ({ api }) => api.state[":key{.+}"].$get(input), { timeoutMs: TIMEOUT_MS });
+  const found: Key = await callOk(target, ({ api }) => api.state[":key{[^]+}"].$get(input), { timeoutMs: TIMEOUT_MS });
   print(options.json, found, () => {
     const values = found.siblings ?? [found.value];
     return [standing(found), ...values.map((value) => JSON.stringify(value, null, 2))].join("\n");
@@ -92,7 +94,7 @@ async function put(key: string, typed: string | undefined, options: WriteOptions
   const target = await resolveTarget(options, "operator");
   const input = { param: keyParam(key), query: await writeQuery(target, options), header };
   const json = isEventual ? operationOf(value) : value;
-  const answer = await call(target, ({ api }) => api.state[":key{.+}"].$put({ ...input, json }), {
+  const answer = await call(target, ({ api }) => api.state[":key{[^]+}"].$put({ ...input, json }), {
     timeoutMs: TIMEOUT_MS,
   });
   if (!answer.ok) throw problemError(answer);
@@ -113,7 +115,7 @@ async function remove(key: string, options: WriteOptions): Promise<void> {
   const header = preconditions(options);
   const target = await resolveTarget(options, "operator");
   const input = { param: keyParam(key), query: await writeQuery(target, options), header };
-  const deleted = await callOk(target, ({ api }) => api.state[":key{.+}"].$delete(input), { timeoutMs: TIMEOUT_MS });
+  const deleted = await callOk(target, ({ api }) => api.state[":key{[^]+}"].$delete(input), { timeoutMs: TIMEOUT_MS });
   print(options.json, deleted, () => `deleted: ${standing(deleted)}`);
 }
 

@@ -79,7 +79,7 @@ const MOST_CRITICAL = 10;
 /** The first few critical clusters, with the reason for their state. */
 async function criticalClusters({ clusters }: RegistryStatus, target: Target): Promise<readonly CriticalCluster[]> {
   if (clusters.total === clusters.healthy) return [];
-  const query = { state: "critical", limit: String(MOST_CRITICAL) };
+  const query = { state: "critical", limit: String(MOST_CRITICAL) } as const;
   const page = await call(target, ({ api }) => api.clusters.$get({ query }));
   return (page.ok ? page.body.clusters : []).map(({ cluster_id, region, reason }) => ({ cluster_id, region, reason }));
 }

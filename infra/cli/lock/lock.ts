@@ -36,11 +36,11 @@ export class Lock {
   /** The current holder, or null if the lock is free. */
   holder(): Promise<Holder | null> {
     const param = keyParam(this.#o.key);
-    const query = { scope: this.#o.scope, consistency: "linearizable" };
+    const query = { scope: this.#o.scope, consistency: "linearizable" } as const;
     // A linearizable read never returns an eventual key.
     return nullOn(
       "key_unknown",
-      this.#call(({ api }) => api.state[":key{.+}"].$get({ param, query })) as Promise<Holder>,
+      this.#call(({ api }) => api.state[":key{[^]+}"].$get({ param, query })) as Promise<Holder>,
     );
   }
 
@@ -54,7 +54,9 @@ export class Lock {
     try {
       const input = { param: keyParam(key), query: { scope, lease }, header: { "if-none-match": "*" } } as const;
       const value = { host: hostname(), pid: process.pid };
-      const written = (await this.#call(({ api }) => api.state[":key{.+}"].$put({ ...input, json: value }))) as Holder;
+      const written = (await this.#call(({ api }) =>
+        api.state[":key{[^]+}"].$put({ ...input, json: value }),
+      )) as Holder;
       if (performance.now() - requestedAt > ttlMs / 2)
         throw new CommandError(`acquiring ${key} took more than half of --ttl: try again, or use a longer one`);
       return { lease, fencingToken: written.fencing_token, requestedAt };

@@ -21,7 +21,7 @@ class Region implements Hubs {
     const hub = [first, "a", "b"].find((id) => !this.away.has(id));
     if (hub === undefined || request.kind !== "mirror") return refused(503, "hub_unreachable", "");
     this.asked.push(hub);
-    return answered({ ...this.#sources.get(hub)?.since(request), synced: this.synced });
+    return answered({ ...(this.#sources.get(hub) as MirrorSource).since(request), synced: this.synced });
   }
 
   keep() {}

@@ -4,7 +4,7 @@
  */
 import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
-import type { ReplyTo, RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
 import { Mirror, type MirrorAnswer } from "../../../hub-core/mirror/index.ts";
 import { DecodeError } from "../../../hub-core/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
@@ -15,7 +15,7 @@ import { put, type Thing } from "./shown.ts";
 /** Hub access of the current request. Workers cannot share stubs between requests. */
 export interface Hubs {
   /** Asks `first`, failing over to the region's other hubs. */
-  ask<K extends RequestKind>(first: HubId, request: RequestOf<K>, withinMs: DurationMs): Promise<ReplyTo<K>>;
+  ask(first: HubId, request: RequestOf<"mirror">, withinMs: DurationMs): Promise<ReplyTo<"mirror">>;
   /** Keeps work running after the client disconnects (`waitUntil`). */
   keep(work: Promise<unknown>): void;
 }

@@ -2,7 +2,7 @@
 import type { Context } from "hono";
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
-import type { ReplyTo, RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
+import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
 import { revocationOf } from "../../auth/index.ts";
 import type { EdgeEnv } from "../../edge-env.ts";
 import type { CatalogPosition, Kind } from "../position.ts";
@@ -207,7 +207,7 @@ class CountedHubs implements Hubs {
     return revocationOf(this.#c);
   }
 
-  async ask<K extends RequestKind>(first: HubId, request: RequestOf<K>, withinMs: DurationMs): Promise<ReplyTo<K>> {
+  async ask(first: HubId, request: RequestOf<"mirror">, withinMs: DurationMs): Promise<ReplyTo<"mirror">> {
     this.asked += 1;
     const { hubs } = this.#c.env;
     const others = hubs.candidates.filter((id) => id !== first);
