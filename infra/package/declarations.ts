@@ -1,7 +1,7 @@
 /** Type declarations for `mpreg/client` and `mpreg/testing`. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { cp, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DIST, ROOT } from "./layout.ts";
@@ -33,6 +33,10 @@ export async function writeDeclarations(): Promise<void> {
       JSON.stringify({ extends: join(ROOT, "tsconfig.json"), compilerOptions, include: [], files }),
     );
     await once(spawn(join(ROOT, "node_modules/.bin/tsc"), ["-p", config], { stdio: "ignore" }), "exit");
+    // Only the command line uses this file.
+    await rm(join(types, "client/answers.d.ts"), { force: true });
+    const [unpublished] = /"\.\.\/.*/.exec(await readFile(join(types, "client/typed.d.ts"), "utf8")) ?? [];
+    if (unpublished) throw new Error(`the client's types refer to a file that is not published: ${unpublished}`);
     await cp(join(types, "client"), join(DIST, "client"), { recursive: true });
     await cp(join(types, "infra/testing/index.d.ts"), join(DIST, "testing.d.ts"));
   } finally {

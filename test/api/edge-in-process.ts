@@ -79,7 +79,7 @@ export async function startEdge(
     decider: null,
     mirrored: () =>
       new EdgeRouter(deployment.federation.settings).mirrored({
-        ask: async (_first, request) => lone.ask(request),
+        ask: async (_first, request) => lone.ask(request) as Reply<never>,
         tell: async () => undefined,
         keep: () => undefined,
       }),

@@ -18,10 +18,11 @@ export interface Since {
   readonly isExact: boolean;
 }
 
-type NodeField = "id" | "kind" | "tier" | "region" | "position" | "state" | "parent" | "hub_id" | "services";
+type NodeField = "id" | "kind" | "tier" | "region" | "position" | "parent" | "hub_id" | "services" | "vouched";
 
 export interface PlanetNode extends Pick<Topology["nodes"][number], NodeField> {
-  readonly vouched?: boolean;
+  /** The console adds states of its own, such as `unreachable`. */
+  readonly state: string;
   readonly since?: Since;
   readonly reason?: string | undefined;
   readonly namespace?: string | undefined;

@@ -46,10 +46,14 @@ export type ForClients<Routes> = {
   [Path in keyof Routes]: { [Method in keyof Routes[Path]]: WithWritableOutput<Routes[Path][Method]> };
 };
 type WithWritableOutput<Endpoint> = { [K in keyof Endpoint]: K extends "output" ? Writable<Endpoint[K]> : Endpoint[K] };
-type Writable<T> = JSONValue extends T
-  ? T
-  : [T] extends [string]
-    ? Unnamed<T>
-    : { -readonly [K in keyof T]: Writable<T[K]> };
-/** The same union without its alias. The client's declaration files would import that from the core, which is not published. */
-type Unnamed<T> = Exclude<T | symbol, symbol>;
+
+/**
+ * The client's declaration files must not name types of the core, which is not published. The remapped keys and the tuple change no
+ * type, but they make the compiler write it out.
+ */
+type Writable<T> = JSONValue extends T ? T : (T extends unknown ? [WritableMember<T>] : never)[0];
+type WritableMember<T> = T extends readonly (infer Item)[]
+  ? Writable<Item>[]
+  : T extends object
+    ? { -readonly [K in keyof T as `${K & string}`]: Writable<T[K]> }
+    : T;

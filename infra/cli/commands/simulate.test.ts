@@ -75,7 +75,10 @@ test("simulate supposes new clusters, with a capacity or without", async () => {
 });
 
 test("simulate finds names in another letter case, and suggests others", async () => {
-  const nodes = [{ id: "hub-1", region: "eu-west" }, { id: "lon-1" }];
+  const nodes = [
+    { id: "hub-1", region: "eu-west" },
+    { id: "lon-1", region: "eu-west" },
+  ];
   const nothing = { moves: [], filled: [], unserved: { before: 0, after: 0 }, latency_ms: { before: {}, after: {} } };
   edge.says = ({ url, body }) => {
     if (url === "/api/topology") return [200, { nodes }];
