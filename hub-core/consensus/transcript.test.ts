@@ -140,11 +140,11 @@ test("RAFT-33: a snapshot for a follower that is far behind", async () => {
   );
   stage.judge(away, "alive");
   stage.start(away);
-  stage.run(120);
+  stage.run(140);
   stage.begin(`${away} crashes in the middle of it, and gets it from the beginning again.`);
   stage.stop(away);
   stage.start(away);
-  stage.run(120);
+  stage.run(100);
   const middle = stage.lines.length;
   stage.runUntil(() => isSettled(stage), 60_000);
   stage.lines.splice(middle, Math.max(0, stage.lines.length - middle - 24), "       ...");
