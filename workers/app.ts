@@ -10,7 +10,7 @@ import { backupRoutes, MAX_BACKUP_BYTES } from "./backup/index.ts";
 import { consensusRoutes } from "./consensus/index.ts";
 import { decisionsRoutes } from "./decisions/index.ts";
 import { discoveryRoutes } from "./discovery/index.ts";
-import { DOCS_STYLE, renderDocs } from "./docs/index.ts";
+import { DOCS_STYLE, renderDocs, withExamples } from "./docs/index.ts";
 import { doubtRoutes } from "./doubts/index.ts";
 import { drainRoutes } from "./drain/index.ts";
 import type { EdgeEnv } from "./edge-env.ts";
@@ -105,6 +105,7 @@ export function apiDocument() {
     info: {
       title: "MPREG",
       version: SOFTWARE_VERSION,
+      license: { name: "MIT", url: "https://opensource.org/license/mit" },
       description:
         "A planet-scale service federation. Every path also exists under /hubs/{hub_id}: that hub then answers.",
     },
@@ -120,7 +121,7 @@ export function apiDocument() {
   // OpenAPI has no catch-all path parameters, so `:key{pattern}` becomes `{key}`.
   const paths = Object.entries(document.paths ?? {});
   const named = Object.fromEntries(paths.map(([path, item]) => [path.replace(/:(\w+)\{.*\}/, "{$1}"), item]));
-  return { ...document, paths: withPermissions(named, routes.routes) };
+  return { ...document, paths: withExamples(withPermissions(named, routes.routes)) };
 }
 
 export const app = routes

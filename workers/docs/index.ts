@@ -1,1 +1,2 @@
+export { withExamples } from "./examples.ts";
 export { DOCS_STYLE, renderDocs } from "./page.ts";

@@ -20,6 +20,7 @@ interface Operation {
     readonly about: string;
   }[];
   readonly responses: readonly { readonly status: string; readonly about: string }[];
+  readonly examples: readonly { readonly title: string; readonly text: string }[];
 }
 
 const METHODS = ["get", "put", "post", "delete", "patch"];
@@ -76,7 +77,20 @@ function operationOf(method: string, path: string, described: Record<string, unk
       status,
       about: isRecord(response) ? String(response.description ?? "") : "",
     })),
+    examples: [
+      ...examplesOf("Example request", described.requestBody),
+      ...Object.entries(responses).flatMap(([status, response]) =>
+        examplesOf(`Example response (${status})`, response),
+      ),
+    ],
   };
+}
+
+function examplesOf(title: string, body: unknown): Operation["examples"] {
+  const media = isRecord(body) && isRecord(body.content) ? Object.values(body.content).filter(isRecord) : [];
+  return media
+    .filter(({ example }) => example !== undefined)
+    .map(({ example }) => ({ title, text: typeof example === "string" ? example : JSON.stringify(example, null, 2) }));
 }
 
 /** Returns the required role, or else the name of the security scheme. */
@@ -94,9 +108,12 @@ function render(operation: Operation): string {
   const responses = operation.responses.map(
     ({ status, about }) => `<tr><td><code>${escapeHtml(status)}</code></td><td></td><td>${escapeHtml(about)}</td></tr>`,
   );
+  const examples = operation.examples.map(
+    ({ title, text }) => `<h3>${escapeHtml(title)}</h3><pre>${escapeHtml(text)}</pre>`,
+  );
   const lock = operation.needs === null ? "" : ` <span class="token">${escapeHtml(operation.needs)}</span>`;
   return `<details><summary><b>${escapeHtml(operation.method)}</b> <code>${escapeHtml(operation.path)}</code>${lock} ${escapeHtml(operation.summary)}</summary>
-<table>${parameters.join("")}${responses.join("")}</table></details>`;
+<table>${parameters.join("")}${responses.join("")}</table>${examples.join("")}</details>`;
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {
@@ -113,5 +130,6 @@ body { font: 15px/1.5 system-ui, sans-serif; max-width: 62rem; margin: 2rem auto
 h1 small { font-weight: normal; opacity: .6; } h2 { margin-top: 2rem; font-size: 1.1rem; }
 details { border-top: 1px solid #8884; padding: .4rem 0; } summary { cursor: pointer; }
 summary b { display: inline-block; width: 4.5rem; } table { margin: .5rem 0 .5rem 4.5rem; border-spacing: 0; }
+h3, pre { margin: .5rem 0 .5rem 4.5rem; font-size: .85rem; } pre { max-height: 24rem; overflow: auto; padding: .5rem; background: #8881; }
 td { padding: .1rem 1rem .1rem 0; vertical-align: top; } .token { border: 1px solid #8888; border-radius: .3rem; padding: 0 .3rem; font-size: .8rem; }
 `;

@@ -2,11 +2,12 @@
 import { type OpenAPIHono, z } from "@hono/zod-openapi";
 import { problemSchema } from "./problem.ts";
 
+const problemContent = { "application/problem+json": { schema: problemSchema } } as const;
+
 export const problems = {
-  default: {
-    description: "Refused, and why",
-    content: { "application/problem+json": { schema: problemSchema } },
-  },
+  // Not "4XX", from which some client generators produce invalid code.
+  400: { description: "The request is invalid. `code` names the reason.", content: problemContent },
+  default: { description: "The request failed. `code` names the reason.", content: problemContent },
 } as const;
 
 export function json<S extends z.ZodType>(schema: S, description: string) {

@@ -38,6 +38,10 @@ const CLIENT_GONE = 499;
 const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
 
 const METHODS = ["get", "post", "put", "patch", "delete"] as const;
+const ANY_CONTENT = {
+  "application/json": { schema: z.unknown() },
+  "*/*": { schema: z.string().openapi({ format: "binary" }) },
+};
 
 export const proxyRoutes = new OpenAPIHono<EdgeEnv>();
 
@@ -54,9 +58,11 @@ for (const method of METHODS) {
       headers: z.object(
         Object.fromEntries(Object.values(CONSTRAINT_HEADERS).map((name) => [name, z.string().optional()])),
       ),
+      ...(method !== "get" && method !== "delete" && { body: { content: ANY_CONTENT } }),
     },
     responses: {
       200: {
+        content: ANY_CONTENT,
         description: "Whatever the cluster answers; x-mpreg-cluster, x-mpreg-attempts and x-mpreg-decision say who",
       },
       ...problems,

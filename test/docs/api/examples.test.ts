@@ -1,0 +1,53 @@
+import { readFileSync } from "node:fs";
+import type { OpenAPIHono } from "@hono/zod-openapi";
+import { expect, test } from "vitest";
+import { z } from "zod";
+import { apiDocument, app } from "../../../workers/app.ts";
+import { EXAMPLES, responseKey } from "../../../workers/docs/examples.ts";
+import { renderDocs } from "../../../workers/docs/index.ts";
+import { OPERATIONS } from "./operations.ts";
+import { EXAMPLES_PAGE, withApiExamples } from "./page.ts";
+
+const routes = (app as unknown as OpenAPIHono).openAPIRegistry.definitions.flatMap((each) =>
+  each.type === "route" ? [each.route] : [],
+);
+
+function issuesOf(described: unknown, type: string | undefined, body: unknown): unknown[] {
+  const { content } = (described ?? {}) as { content?: Record<string, { schema?: unknown }> };
+  if (content === undefined || body === undefined) return [];
+  const { schema } = content[type ?? Object.keys(content)[0] ?? ""] ?? {};
+  if (schema === undefined) return [`${type} is not documented`];
+  return schema instanceof z.ZodType ? (schema.safeParse(body).error?.issues ?? []) : [];
+}
+
+test("every route has its own operationId", () => {
+  const ids = OPERATIONS.map(({ operationId }) => operationId);
+  const wrong = OPERATIONS.filter(({ operationId }, index) => !operationId || ids.indexOf(operationId) !== index);
+  expect(wrong.map(({ method, path }) => `${method} ${path}`)).toEqual([]);
+});
+
+test("docs/API-EXAMPLES.md is what npm run api-examples writes", () => {
+  const page = readFileSync(EXAMPLES_PAGE, "utf8");
+  expect(page).toBe(withApiExamples(page, EXAMPLES));
+});
+
+test.each(Object.entries(EXAMPLES))("the example of %s matches its schemas", (id, { request, response }) => {
+  const route = routes.find(({ operationId }) => operationId === id);
+  if (route === undefined) expect.fail("The operation no longer exists. Run npm run api-examples.");
+  const described = Reflect.get(route.responses, responseKey(route.responses, response.status));
+  const issues = [
+    ...issuesOf(route.request?.body, undefined, request.body),
+    ...issuesOf(described, response.type, response.body),
+  ];
+  expect(issues, `Record it again with npm run api-examples -- ${id}`).toEqual([]);
+});
+
+test("the OpenAPI document and /docs show the examples", () => {
+  const { request, response } = EXAMPLES.sendHeartbeat ?? {};
+  expect(OPERATIONS.find(({ operationId }) => operationId === "sendHeartbeat")).toMatchObject({
+    parameters: expect.arrayContaining([expect.objectContaining({ name: "id", example: "newark-1" })]),
+    requestBody: { content: { "application/json": { example: request?.body } } },
+    responses: { 200: { content: { "application/json": { example: response?.body } } } },
+  });
+  expect(renderDocs(apiDocument())).toContain("&quot;rtt_ms&quot;: 18");
+});

@@ -1,0 +1,61 @@
+/** Renders docs/API-EXAMPLES.md. */
+import { STATUS_CODES } from "node:http";
+import { join } from "node:path";
+import type { Example } from "../../../workers/docs/examples.ts";
+import { root } from "../../house/source-files.ts";
+import { withGenerated } from "../markdown.ts";
+import { type ApiOperation, httpRequest, OPERATIONS, roleOf } from "./operations.ts";
+
+export const EXAMPLES_PAGE = join(root, "docs/API-EXAMPLES.md");
+const LINE_WIDTH = 120;
+
+export function withApiExamples(page: string, examples: Readonly<Record<string, Example>>): string {
+  const topics = [...Map.groupBy(OPERATIONS, ({ tags }) => tags[0] ?? "Other")];
+  return withGenerated(page, [
+    topics.map(([topic]) => `- [${topic}](#${topic.toLowerCase().replaceAll(" ", "-")})`).join("\n"),
+    ...topics.flatMap(([topic, operations]) => [
+      `## ${topic}`,
+      ...operations.flatMap((operation) => section(operation, examples[operation.operationId ?? ""])),
+    ]),
+  ]);
+}
+
+function section(operation: ApiOperation, example: Example | undefined): string[] {
+  const { method, path, summary, operationId } = operation;
+  if (example === undefined) {
+    throw new Error(
+      `${method} ${path} has no example. Call it in test/docs/api/tour.ts, then run npm run api-examples.`,
+    );
+  }
+  const { request, response } = example;
+  const { target, headers } = httpRequest(operation, request);
+  const role = roleOf(operation);
+  const authorization = role && `Bearer ${role.toUpperCase()}_TOKEN`;
+  return [
+    `### \`${method} ${path}\``,
+    `${summary.replace(/\.$/, "")}. Operation id: \`${operationId}\`.`,
+    message(`${method} ${target} HTTP/1.1`, { authorization, ...headers }, request.body),
+    message(
+      `HTTP/1.1 ${response.status} ${STATUS_CODES[response.status]}`,
+      { "content-type": response.type },
+      response.body,
+    ),
+  ];
+}
+
+function message(firstLine: string, headers: Readonly<Record<string, string | undefined>>, body: unknown): string {
+  const lines = Object.entries(headers).flatMap(([name, value]) => (value ? [`${name}: ${value}`] : []));
+  if (body !== undefined) lines.push("", typeof body === "string" ? body.trim() : compactJson(body));
+  return ["```http", firstLine, ...lines, "```"].join("\n");
+}
+
+/** Indented JSON in which every value that fits stays on one line. */
+export function compactJson(value: unknown, indent = "", label = ""): string {
+  const line = indent + label + JSON.stringify(value, null, 1).replace(/\n */g, " ");
+  if (line.length < LINE_WIDTH || typeof value !== "object" || value === null) return line;
+  const isList = Array.isArray(value);
+  const entries = Object.entries(value)
+    .filter(([, each]) => each !== undefined)
+    .map(([key, each]) => compactJson(each, `${indent}  `, isList ? "" : `${JSON.stringify(key)}: `));
+  return `${indent}${label}${isList ? "[" : "{"}\n${entries.join(",\n")}\n${indent}${isList ? "]" : "}"}`;
+}

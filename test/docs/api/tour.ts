@@ -1,0 +1,134 @@
+/** Calls every operation of the API once. A new operation needs a call here. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { startFederation } from "../../../infra/testing/index.ts";
+import type { Example } from "../../../workers/docs/examples.ts";
+import { Recorder } from "./recorder.ts";
+
+const HOUR_MS = 3_600_000;
+
+export async function recordExamples(): Promise<Record<string, Example>> {
+  const federation = await startFederation({ topology: new URL("federation.yaml", import.meta.url) });
+  try {
+    const api = new Recorder(federation.regions["us-east"] as string, federation.tokens);
+    const otherEdge = federation.regions["eu-west"] as string;
+    await conflict(api, new Recorder(otherEdge, federation.tokens));
+    for (const part of [keys, proposals, status, routing, clusters, peers]) await part(api);
+    await administration(api, otherEdge);
+    return api.examples;
+  } finally {
+    await federation.stop();
+  }
+}
+
+/** Two regions write the same eventual key until their writes are concurrent. */
+async function conflict(api: Recorder, other: Recorder): Promise<void> {
+  const write = (edge: Recorder, value: string) =>
+    edge.call("putKey", { key: "theme", consistency: "eventual" }, { type: "lww", op: "set", value });
+  while ((await api.call<{ conflicts: unknown[] }>("listConflicts", { limit: 1 })).conflicts.length === 0) {
+    await Promise.all([write(api, "dark"), write(other, "light")]);
+    await sleep(250);
+  }
+}
+
+async function keys(api: Recorder): Promise<void> {
+  const key = "config/rate";
+  await api.call("putKey", { key, "if-none-match": "*" }, { per_second: 100 });
+  await api.call("getKey", { key });
+  await api.call("listKeys", { prefix: "config/" });
+  await api.call("watch", { kinds: "state", since: "0" });
+  await api.call("deleteKey", { key });
+
+  const { lease_id: id } = await api.call<{ lease_id: string }>("grantLease", {}, { ttl_ms: 60_000 });
+  await api.call("getLease", { id });
+  await api.call("renewLease", { id });
+  await api.call("listLeases");
+  await api.call("revokeLease", { id });
+}
+
+async function proposals(api: Recorder): Promise<void> {
+  const ballot = { kind: "ballot", key: "config/limit", value: 5, timeout_ms: HOUR_MS };
+  const { proposal_id: id } = await api.call<{ proposal_id: string }>("createProposal", {}, ballot);
+  await api.call("castVote", { id }, { vote: "yes", reason: "The load test passed." });
+  await api.call("getProposal", { id });
+  await api.call("listProposals", { state: "active" });
+  await api.call("getVoteStats", { group: "global" });
+  await api.call("withdrawProposal", { id });
+  await api.call("getConsensusStatus", { group: "global" });
+}
+
+async function status(api: Recorder): Promise<void> {
+  const { message_id: id } = await api.call<{ message_id: string }>("sendTestMessage", {}, { payload: "hello" });
+  while (!(await api.call<{ complete: boolean }>("getTestMessage", { id })).complete) await sleep(250);
+  for (const read of ["getHealth", "getStatus", "getSession", "getMetrics", "getRegistryStatus", "getGossipStats"]) {
+    await api.call(read);
+  }
+  await api.call("listPrometheusTargets", { kind: "edge" });
+}
+
+async function routing(api: Recorder): Promise<void> {
+  const service = "checkout";
+  const { decision_id: id } = await api.call<{ decision_id: string }>("getRoute", { service, from: "Lyon" });
+  await api.call("getDecision", { id });
+  await api.call("replayDecision", { id });
+  await api.call("listPaths", { from: "regional-us", to: "regional-eu", k: 2 });
+  await api.call("getTopology");
+  await api.call("reportLatency", {}, [{ from: "Lyon", to: "london-1", rtt_ms: 18 }]);
+  await api.call("simulate", {}, { fail: ["london-1"], demand: [{ from: "Lyon", service, rps: 100 }] });
+  await api.call("listServices");
+  await api.call("getService", { name: service });
+
+  const basket = { service, path: "basket/7" };
+  for (const method of ["get", "delete"]) await api.call(`${method}ViaProxy`, basket);
+  for (const method of ["post", "put", "patch"]) await api.call(`${method}ViaProxy`, basket, { items: 2 });
+}
+
+async function clusters(api: Recorder): Promise<void> {
+  const id = "newark-1";
+  const registration = {
+    cluster_id: id,
+    coordinates: { latitude: 40.73, longitude: -74.17 },
+    endpoints: [{ url: "https://newark.example.com" }],
+    services: [{ name: "checkout", version: "2.5.0", tags: ["canary"], capacity: 100 }],
+    ttl_ms: 60_000,
+  };
+  await api.call("registerCluster", {}, registration);
+  await api.call("sendHeartbeat", { id }, { load: 0.1 });
+  await api.call("getCluster", { id });
+  await api.call("listClusters", { tag: "canary" });
+  await api.call("drainCluster", { id });
+  await api.call("undrainCluster", { id });
+  const inHours = (hours: number): string => new Date(Date.now() + hours * HOUR_MS).toISOString();
+  await api.call("scheduleMaintenance", { id }, { starts_at: inHours(1), ends_at: inHours(2) });
+  await api.call("endMaintenance", { id });
+  await api.call("removeCluster", { id });
+  // A check contacts the cluster, so it needs one that really runs.
+  await api.call("checkCluster", { id: "ashburn-1" });
+  await api.call("connectAgent", { from: "Newark" });
+}
+
+async function peers(api: Recorder): Promise<void> {
+  const hub = { hub_id: "global-hub" };
+  await api.call("connectPeer", hub);
+  await api.call("postPeerFrames", hub);
+  await api.call("reportUnreachableClusters", hub, { clusters: ["ashburn-1"] });
+}
+
+async function administration(api: Recorder, address: string): Promise<void> {
+  await api.call("putConfig", {}, { limits: { max_clusters: 200 } });
+  await api.call("getConfig");
+  const backup = await api.call("createBackup", {}, { groups: ["global"] });
+  await api.call("restoreBackup", { replace: "everything" }, backup);
+
+  await api.call("createRevocation", {}, { subject: "ada", reason: "Lost laptop" });
+  await api.call("listRevocations");
+  await api.call("deleteRevocation", { kind: "subjects", id: "ada" });
+  await api.call("listAuditEntries", { action: "cluster", limit: 1 });
+  await api.call("listLogLines", { level: "info" });
+
+  const coordinates = { latitude: 53.35, longitude: -6.26 };
+  const hub = { hub_id: "regional-eu", tier: "regional", region: "eu-west", parent: "global-hub" };
+  await api.call("introduceHubs", {}, [{ ...hub, coordinates, address }]);
+  await api.call("drainHub");
+  await api.call("undrainHub");
+  await api.call("shutDownHub", {}, { timeout_ms: 10_000 });
+}
