@@ -247,7 +247,7 @@ export class HubProcess {
     if (cause === "storage") metrics.count("storage_errors_total", 1, { operation: "write" });
     metrics.count("federation_crashes_total", 1, { cause });
     saveCrashReport(config.hub.hubId, { crash: { cause, at }, counts: { at, counts: metrics.counts() } });
-    ctx.abort("the hub broke an invariant, or could not store what it must");
+    ctx.abort("the hub violated an invariant or failed to write to storage");
   }
 
   #restartsHub({ kind, caller }: Question): boolean {
@@ -258,7 +258,7 @@ export class HubProcess {
   #restart(): void {
     const { ctx, log } = this.#o;
     log("info", "hub_started_again");
-    ctx.abort("the hub had left, and is to take part again");
+    ctx.abort("the hub is restarting to rejoin the federation");
   }
 
   /** Adds metric counts from the edge in front of this hub. */

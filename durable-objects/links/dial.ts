@@ -93,7 +93,7 @@ async function connectByPosts(options: DialOptions, signal: AbortSignal): Promis
     return { kind: "refused", reason: verified.reason };
   }
   const firstBatch = postedBatchOf(await response.arrayBuffer(), response.headers);
-  if (!firstBatch) return { kind: "failed", reason: "refused", detail: "what it answered is no batch of frames" };
+  if (!firstBatch) return { kind: "failed", reason: "refused", detail: "the response is not a batch of frames" };
   return { kind: "posted", session, firstBatch, proof: verified.claims };
 }
 

@@ -162,7 +162,7 @@ export class PeerLinks {
     const { tokens, posts, awake } = this.#o;
     const outcome = await awake.during(dial({ peer: peer.hubId, timeoutMs, tokens, attempt, posts, ...route }));
     if (this.#dialling.get(peer.hubId) !== attempt) {
-      if (outcome.kind === "open") closeQuietly(outcome.socket, 1000, "dialled anew");
+      if (outcome.kind === "open") closeQuietly(outcome.socket, 1000, "superseded by a newer dial");
       if (outcome.kind === "posted") this.#openPosted(outcome.session, route, "us").close();
       return;
     }

@@ -39,8 +39,7 @@ export class FreeSpace {
   /** Returns a description of the storage shortage, or null if none was detected. */
   shortage(): Promise<string | null> {
     const { databaseBytes, disk, now } = this.#o;
-    if (databaseBytes() > FULL_FROM)
-      return Promise.resolve("this hub's database has nearly the 10 GB that it may have");
+    if (databaseBytes() > FULL_FROM) return Promise.resolve("this hub's database is close to its limit of 10 GB");
     if (!disk) return Promise.resolve(null);
     if (now() - this.#probedAt >= PROBE_INTERVAL_MS) {
       this.#probedAt = now();

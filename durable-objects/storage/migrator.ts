@@ -32,7 +32,7 @@ export function migrate(database: SqlDatabase, migrations: readonly Migration[],
   const breaking = tagsIn(database, "breaking_migrations").find((tag) => !known.has(tag));
   if (breaking !== undefined)
     throw new MigrationError(
-      `a newer build has changed the tables so that this one cannot use them (${breaking}): deploy one that knows it`,
+      `a newer build has changed the tables so that this one cannot use them (${breaking}): deploy a build that includes this migration`,
     );
   const applied = new Set(tagsIn(database, "migrations"));
   const missing = migrations.filter((migration) => !applied.has(migration.tag));

@@ -22,9 +22,9 @@ const service = z.strictObject({
   version: versionSchema.optional(),
   tags: z.array(tagSchema).max(32).optional(),
   weight: z.int().min(0).max(1_000_000).optional(),
-  capacity: z.int().min(1).max(1_000_000_000).optional().describe("Requests in flight that it can carry"),
-  health: endpointUrlSchema.optional().describe("Asked by the agent, from beside the service: 2xx and 3xx are healthy"),
-  load: httpUrlSchema.optional().describe("Answers {in_flight} or {load}; by default what `health` answers is read so"),
+  capacity: z.int().min(1).max(1_000_000_000).optional().describe("Maximum number of concurrent requests"),
+  health: endpointUrlSchema.optional().describe("Health URL that the agent polls. Statuses 2xx and 3xx are healthy"),
+  load: httpUrlSchema.optional().describe("URL that returns {in_flight} or {load}. Defaults to the health URL"),
 });
 
 export const clusterFileSchema = z.strictObject({
@@ -34,15 +34,15 @@ export const clusterFileSchema = z.strictObject({
     coordinates: coordinatesSchema.optional(),
     region: idSchema.optional(),
     endpoints: z.array(endpointUrlSchema).min(1).max(16).describe("Where clients and the proxy reach the cluster"),
-    check: httpUrlSchema.optional().describe("Asked by hubs, from outside"),
-    ttl: seconds(3, 86_400).optional().describe("Seconds without a word from the agent until the cluster is critical"),
+    check: httpUrlSchema.optional().describe("Health URL that hubs check"),
+    ttl: seconds(3, 86_400).optional().describe("Seconds without a heartbeat until the cluster is critical"),
     namespace: idSchema.optional(),
     jurisdiction: idSchema.optional(),
   }),
   services: z.array(service).min(1).max(64),
-  edges: z.array(httpUrlSchema).min(1).max(16).optional().describe("The preferred first"),
+  edges: z.array(httpUrlSchema).min(1).max(16).optional().describe("Edge URLs in order of preference"),
   token: z.string().min(1).optional(),
-  token_file: z.string().min(1).optional().describe("Read anew at each connection"),
+  token_file: z.string().min(1).optional().describe("File with the token, read again for each connection"),
   agent: z
     .strictObject({ interval: seconds(0.2, 300).optional(), drain_timeout: seconds(1, 3_600).optional() })
     .optional(),
@@ -137,7 +137,7 @@ function contradictions({ cluster, services, token, token_file }: Input): Contra
   for (const [index, { name }] of services.entries()) {
     if (services.findIndex((each) => each.name === name) === index) continue;
     const message = `service ${name} is offered twice`;
-    found.push({ path: ["services", index, "name"], expected: "a name of its own", message });
+    found.push({ path: ["services", index, "name"], expected: "a unique name", message });
   }
   return found;
 }

@@ -36,7 +36,7 @@ function profiles({ profile, federation }: FederationFileInput): Contradiction[]
     {
       path: ["federation", "profile"],
       expected: profile,
-      message: `federation.profile is ${federation.profile} and profile is ${profile}: say it once`,
+      message: `federation.profile is ${federation.profile} and profile is ${profile}: keep only one of them`,
     },
   ];
 }
@@ -104,7 +104,7 @@ function placement({ regions }: FederationFileInput): Contradiction[] {
 function tooMany({ hubs }: FederationFileInput): Contradiction[] {
   const first = hubs[MAX_HUBS];
   if (!first) return [];
-  const message = `${first.id} is hub ${MAX_HUBS + 1} of ${hubs.length}: a hub keeps the records of ${MAX_HUBS} at most`;
+  const message = `${first.id} is hub ${MAX_HUBS + 1} of ${hubs.length}: a federation can have at most ${MAX_HUBS} hubs`;
   return [{ path: ["hubs", MAX_HUBS, "id"], expected: `at most ${MAX_HUBS} hubs`, message }];
 }
 
@@ -165,7 +165,12 @@ function parents({ hubs }: FederationFileInput): Contradiction[] {
       const candidates = hubs.filter((other) => other.hub_tier === above).map((other) => other.id);
       const nearest = nearestOf(named, candidates);
       return [
-        { path, expected, nearest, message: `parent_hub ${JSON.stringify(named)} of ${hub.id} is no hub in this file` },
+        {
+          path,
+          expected,
+          nearest,
+          message: `parent_hub ${JSON.stringify(named)} of ${hub.id} is not a hub in this file`,
+        },
       ];
     }
     if (parent.hub_tier !== above) {

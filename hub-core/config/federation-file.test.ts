@@ -91,7 +91,7 @@ test("CONFIG-10: a federation has no more hubs than each keeps records of", () =
   expect(parse(MAX_HUBS).ok).toBe(true);
   const over = parse(MAX_HUBS + 9);
   expect(over.ok ? [] : over.errors).toMatchObject([{ line: 4 + MAX_HUBS + 1, path: `hubs[${MAX_HUBS}].id` }]);
-  expect(over.ok ? "" : over.errors[0]?.message).toContain("hub 513 of 521: a hub keeps the records of 512 at most");
+  expect(over.ok ? "" : over.errors[0]?.message).toContain("hub 513 of 521: a federation can have at most 512 hubs");
 });
 
 test("CONFIG-16: a hub's seeds are its parent, its siblings and its children", () => {

@@ -1,7 +1,7 @@
 /** Schema of a JSON Web Key Set (RFC 7517) with the public key types that can verify user tokens. */
 import { z } from "zod";
 
-const base64url = z.string().regex(/^[A-Za-z0-9_-]+$/, "base64url, as RFC 7517 has it");
+const base64url = z.string().regex(/^[A-Za-z0-9_-]+$/, "base64url (RFC 7517)");
 const common = {
   kid: z.string().min(1).max(256).optional(),
   use: z.literal("sig").optional(),
@@ -44,7 +44,7 @@ const key = z
   .looseObject({ kid: z.string().optional(), use: z.string().optional(), alg: z.string().optional() })
   .refine(
     (jwk) => !("d" in jwk || "k" in jwk),
-    "a public key: this one is private or secret, and whoever reads it can sign tokens. Leave d (and k) out, and take another key",
+    "a public key: this one is private or secret, so anyone who reads it can sign tokens. Generate a new key, and omit its fields d and k",
   )
   .transform((jwk) => (isForEncryption(jwk) ? null : jwk))
   .pipe(z.discriminatedUnion("kty", [rsa, edwards, elliptic]).nullable());

@@ -58,7 +58,7 @@ function timing({ membership, gossip }: Settings): Contradiction[] {
     found.push({
       path: ["gossip", "anti_entropy_interval"],
       expected: `at least the gossip interval, ${seconds(gossip.intervalMs)}`,
-      message: `gossip.anti_entropy_interval of ${seconds(gossip.antiEntropyIntervalMs)} is shorter than the interval of ${seconds(gossip.intervalMs)}: the guarantee would run before the repair`,
+      message: `gossip.anti_entropy_interval of ${seconds(gossip.antiEntropyIntervalMs)} is shorter than the interval of ${seconds(gossip.intervalMs)}: anti-entropy must not run more often than gossip repair`,
     });
   }
   return found;
@@ -117,7 +117,7 @@ function issuerKeys({ security: { jwks, jwksUrl } }: Settings): Contradiction[] 
     found.push({
       path,
       expected: "an https URL",
-      message: `security.authentication.jwks_url is plain http: who is on the way to ${hostname} could put a key of their own there`,
+      message: `security.authentication.jwks_url is plain http: an attacker on the network path to ${hostname} could substitute a key`,
     });
   }
   return found;

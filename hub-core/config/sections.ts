@@ -114,7 +114,7 @@ const arm = z
     version: z
       .string()
       .max(64)
-      .refine((text) => versionRange(text) !== null, "a version or a range, as ^2 or 2.x")
+      .refine((text) => versionRange(text) !== null, "a version or a range, such as ^2 or 2.x")
       .optional(),
     tags: z.array(z.string().min(1).max(64)).min(1).max(16).optional(),
     /** Fraction of the clients. 0.05 means one in twenty. */
@@ -122,7 +122,7 @@ const arm = z
   })
   .refine(
     ({ version, tags }) => version !== undefined || tags !== undefined,
-    "a version or tags, which say what is meant",
+    "a version or tags that select the clusters",
   );
 
 const routingSection = z.strictObject({
@@ -183,7 +183,7 @@ const role = z.string().min(1).max(128);
 /** RFC 7518 §3.2 requires 32 bytes for HS256. Shorter keys are accepted for compatibility. */
 const secretKey = z.string().min(LEAST_KEY_LENGTH).max(4_096);
 
-const ORIGIN = "an origin as https://app.example.com, without a path, or *";
+const ORIGIN = "an origin such as https://app.example.com, without a path, or *";
 const origin = z
   .string()
   .max(255)

@@ -15,7 +15,7 @@ interface Repair {
   readonly reason: (found: string) => string;
 }
 
-const standsFor = (found: string, plain: string): string => `${characterName(found)} stands where YAML needs ${plain}`;
+const standsFor = (found: string, plain: string): string => `${characterName(found)} appears where YAML needs ${plain}`;
 
 const REPAIRS: readonly Repair[] = [
   {
@@ -38,7 +38,7 @@ const REPAIRS: readonly Repair[] = [
     // may be secret.
     pattern: /(?<!["'\w$])\$\{(\w+)[^{}\n]*\}/g,
     repaired: () => "X",
-    reason: (found) => `the value with \${${/\w+/.exec(found)?.[0]}} needs quotes round it`,
+    reason: (found) => `the value with \${${/\w+/.exec(found)?.[0]}} needs quotes around it`,
   },
   { pattern: /[\u201C\u201D\u201E\u201F]/g, repaired: () => '"', reason: (found) => standsFor(found, 'a straight "') },
   { pattern: /[\u2018\u2019\u201A\u201B]/g, repaired: () => "'", reason: (found) => standsFor(found, "a straight '") },

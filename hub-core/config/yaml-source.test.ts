@@ -63,9 +63,9 @@ test("CONFIG-19: a key that is no text is unknown, whatever is in it", () => {
 });
 
 test.each([
-  ["no anchor", "node: &a { id: x }\nx: *b\n", 2, 4, "the alias *b: no anchor &b stands before it"],
-  ["an anchor that comes later", "x: *a\nnode: &a { id: x }\n", 1, 4, "no anchor &a stands before it"],
-  ["its own collection", "node: &a { id: x, gossip: *a }\n", 1, 27, "it stands in what it names"],
+  ["no anchor", "node: &a { id: x }\nx: *b\n", 2, 4, "the alias *b: no anchor &b is defined before it"],
+  ["an anchor that comes later", "x: *a\nnode: &a { id: x }\n", 1, 4, "no anchor &a is defined before it"],
+  ["its own collection", "node: &a { id: x, gossip: *a }\n", 1, 27, "it refers to a node that contains it"],
 ])("CONFIG-19: an alias with %s is an error where it stands", (_, written, line, column, said) => {
   const errors = errorsOf(written);
   expect(errors).toHaveLength(1);
@@ -133,8 +133,8 @@ test.each([
   ["a tab", "node:\n  id: a\n\tregion: r\n", 3, 1, "a tab indents this line"],
   ["a Markdown fence", "```yaml\nnode: { id: a }\n```\n", 1, 1, "the line ```yaml"],
   ["a smart quote", "node: { id: “a, b”, region: “r: s” }\n", 1, 13, "a left double quotation mark (U+201C)"],
-  ["a variable in braces", "node: { id: $" + "{ID:-a} }\n", 1, 13, "needs quotes round it"],
-  ["a key that stands twice", "node: { id: a }\nnode: { id: b }\n", 2, 1, "this key stands twice"],
+  ["a variable in braces", "node: { id: $" + "{ID:-a} }\n", 1, 13, "needs quotes around it"],
+  ["a duplicate key", "node: { id: a }\nnode: { id: b }\n", 2, 1, "this key appears twice"],
   ["a second document", "node: { id: a }\n---\nnode: { id: b }\n", 3, 1, "a second document begins after ---"],
 ])("CONFIG-17: %s is named as the cause, with its place", (_, written, line, column, said) => {
   expect(errorsOf(written)).toMatchObject([{ line, column, message: expect.stringContaining(said) }]);

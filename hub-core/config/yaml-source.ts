@@ -130,7 +130,7 @@ function parse(text: string, lineCounter: LineCounter): ParsedText | null {
 
 function reasonOf({ code, message, pos }: YAMLError): ParsedText["errors"][number] {
   const [offset] = pos;
-  if (code === "DUPLICATE_KEY") return { offset, reason: "this key stands twice in one mapping: keep one of them" };
+  if (code === "DUPLICATE_KEY") return { offset, reason: "this key appears twice in one mapping: keep one of them" };
   if (code === "TAB_AS_INDENT") return { offset, reason: "a tab indents this line, and YAML needs spaces" };
   return { offset, reason: message };
 }

@@ -39,7 +39,10 @@ export class YamlStructure {
         const target = named.get(node.source);
         this.#targets.set(node, target);
         if (target !== undefined && !ancestors.includes(target as never)) return;
-        const why = target === undefined ? `no anchor &${node.source} stands before it` : "it stands in what it names";
+        const why =
+          target === undefined
+            ? `no anchor &${node.source} is defined before it`
+            : "it refers to a node that contains it";
         this.refuse(node, `the alias *${node.source}: ${why}`);
       },
     });

@@ -45,7 +45,7 @@ export class IdempotencyKeys {
     const outcome = this.#outcomes.get(key);
     if (!outcome || at - outcome.at >= IDEMPOTENCY_TTL_MS) return undefined;
     if (outcome.request === request) return JSON.parse(outcome.reply) as Reply;
-    const detail = "This Idempotency-Key came with another request before. Use a new key for a new request.";
+    const detail = "This Idempotency-Key was already used for a different request. Use a new key for a new request.";
     return refused(422, "idempotency_key_reused", detail);
   }
 

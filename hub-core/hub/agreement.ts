@@ -330,8 +330,7 @@ export class Agreement {
       .filter(({ state }) => state === "alive")
       .sort((a, b) => Number(b.region === region) - Number(a.region === region) || (a.hubId < b.hubId ? -1 : 1));
     const [member] = members;
-    if (!member)
-      return refused(404, "group_unknown", `no group named ${group ?? ""} with a hub that is alive is known here`);
+    if (!member) return refused(404, "group_unknown", `group ${group ?? ""} is unknown or has no live hub`);
     const detail = `Ask ${member.hubId}, which is a member of group ${group ?? ""}.`;
     return refused(421, "redirect", detail, { hub_id: member.hubId, region: member.region });
   }
@@ -372,7 +371,7 @@ function isVouchedFor(request: GroupRequest): boolean {
 }
 
 function outdated(hubs: readonly HubId[]): Reply {
-  const detail = `${hubs.join(", ")} of this group cannot read that yet: finish the update of the federation first`;
+  const detail = `this operation needs a newer build on ${hubs.join(", ")}. Finish the update of the federation first`;
   return refused(409, "update_unfinished", detail, { hubs });
 }
 

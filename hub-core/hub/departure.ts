@@ -153,7 +153,7 @@ export class Departure {
       case "shutdown":
         return answer(request);
       default:
-        return refusedBy(this.#hub, "has left the federation and answers for nothing until it is started again");
+        return refusedBy(this.#hub, "has left the federation and serves no requests until it is started again");
     }
   }
 }

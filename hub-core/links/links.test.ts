@@ -305,7 +305,7 @@ describe("limits", () => {
     const peers = Array.from({ length: 17 }, (_, i) => `b${i}`);
     expect(peers.map((peer) => links.request(peer, contextAt(0, out)))).toEqual(peers.map((_, i) => i < 16));
     expect(links.request("b0", contextAt(500, out))).toBe(true);
-    // One of the sixteen is dialled anew; that takes no further place and gives none away.
+    // One of the sixteen is superseded by a newer dial; that takes no further place and gives none away.
     expect(links.request("b0", contextAt(1_000, out))).toBe(true);
     expect(links.request("b16", contextAt(1_000, out))).toBe(false);
     expect(out.dialled).toEqual([...peers.slice(0, 16), "b0"]);

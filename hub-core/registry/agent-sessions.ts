@@ -71,7 +71,7 @@ export class AgentSessions {
     const session = this.#sessions.get(agent);
     if (!session) return [];
     if (text.length > MAX_AGENT_MESSAGE_CHARS)
-      return [close(agent, CLOSE.tooLarge, `a message has ${MAX_AGENT_MESSAGE_CHARS} characters at most`)];
+      return [close(agent, CLOSE.tooLarge, `the message exceeds ${MAX_AGENT_MESSAGE_CHARS} characters`)];
     if (this.#rate.take(String(agent), now) !== null)
       return [close(agent, CLOSE.tooFast, `${MESSAGES_PER_SECOND} messages a second at most`)];
     const parsed = readAgentMessage(text);
@@ -90,11 +90,15 @@ export class AgentSessions {
     const about = message.type === "register" ? message.cluster.cluster_id : clusterId;
     if (about === null) {
       return [
-        send(agent, number, refused(409, "not_registered", "register the cluster first: nothing else is known of it")),
+        send(
+          agent,
+          number,
+          refused(409, "not_registered", "Send a `register` message first. This connection has no cluster yet."),
+        ),
       ];
     }
     if (clusterId !== null && about !== clusterId) {
-      const detail = `this socket speaks for ${clusterId}: open another one for ${about}`;
+      const detail = `This connection has registered ${clusterId}. Open another connection for ${about}.`;
       return [send(agent, number, refused(409, "socket_taken", detail))];
     }
     return [{ kind: "ask", agent, seq: number, request: requestIn(message, about) }];

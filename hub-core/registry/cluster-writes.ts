@@ -200,7 +200,7 @@ function unknown({ kind, clusterId }: OfOwned): Refusal {
 function checkSize(record: ClusterRecord): Refusal | null {
   const size = recordSize(recordKeys.cluster(record.clusterId), record);
   if (size instanceof RangeError)
-    return refused(422, "record_invalid", `The registration cannot be kept: ${size.message}.`);
+    return refused(422, "record_invalid", `The registration cannot be stored: ${size.message}.`);
   if (size <= MAX_RECORD_BYTES) return null;
   const detail = `The registration takes ${size} bytes as stored; at most ${MAX_RECORD_BYTES} fit. Shorten its metadata or lists.`;
   return refused(413, "record_too_large", detail, { limits: { max_record_bytes: MAX_RECORD_BYTES, used: size } });

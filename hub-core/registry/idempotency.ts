@@ -37,7 +37,7 @@ export class IdempotencyTable {
     // The hub to which we redirected the request has redirected it back, so handle it again.
     if (write.assigned === true && redirectedTo(outcome.reply) !== null) return undefined;
     if (outcome.request === fingerprint(write)) return outcome.reply;
-    const detail = "This Idempotency-Key came with another request before. Use a new key for a new request.";
+    const detail = "This Idempotency-Key was already used for a different request. Use a new key for a new request.";
     return refused(422, "idempotency_key_reused", detail);
   }
 

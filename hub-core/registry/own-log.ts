@@ -125,7 +125,7 @@ export class OwnLog {
   publish(publication: Publication, ctx: Context): boolean {
     const { key, body, priority, expiresAt, durable } = publication;
     const draft: Rumor = { origin: this.#o.self, seq: Number.MAX_SAFE_INTEGER, key, priority, expiresAt, body };
-    invariant(!isUncarried(draft), "a hub says nothing that nobody takes");
+    invariant(!isUncarried(draft), "a hub never publishes a record that its peers would reject");
     if (!this.#makeRoom(key, body, ctx)) return false;
     if (isStateKey(key) && !this.#o.store.stateQuota.hasRoom(draft, this.newest(key))) return false;
     const rumor: Rumor = { ...draft, seq: this.#next() };

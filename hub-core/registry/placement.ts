@@ -121,12 +121,12 @@ export function shortageOf(self: HubId, here: Here, hubs: Iterable<HubView>): Sh
     if (record.draining) draining += Math.max(0, record.capacity - record.clusters);
     else if (hasRoom(hub)) told += record.capacity - record.clusters;
   }
-  const full = `${used} of ${capacity} places on ${known} living hubs are taken`;
-  const closed = draining > 0 ? `, ${draining} are on hubs that drain` : "";
+  const full = `${used} of ${capacity} cluster slots on ${known} live hubs are taken`;
+  const closed = draining > 0 ? `, ${draining} are on draining hubs` : "";
   // Published counts lag, so they can show free slots on hubs that have just refused the cluster.
   const detail =
     told > 0
-      ? `The nearest hubs were asked and are full. By what was last told, ${full}${closed}: try again in a second.`
-      : `No living hub has room: ${full}${closed}.`;
+      ? `The nearest hubs are full. According to the latest reports, ${full}${closed}. Try again in a second.`
+      : `No live hub has room: ${full}${closed}.`;
   return { hubs: known, used, capacity, draining, detail };
 }

@@ -25,7 +25,7 @@ const service = z.strictObject({
   version: versionSchema.optional(),
   tags: z.array(tagSchema).max(32).optional(),
   weight: z.int().min(0).max(WEIGHT_MAX).optional(),
-  capacity: z.int().min(1).max(CAPACITY_MAX).optional().meta({ description: "Requests in flight that it can carry" }),
+  capacity: z.int().min(1).max(CAPACITY_MAX).optional().meta({ description: "Maximum number of concurrent requests" }),
 });
 
 export const registrationSchema = z
@@ -53,7 +53,7 @@ export const registrationSchema = z
       })
       .refine(({ interval_ms, timeout_ms }) => (timeout_ms ?? 0) <= (interval_ms ?? Number.POSITIVE_INFINITY), {
         path: ["timeout_ms"],
-        message: "at most interval_ms: a check has ended when the next one is due",
+        message: "must be at most interval_ms, so that checks do not overlap",
       })
       .optional(),
     ttl_ms: z
@@ -61,7 +61,7 @@ export const registrationSchema = z
       .min(1_000)
       .max(DAY_MS)
       .optional()
-      .meta({ description: "Critical without a heartbeat for this long" }),
+      .meta({ description: "The cluster becomes critical if it sends no heartbeat for this long" }),
     metadata: boundedJson(z.record(z.string(), anyJson), METADATA_BYTES)
       .optional()
       .meta({ type: "object", description: `At most ${METADATA_BYTES} bytes of JSON` }),

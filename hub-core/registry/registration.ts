@@ -124,11 +124,7 @@ export function validateRegistration({ clusterId, region }: ClusterRegistration,
   const { self, config, catalog } = around;
   const isHub = clusterId === self.hubId || config.seeds.some(({ hubId }) => hubId === clusterId);
   if (isHub || catalog.hub(clusterId)) {
-    return refused(
-      409,
-      "id_taken",
-      `${clusterId} is a hub's id, and ids name one thing each. Choose another cluster_id.`,
-    );
+    return refused(409, "id_taken", `${clusterId} is already the id of a hub. Choose another cluster_id.`);
   }
   if (region === undefined) return null;
   // A hub that has just started knows other regions only from the federation file.
@@ -136,6 +132,6 @@ export function validateRegistration({ clusterId, region }: ClusterRegistration,
   const regions = new Set([...configured, ...catalog.regions()]);
   if (regions.has(region)) return null;
   const known = [...regions].sort();
-  const detail = `No hub of the federation is in a region named ${region}. Known: ${known.join(", ")}. Without a region, the nearest hub's is taken.`;
+  const detail = `No hub of the federation is in a region named ${region}. Known: ${known.join(", ")}. Omit the region to use that of the nearest hub.`;
   return refused(422, "region_unknown", detail, { regions: known });
 }

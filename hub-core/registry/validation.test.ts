@@ -66,7 +66,7 @@ test("REG-73: a full hub counts itself as it is at that moment, and says what it
   const others = 4 * (world.nodes.size - 1);
   const hearsay = register("r1-l1", "c9", {}, 3);
   expect(hearsay).toMatchObject({ problem: { status: 507, extra: { limits: { used: 4, capacity: others + 4 } } } });
-  expect(hearsay).toMatchObject({ problem: { detail: expect.stringContaining("were asked and are full") } });
+  expect(hearsay).toMatchObject({ problem: { detail: expect.stringContaining("nearest hubs are full") } });
   for (const id of world.nodes.keys()) if (id !== "r1-l1") for (let i = 0; i < 4; i++) register(id, `${id}-c${i}`);
   world.run(100);
   const all = { used: others + 4, capacity: others + 4, draining: 0 };

@@ -73,7 +73,11 @@ export class DecisionLog {
     if (!made) return unknown(id);
     const catalog = this.#history.at(made.version);
     if (!catalog)
-      return refused(410, "compacted", `the catalog of then, version ${made.version}, is not kept any more`);
+      return refused(
+        410,
+        "compacted",
+        `catalog version ${made.version} is no longer retained, so the decision cannot be replayed`,
+      );
     const reply = routerOver(catalog).route(made.question, made.at, made.heardAt);
     if (reply.ok) return answered({ ...reply.value, synced: made.synced });
     const { status, code, detail, extra } = reply.problem;
@@ -92,6 +96,6 @@ function unknown(id: string): Reply<never> {
   return refused(
     404,
     "decision_unknown",
-    `decision ${id} is not remembered: a hub keeps the newest ${MAX_DECISIONS} of its region`,
+    `decision ${id} was not found. A hub keeps only the newest ${MAX_DECISIONS} decisions of its region`,
   );
 }

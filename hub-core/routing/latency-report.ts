@@ -31,7 +31,9 @@ export function latencyRecords(
   now: Millis,
 ): Reply<LatencyReport> {
   if (observations.length === 0 || observations.length > MAX_OBSERVED) {
-    return refused(400, "invalid_observation", `1 to ${MAX_OBSERVED} observations at once`, { max: MAX_OBSERVED });
+    return refused(400, "invalid_observation", `a report must contain 1 to ${MAX_OBSERVED} observations`, {
+      max: MAX_OBSERVED,
+    });
   }
   const errors = observations.flatMap((one, i) =>
     faults(one, view).map((fault) => ({ path: `[${i}].${fault.field}`, message: fault.message })),
@@ -54,7 +56,7 @@ export function latencyRecords(
       const needed = Math.ceil(least * 10) / 10;
       ignored.push({
         path: `[${i}].rtt_ms`,
-        message: `light in fibre needs ${needed} between where the two say they are`,
+        message: `light in fibre needs ${needed} ms for a round trip between these locations`,
       });
     }
   }
@@ -69,9 +71,9 @@ function faults(one: LatencyObservation, view: CatalogView): { field: string; me
     found.push({ field: "from", message: `no position, region, hub or cluster is known as ${one.from}` });
   }
   if (!positionOf(one.to, view)) found.push({ field: "to", message: `no hub or cluster is named ${one.to}` });
-  if (one.to === one.from) found.push({ field: "to", message: "differs from `from`" });
+  if (one.to === one.from) found.push({ field: "to", message: "must differ from `from`" });
   if (!(one.rttMs > 0 && one.rttMs <= MAX_RTT_MS)) {
-    found.push({ field: "rtt_ms", message: `more than 0 and at most ${MAX_RTT_MS}` });
+    found.push({ field: "rtt_ms", message: `must be more than 0 and at most ${MAX_RTT_MS}` });
   }
   return found;
 }

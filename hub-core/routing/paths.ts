@@ -67,7 +67,7 @@ export function answerPaths(view: CatalogView, graph: HubGraph, from: HubId, to:
   const paths = a === undefined || b === undefined ? [] : kShortestPaths(graph.graph, a, b, k);
   const [shortest] = paths;
   if (a === undefined || b === undefined || !shortest) {
-    return refused(503, "no_path", `no living path leads from ${from} to ${to}`, { from, to });
+    return refused(503, "no_path", `no path over live hubs leads from ${from} to ${to}`, { from, to });
   }
   const pair = backedUp(graph.graph, shortest) ?? disjointPair(graph.graph, a, b);
   const described = paths.map((path) => describe(graph, path));

@@ -6,22 +6,22 @@ import type { SpillReason } from "./spill.ts";
 const REMOVED: Readonly<Record<RuleName, string>> = {
   service: "no longer offers the service",
   version: "has another version",
-  tags: "lacks the tags that are asked for",
-  namespace: "is of another namespace",
+  tags: "lacks a requested tag",
+  namespace: "is in another namespace",
   jurisdiction: "is outside the jurisdiction",
-  split: "is for another part of the clients",
+  split: "serves another arm of the traffic split",
   health: "fails its checks",
   drain: "is draining",
   maintenance: "is in maintenance",
   capacity: "is full",
-  excluded: "is excluded by the question",
+  excluded: "is excluded by the request",
 };
 
 /** Phrases for eligible clusters that spill clients. */
 const STRAINED: Readonly<Record<Exclude<SpillReason, RuleName>, string>> = {
   nearly_full: "is nearly full, and passes some of its clients on",
-  returning: "has just come back, and gets its clients back little by little",
-  owner_away: "is not looked after: its hub is away, and nobody knows how it is",
+  returning: "has just recovered and is still ramping up",
+  owner_away: "is not being checked, because its hub is down",
 };
 
 const WORDS: Readonly<Record<string, string>> = { ...REMOVED, ...STRAINED };

@@ -146,13 +146,15 @@ export class Router {
     const decision = decide(basis.table, basis.ranking, { ...question, decisionId }, now);
     const age = now - this.#asOf(basis, decision?.ranked[0] ?? null, heardAt);
     if (question.maxAgeMs !== null && age > question.maxAgeMs) {
-      return this.#refuse(503, "stale", `what is known is ${age} ms old`, { data_age_ms: age });
+      return this.#refuse(503, "stale", `the routing data is ${age} ms old, which exceeds max_age_ms`, {
+        data_age_ms: age,
+      });
     }
     if (!decision) {
       return this.#refuse(
         503,
         "no_eligible_cluster",
-        `${basis.table.size === 1 ? "1 cluster offers" : `${basis.table.size} clusters offer`} ${question.service}, none may be used`,
+        `${basis.table.size === 1 ? "1 cluster offers" : `${basis.table.size} clusters offer`} ${question.service}, but none is eligible`,
         {
           decision_id: decisionId,
           catalog_version: catalog.version,

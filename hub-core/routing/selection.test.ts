@@ -20,7 +20,7 @@ test("ROUTE-68: an answer says that one cluster was better than all others", () 
   expect(answer({ near: {}, far: { at: FAR } }).selection).toEqual({
     by: "score",
     equals: { count: 1, clusters: ["near"], margin_ms: 2 },
-    reason: "it has the best score, and no other that may be used is within 2 ms of it",
+    reason: "it has the best score, and no other eligible cluster is within 2 ms of it",
   });
 });
 
@@ -38,7 +38,7 @@ test("ROUTE-68: an answer names the clusters that counted as equal, the margin, 
   expect(answer(specs, { sticky: "ada" }).selection).toMatchObject({
     by: "sticky",
     equals,
-    reason: expect.stringContaining("the sticky key assigns this client to one of them, always the same"),
+    reason: expect.stringContaining("the sticky key always assigns this client to the same one"),
   });
   expect(answer(specs, { strategy: "weighted" }).selection.equals?.margin_ms).toBe(50);
 });
@@ -53,7 +53,7 @@ test("ROUTE-68: an answer says that another cluster took a client because its ow
   expect(answer({ near: lost, far: { at: FAR, ...busy(2) } }).selection).toEqual({
     by: "overflow",
     reason:
-      "its own cluster would be near, which fails its checks; no cluster has room for it, so all are filled alike",
+      "its own cluster would be near, which fails its checks; no cluster has room for it, so the excess is spread over all of them",
   });
 });
 

@@ -39,12 +39,12 @@ export function selectionOf(table: CandidateTable, decision: Decision): Selectio
 }
 
 function reasonOfScore(by: SelectedBy, { count, clusters, margin_ms }: NonNullable<Selection["equals"]>): string {
-  if (count === 1) return `it has the best score, and no other that may be used is within ${margin_ms} ms of it`;
+  if (count === 1) return `it has the best score, and no other eligible cluster is within ${margin_ms} ms of it`;
   const unnamed = count - clusters.length;
   const names = `${clusters.join(", ")}${unnamed > 0 ? ` and ${unnamed} more` : ""}`;
   const alike = `${count} clusters count as equal, because their scores are within ${margin_ms} ms of the best (${names})`;
   return by === "sticky"
-    ? `${alike}: the sticky key assigns this client to one of them, always the same`
+    ? `${alike}: the sticky key always assigns this client to the same one`
     : `${alike}: clients are spread over them by weight and free capacity, and the id of the decision picked this one`;
 }
 
@@ -53,7 +53,7 @@ function reasonOfRoom(table: CandidateTable, { by, spilled }: Decision): string 
   const own = `its own cluster would be ${idAt(table, spilled.from)}, which ${reasonWords(spilled.because)}`;
   return by === "room"
     ? `${own}; this is one of the nearest with room for it`
-    : `${own}; no cluster has room for it, so all are filled alike`;
+    : `${own}; no cluster has room for it, so the excess is spread over all of them`;
 }
 
 function idAt(table: CandidateTable, row: number): ClusterId {

@@ -73,7 +73,7 @@ export function* whatIf(
 ): Generator<void, Reply<Consequences>> {
   const bytes = catalog.whole?.length ?? 0;
   if (bytes > MOST_CATALOG_BYTES) {
-    const detail = `an edge copies catalogs of up to ${MOST_CATALOG_BYTES} bytes for this, and this one has ${bytes}`;
+    const detail = `the catalog has ${bytes} bytes, and a simulation supports at most ${MOST_CATALOG_BYTES}`;
     return refused(422, "question_too_large", detail, { bytes, limit_bytes: MOST_CATALOG_BYTES });
   }
   const before = new Mirror(catalog);
@@ -149,12 +149,12 @@ function reported(parts: ReadonlyMap<ClusterId, number>, named: ReadonlySet<Clus
 
 function tooLarge(groups: number, effort: number): Refusal {
   const limit = Math.floor((groups * MOST_EFFORT) / effort);
-  const detail = `clients of ${groups} places and services, with so many clusters to choose from, are more than an edge works out: ask about up to ${limit}, in "demand"`;
+  const detail = `${groups} combinations of place and service are too many to simulate with this many clusters. List at most ${limit} in "demand"`;
   return refused(422, "question_too_large", detail, { limit });
 }
 
 function tooManyMoves(): Refusal {
-  const detail = `clients of more than ${MOST_MOVES} clusters and services would move: ask about those that matter, in "demand"`;
+  const detail = `the result would list more than ${MOST_MOVES} moves. Restrict the simulated traffic with "demand"`;
   return refused(422, "question_too_large", detail, { limit: MOST_MOVES });
 }
 

@@ -37,7 +37,7 @@ export function listAudited(all: Iterable<Audited>, filter: AuditFilter): Reply<
   const { cursor, limit = DEFAULT_PAGE } = filter;
   const before = cursor === undefined ? null : placeIn(cursor);
   if (before === undefined)
-    return refused(400, "cursor_invalid", "The cursor is none that a page of the audit log gave. Begin without one.");
+    return refused(400, "cursor_invalid", "Invalid cursor. Omit it to start from the first page.");
   const size = Math.min(MAX_PAGE, Math.max(1, limit));
   const found = [...all]
     .filter((audited) => matches(audited, filter) && (before === null || newestFirst(before, placeOf(audited)) < 0))

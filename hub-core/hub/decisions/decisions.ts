@@ -60,7 +60,7 @@ export class Decisions {
   exclusion(): Reply<never> | null {
     const { region } = this.#o.config.hub;
     if (!this.isRejectedByPeer && !this.#removed.has(region)) return null;
-    const detail = `Region ${region} was removed from the federation, so nothing was written. An admin lets it join again, at another region: npx --no-install mpreg regions add ${region}`;
+    const detail = `Region ${region} was removed from the federation, so nothing was written. To add it again, an admin runs this against another region: npx --no-install mpreg regions add ${region}`;
     return refused(503, "region_removed", detail, { region });
   }
 
@@ -185,7 +185,7 @@ export class Decisions {
    */
   #quorumObjection(region: RegionId): string | null {
     if (!isRequiredForQuorum(this.#o.hub, region)) return null;
-    return `without the votes of ${region} the global group could decide nothing more: add a region first, or bring back hubs that are away`;
+    return `without the votes of ${region} the global group would have no quorum: add a region first, or restart the hubs that are down`;
   }
 
   #stillServing(region: RegionId): string | null {
@@ -194,7 +194,7 @@ export class Decisions {
       ({ record, vouched }) => vouched && record.region === region && record.state === "passing",
     ).length;
     if (serving === 0) return null;
-    return `${serving} clusters of ${region} are in service: drain or remove them first, or say "force": true`;
+    return `${serving} clusters of ${region} are in service: drain or remove them first, or set "force": true`;
   }
 
   #noRoomFor(region: RegionId): string | null {

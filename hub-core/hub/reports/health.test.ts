@@ -80,7 +80,7 @@ test("HUB-14: gossip is degraded when a peer says what cannot be read, and for a
   hub.step({ kind: "frame", link: link.id, bytes: new Uint8Array([1, 255, 255]) }, world.now);
   expect(healthOf(hub, world.now).checks.gossip_protocol).toMatchObject({
     status: "degraded",
-    details: expect.stringContaining("what r-east said 0 s ago cannot be read"),
+    details: expect.stringContaining("a frame received from r-east 0 s ago cannot be read"),
   });
   expect(healthOf(hub, world.now + 300_000).checks.gossip_protocol.details).not.toContain("cannot be read");
 });
@@ -104,14 +104,14 @@ test("HUB-14: gossip is unhealthy while a queue is full", () => {
   });
 });
 
-test("HUB-14: gossip is degraded for as long as news reaches nobody, though nothing is queued any more", () => {
+test("HUB-14: gossip is degraded for as long as gossip reaches no peer, though nothing is queued any more", () => {
   const world = settled();
   world.island = new Set(["l-east-1"]);
   register(world, "l-east-1", 1, "unheard");
   for (const forMs of [20_000, 200_000]) {
     world.run(forMs);
     const { gossip_protocol } = health(world, "l-east-1").checks;
-    expect(gossip_protocol).toMatchObject({ status: "degraded", details: expect.stringContaining("reaches nobody") });
+    expect(gossip_protocol).toMatchObject({ status: "degraded", details: expect.stringContaining("reaches no peer") });
   }
   world.island = new Set();
   world.run(60_000);
@@ -142,7 +142,7 @@ test("HUB-14: membership is unhealthy while another run of the hub is about, and
   hub.step({ kind: "frame", link: link.id, bytes: frames[0] as Uint8Array }, world.now);
   expect(healthOf(hub, world.now).checks.membership_protocol).toMatchObject({
     status: "unhealthy",
-    details: expect.stringContaining("another run of l-east-1 was seen 0 s ago"),
+    details: expect.stringContaining("another instance of l-east-1 was seen 0 s ago"),
   });
   expect(healthOf(hub, world.now + 300_000).checks.membership_protocol.status).not.toBe("unhealthy");
 });
@@ -154,8 +154,8 @@ test("HUB-14: a hub that stood still says so for a moment", () => {
   hub.step({ kind: "introduce", hubs: [] }, later);
   hub.step({ kind: "requests", asked: [{ id: "h", request: { kind: "health" } }] }, later);
   const { membership_protocol } = healthOf(hub, later).checks;
-  expect(membership_protocol).toMatchObject({ status: "degraded", details: expect.stringContaining("stood still") });
-  expect(healthOf(hub, later + 20_000).checks.membership_protocol.details).not.toContain("stood still");
+  expect(membership_protocol).toMatchObject({ status: "degraded", details: expect.stringContaining("was paused") });
+  expect(healthOf(hub, later + 20_000).checks.membership_protocol.details).not.toContain("was paused");
 });
 
 test("HUB-14: consensus is degraded without a quorum, and says how many votes there are", () => {

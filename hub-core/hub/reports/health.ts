@@ -104,7 +104,7 @@ const secondsSince = (at: Millis, now: Millis): string => `${Math.round((now - a
 /** Reports undecodable frames. No other check would notice them, because the link stays open. */
 function unreadableFaults({ links: { unreadable } }: Pick<Hub, "links">, now: Millis): Fault[] {
   if (unreadable === null || now - unreadable.at >= REPORTED_FOR_MS) return [];
-  const message = `what ${unreadable.peer} said ${secondsSince(unreadable.at, now)} cannot be read: are its build and this one compatible?`;
+  const message = `a frame received from ${unreadable.peer} ${secondsSince(unreadable.at, now)} cannot be read. Check that the two builds are compatible`;
   return [{ status: "degraded", message }];
 }
 
@@ -117,7 +117,7 @@ function gossipFaults(hub: Pick<Hub, "groups" | "links" | "self">): Fault[] {
     if (filled >= 1) faults.push({ status: "unhealthy", message: `${id}: a queue is full` });
     else if (filled >= NEARLY_FULL) faults.push({ status: "degraded", message: `${id}: a queue is nearly full` });
     if (overdue > 0) faults.push({ status: "degraded", message: `${id}: ${overdue} rumors are not confirmed in time` });
-    if (isCutOff(hub, group)) faults.push({ status: "degraded", message: `${id}: news reaches nobody` });
+    if (isCutOff(hub, group)) faults.push({ status: "degraded", message: `${id}: gossip reaches no peer` });
     return faults;
   });
 }
@@ -133,7 +133,7 @@ function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
   const faults = [...refusalFaults(hub), ...otherGlobalFaults(hub, now)];
   const { clonedAt, groups } = hub;
   if (clonedAt !== null && now - clonedAt < REPORTED_FOR_MS) {
-    const message = `another run of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
+    const message = `another instance of ${hub.self.hubId} was seen ${secondsSince(clonedAt, now)}`;
     faults.push({ status: "unhealthy", message });
   }
   if (hub.decisions.exclusion())
@@ -147,7 +147,7 @@ function membershipFaults(hub: HealthParts, now: Millis): Fault[] {
   }
   const pausedAt = Math.max(...groups.map(({ membership }) => membership.pauseDetector.pausedAt));
   if (now - pausedAt < PAUSE_REPORTED_FOR_MS)
-    faults.push({ status: "degraded", message: `this hub stood still until ${secondsSince(pausedAt, now)}` });
+    faults.push({ status: "degraded", message: `this hub was paused until ${secondsSince(pausedAt, now)}` });
   return faults;
 }
 
@@ -203,7 +203,7 @@ function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "storage">, no
   if (crashed?.cause === "storage" && now - crashed.at < REPORTED_FOR_MS)
     faults.push({
       status: "degraded",
-      message: `storage failed ${secondsSince(crashed.at, now)}, and the hub began anew`,
+      message: `storage failed ${secondsSince(crashed.at, now)}, and the hub restarted`,
     });
   return faults;
 }

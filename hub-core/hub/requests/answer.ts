@@ -210,7 +210,7 @@ function route(
 
 function locate(hub: Pick<Hub, "find" | "self">, hubId: HubId): Reply<HubLocation> {
   const found = hubId === hub.self.hubId ? hub.self : hub.find(hubId);
-  if (!found) return refused(404, "hub_unknown", `${hub.self.hubId} has heard of no hub named ${hubId}`);
+  if (!found) return refused(404, "hub_unknown", `${hub.self.hubId} knows no hub named ${hubId}`);
   return answered({ hub_id: hubId, region: found.region, address: found.address });
 }
 
@@ -222,7 +222,7 @@ function startTest(
   const earlier = key === undefined ? undefined : hub.tests.startedWith(key);
   if (earlier) {
     if (earlier.payload === JSON.stringify(payload)) return answered(earlier.started, 202);
-    const detail = "This Idempotency-Key came with another message before. Use a new key for a new message.";
+    const detail = "This Idempotency-Key was already used for a different message. Use a new key for a new message.";
     return refused(422, "idempotency_key_reused", detail);
   }
   const expected = reachable(hub);

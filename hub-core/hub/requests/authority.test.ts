@@ -100,7 +100,7 @@ test("DECIDE-11: at the limit one more is refused, and a known one may be writte
   expect(ask("g", put("mpreg/revoked/tokens/one-more", revoked(1_000)), admin).problem).toMatchObject({
     status: 507,
     code: "too_many_revocations",
-    detail: expect.stringContaining("Take back those whose tokens have expired"),
+    detail: expect.stringContaining("Delete those whose tokens have expired"),
   });
   expect(ask("g", put("mpreg/revoked/tokens/x0", revoked(7_200_000)), admin)).toMatchObject({ ok: true });
   world.run(10_000);

@@ -35,7 +35,7 @@ function misusedRevocation(hub: Pick<Hub, "decisions">, request: Request, caller
   if (wrong !== null) return refused(400, "invalid_decision", `${request.key}: ${wrong}`);
   const { revocations } = hub.decisions;
   if (revocations.has(request.key) || revocations.size < MAX_REVOCATIONS) return null;
-  const detail = `${MAX_REVOCATIONS} revocations are kept, each until its expires_at: as long as any token may hold, where none was sent. Take back those whose tokens have expired (DELETE /admin/revocations/tokens/{id}) and send expires_at with the next; or revoke by subject, or change the key that signs tokens: then all that it signed are refused.`;
+  const detail = `${MAX_REVOCATIONS} revocations are stored, which is the limit. Each is kept until its expires_at, by default for the longest token lifetime. Delete those whose tokens have expired (DELETE /admin/revocations/tokens/{id}) and send expires_at with new ones. Alternatively, revoke by subject, or change the key that signs tokens, which invalidates all of them.`;
   return refused(507, "too_many_revocations", detail, { limits: { max_revocations: MAX_REVOCATIONS } });
 }
 
@@ -46,7 +46,11 @@ function votedOutside(hub: Pick<Hub, "agreement">, request: Request, caller: Cal
   const key = proposals.find((proposal) => proposal !== undefined)?.key;
   if (key === undefined) return null;
   if (key.startsWith(RESERVED) && caller.role !== "admin")
-    return refused(403, "forbidden", `a vote on ${key} takes the role admin, as it is about the federation itself`);
+    return refused(
+      403,
+      "forbidden",
+      `a vote on ${key} requires the role admin, because it changes the federation itself`,
+    );
   const limit = caller.namespaces ?? null;
   return coversKey(limit, key) ? null : outside(`the proposal is about ${key}`, limit);
 }
@@ -75,7 +79,9 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
 
 function heldOutside(hub: Pick<Hub, "registry">, id: ClusterId, limit: Namespaces): Reply | null {
   const held = hub.registry.catalog.cluster(id)?.record.namespace;
-  return held === undefined || covers(limit, held) ? null : outside(`cluster ${id} is another namespace's`, limit);
+  return held === undefined || covers(limit, held)
+    ? null
+    : outside(`cluster ${id} belongs to another namespace`, limit);
 }
 
 function outside(what: string, limit: Namespaces): Reply {

@@ -92,7 +92,7 @@ export class WriteRate {
     const freesAt = this.#rate.take(caller?.subject || caller?.tokenId || "", now);
     if (freesAt === null) return null;
     const max = this.#limits.maxWritesPerSecond;
-    const detail = `This hub takes ${max} writes per second from one caller, and ten times as many at once. Nothing was applied.`;
+    const detail = `This hub takes ${max} writes per second from one caller, with bursts of ten times that number. Nothing was applied.`;
     const extra = { limit: max, frees_at: isoTime(Math.ceil(freesAt)) };
     return refused(429, "rate_limited", detail, extra);
   }
