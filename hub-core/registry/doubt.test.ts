@@ -1,5 +1,4 @@
 /** What a hub makes of the word of others that a cluster cannot be reached. */
-
 import { expect, test } from "vitest";
 import { contextAt } from "../common/context.test-helper.ts";
 import type { CheckOutcome } from "../common/outbox.ts";
@@ -74,6 +73,18 @@ test("REG-79: without a health check its endpoint is asked, long before its hear
   const asked = node.checks.length;
   world.run(60_000);
   expect(node.checks.length).toBe(asked);
+});
+
+test("REG-79: endpoints that are not HTTP are never probed", () => {
+  const probed = (...urls: string[]) => {
+    const { world, node, suspect, state } = fixture({ ttlMs: 600_000, endpoints: urls.map((url) => ({ url })) });
+    world.outcome = () => REFUSED;
+    suspect();
+    world.run(1_000);
+    return [state(), ...new Set(node.checks.map(({ url }) => url))];
+  };
+  expect(probed("tcp://a:1")).toEqual(["passing"]);
+  expect(probed("grpc://a:1", "http://a")).toEqual(["critical", "http://a"]);
 });
 
 test("REG-79: one that only this hub cannot reach is lost once, and then its heartbeats count alone", () => {

@@ -1,7 +1,7 @@
 /** One cluster that this hub owns. Tracks its heartbeats and health checks, and decides what to publish. */
-
 import { Beat } from "../common/beat.ts";
 import { type CheckOutcome, checkProblem, ranOutOfTime } from "../common/check-outcome.ts";
+import { isHttp } from "../common/endpoint-address.ts";
 import type { Random } from "../common/random.ts";
 import { type DurationMs, type Millis, unreachable } from "../common/types.ts";
 import type { HubConfig, RegistryConfig } from "../config/hub-config.ts";
@@ -98,7 +98,7 @@ export class OwnedCluster {
     this.#health = new ClusterHealth(config, record);
     this.#verified = record.verified;
     this.#load = new ClusterLoad(record, now);
-    this.#endpoint = new EndpointProbe(record.endpoints.length);
+    this.#endpoint = new EndpointProbe(probedUrls(record).length);
     this.#services = record.services;
     // Records of the previous protocol version have no `draining` field, only the state.
     this.#draining = record.draining || record.state === "draining";
@@ -108,7 +108,7 @@ export class OwnedCluster {
     this.#publishedAt = now;
     this.#storedAt = now;
     this.#expectHeartbeat(now);
-    const isSilent = isStatic(record) && record.state === "critical";
+    const isSilent = isStatic(record) && record.state === "critical" && this.checkUrl !== null;
     if (record.healthCheck || isSilent) this.#nextCheckAt = now + Math.floor(random.float() * checkWithinMs);
   }
 
@@ -127,7 +127,7 @@ export class OwnedCluster {
   }
 
   get checkUrl(): string | null {
-    return this.record.healthCheck?.url ?? this.record.endpoints[this.#endpoint.next]?.url ?? null;
+    return this.record.healthCheck?.url ?? probedUrls(this.record)[this.#endpoint.next] ?? null;
   }
 
   get checkTimeoutMs(): DurationMs {
@@ -156,7 +156,7 @@ export class OwnedCluster {
     else if (moved) this.#health.moved();
     if (moved) this.#check = null;
     this.#nextCheckAt = record.healthCheck ? now : Number.POSITIVE_INFINITY;
-    this.#endpoint = new EndpointProbe(record.endpoints.length);
+    this.#endpoint = new EndpointProbe(probedUrls(record).length);
     this.#heardAt = now;
     this.#health.heartbeat();
     this.#expectHeartbeat(now);
@@ -461,4 +461,9 @@ export function withoutLoad(record: ClusterRecord): ClusterRecord {
 
 function sameWindow(a: Maintenance | null, b: Maintenance | null): boolean {
   return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
+}
+
+/** Hubs check only over HTTP (REG-79). */
+function probedUrls({ endpoints }: ClusterRecord): string[] {
+  return endpoints.map(({ url }) => url).filter(isHttp);
 }

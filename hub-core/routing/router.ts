@@ -1,5 +1,6 @@
 /** Answers routing requests from the current catalog with a cluster, a path through the hubs and the reason. */
 import type { CatalogView } from "../common/catalog-view.ts";
+import { isHttp } from "../common/endpoint-address.ts";
 import type { Metrics } from "../common/metrics.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import { hash32, type Random } from "../common/random.ts";
@@ -40,6 +41,8 @@ export interface RouteTarget {
   readonly region: string;
   /** Null when the cluster has registered no endpoint. */
   readonly url: string | null;
+  /** Only for a cluster with both kinds of endpoints: those that are not HTTP. */
+  readonly other_urls?: readonly string[];
   readonly expected_latency_ms: number;
   readonly latency_source: LatencySource;
   readonly score: number;
@@ -265,16 +268,22 @@ function spilledOf(
 function target({ table, latency, strategy }: Basis, key: string, row: number): RouteTarget {
   const { cluster } = table.candidates[row] as CandidateTable["candidates"][number];
   const slot = slotAt(table, latency, row);
-  return {
+  const { endpoints } = cluster.record;
+  // The proxy and HTTP clients must not be handed another protocol at random.
+  const isMixed = endpoints.length > 1 && endpoints.some(speaksHttp) && !endpoints.every(speaksHttp);
+  const ranked = {
     cluster_id: cluster.record.clusterId,
     hub_id: cluster.owner,
     region: cluster.record.region,
-    url: endpointUrl(cluster.record.endpoints, key),
+    url: endpointUrl(isMixed ? endpoints.filter(speaksHttp) : endpoints, key),
     expected_latency_ms: latency.expected[slot] as number,
     latency_source: sourceAt(latency, slot),
     score: scoreAt(table, latency, strategy, row),
   };
+  return isMixed ? { ...ranked, other_urls: endpoints.map(({ url }) => url).filter((url) => !isHttp(url)) } : ranked;
 }
+
+const speaksHttp = ({ url }: { readonly url: string }): boolean => isHttp(url);
 
 /** Picks an endpoint by weighted rendezvous hashing of `key`. Endpoints with weight 0 are a last resort. */
 function endpointUrl(

@@ -47,7 +47,8 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "cluster.jurisdiction": "A label, such as `eu`, that routing requests can require.",
   "services[].name": "The name that clients ask for.",
   "services[].version": "The version of the service.",
-  "services[].tags": "Labels by which clients can select clusters.",
+  "services[].tags":
+    "Labels by which clients can select clusters. Each has up to 128 printable ASCII characters. Routes cannot select a tag that contains a comma.",
   "services[].weight": "The relative share of clients among equally good clusters. The default is 100.",
   "services[].capacity": "The number of concurrent requests that the service can handle.",
   "services[].health": "The URL that the agent checks. Without it, the service always counts as healthy.",

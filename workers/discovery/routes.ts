@@ -1,6 +1,7 @@
 /** Prometheus HTTP service discovery for edges, hubs and clusters. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
+import { isHttp } from "../../hub-core/common/endpoint-address.ts";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
 import type { RegionId } from "../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
@@ -100,7 +101,7 @@ async function clusters(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
     const page = reply.value;
     for (const { cluster_id, hub_id, region, endpoints } of page.clusters) {
       const labels = { region, hub: hub_id, cluster: cluster_id };
-      value.push(...endpoints.map(({ url }) => targetAt(url, "cluster", labels)));
+      value.push(...endpoints.filter(({ url }) => isHttp(url)).map(({ url }) => targetAt(url, "cluster", labels)));
     }
     if (page.next_cursor === null) return { ...reply, value };
     cursor = page.next_cursor;

@@ -1,6 +1,7 @@
 /** The routing decisions of one proxied request: the initial one, and later ones that exclude failed clusters. */
 import type { Context } from "hono";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
+import { isHttp } from "../../hub-core/common/endpoint-address.ts";
 import type { ClusterId } from "../../hub-core/common/types.ts";
 import { isLoopback } from "../../hub-core/config/index.ts";
 import { partOf, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
@@ -34,6 +35,12 @@ export class Destinations {
 
   get named(): Target[] {
     return reachable(this.#decision, this.#c.env);
+  }
+
+  /** The next best clusters, for a decision that names none that this edge can fetch. */
+  beyondNamed(): Promise<Target[]> {
+    const { chosen, alternatives } = this.#decision;
+    return this.others([chosen, ...alternatives].map(({ cluster_id }) => cluster_id));
   }
 
   async others(than: readonly ClusterId[]): Promise<Target[]> {
@@ -73,7 +80,7 @@ function reachable({ chosen, alternatives }: RouteAnswer, { deployment, clusters
   const mayBeBare = isLocal || clusters !== null;
   const mayAsk = ({ isPublic, isBare }: Endpoint) => (isPublic || mayBePrivate) && (!isBare || mayBeBare);
   return [chosen, ...alternatives].flatMap(({ cluster_id, hub_id, url }) =>
-    url !== null && mayAsk(endpointOf(url)) ? [{ cluster_id, hub_id, url }] : [],
+    url !== null && isHttp(url) && mayAsk(endpointOf(url)) ? [{ cluster_id, hub_id, url }] : [],
   );
 }
 

@@ -1,6 +1,7 @@
 /** The `/proxy` routes. They forward a request to the best healthy cluster and fail over to the next. */
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
+import { isHttp } from "../../hub-core/common/endpoint-address.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { RouteAnswer } from "../../hub-core/routing/index.ts";
@@ -90,7 +91,8 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
   if (!reply.ok) return sendProblem(c, reply.problem);
   const decision = reply.value;
   const destinations = new Destinations(c, question, decision);
-  const [best, ...others] = destinations.named;
+  const { named } = destinations;
+  const [best, ...others] = named.length > 0 ? named : await destinations.beyondNamed();
   if (!best) return sendProblem(c, unaddressed(decision));
   const headers = upstreamHeaders(request, new URL(request.url), { requestId: caller.requestId, tokens: security });
   const { outliers, times } = statsOf(service);
@@ -190,7 +192,11 @@ async function notHttp(c: Context<EdgeEnv>, { status, body }: Response, of: Prov
   return sendProblem(c, problem, provenanceHeaders(of));
 }
 
-function unaddressed({ service, decision_id }: RouteAnswer): Problem {
+function unaddressed({ service, decision_id, chosen: { url } }: RouteAnswer): Problem {
+  if (url !== null && !isHttp(url)) {
+    const detail = `${service} is reached by ${new URL(url).protocol}//, and the proxy carries only HTTP. Get its address from /api/route or DNS, and connect directly`;
+    return { status: 502, code: "endpoint_not_http", detail, extra: { decision_id } };
+  }
   const detail = `the clusters that offer ${service} have no address that the edge may ask: private ones take proxy.private_endpoints, and the platform fetches names alone, no bare IP addresses`;
   return { status: 502, code: "cluster_unreachable", detail, extra: { decision_id } };
 }

@@ -80,6 +80,10 @@ const chosen = z
     hub_id: z.string(),
     region: z.string(),
     url: z.string(),
+    other_urls: z
+      .array(z.string())
+      .optional()
+      .openapi({ description: "If `url` is HTTP: the endpoints of the cluster that are not" }),
     expected_latency_ms: z.number(),
     latency_source: z.enum(["measured", "estimated", "geographic"]),
     score: z.number(),

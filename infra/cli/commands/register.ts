@@ -1,6 +1,9 @@
 /** `mpreg register`: registers a cluster from flags or from a file in the API's format. */
 import type { Command } from "commander";
 import type { EdgeApi } from "../../../client/typed.ts";
+import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
+import { endpointUrlSchema } from "../../../hub-core/common/input-schemas.ts";
+import { typedValue } from "../../../hub-core/common/typed-value.ts";
 import { formatError, readRegistration } from "../../../hub-core/config/index.ts";
 import { readText } from "../../local/files.ts";
 import { call, type InputOf, problemError } from "../api.ts";
@@ -108,7 +111,7 @@ function replacing(body: Registration, options: Flags): Record<string, unknown> 
   const endpoints =
     options.endpoint.length === 0
       ? body.endpoints
-      : options.endpoint.map((url) => ({ url: webAddress(url, "--endpoint") }));
+      : options.endpoint.map((url) => ({ url: endpointAddress(url, "--endpoint") }));
   const check = healthCheck(body.health_check, endpoints, options);
   return {
     ...body,
@@ -139,6 +142,15 @@ function separateServices(typed: string): readonly string[] {
   const grouped = /:\d{1,3}(?:,\d{3})+(?!\d)/.exec(typed)?.[0];
   if (grouped === undefined) return separateNames(typed);
   throw usageError(`--service ${typed}: write the capacity without separators, as ${grouped.replaceAll(",", "")}`);
+}
+
+/** Like `webAddress`, but also accepts the endpoints that are not HTTP. */
+function endpointAddress(text: string, name: string): string {
+  const read = typedValue(text, "url");
+  if (!read.ok || isHttp(read.value) || !/^[a-z]+:\/\//i.test(read.value)) return webAddress(text, name);
+  const fault = endpointUrlSchema.safeParse(read.value).error?.issues[0];
+  if (fault) throw usageError(`${name} ${read.value} is not an endpoint. Expected ${fault.message}`);
+  return read.value;
 }
 
 /** Resolves a path such as `/health` against the first endpoint. */

@@ -1,0 +1,81 @@
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer as createHttpServer } from "node:http";
+import { createServer, type Server } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createServer as createTlsServer, setDefaultCACertificates } from "node:tls";
+import { promisify } from "node:util";
+import { Server as GrpcServer, ServerCredentials } from "@grpc/grpc-js";
+import { HealthImplementation } from "grpc-health-check";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { CertificateAuthority } from "../../test/hubs/certificates.ts";
+import { listen } from "../local/listen.ts";
+import { check } from "./check.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "mpreg-check-"));
+const authority = new CertificateAuthority(directory);
+const valid = authority.issue("valid");
+setDefaultCACertificates([readFileSync(authority.file, "utf8")]);
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const problemOf = async (url: string, timeoutMs = 30_000) => (await check(url, { timeoutMs })).problem;
+
+async function started(server: Server): Promise<string> {
+  onTestFinished(() => void server.close());
+  server.on("connection", (socket) => socket.on("error", () => undefined));
+  return `127.0.0.1:${await listen(server, 0)}`;
+}
+
+async function grpcServer(health: HealthImplementation | null, credentials = ServerCredentials.createInsecure()) {
+  const server = new GrpcServer();
+  onTestFinished(() => server.forceShutdown());
+  health?.addToServer(server);
+  return `127.0.0.1:${await promisify(server.bindAsync.bind(server))("127.0.0.1:0", credentials)}`;
+}
+
+test("a TCP check passes while the port accepts connections", async () => {
+  const server = createServer();
+  const url = `tcp://${await started(server)}`;
+  expect(await problemOf(url)).toBeNull();
+  server.close();
+  expect(await problemOf(url)).toContain(`cannot connect to ${url}`);
+});
+
+test("a TLS check verifies the certificate", async () => {
+  const against = async (server: Server) => problemOf(`tls://${await started(server)}`);
+  expect(await against(createTlsServer(valid))).toBeNull();
+  expect(await against(createTlsServer(authority.issue("old", { days: -1 })))).toContain("has expired");
+  expect(await against(createTlsServer(authority.issue("other", { names: "DNS:a.test" })))).toContain("another name");
+  expect(await against(createTlsServer(authority.selfSigned()))).toContain("authority");
+  expect(await against(createHttpServer())).toContain("should it begin with tcp://?");
+});
+
+test("a gRPC check reads the status of the server, or of the service in its path", async () => {
+  const long = "a".repeat(200);
+  const health = new HealthImplementation({ "": "SERVING", "shop.Cart": "NOT_SERVING", [long]: "SERVING" });
+  const url = `grpc://${await grpcServer(health)}`;
+  expect(await problemOf(url)).toBeNull();
+  expect(await problemOf(`${url}/${long}`)).toBeNull();
+  expect(await problemOf(`${url}/shop.Cart`)).toContain("reports NOT_SERVING");
+  expect(await problemOf(`${url}/shop.Typo`)).toContain('does not know the gRPC service "shop.Typo"');
+  health.setStatus("", "UNKNOWN");
+  expect(await problemOf(url)).toContain("reports UNKNOWN");
+});
+
+test("a gRPC check works over TLS", async () => {
+  const pair = { private_key: Buffer.from(valid.key), cert_chain: Buffer.from(valid.cert) };
+  const address = await grpcServer(
+    new HealthImplementation({ "": "SERVING" }),
+    ServerCredentials.createSsl(null, [pair]),
+  );
+  expect(await problemOf(`grpcs://${address}`)).toBeNull();
+});
+
+test("a gRPC check names a missing health service and another protocol", async () => {
+  expect(await problemOf(`grpc://${await grpcServer(null)}`)).toContain("has no gRPC health service");
+  expect(await problemOf(`grpc://${await started(createHttpServer())}`)).toContain("does not speak gRPC");
+});
+
+test.each(["tls", "grpc"])("a %s check of a silent server times out", async (scheme) => {
+  expect(await problemOf(`${scheme}://${await started(createServer())}`, 100)).toContain("within 100 ms");
+});
