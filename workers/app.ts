@@ -10,6 +10,7 @@ import { backupRoutes, MAX_BACKUP_BYTES } from "./backup/index.ts";
 import { consensusRoutes } from "./consensus/index.ts";
 import { decisionsRoutes } from "./decisions/index.ts";
 import { discoveryRoutes } from "./discovery/index.ts";
+import { dnsRoutes } from "./dns/index.ts";
 import { DOCS_STYLE, renderDocs, withExamples } from "./docs/index.ts";
 import { doubtRoutes } from "./doubts/index.ts";
 import { drainRoutes } from "./drain/index.ts";
@@ -76,6 +77,7 @@ const routes = base
   .route("/", agentRoutes)
   .route("/", servicesRoutes)
   .route("/", routingRoutes)
+  .route("/", dnsRoutes)
   .route("/", replayRoutes)
   .route("/", whatIfRoutes)
   .route("/", gossipRoutes)

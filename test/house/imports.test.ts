@@ -22,7 +22,15 @@ const CONSOLE = "workers/console/";
 const SHARED = ["hub-core/common", "hub-core/wire", "hub-core/config"];
 /** They put machines together. */
 const COMPOSERS = ["hub-core/hub", "hub-core/replay", "hub-core/what-if"];
-const PURE_PACKAGES = ["zod", "yaml", "fflate", "flatqueue", "semver/classes/range.js"];
+const PURE_PACKAGES = [
+  "zod",
+  "yaml",
+  "fflate",
+  "flatqueue",
+  "@dnsquery/dns-packet",
+  "ipaddr.js",
+  "semver/classes/range.js",
+];
 const PURE_TEST_PACKAGES = [...PURE_PACKAGES, "vitest", "fast-check"];
 
 test.each(Object.keys(ALLOWED))("imports of %s run one way", (folder) => {
@@ -39,7 +47,7 @@ test("infra sees of the core only its configuration, shared types, and how group
     .filter(({ path }) => !isTest(path))
     .flatMap(({ path, imports }) => imports.map((target) => ({ path, target })))
     .filter(({ target }) => target.startsWith("hub-core/"))
-    .filter(({ target }) => !["hub-core/config", "hub-core/common"].includes(folderOf(target)))
+    .filter(({ target }) => !["hub-core/config", "hub-core/common", "hub-core/dns"].includes(folderOf(target)))
     .filter(({ target }) => target !== "hub-core/consensus/recovery.ts");
   expect(inward).toEqual([]);
 });
