@@ -4,6 +4,8 @@ export const EXAMPLES: readonly string[] = [
   "mpreg stop",
   "mpreg start-node --config us-east.yaml",
   "mpreg agent --config cluster.yaml",
+  "mpreg agent --dns 8600 --place Frankfurt",
+  "mpreg agent --kubernetes prod-eu --place eu-west-1",
   "mpreg register --file cluster.json",
   "mpreg status",
   "mpreg console --open",

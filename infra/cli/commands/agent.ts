@@ -7,7 +7,9 @@ import type { Coordinates } from "../../../hub-core/common/types.ts";
 import { type ClusterFile, formatError, parseClusterFile } from "../../../hub-core/config/index.ts";
 import { findPlace, suggestPlace } from "../../../hub-core/config/places.ts";
 import { Agent } from "../../agent/agent.ts";
+import { serveDns } from "../../agent/dns/server.ts";
 import { serveHealth } from "../../agent/health-port.ts";
+import { followKubernetes } from "../../agent/kubernetes/controller.ts";
 import { type AgentContext, type AgentPart, runParts } from "../../agent/part.ts";
 import { probeService, reportOf } from "../../agent/probe.ts";
 import { endsSoon } from "../../agent/token-end.ts";
@@ -24,6 +26,9 @@ import { edgeUrl } from "../web-address.ts";
 
 interface AgentCommandOptions extends TargetOptions {
   readonly config?: string;
+  readonly dns?: string;
+  readonly kubernetes?: string | true;
+  readonly kubeconfig?: string;
   readonly edges?: readonly string[];
   readonly tokenFile?: string;
   readonly place?: string;
@@ -33,11 +38,17 @@ interface AgentCommandOptions extends TargetOptions {
 }
 
 /** The flags that give the agent something to do. `addParts` starts a part for each. */
-const PART_FLAGS = ["config"] as const;
+const PART_FLAGS = ["config", "dns", "kubernetes"] as const;
 
 export function agentCommand(command: Command): Command {
   command
     .option("--config <file>", "register the cluster that this file describes")
+    .option("--dns <port>", "answer DNS for .mpreg and .consul on this loopback port, or on ADDRESS:PORT")
+    .option(
+      "--kubernetes [name]",
+      "register the annotated Services of a Kubernetes cluster, with this name in their ids",
+    )
+    .option("--kubeconfig <file>", "with --kubernetes, use this file instead of KUBECONFIG or the pod's account")
     .option("--edges <urls>", "edges to fail over between, separated by commas, the preferred first", separateNames)
     .option("--token-file <file>", "read the token from this file, again for each connection")
     .option("--place <place>", "without --config, where the agent runs: a city, an airport or a cloud region")
@@ -48,15 +59,31 @@ export function agentCommand(command: Command): Command {
 }
 
 async function addParts(parts: AgentPart[], context: AgentContext, options: AgentCommandOptions): Promise<void> {
+  if (options.dns !== undefined) parts.push(await listenAt(options.dns, "--dns", (at) => serveDns(at, context)));
+  if (options.kubernetes !== undefined) parts.push(await kubernetesPart(context, options));
   if (options.healthPort !== undefined) {
     const isReady = (): boolean => parts.every((part) => part.isReady);
     await listenAt(options.healthPort, "--health-port", (at) => serveHealth(at, isReady));
   }
 }
 
+async function kubernetesPart(
+  context: AgentContext,
+  { kubernetes, kubeconfig }: AgentCommandOptions,
+): Promise<AgentPart> {
+  const name = kubernetes === true ? undefined : kubernetes;
+  if (name !== undefined && !/^[\w.-]{1,63}$/.test(name))
+    throw usageError(`--kubernetes ${name} is not a valid name: use 1 to 63 letters, digits and . _ -`);
+  return followKubernetes({ name, kubeconfig }, context).catch(({ message }: Error) => {
+    throw new CommandError(`cannot connect to Kubernetes: ${message}`);
+  });
+}
+
 async function run(options: AgentCommandOptions): Promise<void> {
   if (PART_FLAGS.every((flag) => options[flag] === undefined))
     throw usageError(`the agent has nothing to do: give ${PART_FLAGS.map((flag) => `--${flag}`).join(" or ")}`);
+  if (options.kubeconfig !== undefined && options.kubernetes === undefined)
+    throw usageError("--kubeconfig has no effect without --kubernetes");
   const file = options.config === undefined ? null : await readClusterFile(options);
   if (options.dryRun) {
     if (file === null) throw usageError("--dry-run shows what a cluster file would register: give --config");
@@ -68,6 +95,8 @@ async function run(options: AgentCommandOptions): Promise<void> {
     () => stop.abort(),
     () => process.exit(1),
   );
+  // A token file that is missing or empty ends the agent now, instead of failing every request.
+  await context.token();
   const ending = endsSoon(options.token ?? file?.token ?? "", Date.now());
   if (ending !== null) context.log("token_ends", ending);
   const parts: AgentPart[] = file === null ? [] : [new Agent({ ...context, file })];

@@ -1,0 +1,98 @@
+/** Answers one DNS question. */
+import { lookup } from "node:dns/promises";
+import { isIP } from "node:net";
+import { Edges } from "../../../client/edges.ts";
+import { ProblemError, problemOf } from "../../../client/errors.ts";
+import {
+  canonical,
+  type DnsEndpoint,
+  failure,
+  fixedRecords,
+  hostRecords,
+  parseName,
+  type Question,
+  RCODE,
+  type Resolution,
+  serviceRecords,
+} from "../../../hub-core/dns/index.ts";
+import type { AgentContext } from "../part.ts";
+import { atMost, StaleCache } from "./stale-cache.ts";
+
+/** Leaves time for a second edge within the five seconds that stub resolvers wait. */
+const EDGE_TIMEOUT_MS = 2_000;
+/** One host name that does not resolve must not hold back the addresses of the others. */
+const HOST_TIMEOUT_MS = 1_000;
+const LOG_FAILURE_EVERY_MS = 10_000;
+
+export class Resolver {
+  readonly #context: AgentContext;
+  readonly #edges: Edges;
+  readonly #services = new StaleCache((name) => this.#fetchEndpoints(name));
+  readonly #hosts = new StaleCache(addressesOf);
+  #failureLoggedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(context: AgentContext) {
+    this.#context = context;
+    this.#edges = new Edges({ ...context, timeoutMs: EDGE_TIMEOUT_MS, attempts: Math.max(2, context.edges.length) });
+  }
+
+  async resolve(question: Question): Promise<Resolution> {
+    const key = canonical(question.name);
+    const name = parseName(key);
+    if (name.kind === "service") return this.#resolveService(question, name.zone);
+    // nginx sends the targets of SRV records to the same server. All other names outside the zones are refused.
+    if (name.kind !== "foreign" || !this.#hosts.has(key)) return fixedRecords(question, name);
+    const addresses = await this.#hosts.get(key);
+    return addresses ? hostRecords(question, addresses.value) : failure(RCODE.servFail);
+  }
+
+  async #resolveService(question: Question, zone: string): Promise<Resolution> {
+    const cached = await this.#services.get(canonical(question.name));
+    if (cached === null) return failure(RCODE.servFail);
+    const { value: endpoints, ttl } = cached;
+    const names = new Set(endpoints.map(({ host }) => host).filter((host) => isIP(host) === 0));
+    const hosts = new Map<string, readonly string[]>();
+    await Promise.all(
+      Array.from(names, async (host) => {
+        const addresses = await atMost(HOST_TIMEOUT_MS, this.#hosts.get(host));
+        if (addresses) hosts.set(host, addresses.value);
+      }),
+    );
+    const resolution = serviceRecords(question, { zone, endpoints, hosts, ttl }, Math.random);
+    const isUnresolved = endpoints.length > 0 && endpoints.every(({ host }) => names.has(host) && !hosts.has(host));
+    return isUnresolved && resolution.answers.length === 0 ? failure(RCODE.servFail) : resolution;
+  }
+
+  async #fetchEndpoints(name: string): Promise<readonly DnsEndpoint[]> {
+    const { coordinates, namespace } = this.#context;
+    const query = new URLSearchParams({
+      name,
+      ...(coordinates && { lat: String(coordinates.latitude), lon: String(coordinates.longitude) }),
+      ...(namespace !== null && { namespace }),
+    });
+    try {
+      const response = await this.#edges.send(`/api/dns?${query}`);
+      if (!response.ok) throw new ProblemError(await problemOf(response));
+      return ((await response.json()) as { readonly endpoints: readonly DnsEndpoint[] }).endpoints;
+    } catch (error) {
+      this.#logFailure(name, error as Error);
+      throw error;
+    }
+  }
+
+  #logFailure(name: string, { message }: Error): void {
+    if (performance.now() - this.#failureLoggedAt < LOG_FAILURE_EVERY_MS) return;
+    this.#failureLoggedAt = performance.now();
+    const outcome = this.#services.has(name) ? "is answered from the cache" : "cannot be answered";
+    this.#context.log("dns_lookup_failed", `${name} ${outcome}: ${message}`, { name });
+  }
+}
+
+async function addressesOf(host: string): Promise<readonly string[]> {
+  try {
+    return (await lookup(host, { all: true })).map(({ address }) => address);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOTFOUND") return [];
+    throw error;
+  }
+}

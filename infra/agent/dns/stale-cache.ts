@@ -1,0 +1,97 @@
+/** A cache that serves expired values while their source is slow or unreachable, as RFC 8767 describes for resolvers. */
+import { TTL_S } from "../../../hub-core/dns/index.ts";
+
+/** Adds to the TTL in the time that clients need to follow a failover. */
+const FRESH_MS = 1_000;
+/** Before the value expires, so that clients of a busy name rarely wait. */
+const REFRESH_AFTER_MS = 800;
+/** How long a refresh may take before the expired value is served. HAProxy repeats a query after one second. */
+const WAIT_MS = 500;
+const STALE_TTL_S = 1;
+export const MAX_STALE_MS = 86_400_000;
+export const MAX_ENTRIES = 10_000;
+export const MAX_LOADS = 256;
+
+export interface Cached<V> {
+  readonly value: V;
+  /** The seconds for which a client may keep it. */
+  readonly ttl: number;
+}
+
+interface Entry<V> {
+  readonly value: V;
+  readonly loadedAt: number;
+  /** When the latest refresh failed. Null if none has. */
+  failedAt: number | null;
+}
+
+interface Load {
+  readonly done: Promise<void>;
+  /** Resolves after `WAIT_MS` at the latest, so that the clients of one slow refresh do not each wait that long. */
+  readonly doneOrLate: Promise<unknown>;
+}
+
+export class StaleCache<V> {
+  readonly #load: (key: string) => Promise<V>;
+  /** The least recently used comes first. */
+  readonly #entries = new Map<string, Entry<V>>();
+  readonly #loading = new Map<string, Load>();
+
+  /** `load` reports its own failures. */
+  constructor(load: (key: string) => Promise<V>) {
+    this.#load = load;
+  }
+
+  has(key: string): boolean {
+    return this.#entries.has(key);
+  }
+
+  /** Null if the source fails and no earlier value is known. */
+  async get(key: string): Promise<Cached<V> | null> {
+    const before = this.#use(key);
+    if (before === undefined) await this.#refresh(key)?.done;
+    else if (ageOf(before.failedAt ?? before.loadedAt) >= REFRESH_AFTER_MS) {
+      const refresh = this.#refresh(key);
+      if (ageOf(before.failedAt ?? before.loadedAt) >= FRESH_MS) await refresh?.doneOrLate;
+    }
+    const entry = this.#entries.get(key);
+    return entry ? { value: entry.value, ttl: ageOf(entry.loadedAt) < FRESH_MS ? TTL_S : STALE_TTL_S } : null;
+  }
+
+  #use(key: string): Entry<V> | undefined {
+    const entry = this.#entries.get(key);
+    this.#entries.delete(key);
+    if (entry === undefined || ageOf(entry.loadedAt) > MAX_STALE_MS) return undefined;
+    this.#entries.set(key, entry);
+    return entry;
+  }
+
+  #refresh(key: string): Load | undefined {
+    if (!this.#loading.has(key) && this.#loading.size < MAX_LOADS) {
+      const done = this.#store(key).finally(() => this.#loading.delete(key));
+      this.#loading.set(key, { done, doneOrLate: atMost(WAIT_MS, done) });
+    }
+    return this.#loading.get(key);
+  }
+
+  async #store(key: string): Promise<void> {
+    try {
+      this.#entries.set(key, { value: await this.#load(key), loadedAt: performance.now(), failedAt: null });
+      if (this.#entries.size > MAX_ENTRIES) this.#entries.delete(this.#entries.keys().next().value as string);
+    } catch {
+      const entry = this.#entries.get(key);
+      if (entry) entry.failedAt = performance.now();
+    }
+  }
+}
+
+function ageOf(time: number): number {
+  return performance.now() - time;
+}
+
+/** Null if `work` takes longer. It is not cancelled. */
+export async function atMost<T>(ms: number, work: Promise<T>): Promise<T | null> {
+  const late = Promise.withResolvers<null>();
+  const timer = setTimeout(late.resolve, ms, null);
+  return Promise.race([work, late.promise]).finally(() => clearTimeout(timer));
+}

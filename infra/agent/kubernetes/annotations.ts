@@ -1,0 +1,89 @@
+/** The settings of a Service, from its annotations. */
+import { z } from "zod";
+import {
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  tagSchema,
+  versionSchema,
+} from "../../../hub-core/common/input-schemas.ts";
+import type { Port, Service } from "./objects.ts";
+
+export const PREFIX = "mpreg.dev/";
+export const MAX_ENDPOINTS = 16;
+const SCHEMES = ["http", "https", "tcp", "tls", "grpc", "grpcs"] as const;
+type Scheme = (typeof SCHEMES)[number];
+const SCHEME_OF_PORT: Readonly<Record<number, Scheme>> = { 80: "http", 8080: "http", 443: "https", 8443: "https" };
+
+const whole = (least: number, most: number) =>
+  z.string().regex(/^\d+$/, "expected a whole number").transform(Number).pipe(z.int().min(least).max(most));
+
+/** One item in each line, or else separated by commas. So an item may contain a comma. */
+const list = (item: z.ZodType<string, string>, most: number) =>
+  z
+    .string()
+    .transform((text) => text.split(text.includes("\n") ? "\n" : ",").map((each) => each.trim()))
+    .transform((items) => [...new Set(items)].filter((each) => each !== ""))
+    .pipe(z.array(item).max(most));
+
+const annotationsSchema = z.strictObject({
+  service: idSchema,
+  version: versionSchema.optional(),
+  tags: list(tagSchema, 32).optional(),
+  weight: whole(0, 1_000_000).optional(),
+  jurisdiction: idSchema.optional(),
+  port: z.string().optional(),
+  scheme: z.string().toLowerCase().pipe(z.enum(SCHEMES)).optional(),
+  endpoint: list(endpointUrlSchema, MAX_ENDPOINTS).optional(),
+  health: z
+    .string()
+    .overwrite((text) => text.replace(/^\w+/, (word) => word.toLowerCase()))
+    .regex(/^(tcp|none|grpc(\/\S*)?|\/\S*)$/, "expected a path such as /health, or tcp, grpc, grpc/SERVICE or none")
+    .default("tcp"),
+  "health-port": whole(1, 65_535).optional(),
+  check: httpUrlSchema.optional(),
+  ttl: z
+    .string()
+    .overwrite((text) => text.replace(/\s*s$/i, ""))
+    .regex(/^\d+$/, "expected a number of seconds")
+    .pipe(whole(6, 86_400))
+    .default(30),
+  drain: z.stringbool().default(false),
+});
+
+export interface Settings extends Omit<z.output<typeof annotationsSchema>, "port" | "scheme"> {
+  readonly port: Port;
+  readonly scheme: Scheme;
+}
+
+export function isAnnotated({ metadata }: Service): boolean {
+  return metadata.annotations?.[`${PREFIX}service`] !== undefined;
+}
+
+export function settingsOf({ metadata, spec }: Service): Settings | { readonly mistake: string } {
+  const written = Object.entries(metadata.annotations ?? {})
+    // Helm charts write an empty string for a value that is not set.
+    .filter(([key, value]) => key.startsWith(PREFIX) && value.trim() !== "")
+    // The line break after a single tag shows that its commas belong to it.
+    .map(([key, value]) => [key.slice(PREFIX.length), key === `${PREFIX}tags` ? value : value.trim()]);
+  const parsed = annotationsSchema.safeParse({ service: metadata.name, ...Object.fromEntries(written) });
+  if (!parsed.success) return { mistake: parsed.error.issues.map(describe).join("; ") };
+  const { port: named, scheme } = parsed.data;
+  const ports = (spec.ports ?? []).filter(({ protocol = "TCP" }) => protocol === "TCP");
+  const port =
+    named === undefined ? ports[0] : ports.find(({ name, port }) => name === named || String(port) === named);
+  if (port === undefined) return { mistake: `the Service has no TCP port${named === undefined ? "" : ` ${named}`}` };
+  return { ...parsed.data, port, scheme: scheme ?? schemeOf(port) };
+}
+
+function describe(issue: z.core.$ZodIssue): string {
+  if (issue.code !== "unrecognized_keys") return `${PREFIX}${String(issue.path[0])}: ${issue.message}`;
+  return `${PREFIX}${issue.keys[0]} is unknown: expected one of ${Object.keys(annotationsSchema.shape).join(", ")}`;
+}
+
+/** By convention, the name of a port begins with its protocol, as in `grpc-api`. */
+function schemeOf({ appProtocol, name, port }: Port): Scheme {
+  const named = (word: string | undefined): Scheme | undefined =>
+    SCHEMES.find((scheme) => scheme === word?.toLowerCase());
+  return named(appProtocol) ?? named(name?.split("-")[0]) ?? SCHEME_OF_PORT[port] ?? "tcp";
+}

@@ -1,0 +1,65 @@
+/** `GET` requests to the Kubernetes API server. */
+import { get as getPlain, type IncomingMessage } from "node:http";
+import { get as getSecure } from "node:https";
+import { json } from "node:stream/consumers";
+import type { CredentialSource } from "./credentials.ts";
+
+/** Longer than any watch lasts, so silence means that the connection is lost. */
+const SILENCE_MS = 75_000;
+
+/** The body of an error response, or the object of an `ERROR` event. */
+export interface Status {
+  readonly code: number;
+  readonly message: string;
+}
+
+export class ApiError extends Error {
+  readonly status: number;
+
+  constructor({ code, message }: Status) {
+    super(`${code} from the API server: ${message}`);
+    this.status = code;
+  }
+}
+
+export class ApiServer {
+  readonly #credentials: CredentialSource;
+  readonly #stop: AbortSignal;
+
+  constructor(credentials: CredentialSource, stop: AbortSignal) {
+    this.#credentials = credentials;
+    this.#stop = stop;
+  }
+
+  async get<T>(path: string): Promise<T> {
+    return (await json(await this.#open(path))) as T;
+  }
+
+  /** The events of a watch, which arrive as one JSON object in each line. */
+  async *stream<T>(path: string): AsyncGenerator<T> {
+    let partial = "";
+    for await (const chunk of (await this.#open(path)).setEncoding("utf8")) {
+      const lines = `${partial}${chunk}`.split("\n");
+      partial = lines.pop() ?? "";
+      for (const line of lines) yield JSON.parse(line) as T;
+    }
+  }
+
+  async #open(path: string): Promise<IncomingMessage> {
+    const { server, token, tls } = await this.#credentials();
+    const headers = {
+      accept: "application/json",
+      "user-agent": "mpreg-agent",
+      ...(token && { authorization: `Bearer ${token}` }),
+    };
+    const options = { ...tls, headers, signal: this.#stop, timeout: SILENCE_MS };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      // `kubectl proxy` serves plain HTTP.
+      const request = (server.startsWith("http:") ? getPlain : getSecure)(`${server}${path}`, options, resolve);
+      request.on("error", reject).on("timeout", () => request.destroy(new Error(`no answer from ${server}`)));
+    });
+    if (response.statusCode === 200) return response;
+    const status = (await json(response).catch(() => null)) as Status | null;
+    throw new ApiError({ code: response.statusCode ?? 0, message: status?.message ?? String(response.statusMessage) });
+  }
+}

@@ -1,0 +1,54 @@
+/** The pods behind a Service, and their health. Hubs cannot reach pod addresses, so the agent checks them. */
+import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
+import { check } from "../check.ts";
+import type { Settings } from "./annotations.ts";
+import type { EndpointSlice } from "./objects.ts";
+
+const MAX_PARALLEL_CHECKS = 16;
+
+export interface Pods {
+  /** The check URL of each ready pod. */
+  readonly ready: readonly string[];
+  /** Some pod is neither ready nor terminating. */
+  readonly hasUnready: boolean;
+}
+
+export function podsOf(slices: readonly EndpointSlice[], settings: Settings): Pods {
+  const { health } = settings;
+  const scheme = health.startsWith("/") ? "http" : health.startsWith("grpc") ? "grpc" : "tcp";
+  const path = health.replace(/^\w+/, "");
+  const pods = slices
+    // kube-proxy ignores these too. They would let the author of a slice direct checks to any host.
+    .filter(({ addressType }) => addressType !== "FQDN")
+    .flatMap(({ ports, endpoints }) => {
+      const target = ports?.find(({ name = "" }) => name === (settings.port.name ?? ""))?.port;
+      if (target === undefined) return [];
+      return (endpoints ?? [])
+        .filter(({ conditions }) => !conditions?.terminating)
+        .map(({ addresses: [host = ""], conditions }) => ({
+          url: `${urlOf({ scheme, host, port: settings["health-port"] ?? target })}${path}`,
+          // The API defines a missing condition as ready.
+          isReady: conditions?.ready ?? true,
+        }));
+    });
+  const ready = new Set(pods.filter(({ isReady }) => isReady).map(({ url }) => url));
+  return { ready: [...ready].sort(), hasUnready: pods.some(({ isReady }) => !isReady) };
+}
+
+/** A Service is healthy while one pod passes, so a round usually costs one check, however many pods there are. */
+export class PodChecker {
+  #passed: string | undefined;
+  #rounds = 0;
+
+  /** Null if a pod passes. `urls` is not empty. */
+  async problemOf(urls: readonly string[]): Promise<string | null> {
+    if (this.#passed !== undefined && urls.includes(this.#passed) && (await check(this.#passed)).problem === null)
+      return null;
+    // Each round begins with other pods, so that a large Service has all of them checked in turn.
+    const start = (this.#rounds++ * MAX_PARALLEL_CHECKS) % urls.length;
+    const batch = [...urls.slice(start), ...urls.slice(0, start)].slice(0, MAX_PARALLEL_CHECKS);
+    const results = await Promise.all(batch.map((url) => check(url)));
+    this.#passed = batch.find((_, index) => results[index]?.problem === null);
+    return this.#passed === undefined ? `no pod passes its check (${results[0]?.problem})` : null;
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Keeps the cluster of one Service in its wanted state. Each round compares that state with what the edge has confirmed, so a
+ * request that fails is simply made again in a later round.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { ProblemError } from "../../../client/errors.ts";
+import type { AgentContext } from "../part.ts";
+import type { Settings } from "./annotations.ts";
+import { PodChecker, type Pods } from "./pods.ts";
+
+const CHECK_INTERVAL_MS = 2_000;
+const LONGEST_PAUSE_MS = 10_000;
+const HEARTBEATS_PER_TTL = 3;
+
+export interface Wanted {
+  /** The body of `POST /api/clusters`. */
+  readonly registration: object;
+  readonly settings: Settings;
+  readonly pods: Pods;
+}
+
+/** Rejects with `ProblemError` if the edge refuses. */
+export type EdgeCall = (method: string, path: string, body?: object) => Promise<unknown>;
+
+export interface ServiceClusterOptions extends Pick<AgentContext, "log" | "stop"> {
+  readonly id: string;
+  readonly call: EdgeCall;
+  /** The cluster as an earlier run of the agent has left it in the catalog. */
+  readonly found: { readonly state: string } | null;
+  readonly onRemoved: () => void;
+}
+
+interface Condition {
+  readonly state: "serving" | "draining" | "unhealthy";
+  readonly reason?: string;
+}
+
+export class ServiceCluster {
+  readonly #options: ServiceClusterOptions;
+  readonly #path: string;
+  readonly #checker = new PodChecker();
+  /** Null: the cluster is to be removed. */
+  #wanted: Wanted | null;
+  #changed = new AbortController();
+  #mayExist: boolean;
+  // These three hold what the edge has confirmed. They are null during a request, which may take effect even if it fails.
+  #registration: object | null = null;
+  #isDrained: boolean | null;
+  #heartbeat: { readonly healthy: boolean; readonly at: number } | null = null;
+  #logged = "";
+
+  constructor(wanted: Wanted | null, options: ServiceClusterOptions) {
+    this.#wanted = wanted;
+    this.#options = options;
+    this.#path = `/api/clusters/${encodeURIComponent(options.id)}`;
+    this.#mayExist = options.found !== null;
+    // The state `maintenance` hides a drain.
+    this.#isDrained = options.found?.state === "maintenance" ? null : options.found?.state === "draining";
+  }
+
+  want(wanted: Wanted | null): void {
+    if (isDeepStrictEqual(wanted, this.#wanted)) return;
+    this.#wanted = wanted;
+    this.wake();
+  }
+
+  wake(): void {
+    this.#changed.abort();
+  }
+
+  /** Resolves when the cluster is removed, or when it is woken after `stop`. */
+  async run(): Promise<void> {
+    const { stop, onRemoved } = this.#options;
+    for (let failures = 0; !stop.aborted; ) {
+      if (this.#changed.signal.aborted) this.#changed = new AbortController();
+      try {
+        await (this.#wanted === null ? this.#remove() : this.#reconcile(this.#wanted));
+        failures = 0;
+      } catch (error) {
+        failures += 1;
+        if (isUnknown(error)) this.#forget();
+        else if (!stop.aborted) this.#log("refused", `cannot be updated: ${(error as Error).message}`);
+      }
+      if (this.#wanted === null && !this.#mayExist) return onRemoved();
+      const pauseMs = Math.min(LONGEST_PAUSE_MS, CHECK_INTERVAL_MS * Math.max(1, failures));
+      // The jitter spreads the checks of Services that were listed together.
+      await sleep(pauseMs * (0.75 + Math.random() / 4), null, { signal: this.#changed.signal }).catch(() => null);
+    }
+  }
+
+  async #reconcile(wanted: Wanted): Promise<void> {
+    const { state, reason } = await this.#conditionOf(wanted);
+    // A new cluster gets traffic from the moment of its registration.
+    if (!this.#mayExist && state !== "serving") return this.#log("waiting", `is not registered yet: ${reason}`);
+    await this.#register(wanted.registration);
+    if (state === "draining") await this.#setDrained(true);
+    // A drained cluster stays healthy. Hubs delay the return of a cluster whose health changes often.
+    await this.#sendHeartbeat(wanted.settings, state !== "unhealthy");
+    if (state !== "draining") await this.#setDrained(false);
+    this.#log(state, reason === undefined ? `is ${state}` : `is ${state}: ${reason}`);
+  }
+
+  async #conditionOf({ settings, pods }: Wanted): Promise<Condition> {
+    if (settings.drain) return { state: "draining", reason: "it has the annotation mpreg.dev/drain" };
+    if (pods.ready.length === 0) {
+      if (!pods.hasUnready) return { state: "draining", reason: "its pods are terminating or gone" };
+      // After a drain, pods that are not ready are the next step of a rollout.
+      return { state: this.#isDrained ? "draining" : "unhealthy", reason: "no pod is ready" };
+    }
+    const problem = settings.health === "none" ? null : await this.#checker.problemOf(pods.ready);
+    return problem === null ? { state: "serving" } : { state: "unhealthy", reason: problem };
+  }
+
+  async #register(registration: object): Promise<void> {
+    if (isDeepStrictEqual(registration, this.#registration)) return;
+    this.#mayExist = true;
+    this.#registration = null;
+    this.#heartbeat = null;
+    await this.#options.call("POST", "/api/clusters", registration);
+    this.#registration = registration;
+  }
+
+  async #setDrained(isDrained: boolean): Promise<void> {
+    if (isDrained === this.#isDrained) return;
+    this.#isDrained = null;
+    await this.#options.call("POST", `${this.#path}/${isDrained ? "drain" : "undrain"}`);
+    this.#isDrained = isDrained;
+  }
+
+  async #sendHeartbeat({ service, ttl }: Settings, healthy: boolean): Promise<void> {
+    const at = performance.now();
+    if (this.#heartbeat?.healthy === healthy && at - this.#heartbeat.at < (ttl * 1_000) / HEARTBEATS_PER_TTL) return;
+    this.#heartbeat = null;
+    await this.#options.call("PUT", `${this.#path}/heartbeat`, { services: { [service]: { healthy } } });
+    this.#heartbeat = { healthy, at };
+  }
+
+  async #remove(): Promise<void> {
+    if (!this.#mayExist) return;
+    this.#registration = null;
+    await this.#options.call("DELETE", this.#path);
+    this.#forget();
+    this.#log("left", "is removed");
+  }
+
+  #forget(): void {
+    this.#mayExist = false;
+    this.#registration = null;
+    // A 404 can also come from a hub that is behind. Then the drain still holds and must be ended later.
+    if (this.#isDrained) this.#isDrained = null;
+  }
+
+  #log(event: string, predicate: string): void {
+    const { id, log } = this.#options;
+    if (predicate !== this.#logged) log(event, `${id} ${predicate}`, { cluster_id: id });
+    this.#logged = predicate;
+  }
+}
+
+function isUnknown(error: unknown): boolean {
+  return error instanceof ProblemError && error.code === "cluster_unknown";
+}
