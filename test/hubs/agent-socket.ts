@@ -1,10 +1,10 @@
-/** The socket of a cluster's agent, without the agent. */
+/** Opens agent sockets without running an agent. */
 import { once } from "node:events";
 import { HubSocket } from "../../infra/agent/hub-socket.ts";
 import { type Region, type Role, userToken } from "./region.ts";
 
 interface Calling {
-  /** Under which the path stands: `/hubs/{id}`. */
+  /** Path prefix, such as `/hubs/{id}`. */
   readonly prefix?: string;
   readonly role?: Role;
   readonly namespaces?: readonly string[];
@@ -17,7 +17,7 @@ export async function openAgent(region: Region, { prefix = "", role = "operator"
   return socket;
 }
 
-/** Its closing code, once it is over. */
+/** Waits for the socket to close and returns its close code. */
 export async function ended(socket: HubSocket): Promise<number | undefined> {
   if (!socket.closing) await once(socket.ended, "abort");
   return socket.closing?.code;

@@ -1,4 +1,4 @@
-/** Clusters with an agent beside them, on the real runtime: one socket for all that it says, and what its end means. */
+/** Tests the agent WebSocket on the real runtime, including what happens when it closes. */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
@@ -10,7 +10,7 @@ import { call, eventually, type Planet, type Region, userToken } from "./region.
 import { crashAll, Service } from "./service.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";
 
-/** The hub that takes what is in New York: an edge may pass over it for another when the machine is busy. */
+/** Addresses the New York hub explicitly, because an edge may skip it when the machine is busy. */
 const NEAREST = { prefix: "/hubs/local-nyc" };
 const LONDON = { latitude: 51.5, longitude: -0.1 };
 
@@ -31,7 +31,7 @@ async function stateOf(id: string): Promise<unknown> {
   return (await call(us, `/api/clusters/${id}`, { role: "viewer" })).body;
 }
 
-test("AGENT-1: a cluster registers, says its load and drains over one socket, and the audit trail has it as over HTTP", async () => {
+test("AGENT-1: a cluster registers, reports load and drains over one socket, with the same audit records as over HTTP", async () => {
   const service = await Service.start();
   const agent = await openAgent(us, NEAREST);
   expect(await agent.ask("register", service.registration("one-socket"))).toMatchObject({
@@ -53,7 +53,7 @@ test("AGENT-1: a cluster registers, says its load and drains over one socket, an
   ]);
 });
 
-test("AGENT-2: cluster and agent die together: critical at once, long before a check is due", async () => {
+test("AGENT-2: a cluster that dies with its agent becomes critical long before its next check", async () => {
   const service = await Service.start();
   const agent = await openAgent(us, NEAREST);
   await agent.ask("register", service.registration("dies"));
@@ -65,7 +65,7 @@ test("AGENT-2: cluster and agent die together: critical at once, long before a c
   );
 });
 
-test("AGENT-2: only the agent dies: the cluster is asked, answers, and stays", async () => {
+test("AGENT-2: if only the agent dies, the cluster is checked and stays passing", async () => {
   const service = await Service.start();
   const agent = await openAgent(us, NEAREST);
   await agent.ask("register", service.registration("lives"));
@@ -75,7 +75,7 @@ test("AGENT-2: only the agent dies: the cluster is asked, answers, and stays", a
   expect(await stateOf("lives")).toMatchObject({ state: "passing" });
 });
 
-test("AGENT-3: an agent that comes back takes the place of the connection that it had", async () => {
+test("AGENT-3: a reconnecting agent replaces its previous connection", async () => {
   const service = await Service.start();
   const registration = service.registration("comes-back");
   const first = await openAgent(us, NEAREST);
@@ -86,7 +86,7 @@ test("AGENT-3: an agent that comes back takes the place of the connection that i
   expect(await second.ask("heartbeat")).toMatchObject({ status: 200 });
 });
 
-test("AGENT-4: an agent is sent to the hub that its cluster belongs to, also in another region, and by way of this edge", async () => {
+test("AGENT-4: an agent is redirected to its cluster's hub in another region, through the same edge", async () => {
   const service = await Service.start();
   const registration = service.registration("sent-on", { coordinates: LONDON });
   const agent = await openAgent(us, NEAREST);
@@ -100,7 +100,7 @@ test("AGENT-4: an agent is sent to the hub that its cluster belongs to, also in 
   there.close();
 });
 
-test("an upgrade has the request id, too", async () => {
+test("a WebSocket upgrade response carries the request id", async () => {
   const headers = {
     authorization: `Bearer ${await userToken("operator", "agent")}`,
     connection: "upgrade",
@@ -115,7 +115,7 @@ test("an upgrade has the request id, too", async () => {
   expect(answer.headers).toMatchObject({ upgrade: "websocket", "x-request-id": "mine" });
 });
 
-test("an agent is let in like any caller that writes: with the role, and within its namespaces", async () => {
+test("an agent needs a role that may write, and is limited to its namespaces", async () => {
   const service = await Service.start();
   await expect(openAgent(us, { role: "viewer" })).rejects.toThrow();
   expect(await call(us, "/api/agent", { role: "operator" })).toMatchObject({

@@ -22,7 +22,7 @@ export async function everyoneAlive(region: Region, count: number, by?: string):
   });
 }
 
-/** Until then a hub does not say that something is unknown. */
+/** Waits until the hubs are synced, because they do not answer 404 before that. */
 export async function everyoneSynced(region: Region, hubs: readonly string[]): Promise<void> {
   for (const hub of hubs)
     await eventually(`${hub} has caught up`, async () => {
@@ -54,7 +54,7 @@ export async function startTestMessage(region: Region, by?: string): Promise<str
   return (body as { message_id: string }).message_id;
 }
 
-/** Its report, once every expected receipt is home. */
+/** Waits for all receipts of a test message and returns its report. */
 export async function allReceipts(region: Region, messageId: string): Promise<TestReport> {
   return eventually(`all receipts of ${messageId}`, async () => {
     const { body } = await call(region, `/api/gossip/test-message/${messageId}`, { role: "viewer" });
@@ -78,7 +78,7 @@ export async function counters(region: Region, path: string): Promise<Map<string
   );
 }
 
-/** Those that a monitoring system would take for begun anew. */
+/** Returns the counters that decreased, which monitoring would treat as resets. */
 export function fallen(before: ReadonlyMap<string, number>, after: ReadonlyMap<string, number>): string[] {
   return [...before].filter(([name, value]) => (after.get(name) ?? 0) < value).map(([name]) => name);
 }

@@ -11,7 +11,7 @@ export interface Certificate {
 const HERE = "IP:127.0.0.1,DNS:localhost";
 
 export class CertificateAuthority {
-  /** Its own certificate. */
+  /** Path of the CA's certificate. */
   readonly file: string;
   readonly #directory: string;
 

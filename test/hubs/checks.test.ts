@@ -1,4 +1,4 @@
-/** Health checks as the runtime makes them, of services that fail in all the ways that services do. */
+/** Runs health checks on the real runtime against services that fail in different ways. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { createServer as createHttpServer, type RequestListener } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
@@ -26,7 +26,7 @@ beforeAll(async () => {
   authority = new CertificateAuthority(directory);
   const bundle = await bundleWorker(directory, join(import.meta.dirname, "check-worker.ts"));
   const platform = await loadPlatformSettings();
-  // Read when the module is loaded.
+  // The variable must be set before the runtime's module is loaded.
   process.env.NODE_EXTRA_CA_CERTS = authority.file;
   const { convertV4MiniflareOptions, Miniflare } = await import("miniflare");
   const options = convertV4MiniflareOptions({
@@ -36,7 +36,7 @@ beforeAll(async () => {
     cf: false,
     compatibilityDate: platform.compatibilityDate,
     compatibilityFlags: [...platform.compatibilityFlags],
-    // The runtime logs each failed handshake, which is what is tried here.
+    // Silence the runtime's log of the TLS failures that these tests cause on purpose.
     handleStructuredLogs: () => undefined,
   });
   runtime = new Miniflare(options);
@@ -78,17 +78,17 @@ const answered = (status: number, body?: string) => ({
   ...(body && { body }),
 });
 
-test("a port on which nothing listens is told from a host that nobody knows", async () => {
+test("a closed port is distinguished from an unknown host", async () => {
   const port = await http(() => undefined);
   await new Promise((resolve) => servers.at(-1)?.close(resolve));
   expect(await check(`http://127.0.0.1:${port}/`)).toEqual({ kind: "refused" });
   expect(await check(`https://127.0.0.1:${port}/`)).toEqual({ kind: "refused" });
-  // A label of 64 characters is no name (RFC 1035 §2.3.4), so that no server is asked for it.
+  // A label of 64 characters is invalid (RFC 1035 §2.3.4), so no DNS server is contacted.
   const nowhere = `${"a".repeat(64)}.invalid`;
   expect(await check(`http://${nowhere}/`)).toEqual({ kind: "refused", fault: "not_reachable" });
 });
 
-test("a certificate that is self-signed, expired or for another name is no refused connection", async () => {
+test("a self-signed, expired or mismatched certificate is reported as a TLS failure", async () => {
   const good = await https(authority.issue("good"));
   expect(await check(`https://127.0.0.1:${good}/`)).toEqual(answered(200));
   const bad = [
@@ -102,14 +102,14 @@ test("a certificate that is self-signed, expired or for another name is no refus
   }
 });
 
-test("TLS where none is expected, and none where it is, are told apart", async () => {
+test("unexpected TLS and missing TLS are reported differently", async () => {
   const secure = await https(authority.selfSigned());
   expect(await check(`http://127.0.0.1:${secure}/`)).toEqual({ kind: "refused", fault: "tls_expected" });
   const plain = await http((_, answer) => void answer.end("ok"));
   expect(await check(`https://127.0.0.1:${plain}/`)).toEqual({ kind: "refused", fault: "tls_missing" });
 });
 
-test("what speaks another protocol, and what ends without an answer, are named", async () => {
+test("a non-HTTP service and a connection closed without a response are each identified", async () => {
   const greets = await raw((socket) => void socket.write("220 mail.example ESMTP\r\n"));
   expect(await check(`http://127.0.0.1:${greets}/`)).toEqual({ kind: "refused", fault: "not_http" });
   const closes = await raw((socket) => void socket.once("data", () => socket.end()));
@@ -120,7 +120,7 @@ test("what speaks another protocol, and what ends without an answer, are named",
   expect(await check(`http://127.0.0.1:${silent}/`, SHORT_MS)).toEqual({ kind: "timeout" });
 });
 
-test("an answer is well once it has ended, whatever its status and length", async () => {
+test("a complete response has no body fault, whatever its status and length", async () => {
   const port = await http(({ url }, answer) => {
     if (url === "/large") {
       const bytes = Buffer.alloc(2 * MAX_CHECK_BYTES);
@@ -136,7 +136,7 @@ test("an answer is well once it has ended, whatever its status and length", asyn
   expect(await check(`http://127.0.0.1:${port}/large`)).toEqual(answered(200));
 });
 
-test("an answer that does not end, breaks off or goes on for ever is not", async () => {
+test("a stalled, truncated or endless body is reported as a fault", async () => {
   const port = await http(({ url }, answer) => {
     if (url === "/hangs") return void answer.write("{");
     if (url === "/breaks") return void answer.write("{", () => answer.destroy());

@@ -1,4 +1,6 @@
-/** What an edge cannot reach, the whole federation stops sending clients to: long before a check or a heartbeat would tell. */
+/**
+ * When one edge cannot reach a cluster, the whole federation stops routing to it before the next check or heartbeat.
+ */
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -22,7 +24,7 @@ function crash(id: string): void {
   servers.get(id)?.closeAllConnections();
 }
 
-/** Of London, whose hub it is then that owns it. Its heartbeats and checks are an hour apart. */
+/** Registers a cluster owned by the London hub, with heartbeats and checks an hour apart. */
 async function cluster(id: string, latitude: number, check: boolean): Promise<void> {
   const server = createServer((_, response) => void response.end(id));
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

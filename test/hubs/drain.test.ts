@@ -1,4 +1,4 @@
-/** A hub is drained on purpose: it hands over what it has and goes on answering, over a restart too, until it is undrained. */
+/** A drained hub hands over its duties and keeps answering. It stays drained across restarts. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, registration } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
@@ -20,7 +20,7 @@ const ownerSeenFrom = async (region: Region) => {
   return (body as { hub_id?: string }).hub_id;
 };
 
-test("COORD-12: after POST /admin/drain its cluster is another's, routed to all the while, and /health says draining", async () => {
+test("COORD-12: POST /admin/drain moves the hub's cluster without interrupting routes, and /health reports draining", async () => {
   const body = registration("bristol-1", "eu-west", "checkout");
   expect((await call(eu, "/hubs/local-lon/api/clusters", { method: "POST", role: "operator", body })).status).toBe(201);
   await eventually("the cluster everywhere", async () =>
@@ -49,7 +49,7 @@ test("COORD-12: after POST /admin/drain its cluster is another's, routed to all 
   expect(registered).toMatchObject({ status: 201, body: { hub_id: "regional-eu" } });
 });
 
-test("COORD-13: it drains on after a restart; undrained, it has its cluster back", async () => {
+test("COORD-13: a drain survives a restart, and undraining returns the hub's cluster", async () => {
   await eu.stop();
   await eu.start();
   await call(eu, "/health");
@@ -62,7 +62,7 @@ test("COORD-13: it drains on after a restart; undrained, it has its cluster back
   );
 }, 60_000);
 
-test("status says who acts for each group", async () => {
+test("status reports the coordinator of each group", async () => {
   await eventually("regional-eu acts for its group again", async () => {
     const { body } = await call(us, "/api/registry/status", { role: "viewer" });
     const { groups } = body as { groups: { group: string; coordinator: string; acting: boolean }[] };
@@ -73,7 +73,7 @@ test("status says who acts for each group", async () => {
   expect(status.body).toMatchObject({ coordination: { "eu-west": { coordinator: "regional-eu", acting: false } } });
 });
 
-test("what the federation agrees on takes the place of the file at every hub, also of one that starts anew", async () => {
+test("settings changed by ballot override the file on every hub, also after a restart", async () => {
   const fanout = async (region: Region, hub: string) => {
     const { body } = await call(region, `/hubs/${hub}/admin/config`, { role: "admin" });
     return (body as { effective: { gossip: { fanout: number } } }).effective.gossip.fanout;

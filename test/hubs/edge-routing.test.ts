@@ -33,7 +33,7 @@ const route = async () => {
   return { text, hub: answer.headers.get("x-mpreg-hub"), decision: JSON.parse(text) };
 };
 
-test("ROUTE-51: what was registered, drained or removed by way of an edge counts there at once", async () => {
+test("ROUTE-51: a registration, drain or removal takes effect immediately at the edge that received it", async () => {
   for (let i = 0; i < 5; i++) {
     await register(`other-${i}`, 38.9);
     const { decision } = await route();
@@ -46,9 +46,9 @@ test("ROUTE-51: what was registered, drained or removed by way of an edge counts
   }
 });
 
-test("ROUTE-54: a decision is looked up and made again, byte for byte, wherever it was made", async () => {
+test("ROUTE-54: a decision from any hub or edge can be looked up and replayed byte for byte", async () => {
   const answers: Awaited<ReturnType<typeof route>>[] = [];
-  // The nearest hub is asked while nothing is mirrored; what is mirrored then is another.
+  // Until its mirror is loaded, the edge asks the nearest hub, which is not the hub that it mirrors.
   await eventually("a decision from memory", async () => {
     answers.push(await route());
     return answers.at(-1)?.hub !== "local-nyc" ? true : undefined;
@@ -66,7 +66,7 @@ test("ROUTE-54: a decision is looked up and made again, byte for byte, wherever 
   expect((await call(us, "/api/decisions/nobodys", { role: "viewer" })).status).toBe(404);
 });
 
-test("ROUTE-63: a split that is agreed on while clients come counts at edge and hub alike", async () => {
+test("ROUTE-63: a traffic split changed at run time applies at both edges and hubs", async () => {
   for (const [id, version] of [
     ["stable", "1.4.0"],
     ["canary", "2.0.0"],

@@ -1,4 +1,4 @@
-/** Hubs that lose their memory in the middle of things: what was acknowledged stays, and nothing is told twice as new. */
+/** Hubs that are evicted mid-operation keep all acknowledged writes and never reuse a sequence number. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { readStoredLog } from "../../hub-core/registry/own-log.ts";
 import type { Rumor } from "../../hub-core/wire/catalog.ts";
@@ -24,7 +24,7 @@ interface Stored {
   readonly log: readonly Rumor[];
 }
 
-/** What the hub would find after an eviction. */
+/** Reads the hub's stored state. */
 async function stored(hub: string): Promise<Stored> {
   const [identity] = await eu.sql(hub, "SELECT incarnation, seq_ceiling FROM identity");
   const rows = await eu.sql(hub, "SELECT key, hex(bytes) AS bytes FROM records");
@@ -34,7 +34,7 @@ async function stored(hub: string): Promise<Stored> {
   return { incarnation: Number(identity?.incarnation), seqCeiling: Number(identity?.seq_ceiling), log };
 }
 
-/** Registers them all at once; calls `during` when half are acknowledged. Which ones were acknowledged, in the end. */
+/** Registers clusters concurrently and calls `during` when half are acknowledged. Returns the acknowledged ids. */
 async function burst(prefix: string, during: () => Promise<unknown>): Promise<string[]> {
   const acknowledged: string[] = [];
   let disturbance: Promise<unknown> | null = null;

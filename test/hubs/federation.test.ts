@@ -1,4 +1,4 @@
-/** Two regions as two runtime processes: their hubs find each other, tell each other, and answer for each other. */
+/** Runs two regions as separate processes and tests discovery, replication and request forwarding. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, everyoneSynced, hubsSeenFrom, registration, sendTestMessage } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
@@ -14,27 +14,27 @@ beforeAll(async () => {
 
 afterAll(() => planet?.stop());
 
-test("all hubs of both regions are alive in the eyes of each", async () => {
+test("every hub sees all hubs of both regions as alive", async () => {
   for (const region of planet.regions) {
     const seen = await everyoneAlive(region, ALL_HUBS.length);
     expect([...seen.keys()].sort()).toEqual(ALL_HUBS);
   }
 });
 
-test("a hub of another region answers through the edge that was asked, and says who it is", async () => {
+test("an edge forwards a request to a hub of another region, which identifies itself", async () => {
   const { status, body } = await call(us, "/hubs/local-lon/health");
   expect(status).toBe(200);
   expect(body).toMatchObject({ node_id: "local-lon", region: "eu-west" });
 });
 
-test("a hub that is nowhere is 404 hub_unknown", async () => {
+test("an unknown hub returns 404 hub_unknown", async () => {
   await everyoneSynced(us, ["local-nyc", "regional-us", "global-hub"]);
   const { status, body } = await call(us, "/hubs/local-atlantis/health");
   expect(status).toBe(404);
   expect(body).toMatchObject({ code: "hub_unknown", status: 404 });
 });
 
-test("a cluster registered at one edge is owned where it is, and routed to from everywhere", async () => {
+test("a cluster is owned by a hub near it and routable from every region", async () => {
   const registered = await call(us, "/api/clusters", {
     method: "POST",
     role: "operator",
@@ -76,7 +76,7 @@ test("a test message reaches every hub, with a receipt from each", async () => {
   expect(report.delivered.map(({ hub_id }) => hub_id).sort()).toEqual(ALL_HUBS);
 });
 
-test("a hub that cannot store what it must says nothing, dies, and comes back as it last stood", async () => {
+test("a hub whose storage write fails acknowledges nothing and restarts from its stored state", async () => {
   const kept = registration("london-1", "eu-west", "search");
   const post = { method: "POST", role: "operator" } as const;
   expect((await call(eu, "/hubs/local-lon/api/clusters", { ...post, body: kept })).status).toBe(201);
@@ -93,7 +93,7 @@ test("a hub that cannot store what it must says nothing, dies, and comes back as
   });
   expect(after.incarnation).toBe(before + 1);
   await eu.sql("local-lon", "DROP TRIGGER full");
-  // Until it has heard the others it cannot say so.
+  // The hub answers 404 only once it is synced.
   await eventually("a cluster that nobody knows", async () => {
     const { status } = await call(eu, "/hubs/local-lon/api/clusters/lost-1", { role: "viewer" });
     return status === 404 ? true : undefined;
@@ -102,7 +102,7 @@ test("a hub that cannot store what it must says nothing, dies, and comes back as
   for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
 }, 60_000);
 
-test("LINK-22: hubs that hear nothing more on open links replace them, and learn what they have missed", async () => {
+test("LINK-22: hubs replace open links that drop all traffic, and catch up afterwards", async () => {
   // Links that the others dialled come in over this region's wire, and those that it dialled over the other's.
   await Promise.all([eu.wire.lose("incoming"), us.wire.lose("outgoing")]);
   const body = registration("newark-1", "us-east", "checkout");
@@ -118,7 +118,7 @@ test("LINK-22: hubs that hear nothing more on open links replace them, and learn
   });
 }, 90_000);
 
-test("regions that are cut apart lose each other and are one again after the heal", async () => {
+test("partitioned regions declare each other failed and rejoin after the heal", async () => {
   for (const { wire } of planet.regions) await wire.cut();
   for (const [region, lost] of [
     [us, "regional-eu"],
@@ -136,7 +136,7 @@ test("regions that are cut apart lose each other and are one again after the hea
   for (const region of planet.regions) await everyoneAlive(region, ALL_HUBS.length);
 }, 60_000);
 
-test("a region that is restarted has kept what its hubs knew, and nobody starts over", async () => {
+test("a restarted region keeps its stored state", async () => {
   const before = await everyoneAlive(us, ALL_HUBS.length);
   await eu.stop();
   await eu.start();

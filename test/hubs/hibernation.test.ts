@@ -1,7 +1,4 @@
-/**
- * A hub that holds only sockets that others dialled may lose its memory and keep them: the runtime wakes it with the next
- * frame, as another run of itself, behind sockets whose other ends have noticed nothing.
- */
+/** A hub with only incoming sockets can hibernate. The next frame wakes a new instance behind the same open sockets. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openAgent } from "./agent-socket.ts";
 import {
@@ -17,9 +14,9 @@ import { call, eventually, type Planet, type Region } from "./region.ts";
 import { startTwoRegions } from "./two-regions.ts";
 
 /**
- * Hubs that rest post their frames. With frames too large for that they hold sockets, as with a peer that knows nothing else.
- * Of two hubs the lower id dials: the last of the alphabet is only ever dialled. It is alone in its region, since the runtime
- * holds on to an object that another object of the same process is linked to.
+ * The frame limit is too large for HTTP POST, so these hubs use sockets. The lower id dials, so this hub has only
+ * incoming ones. It is alone in its region, because the runtime does not evict an object linked to another in the same
+ * process.
  */
 const SLEEPER = "zz-regional";
 const HUBS = ["aa-global", "bb-regional", SLEEPER];
@@ -64,12 +61,12 @@ async function openedAt(): Promise<(string | undefined)[]> {
   return lines.map((links) => links.find(({ peer }) => peer === SLEEPER)?.opened_at);
 }
 
-/** As its parent has it: to ask the hub itself would wake it. */
+/** Reads the incarnation from the parent, because asking the hub would wake it. */
 async function incarnation(): Promise<number> {
   return (await hubsSeenFrom(us, "aa-global")).get(SLEEPER)?.incarnation ?? Number.NaN;
 }
 
-/** Its memory is gone, its sockets are not. The runtime waits until the hub has nothing near to do. */
+/** Hibernates the hub as soon as it is idle. Its sockets stay open. */
 async function sleep(): Promise<number> {
   const before = await incarnation();
   await eu.evict(SLEEPER, "hibernate");
@@ -88,7 +85,7 @@ test("only the dialled end of a link hibernates, and the lower id dials", async 
   for (const { peer, dialled_by } of links) expect(dialled_by).toBe(peer);
 });
 
-test("a hibernating hub is woken by a rumor, greets anew on the sockets it kept, and its receipt comes back", async () => {
+test("a rumor wakes a hibernating hub, which repeats the handshake on its open sockets and sends a receipt", async () => {
   const opened = await openedAt();
   const before = await sleep();
   const report = await allReceipts(us, await startTestMessage(us, "bb-regional"));
@@ -98,7 +95,7 @@ test("a hibernating hub is woken by a rumor, greets anew on the sockets it kept,
   for (const hub of HUBS) await everyoneAlive(us, HUBS.length, hub);
 }, 60_000);
 
-test("a hibernating hub is woken by a request, and what it then says reaches the others over the sockets it kept", async () => {
+test("a request wakes a hibernating hub, which publishes over its open sockets", async () => {
   const opened = await openedAt();
   const before = await sleep();
   const body = registration("woken-1", "eu-west", "checkout");
@@ -112,7 +109,7 @@ test("a hibernating hub is woken by a request, and what it then says reaches the
   expect(await openedAt()).toEqual(opened);
 }, 60_000);
 
-test("AGENT-6: an agent's socket outlives the memory of its hub, which still knows for which cluster it speaks", async () => {
+test("AGENT-6: an agent's socket and registration survive hibernation", async () => {
   const agent = await openAgent(eu);
   await agent.ask("register", { cluster: registration("sleeps-1", "eu-west", "checkout") });
   const before = await sleep();
@@ -125,7 +122,7 @@ test("AGENT-6: an agent's socket outlives the memory of its hub, which still kno
   await agent.ask("leave");
 }, 60_000);
 
-test("a hub that nobody asks anything is back by itself, for its alarm or a probe, and was never taken for dead", async () => {
+test("an idle hibernating hub is woken by its alarm or a probe, and is never declared failed", async () => {
   const failures = async () => {
     const { body } = await call(us, "/hubs/aa-global/metrics", { role: "viewer" });
     return /^membership_failures_total\{[^}]*\} (\d+)/m.exec(String(body))?.[1] ?? "0";
@@ -137,7 +134,7 @@ test("a hub that nobody asks anything is back by itself, for its alarm or a prob
   expect(await openedAt()).toEqual(opened);
 }, 60_000);
 
-test("no counter that was told falls when the hub loses its memory", async () => {
+test("no scraped counter decreases after hibernation", async () => {
   const path = `/hubs/${SLEEPER}/metrics`;
   const told = await counters(eu, path);
   expect(told.size).toBeGreaterThan(50);

@@ -1,4 +1,4 @@
-/** Hubs that no federation file names: they were started later, by themselves, and introduced. */
+/** Tests hubs that are in no federation file and join through an introduction. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Env } from "../../durable-objects/deployment/index.ts";
 import { readDeployment } from "../../durable-objects/deployment/index.ts";
@@ -21,7 +21,7 @@ let us: Region;
 let bos: Region;
 let mia: Region;
 
-/** As one node that is started by itself describes the federation: it knows itself, and the name of its parent. */
+/** Returns the federation as a standalone node sees it, with only itself and its parent's id. */
 function alone(id: string, latitude: number): string {
   const env = { MPREG_REGION: "us-east", MPREG_FEDERATION: FILE } as unknown as Env;
   const { federation } = readDeployment(env);
@@ -67,7 +67,7 @@ test("hubs that were introduced to their parent alone become known to all", asyn
   for (const region of [us, bos, mia]) await everyoneAlive(region, HUBS.length);
 });
 
-test.each(HUBS)("%s answers through the edge of any of them, whoever's file names it", async (hub) => {
+test.each(HUBS)("%s is reachable through every edge, even if that edge's file omits it", async (hub) => {
   for (const region of [us, bos, mia]) {
     const { status, body } = await call(region, `/hubs/${hub}/health`);
     expect(status).toBe(200);
@@ -75,7 +75,7 @@ test.each(HUBS)("%s answers through the edge of any of them, whoever's file name
   }
 });
 
-test("a write that belongs to a hub elsewhere is sent on to it, and its owner is there", async () => {
+test("a write is forwarded to the responsible remote hub, which becomes the owner", async () => {
   const body = {
     cluster_id: "miami-1",
     coordinates: { latitude: 25.76, longitude: -80.19 },
@@ -97,7 +97,7 @@ test("a write that belongs to a hub elsewhere is sent on to it, and its owner is
   expect(beat.status).toBe(200);
 });
 
-test("a hub that is said to live where it does not is looked for once at each edge, and is 404", async () => {
+test("a hub with a wrong address is tried once per edge and returns 404", async () => {
   await introduce(us, identity("local-ghost", us), identity("local-shadow", bos));
   await introduce(bos, identity("local-shadow", us));
   await everyoneSynced(us, ["global-hub", "regional-us"]);

@@ -1,4 +1,4 @@
-/** The federation's key is changed, region by region, as docs/SECURITY.md says, and nobody is refused. */
+/** Rotates the peer key region by region, following docs/SECURITY.md. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, sendTestMessage } from "./answers.ts";
 import { call, PEER_KEY, type Region } from "./region.ts";

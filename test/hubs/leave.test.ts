@@ -56,7 +56,7 @@ test("HUB-10: after POST /admin/shutdown the hub is `left` in both regions, its 
   expect(await call(eu, "/health")).toMatchObject({ status: 200, body: { node_id: "regional-eu" } });
 });
 
-test("HUB-11: after a restart it is alive again, as a higher incarnation, answers and has its cluster back", async () => {
+test("HUB-11: after a restart the hub rejoins with a higher incarnation and gets its cluster back", async () => {
   const before = (await hubsSeenFrom(us)).get("local-lon");
   expect(before).toMatchObject({ state: "left" });
   await eu.stop();

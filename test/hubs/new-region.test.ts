@@ -1,4 +1,4 @@
-/** A region that is added to the federation file is deployed alone: the others run on with the file that they were deployed with. */
+/** Only the new region is deployed with the extended federation file. The others keep the old file. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive } from "./answers.ts";
 import { call, eventually, Planet } from "./region.ts";

@@ -1,4 +1,4 @@
-/** What operators see of hubs and edges on the real runtime: counters that do not fall, and one trace through all of it. */
+/** Tests monotonic counters and trace propagation on the real runtime. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { counters, everyoneAlive, fallen } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
@@ -17,7 +17,7 @@ beforeAll(async () => {
 
 afterAll(() => planet?.stop());
 
-test("no counter that was told falls when its region starts anew", async () => {
+test("no scraped counter decreases when its region restarts", async () => {
   const path = "/hubs/local-lon/metrics";
   const before = await counters(eu, path);
   expect(before.size).toBeGreaterThan(50);
@@ -27,7 +27,7 @@ test("no counter that was told falls when its region starts anew", async () => {
   expect(fallen(before, await counters(eu, path))).toEqual([]);
 }, 60_000);
 
-test("a run that storage ends is counted by the next", async () => {
+test("a crash caused by storage is counted after the restart", async () => {
   await us.sql(
     "local-nyc",
     "CREATE TRIGGER full BEFORE INSERT ON records WHEN NEW.key = 'cluster/c' BEGIN SELECT RAISE(ABORT, 'full'); END",
@@ -46,7 +46,7 @@ test("a run that storage ends is counted by the next", async () => {
   expect(of("storage_errors_total")?.[1]).toBeGreaterThan(0);
 }, 60_000);
 
-test("what isolates of the edge count is told by the hubs of their region", async () => {
+test("the hubs of a region report the counters of its edge isolates", async () => {
   const asked = 5;
   for (let i = 0; i < asked; i++) await call(us, "/api/route?service=nobody-offers-it");
   const series = [...(await counters(us, "/metrics"))].filter(

@@ -1,4 +1,4 @@
-/** A hub that is none: it proves to be of the federation, opens a link, and says what a test wants said. */
+/** A scripted peer that authenticates, opens a link and sends whatever a test specifies. */
 import { PeerTokens } from "../../durable-objects/links/index.ts";
 import type { HubIdentity } from "../../hub-core/common/types.ts";
 import { DecodeError } from "../../hub-core/wire/codec.ts";
@@ -12,7 +12,7 @@ const MAX_FRAME_BYTES = 65_536;
 export const FEDERATION_NAME = "test-planet";
 
 export class PeerSocket {
-  /** Frames as they came, and what they say. */
+  /** The received frames and their decoded messages. */
   readonly frames: Uint8Array[] = [];
   readonly messages: Message[] = [];
   readonly closed: Promise<number>;
@@ -32,7 +32,7 @@ export class PeerSocket {
     const { hubId, region: home, tier } = self;
     const tokens = new PeerTokens({ federation: FEDERATION_NAME, keys: [PEER_KEY], self: hubId, region: home, tier });
     const { token } = await tokens.issue(hub, crypto.randomUUID(), Date.now());
-    // Node's takes headers, which the standard's, and so its type, does not.
+    // Node's WebSocket accepts headers, although the standard type does not.
     const Connect = WebSocket as unknown as new (
       url: string,
       options: { headers: Record<string, string> },

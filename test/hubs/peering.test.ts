@@ -1,4 +1,4 @@
-/** Who may open a link, and what becomes of one that sends what it should not. */
+/** Tests peer authentication and the handling of invalid frames. */
 import { request as httpRequest } from "node:http";
 import type { Duplex } from "node:stream";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -31,7 +31,7 @@ async function tokenFor(hub: string, by = eu): Promise<string> {
   return (await by.issue(hub, `token-${tokens}`, Date.now())).token;
 }
 
-/** A peer's socket. Node's takes headers, which the standard's, and so its type, does not. */
+/** Opens a peer socket. Node's WebSocket accepts headers, although the standard type does not. */
 async function openSocket(hub: string): Promise<WebSocket> {
   const Connect = WebSocket as unknown as new (url: string, options: { headers: Record<string, string> }) => WebSocket;
   const headers = { authorization: `Bearer ${await tokenFor(hub)}` };
@@ -67,7 +67,7 @@ function upgrade(hub: string, token: string | null): Promise<{ status: number; p
   });
 }
 
-test("a peer that proves itself is let in, and is shown a proof that answers its own", async () => {
+test("an authenticated peer is accepted and gets a response token bound to its own", async () => {
   const { token, jti } = await eu.issue("global-hub", "answered", Date.now());
   const { status, proof } = await upgrade("global-hub", token);
   expect(status).toBe(101);
@@ -77,7 +77,7 @@ test("a peer that proves itself is let in, and is shown a proof that answers its
   });
 });
 
-test("anyone else is 401: no token, garbage, another key, another hub's token, an answer for a question", async () => {
+test("a missing, malformed, wrongly signed, misaddressed or response token returns 401", async () => {
   const stranger = new PeerTokens({ ...options, keys: ["another key altogether, of somebody else"] });
   const refused = [
     null,
@@ -90,7 +90,7 @@ test("anyone else is 401: no token, garbage, another key, another hub's token, a
   for (const token of refused) expect((await upgrade("global-hub", token)).status).toBe(401);
 });
 
-test("a token opens one link, also when the hub was started anew in between", async () => {
+test("a token cannot be replayed, even after a restart", async () => {
   const token = await tokenFor("global-hub");
   expect((await upgrade("global-hub", token)).status).toBe(101);
   expect((await upgrade("global-hub", token)).status).toBe(401);
@@ -99,13 +99,13 @@ test("a token opens one link, also when the hub was started anew in between", as
   expect((await upgrade("global-hub", token)).status).toBe(401);
 });
 
-test("a request that asks for no WebSocket is told to, and a hub that is not here is unknown", async () => {
+test("a request without an upgrade is rejected, and so is one for a hub that is not hosted here", async () => {
   const headers = { authorization: `Bearer ${await tokenFor("global-hub")}` };
   expect((await fetch(new URL("/peer/global-hub", us.url), { headers })).status).toBe(426);
   expect((await upgrade("local-atlantis", await tokenFor("local-atlantis"))).status).toBe(404);
 });
 
-test("who proves nothing is 401, whatever they ask for and however", async () => {
+test("every unauthenticated peer request returns 401", async () => {
   for (const method of ["GET", "HEAD"]) {
     for (const headers of [{}, { authorization: "Bearer garbage" }]) {
       for (const path of ["/peer/global-hub", "/hubs/global-hub/peer/global-hub", "/peer/local-atlantis"]) {
@@ -116,7 +116,7 @@ test("who proves nothing is 401, whatever they ask for and however", async () =>
   }
 });
 
-test("LINK-11: a peer that proves itself and then says nothing is sent a close with 1002, and counted", async () => {
+test("LINK-11: an authenticated peer that sends no hello is closed with 1002 and counted", async () => {
   const asked = httpRequest(new URL("/peer/global-hub", us.url).href, {
     headers: { ...HANDSHAKE, authorization: `Bearer ${await tokenFor("global-hub")}` },
   });

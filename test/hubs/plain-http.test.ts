@@ -1,4 +1,4 @@
-/** HTTP as clients without manners speak it, on the real runtime. */
+/** Tests badly behaved HTTP clients on the real runtime. */
 import { connect } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { MAX_BODY_BYTES } from "../../workers/app.ts";
@@ -52,7 +52,7 @@ test("a method that the runtime does not know never reaches the edge: 501, in pl
   expect(answer.toLowerCase()).not.toContain("x-request-id");
 });
 
-test("of writes that come at once most share a call and an entry of the log, and clients that hang up take nobody with them", async () => {
+test("concurrent writes share hub calls and log entries, and a disconnecting client does not affect the others", async () => {
   const entries = async (): Promise<number> => {
     const { body } = await call(us, "/api/consensus/status", { role: "viewer" });
     return (body as { groups: Record<string, { commit_index: number }> }).groups["us-east"]?.commit_index as number;
@@ -68,7 +68,7 @@ test("of writes that come at once most share a call and an entry of the log, and
   const before = await entries();
   const impatient = new AbortController();
   const answers = Array.from({ length: 120 }, async (_, at) => {
-    // Every other one goes: whoever makes a call for others is sooner or later among them.
+    // Every second client disconnects, which eventually includes one whose request carries a batch.
     if (at % 2 === 1) return put(`together/${at}`, impatient.signal).catch(() => null);
     return put(`together/${at}`);
   });

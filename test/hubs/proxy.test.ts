@@ -1,4 +1,4 @@
-/** The proxy on the real runtime: what streams, what upgrades, what arrives unchanged, and what a crash of a cluster looks like from outside. */
+/** Tests the proxy on the real runtime: streaming, upgrades, exact forwarding and failover. */
 import { createHash } from "node:crypto";
 import { createServer, get, type RequestListener, type Server } from "node:http";
 import { type AddressInfo, connect, createServer as createTcpServer, type Server as TcpServer } from "node:net";
@@ -50,7 +50,7 @@ async function register(id: string, service: string, latitude: number, server: T
   });
 }
 
-test("events reach the client as they are said, not when all is said", async () => {
+test("events are streamed to the client without buffering", async () => {
   let goOn = (): void => undefined;
   await cluster("talker", "news", 39, (_, response) => {
     response.writeHead(200, { "content-type": "text/event-stream" }).write("data: one\n\n");
@@ -69,7 +69,7 @@ test("what a cluster compressed arrives compressed, and whole", async () => {
   await cluster("packer", "pages", 39, (_, response) => {
     response.writeHead(200, { "content-type": "text/html", "content-encoding": "gzip" }).end(gzipSync(page));
   });
-  // Not by `fetch`, which would unpack it.
+  // Avoid `fetch`, which would decompress the body.
   const { headers, bytes } = await new Promise<{ headers: Record<string, unknown>; bytes: Buffer }>(
     (resolve, reject) => {
       get(new URL("/proxy/pages/", us.url).href, { headers: { "accept-encoding": "gzip" } }, (response) => {
@@ -115,7 +115,7 @@ test("a WebSocket is carried to the cluster and back", async () => {
   socket.close();
 });
 
-/** As it stands, and then no more. */
+/** Sends the raw text and nothing after it. */
 function write(text: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port: Number(us.url.port), host: us.url.hostname, allowHalfOpen: true });
@@ -127,7 +127,7 @@ function write(text: string): Promise<string> {
   });
 }
 
-test("a client that breaks off, or sends what cannot be carried, turns nobody away from a cluster", async () => {
+test("an aborted or invalid client request does not eject a cluster", async () => {
   const says =
     (text: string): RequestListener =>
     (request, response) => {
@@ -146,7 +146,7 @@ test("a client that breaks off, or sends what cannot be carried, turns nobody aw
   expect((await call(us, "/proxy/bank/")).headers.get("x-mpreg-cluster")).toBe("close-by");
 });
 
-test("when a client goes, its request ends at the cluster, no other cluster gets it, and the cluster keeps its clients", async () => {
+test("a client disconnect cancels the upstream request, without a retry or an ejection", async () => {
   const ended: string[] = [];
   let arrived = 0;
   const says =
@@ -207,7 +207,7 @@ test("header values arrive byte by byte, in Latin-1 and in UTF-8, both ways", as
   const asked = await rawCluster("bytes", Buffer.from(answer, "latin1"));
   const lines = `Host: edge.example\nCookie: a=\xe9\nX-Latin: \xa3\nX-Utf8: ${utf8}\nConnection: close\n\n`;
   const got = await exchange(`GET /proxy/bytes/x? HTTP/1.1\n${lines}`);
-  // Whose path has to change, so its bytes are escaped.
+  // The proxy rewrites the path in Location, so its bytes are escaped.
   expect(got).toContain("Location: /proxy/bytes/caf%E9?q=%FC\r\n");
   for (const header of [...headers.slice(1), disposition]) expect(got).toContain(`${header}\r\n`);
   const sent = Buffer.concat(asked).toString("latin1");
@@ -258,12 +258,12 @@ test("clients that read do not notice that a cluster crashes under them", async 
   crash("near");
   await Promise.all(clients);
   expect(served.get("far")).toBeGreaterThan(0);
-  // Those that were under way, and one more each time that it is tried again.
+  // Extra attempts come from requests in flight at the crash and from later probes of the cluster.
   expect(attempts).toBeLessThan(320 + 40);
 }, 30_000);
 
 test.each(["GET", "POST"])(
-  "six clusters that die together are got past, whether the first to notice is a %s",
+  "the proxy fails over past six dead clusters when the first request is a %s",
   async (first) => {
     const sum: RequestListener = async (request, response) => {
       let bytes = 0;
@@ -284,7 +284,7 @@ test.each(["GET", "POST"])(
     };
     expect(await ask("GET")).toMatch(/^200 ledger-\w+-\d 0$/);
     for (const id of near) crash(id);
-    // Who has answered within the second is not doubted, and a write that finds nobody there is lost.
+    // A cluster that answered within the last second is trusted, and a failed write to it is not retried.
     if (first === "POST") await sleep(1_000);
     const answers = [await ask(first)];
     for (let i = 0; i < 10; i++)
@@ -296,7 +296,7 @@ test.each(["GET", "POST"])(
 );
 
 test.each(["known", "unknown"])(
-  "an upload of %s length is given to no second cluster once something of it is gone",
+  "an upload of %s length is not retried once part of its body was sent",
   async (length) => {
     const asked: string[] = [];
     const says =
@@ -306,7 +306,7 @@ test.each(["known", "unknown"])(
         request.resume().on("end", () => response.writeHead(status).end());
       };
     const service = `uploads-${length}`;
-    // As the platform says that the request never arrived.
+    // Cloudflare uses 521 for a request that never reached the origin.
     await cluster(`${service}-near`, service, 39, says("near", 521));
     await cluster(`${service}-far`, service, -30, says("far", 200));
     await eventually("both are known", async () => {

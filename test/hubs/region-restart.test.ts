@@ -1,4 +1,4 @@
-/** What clients are told by a region whose hubs have just started, while the others run, and when all start together. */
+/** Tests the answers of a region that has just started, alone or together with all others. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { everyoneAlive, registration } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
@@ -30,7 +30,7 @@ const register = (id: string, region = "us-east"): Call => [
   { method: "POST", body: registration(id, region, "checkout") },
 ];
 
-test("ROUTE-70: no request fails at a region that has just started, of clusters and keys that came while it was away", async () => {
+test("ROUTE-70: a freshly started region serves the clusters and keys created while it was down", async () => {
   for (const id of CLUSTERS) expect(await outcome(us, register(id))).toBe("ok");
   await eu.stop();
   expect(await outcome(us, ["/api/state/meanwhile", { method: "PUT", body: 1 }])).toBe("ok");
@@ -54,7 +54,7 @@ test("ROUTE-70: no request fails at a region that has just started, of clusters 
   expect(outcomes.filter((each) => each !== "ok")).toEqual([]);
 }, 120_000);
 
-test("ROUTE-69: when all regions have just started no cluster is said to be unknown, and what was deleted is gone", async () => {
+test("ROUTE-69: after all regions restart, no existing cluster is reported unknown and deleted ones stay deleted", async () => {
   const before = CLUSTERS.slice(ROUNDS);
   await Promise.all(planet.regions.map((region) => region.stop()));
   await Promise.all(planet.regions.map((region) => region.start()));

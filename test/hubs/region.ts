@@ -60,22 +60,19 @@ export class Region {
     await this.wire.connectTo(this.#url);
   }
 
-  /** Where clients reach it, whatever becomes of the wire between the regions. */
+  /** The URL for clients, which faults between regions do not affect. */
   get url(): URL {
     if (!this.#url) throw new Error(`region ${this.id} is not running`);
     return this.#url;
   }
 
-  /** The process is killed where it stands; its storage stays. */
+  /** Kills the process and keeps its storage. */
   async stop(): Promise<void> {
     await this.#runtime?.dispose();
     this.#runtime = null;
   }
 
-  /**
-   * The hub's memory goes, its storage stays; so do the sockets that it accepted, when it hibernates. As on the platform it cannot be
-   * in the middle of anything then: it is waited for.
-   */
+  /** Evicts the hub once it is idle. With "hibernate", its incoming sockets stay open. */
   async evict(hub: string, webSockets: "close" | "hibernate"): Promise<void> {
     if (!this.#runtime) throw new Error(`region ${this.id} is not running`);
     await this.#runtime.unsafeEvictDurableObject(SCRIPT, "HubObject", { name: hub, webSockets });
@@ -96,7 +93,7 @@ export interface PlanetOptions {
   readonly variables?: (region: string) => Readonly<Record<string, string>>;
   /** The directory on the hubs' disk, as the open-source runtime serves it. */
   readonly disk?: (request: Request) => Promise<Response>;
-  /** Hears all that the runtime and the worker write; else it goes to the console. */
+  /** Receives all output of the runtime and the worker, instead of the console. */
   readonly written?: (line: string) => void;
 }
 
@@ -166,7 +163,7 @@ export class Planet {
   }
 }
 
-/** `claims` beside the role: the namespaces that it is limited to. */
+/** `claims` are added to the token, for example to limit it to namespaces. */
 export function userToken(role: Role, subject: string, claims: JWTPayload = {}): Promise<string> {
   return new SignJWT({ ...claims, roles: [role] })
     .setProtectedHeader({ alg: "HS256" })
@@ -207,7 +204,7 @@ export async function call(
   };
 }
 
-/** Polls until `look` gives something, or fails with what it saw last. */
+/** Polls until `look` returns a value. Throws after `withinMs`. */
 export async function eventually<T>(what: string, look: () => Promise<T | undefined>, withinMs = 20_000): Promise<T> {
   const deadline = Date.now() + withinMs;
   for (;;) {

@@ -1,7 +1,4 @@
-/**
- * Hubs of the economy profile on the real runtime: no socket between them, and hardly ever awake. What they do in an hour, and
- * that the bill is made from it, is measured in test/cost.
- */
+/** Checks that economy hubs keep no sockets and are rarely awake. test/cost measures their usage. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openAgent } from "./agent-socket.ts";
@@ -20,7 +17,7 @@ hubs:
   - { id: regional-us, region: us-east, hub_tier: regional, parent_hub: global-hub }
   - { id: regional-eu, region: eu-west, hub_tier: regional, parent_hub: global-hub }
 `;
-/** Two beats, so that each hub has asked and was asked. */
+/** Two beats, so that each hub sends and receives a probe. */
 const OBSERVED_MS = 18_000;
 const PING_MS = 1_000;
 
@@ -49,7 +46,7 @@ test("REST-2: a rumor reaches hubs of both regions, and no message came over a s
   }
 }, 60_000);
 
-test("REST-1, AGENT-6: an idle hub is free to hibernate nearly all of the time, whatever agents ping it, and is the same run after it", async () => {
+test("REST-1, AGENT-6: an idle hub is rarely billed and is not restarted, even while agents ping it", async () => {
   const agent = await openAgent(us, { prefix: "/hubs/regional-us" });
   await agent.ask("register", { cluster: registration("idle-1", "us-east", "checkout") });
   const before = await Promise.all(HUBS.map((hub) => countOf(hub, "federation_awake_seconds_total")));
@@ -64,7 +61,7 @@ test("REST-1, AGENT-6: an idle hub is free to hibernate nearly all of the time, 
   expect(await Promise.all(HUBS.map((hub) => countOf(hub, "federation_incarnation")))).toEqual(runs);
 }, 90_000);
 
-test("REST-3: the runtime throws a hub out of memory whenever it likes, and the others meet its next run at once", async () => {
+test("REST-3: after an eviction, peers reconnect to the restarted hub immediately", async () => {
   const before = await countOf("regional-eu", "federation_incarnation");
   await eu.evict("regional-eu", "hibernate");
   await eventually("the next run", async () => {

@@ -1,6 +1,6 @@
 /**
- * Every secret that a deployment can be given is marked. Then all that it answers and all that it writes is searched for the marks,
- * and for the tokens that were sent: on every route, with good and bad input and tokens, through a crash, and misconfigured.
+ * Gives every secret a recognizable value, then searches all responses and logs for secrets and tokens. Covers every
+ * route, invalid input, a crash and misconfiguration.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { apiDocument } from "../../workers/app.ts";
 import { eventually, FEDERATION, Planet, type Region } from "./region.ts";
 
 const ENV = readFileSync(join(import.meta.dirname, "../../durable-objects/deployment/env.ts"), "utf8");
-/** As the deployment knows them, so that a new one is marked as well. */
+/** Read from the source, so that a new secret is covered automatically. */
 const NAMES = [...ENV.matchAll(/readonly (\w*(?:KEY|SECRET|TOKEN|PASSWORD)\w*)\??:/g)].map(([, name]) => name ?? "");
 const marked = (name: string): string => `marked-${name.toLowerCase().replaceAll("_", "-")}-0123456789abcdef`;
 const SECRETS = Object.fromEntries(NAMES.map((name) => [name, marked(name)]));
@@ -35,7 +35,7 @@ beforeAll(async () => {
 
 afterAll(() => planet?.stop());
 
-/** What is found of secrets in what was seen, with some of what stands around it. */
+/** Returns each secret found in the output, with some context. */
 function leaks(): string[] {
   const found = seen.flatMap((text) =>
     [...hidden].flatMap((secret) => {
@@ -68,13 +68,13 @@ async function send(path: string, method = "GET", authorization?: string, body?:
 
 test("the secrets of a deployment are known by their names", () => {
   expect(NAMES).toEqual(expect.arrayContaining(["MPREG_PEER_KEY", "MPREG_PEER_KEY_PREVIOUS", "JWT_SECRET_KEY"]));
-  // And would be found.
+  // Verify that the search would detect a leak.
   seen.push(`told: ${SECRETS.JWT_SECRET_KEY}`);
   expect(leaks()).toHaveLength(1);
   seen.pop();
 });
 
-test("no route tells a secret or a token, nor does the log, whoever asks and however", async () => {
+test("no response or log line contains a secret or a token", async () => {
   const good = await userToken(SECRETS.JWT_SECRET_KEY ?? "");
   const forged = await userToken("a key that is nobody's, and long enough");
   const tokens = [undefined, `Bearer ${forged}`, `Basic ${good}`, `Bearer ${good}, ${good}`, `Bearer ${good}`];
@@ -110,7 +110,7 @@ test("a peer that is refused is logged with the reason, and without its token", 
   expect(leaks()).toEqual([]);
 });
 
-test("a hub that crashes tells why, and no secret", async () => {
+test("a crash is logged with its cause and without secrets", async () => {
   const good = await userToken(SECRETS.JWT_SECRET_KEY ?? "");
   const full = "BEGIN SELECT RAISE(ABORT, 'the disk is full'); END";
   await us.sql("global-hub", `CREATE TRIGGER full BEFORE INSERT ON records ${full}`);
@@ -138,7 +138,7 @@ test.each([
     `security: { authentication: { secret_key: "marked-unclosed } }`,
     "marked-unclosed",
   ],
-])("%s: the edge says that it is misconfigured, and the log why, without it", async (_, section, secret) => {
+])("%s: the edge reports a misconfiguration and logs the cause without the secret", async (_, section, secret) => {
   hidden.add(secret);
   const before = seen.length;
   variables = { ...SECRETS, MPREG_FEDERATION: `${FEDERATION}${section}\n` };

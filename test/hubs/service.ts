@@ -3,7 +3,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 
 const NEW_YORK = { latitude: 40.7, longitude: -74 };
-/** So long that what is noticed sooner was noticed by a socket's end. */
+/** So long that only a closed agent socket can trigger a check during a test. */
 const CHECKED_EVERY_MS = 600_000;
 
 const running = new Set<Service>();

@@ -13,7 +13,7 @@ export class StorageObject extends DurableObject {
     return this.#store().load();
   }
 
-  /** What went wrong, or null. */
+  /** Returns the error message, or null on success. */
   write(writes: readonly StoredWrite[]): string | null {
     try {
       this.#store().write(writes);
@@ -23,17 +23,17 @@ export class StorageObject extends DurableObject {
     }
   }
 
-  /** Behind the store's back, and before there is one. */
+  /** Runs SQL directly, without opening or migrating the store. */
   sql(statement: string): Record<string, unknown>[] {
     return this.ctx.storage.sql.exec(statement).toArray();
   }
 
-  /** Another run of the same object. */
+  /** Simulates a restart. */
   reopen(): void {
     this.#opened = null;
   }
 
-  /** As a build does that knows no more than these migrations. @returns those that it applied. */
+  /** Migrates like an older build that knows only `tags`. Returns the applied tags. */
   migrateWith(tags: readonly string[]): string[] {
     const known = migrations.filter(({ tag }) => tags.includes(tag));
     return migrate(this.ctx.storage, known, Date.now());

@@ -1,4 +1,4 @@
-/** A hub's storage on the platform's own database, against the simulator's, which is a few maps. */
+/** Compares a hub's SQLite storage with the simulator's in-memory storage. */
 import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import { bundleWorker } from "../../infra/local/bundle.ts";
 import { loadPlatformSettings } from "../../infra/local/platform-settings.ts";
 import { Storage } from "../simulation/storage.ts";
 
-/** What `storage-object.ts` offers, from afar. */
+/** The RPC interface of `storage-object.ts`. */
 interface StoredHub {
   load(): Promise<StoredState>;
   write(writes: readonly StoredWrite[]): Promise<string | null>;
@@ -53,7 +53,7 @@ async function freshHub(): Promise<StoredHub> {
   return namespace.get(namespace.idFromName(`hub-${named}`)) as unknown as StoredHub;
 }
 
-/** As an older version left it. */
+/** Creates the schema of an older build. */
 async function migrateBy(hub: StoredHub, tags: readonly string[]): Promise<void> {
   await hub.sql("CREATE TABLE migrations (tag text PRIMARY KEY NOT NULL, applied_at integer NOT NULL)");
   for (const tag of tags) {
@@ -63,13 +63,13 @@ async function migrateBy(hub: StoredHub, tags: readonly string[]): Promise<void>
   }
 }
 
-/** As another run of the hub finds it. */
+/** Loads the state as a restarted hub would. */
 async function reloaded(hub: StoredHub): Promise<StoredState> {
   await hub.reopen();
   return hub.load();
 }
 
-/** Not all the same, and not compressible to nothing. */
+/** Returns varied bytes, so that misplaced parts are detected. */
 function patterned(length: number, salt: number): Uint8Array<ArrayBuffer> {
   return Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) + salt) % 251);
 }
@@ -88,9 +88,9 @@ const entry = (index: number, length = 8): StoredWrite => ({
 });
 const indices = ({ logs }: StoredState): number[] => logs.get("global")?.entries.map(({ index }) => index) ?? [];
 
-test("a log comes back as it was written: vote, entries in order, and what was written over them", async () => {
+test("a stored log returns its vote and its entries in order, including overwritten ones", async () => {
   const hub = await freshHub();
-  // Ten comes before nine in text, not in numbers.
+  // These indexes sort differently as text and as numbers.
   expect(await hub.write([vote(3), ...[10, 8, 9, 11].map((index) => entry(index))])).toBeNull();
   expect(
     await hub.write([{ table: "raft-truncate", group: "global", from: 10 }, entry(10, 70_000), vote(4)]),
@@ -122,7 +122,7 @@ test("a snapshot of 5 MiB takes the place of the one before and of the entries t
   expect(indices(first)).toEqual([4]);
   const [most] = await hub.sql("SELECT max(length(bytes)) AS most, count(*) AS parts FROM raft_snapshots");
   expect(most).toEqual({ most: 1_048_576, parts: 5 });
-  // Cut in the middle of a part, and a view of something larger.
+  // This snapshot ends in the middle of a part and is a view into a larger buffer.
   const odd = large.subarray(7, 7 + 1_500_000);
   expect(await hub.write([snapshot(4, odd)])).toBeNull();
   const second = await reloaded(hub);
@@ -130,7 +130,7 @@ test("a snapshot of 5 MiB takes the place of the one before and of the entries t
   expect(indices(second)).toEqual([]);
 });
 
-test("a group that this hub is no replica of leaves nothing behind, and the other group stays", async () => {
+test("deleting one group's replica removes all its rows and keeps the other group", async () => {
   const hub = await freshHub();
   const other: StoredWrite[] = [
     { table: "raft-vote", group: "eu", value: { lineage: 1, term: 1, votedFor: null } },
@@ -168,7 +168,7 @@ test("a step that cannot be written whole is not written at all", async () => {
   expect((await reloaded(hub)).logs.get("global")?.vote.term).toBe(2);
 });
 
-/** Records with a prototype, as whatever carries them to the object wants it. */
+/** RPC can serialize only objects that have a prototype. */
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }) => fc.record<T>(model, { noNullPrototype: true });
 const group = fc.constantFrom("global", "eu");
 const index = fc.integer({ min: 1, max: 6 });
@@ -193,7 +193,7 @@ const anyWrite: fc.Arbitrary<StoredWrite> = fc.oneof(
   record({ table: fc.constant("raft-snapshot" as const), group, upTo: index, bytes }),
 );
 
-test("whatever is written, the platform's database and the simulator's give the same back", async () => {
+test("SQLite and the simulator's storage return the same state for any writes", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(fc.array(anyWrite, { maxLength: 6 }), { maxLength: 6 }), async (steps) => {
       const hub = await freshHub();
@@ -208,7 +208,7 @@ test("whatever is written, the platform's database and the simulator's give the 
   );
 });
 
-test("a vote of before votes named replicas comes back as one that went to no known replica", async () => {
+test("a vote that predates replica ids is loaded with an unknown replica", async () => {
   const hub = await freshHub();
   await migrateBy(hub, ["0000_initial", "0001_outcomes", "0002_consensus"]);
   await hub.sql("INSERT INTO raft_votes VALUES ('global', 9, 4, 'b'), ('eu', 8, 3, NULL)");
@@ -219,7 +219,7 @@ test("a vote of before votes named replicas comes back as one that went to no kn
   ]);
 });
 
-test("a database of before consensus gets its tables, keeps what it had, and a replica number is left to draw", async () => {
+test("a database that predates consensus is migrated, keeps its data and has no replica id yet", async () => {
   const hub = await freshHub();
   await migrateBy(hub, ["0000_initial", "0001_outcomes"]);
   await hub.sql("INSERT INTO identity (id, incarnation, seq_ceiling, first_started_at) VALUES (1, 5, 64, 1000)");
@@ -231,7 +231,7 @@ test("a database of before consensus gets its tables, keeps what it had, and a r
   expect((await reloaded(hub)).identity?.replica).toBe(2 ** 48 - 1);
 });
 
-test("a log of before commits were stored keeps its entries, of which none is known to be committed", async () => {
+test("a log that predates stored commit indexes keeps its entries as uncommitted", async () => {
   const hub = await freshHub();
   await hub.sql("CREATE TABLE migrations (tag text PRIMARY KEY NOT NULL, applied_at integer NOT NULL)");
   for (const tag of ["0000_initial", "0001_outcomes", "0002_consensus"]) {
@@ -247,7 +247,7 @@ test("a log of before commits were stored keeps its entries, of which none is kn
   expect((await reloaded(hub)).logs.get("global")?.commit).toBe(1);
 });
 
-test("after a rollback the build before opens the database that this one has opened", async () => {
+test("after a rollback, the previous build opens the current build's database", async () => {
   const before = ["0000_initial", "0001_outcomes", "0002_consensus", "0003_votes_of_replicas", "0004_commits"];
   const hub = await freshHub();
   const value = { at: 5, counts: {} } as never;

@@ -1,4 +1,4 @@
-/** Two protocol versions in one federation, as during every update of it; and a neighbour from the future. */
+/** Tests two protocol versions in one federation, and a peer with an unknown newer version. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { encode } from "../../hub-core/wire/codec.ts";
 import { type Message, message } from "../../hub-core/wire/messages.ts";
@@ -69,7 +69,7 @@ test("LINK-17: no hub of the older version was sent a frame that it could not re
   }
 });
 
-test("a hub from the future is settled to the version that we know", async () => {
+test("a newer hub negotiates down to our version", async () => {
   const peer = await PeerSocket.open(eu, "regional-eu", {
     ...newcomer,
     hubId: "local-future",
@@ -86,7 +86,7 @@ test("a hub from the future is settled to the version that we know", async () =>
   expect(await peer.closed).toBe(1000);
 });
 
-test("a hub too far in the future is told goodbye, and counted", async () => {
+test("a hub without a common version gets a goodbye and is counted", async () => {
   const peer = await PeerSocket.open(us, "global-hub", newcomer);
   peer.greet({ oldestVersion: NEWEST_VERSION + 1, newestVersion: NEWEST_VERSION + 7 });
   expect(await peer.heard("goodbye")).toMatchObject({ reason: "protocol" });
@@ -107,7 +107,7 @@ test("a frame of a version that we do not know is dropped and counted, and the l
   peer.close();
 });
 
-test("WIRE-11: a message in parts is read as if it had come whole; parts that make none are counted, and the link goes on", async () => {
+test("WIRE-11: a message in parts is reassembled, and invalid parts are counted without closing the link", async () => {
   const peer = await PeerSocket.open(eu, "regional-eu", {
     ...newcomer,
     hubId: "local-parts",

@@ -11,7 +11,7 @@ interface Heard {
   readonly data: Readonly<Record<string, unknown>>;
 }
 
-/** A client that keeps what it hears. */
+/** A watch client that records the events it receives. */
 class Watcher {
   readonly heard: Heard[] = [];
   last: string | null = null;
@@ -42,7 +42,7 @@ class Watcher {
     }
   }
 
-  /** Of one cluster or hub, as `type state`. */
+  /** Returns the events of one cluster or hub as `type state`. */
   of(name: string): string[] {
     const theirs = this.heard.filter(({ data }) => data.cluster_id === name || data.hub_id === name);
     return theirs
@@ -68,7 +68,7 @@ beforeAll(async () => {
   [us, eu] = [planet.region("us-east"), planet.region("eu-west")];
   await Promise.all([call(us, "/health"), call(eu, "/health")]);
   await everyoneAlive(us, 5);
-  // A position in the changes is that of one hub, and an edge asks another one until the nearest has caught up.
+  // Watch positions are specific to one hub, and the edge uses another hub until the nearest is synced.
   await everyoneSynced(us, ["local-nyc"]);
 }, 60_000);
 
@@ -82,7 +82,7 @@ const register = (id: string, namespace = "default") =>
   });
 const remove = (id: string) => call(us, `/api/clusters/${id}`, { method: "DELETE", role: "operator" });
 
-test("a registration, a drain and a removal are heard once each, in order, and after a break what was missed", async () => {
+test("a registration, drain and removal are delivered once and in order, also after reconnecting", async () => {
   const { body } = await call(us, "/api/registry/status", { role: "viewer" });
   const { catalog_version } = body as { catalog_version: number };
   await register("c1");
@@ -99,7 +99,7 @@ test("a registration, a drain and a removal are heard once each, in order, and a
   again.close();
 });
 
-test("a stream that begins with all there is says when that was all; another namespace's clusters are not in it", async () => {
+test("a stream marks the end of its initial snapshot and omits other namespaces", async () => {
   await register("theirs", "team-b");
   const all = await Watcher.open(us, "kinds=hubs,clusters&since=0");
   await eventually("the whole", async () => all.heard.find(({ event }) => event === "complete"));
@@ -117,19 +117,19 @@ test("a stream that begins with all there is says when that was all; another nam
   limited.close();
 });
 
-test("strong keys, hubs and clusters in one stream; a region that dies is heard of", async () => {
+test("one stream carries strong keys, hubs and clusters, and reports a failed region", async () => {
   const watcher = await Watcher.open(us, "kinds=state,hubs&prefix=x/");
   await call(us, "/api/state/x/y", { method: "PUT", role: "operator", body: 1 });
   await eventually("the key", async () => watcher.heard.find(({ event }) => event === "state"));
   await eu.stop();
   await watcher.hears("regional-eu", "put failed");
-  // A hub that is slow to answer is followed no longer, but another.
+  // The edge may switch hubs if one answers slowly.
   expect(watcher.last).toMatch(/^\d+,\d+@(global-hub|regional-us|local-nyc)$/);
   watcher.close();
   await eu.start();
 });
 
-test("who stands at a version that nobody here can tell from is told to begin anew", async () => {
+test("watching from an unknown version tells the client to restart", async () => {
   for (const since of ["1", "7@local-nyc", "7@regional-eu"]) {
     const { status, body } = await call(us, `/api/watch?kinds=clusters&since=${since}`, { role: "viewer" });
     expect({ status, body }).toMatchObject({ status: 410, body: { code: "compacted" } });

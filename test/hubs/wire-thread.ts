@@ -1,4 +1,4 @@
-/** One wire: carries bytes both ways, tells its address first, and then answers each order when it is done. */
+/** A TCP proxy in a worker thread. It posts its address first, then acknowledges each command. */
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { parentPort } from "node:worker_threads";
@@ -10,7 +10,7 @@ export type Order =
   | { readonly kind: "lose"; readonly what: "incoming" | "outgoing" };
 
 const sockets = new Set<Socket>();
-/** Ends whose bytes are passed on, by where they go. */
+/** Sockets whose data is forwarded, by direction. */
 const incoming = new Set<Socket>();
 const outgoing = new Set<Socket>();
 let target: { readonly host: string; readonly port: number } | null = null;
@@ -43,7 +43,7 @@ function pass(from: Socket, to: Socket, passing: Set<Socket>): void {
   from.on("close", () => passing.delete(from));
 }
 
-/** Its connections stay open. */
+/** Discards the data but keeps the connections open. */
 function lose(passing: Set<Socket>): void {
   for (const from of passing) from.unpipe().resume();
 }

@@ -1,6 +1,6 @@
 /**
- * The network between regions: each has a fixed address from the start, and a wire that a test can cut. It runs in a thread of its
- * own: to evict a hub blocks the thread that asks for it until the hub has its answers, and those come over the wire.
+ * A TCP proxy with a fixed address in front of a region, which tests can cut. It runs in its own thread, because an
+ * eviction blocks the calling thread until the hub's requests through this proxy complete.
  */
 import { once } from "node:events";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ export class Wire {
     return this.#do({ kind: "connect", port: Number(target.port), host: target.hostname });
   }
 
-  /** Ends what is open and refuses what comes. */
+  /** Closes open connections and refuses new ones. */
   cut(): Promise<void> {
     return this.#do({ kind: "cut" });
   }
@@ -35,7 +35,7 @@ export class Wire {
     return this.#do({ kind: "heal" });
   }
 
-  /** From now on the connections that are open lose all that they carry one way. New ones are whole. */
+  /** Drops all data in one direction on the open connections. New connections work normally. */
   lose(what: "incoming" | "outgoing"): Promise<void> {
     return this.#do({ kind: "lose", what });
   }
