@@ -15,7 +15,7 @@ function fixture() {
   return { state, awake };
 }
 
-test("time that several things hold the object awake counts once", () => {
+test("overlapping holds are counted once", () => {
   const { state, awake } = fixture();
   const timer = awake.hold();
   state.now += 10;
@@ -29,7 +29,7 @@ test("time that several things hold the object awake counts once", () => {
   expect(state.counted).toBe(35);
 });
 
-test("what has passed is told while it goes on, and not told again", () => {
+test("an open span is reported incrementally without double counting", () => {
   const { state, awake } = fixture();
   const socket = awake.hold();
   state.now += 60_000;
@@ -41,7 +41,7 @@ test("what has passed is told while it goes on, and not told again", () => {
   expect(state.counted).toBe(60_001);
 });
 
-test("work that fails holds the object no longer than work that ends well", async () => {
+test("failed work releases its hold", async () => {
   const { state, awake } = fixture();
   await expect(awake.during(Promise.reject(new Error("refused")))).rejects.toThrow("refused");
   state.now += 500;
@@ -49,7 +49,7 @@ test("work that fails holds the object no longer than work that ends well", asyn
   expect(state.counted).toBe(0);
 });
 
-test("work is done when all of it is; a timer is none", async () => {
+test("workDone fires after the last request, regardless of timers", async () => {
   const { state, awake } = fixture();
   awake.hold();
   expect(awake.isWorking).toBe(false);

@@ -21,7 +21,7 @@ function fixture() {
   return { queue, started, reported };
 }
 
-test("only so many run at once, the rest in the order they came", async () => {
+test("checks beyond the concurrency limit wait in order", async () => {
   const { queue, started, reported } = fixture();
   for (let i = 0; i < MAX_CHECKS_AT_ONCE + 2; i++) queue.submit(check(`c${i}`));
   expect(started).toHaveLength(MAX_CHECKS_AT_ONCE);

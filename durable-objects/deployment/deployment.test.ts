@@ -19,12 +19,12 @@ function env(variables: Record<string, string>): Env {
   return { MPREG_REGION: "us-east", MPREG_FEDERATION: FILE, ...variables } as unknown as Env;
 }
 
-test("the hubs of the region live here, unless the deployment says which of them", () => {
+test("a deployment hosts all hubs of its region unless MPREG_HUBS selects some", () => {
   expect(readDeployment(env({})).hosted).toEqual(["global-hub", "regional-us"]);
   expect(readDeployment(env({ MPREG_HUBS: "regional-us, regional-eu" })).hosted).toEqual(["regional-us"]);
 });
 
-test("what the deployment says of a region's address wins over the file, and is what hubs tell of themselves", () => {
+test("MPREG_REGION_URLS overrides the file and sets the hubs' advertised addresses", () => {
   const urls = '{"us-east":"http://127.0.0.1:9001/","eu-west":"http://127.0.0.1:9002"}';
   const deployment = readDeployment(env({ MPREG_REGION_URLS: urls }));
   expect([...deployment.regionUrls]).toEqual([
@@ -45,7 +45,7 @@ test("hubs speak the newest protocol version, unless the deployment holds them b
   expect(readDeployment(env({ MPREG_PROTOCOL_VERSION: String(OLDEST_VERSION) })).protocolVersion).toBe(OLDEST_VERSION);
 });
 
-test("CONFIG-14: without authentication every region is on loopback, whoever says where it is", () => {
+test("CONFIG-14: without authentication every region URL must be on loopback, from any source", () => {
   const open = FILE.replace(', url: "https://us.example"', "").concat(
     "security: { authentication: { method: none } }\n",
   );

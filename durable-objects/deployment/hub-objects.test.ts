@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Env } from "./env.ts";
 import { hubObject } from "./hub-objects.ts";
 
-/** Of the platform's namespace, what ids and options come to. */
+/** A fake namespace that exposes the ids and options that it is given. */
 function namespace(restrictedTo: string | null): Env["HUB"] {
   return {
     jurisdiction: (name: string) => namespace(name),

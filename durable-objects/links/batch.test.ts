@@ -13,7 +13,7 @@ test("what is packed comes out as it went in", () => {
   );
 });
 
-test("a body that was cut, or is none, is refused whole", () => {
+test("a truncated or malformed body is rejected", () => {
   const whole = packBatch({ number: 1, frames: [Uint8Array.of(1, 2, 3), Uint8Array.of(4)] });
   for (const cut of [0, 3, 5, 9, whole.length - 1]) expect(unpackBatch(whole.buffer.slice(0, cut))).toBeNull();
   expect(unpackBatch(Uint8Array.from('{"kind":"hello"}', (c) => c.charCodeAt(0)).buffer)).toBeNull();
@@ -23,7 +23,7 @@ test("a body that was cut, or is none, is refused whole", () => {
 const letter = (number: number, isLast = false) => ({ batch: { number, frames: [Uint8Array.of(number)] }, isLast });
 const heard = (buffer: ReorderBuffer, number: number) => buffer.take(letter(number))?.map(([first]) => first);
 
-test("a batch that overtook another waits for it, and one that comes twice is heard once", () => {
+test("batches are delivered in order and duplicates are dropped", () => {
   const buffer = new ReorderBuffer(1_000);
   expect(heard(buffer, 1)).toEqual([]);
   expect(heard(buffer, 1)).toEqual([]);
@@ -32,7 +32,7 @@ test("a batch that overtook another waits for it, and one that comes twice is he
   expect(heard(buffer, 2)).toEqual([2]);
 });
 
-test("the last batch ends nothing before its turn has come", () => {
+test("a final batch that arrives early does not end the link yet", () => {
   const buffer = new ReorderBuffer(1_000);
   buffer.take(letter(1, true));
   expect(buffer.isOver).toBe(false);
@@ -40,7 +40,7 @@ test("the last batch ends nothing before its turn has come", () => {
   expect(buffer.isOver).toBe(true);
 });
 
-test("what waits for a missing batch is bounded by its size, also when it is empty", () => {
+test("the reorder buffer is bounded, even for empty batches", () => {
   const empty = (number: number) => ({ batch: { number, frames: [] }, isLast: false });
   const buffer = new ReorderBuffer(1_000);
   const taken = Array.from({ length: 8 }, (_, i) => buffer.take(empty(i + 1)));

@@ -8,7 +8,7 @@ test("a hub is reached under its edge's address, whatever prefix that has", () =
   );
 });
 
-test("WebSocket schemes are told to fetch in its own words", () => {
+test("ws and wss are mapped to http and https", () => {
   expect(peerUrl("hub-paris", "wss://eu.example.com/")).toBe("https://eu.example.com/peer/hub-paris");
   expect(peerUrl("hub-paris", "ws://eu.example.com")).toBe("http://eu.example.com/peer/hub-paris");
 });
@@ -17,7 +17,7 @@ test("an id is escaped", () => {
   expect(peerUrl("a/b?c", "https://eu.example.com")).toBe("https://eu.example.com/peer/a%2Fb%3Fc");
 });
 
-test("what an address says beyond host and path is left out", () => {
+test("credentials, query and fragment are dropped from an address", () => {
   expect(edgeUrl("https://user:secret@eu.example.com/mpreg/?a=1#b")).toBe("https://eu.example.com/mpreg");
 });
 

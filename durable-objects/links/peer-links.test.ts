@@ -20,7 +20,7 @@ const PEER: HubIdentity = {
   address: "https://b.example",
 };
 
-/** As a black hole has it: nothing comes until the caller gives up. */
+/** Never responds until the caller aborts. */
 const hang: Dialler = (request) =>
   new Promise((_, reject) => request.signal.addEventListener("abort", () => reject(new Error("aborted"))));
 const refuse: Dialler = () => Promise.resolve(new Response(null, { status: 502 }));
@@ -50,7 +50,7 @@ function linksThrough(ways: Dialler[], events: HubEvent[], posts = false): PeerL
   });
 }
 
-test("LINK-16: a dial takes the place of one that hangs, which ends without a word", async () => {
+test("LINK-16: a new dial replaces a hanging one, which emits no event", async () => {
   const events: HubEvent[] = [];
   const links = linksThrough([hang, refuse], events);
   const first = links.dial(PEER, 60_000);
@@ -59,7 +59,7 @@ test("LINK-16: a dial takes the place of one that hangs, which ends without a wo
   expect(events).toEqual([{ kind: "dial-failed", peer: "b", reason: "unreachable" }]);
 });
 
-test("LINK-16: a link without a socket that comes about after another dial took its place is closed at the peer", async () => {
+test("LINK-16: a superseded dial that still opens a POST link closes it at the peer", async () => {
   const events: HubEvent[] = [];
   const told: (string | null)[] = [];
   let accept = (): void => {};

@@ -11,7 +11,7 @@ const PARIS = { federation: "planet", self: "hub-paris", region: "eu-west", tier
 const ohio = new PeerTokens({ ...OHIO, keys: [KEY] });
 const paris = new PeerTokens({ ...PARIS, keys: [KEY] });
 
-test("a peer's token says who it is, where and as what, until a minute has passed", async () => {
+test("a peer token proves id, region and tier for one minute", async () => {
   const { token, jti } = await ohio.issue("hub-paris", "jti-1", NOW);
   expect(await paris.verify(token, NOW + 59_000)).toMatchObject({
     ok: true,
@@ -83,7 +83,7 @@ describe("refused", () => {
     }
   });
 
-  test("a hub that says another region, another tier or a tier that there is not", async () => {
+  test("a token with the wrong region, the wrong tier or an unknown tier", async () => {
     const named = (hub: string) =>
       hub === "hub-ohio" ? ({ region: "us-east", tier: "regional" } as const) : undefined;
     const informed = new PeerTokens({ ...PARIS, keys: [KEY], named });
@@ -99,13 +99,13 @@ describe("refused", () => {
   });
 
   test.each(["", "~", "garbage", "a.b.c", "~".repeat(4_000), "x".repeat(100_000)])(
-    "what is no token at all",
+    "text that is not a token",
     async (token) => {
       expect(await paris.verify(token, NOW)).toEqual({ ok: false, reason: "unauthenticated" });
     },
   );
 
-  test("everyone, by a hub that was given no key", async () => {
+  test("every token, if the hub has no key", async () => {
     const keyless = new PeerTokens({ ...PARIS, keys: [] });
     for (const token of [await signed((jwt) => jwt), (await keyless.issue("hub-paris", "jti-1", NOW)).token]) {
       expect(await keyless.verify(token, NOW)).toEqual({ ok: false, reason: "unauthenticated" });
@@ -113,7 +113,7 @@ describe("refused", () => {
   });
 });
 
-test("a key is changed hub by hub: whoever has the new one, the old one or both understands who has either and both", async () => {
+test("during a key rotation, hubs with a key in common accept each other's tokens", async () => {
   const NEXT = "the key that takes its place, known to nobody else";
   const steps = { before: [KEY], during: [NEXT, KEY], after: [NEXT] };
   const good = async (by: readonly string[], to: readonly string[]): Promise<boolean> => {

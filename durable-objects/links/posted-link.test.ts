@@ -67,7 +67,7 @@ function pair(delay: () => Promise<unknown> = async () => {}): readonly [dialler
   return [dialler, acceptor];
 }
 
-test("REST-2: what one step says goes in one request, and what is answered at once comes back with its response", async () => {
+test("REST-2: one step's frames share a request, and immediate replies use its response", async () => {
   const [a, b] = pair();
   b.answers = (said) => (said === "ping" ? "ack" : null);
   say(a.link, "ping");
@@ -78,7 +78,7 @@ test("REST-2: what one step says goes in one request, and what is answered at on
   expect([a.posts, b.posts]).toEqual([0, 1]);
 });
 
-test("REST-2: the accepting end says nothing before it was spoken to, for the other may not know yet that the link is there", async () => {
+test("REST-2: the accepting end sends no request until the dialler has posted", async () => {
   const [a, b] = pair();
   say(b.link, "early");
   await settled();
@@ -91,7 +91,7 @@ test("REST-2: the accepting end says nothing before it was spoken to, for the ot
   expect(a.heard).toEqual(["early", "later"]);
 });
 
-test("REST-2: both ends hear everything in its order, however requests and answers cross", async () => {
+test("REST-2: frames arrive in order even when requests and responses cross", async () => {
   const [a, b] = pair();
   const numbers = Array.from({ length: 200 }, (_, i) => String(i));
   a.answers = (said) => (said.startsWith("re") ? null : `re ${said}`);
@@ -120,7 +120,7 @@ async function withSlowPost(): Promise<readonly [dialler: End, acceptor: End, ar
   return [a, b, arrive];
 }
 
-test("REST-2, HUB-10: the last words of an end that leaves are heard, though its answer overtakes its request", async () => {
+test("REST-2, HUB-10: a closing end's last frames arrive even if its response overtakes its request", async () => {
   const [a, b, arrive] = await withSlowPost();
   say(a.link, "left");
   a.link.close();
@@ -149,7 +149,7 @@ test("REST-2: any number of answers may overtake one slow request", async () => 
   expect(b.heard).toEqual(["hello", "before", ...numbers.map((number) => `re ${number}`)]);
 });
 
-test("REST-3: a link whose other end is no more is over with the next frame", async () => {
+test("REST-3: a link to a dead peer ends on the next send", async () => {
   const [a, b] = pair();
   say(a.link, "hello");
   await settled();
@@ -161,7 +161,7 @@ test("REST-3: a link whose other end is no more is over with the next frame", as
   expect(() => say(a.link, "still?")).toThrow("closed");
 });
 
-test("what was said before the link was closed still arrives, and then both ends are over", async () => {
+test("frames queued before a close are delivered, and then both ends close", async () => {
   const [a, b] = pair();
   say(a.link, "hello");
   say(a.link, "goodbye");
@@ -178,7 +178,7 @@ test("frames for a peer that does not answer wait up to a limit", () => {
   expect(() => link.send(quarter)).toThrow("cannot keep up");
 });
 
-test("what is no batch of frames is refused, and the link goes on", async () => {
+test("a malformed batch is rejected without closing the link", async () => {
   const [a, b] = pair();
   expect(b.link.posted(new ArrayBuffer(3), new Headers())).toBeNull();
   say(a.link, "hello");

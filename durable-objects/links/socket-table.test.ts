@@ -27,7 +27,7 @@ test("links are numbered and a number is never used twice", () => {
   expect(table.size).toBe(1);
 });
 
-test("an end is told once, though close and error both come", () => {
+test("a link ends once even if both close and error fire", () => {
   const table = new SocketTable<TestSocket>();
   const socket = new TestSocket();
   const open = table.add(socket, "hub-a", "in");
@@ -46,7 +46,7 @@ test("a link that was closed from this end does not end again", () => {
   expect(table.send(link, new Uint8Array(1))).toBe(false);
 });
 
-test("a socket that takes nothing more says so", () => {
+test("sending on a closing socket returns false", () => {
   const table = new SocketTable<TestSocket>();
   const socket = new TestSocket();
   const { link } = table.add(socket, "hub-a", "out");

@@ -29,13 +29,13 @@ test("lines below the level are not written, and each line is one JSON object wi
   });
 });
 
-test("a field cannot pass itself off as one of the line's own", () => {
+test("a field cannot overwrite a standard field", () => {
   const { sink, last } = written();
   jsonLog("debug", HUB, sink)("info", "hub_draining", { level: "error", node_id: "hub-b" });
   expect(last()).toMatchObject({ level: "info", node_id: "hub-a", field_level: "error", field_node_id: "hub-b" });
 });
 
-test("what repeats without end is thinned out, and the next line tells how much is missing", () => {
+test("repeated events are throttled, and the next line reports the suppressed count", () => {
   const { sink, clock, lines, last } = written();
   const log = jsonLog("info", HUB, sink);
   for (let i = 0; i < LINES_PER_SPAN + 7; i++) log("warn", "frame_rejected");

@@ -28,14 +28,14 @@ function fixture(bytes = 1_000) {
   return { disk, state, room: new FreeSpace({ disk, databaseBytes: () => bytes, now: () => state.now }) };
 }
 
-test("while there is room, nothing is said, and the disk is not asked for each write", async () => {
+test("with free space there is no shortage, and the disk is not probed for every write", async () => {
   const { disk, room } = fixture();
   for (let i = 0; i < 100; i++) expect(await room.shortage()).toBeNull();
   expect(disk.asked).toBeLessThan(5);
   expect(disk.files.get("/reserve")).toBe(8_000_000);
 });
 
-test("on a full disk the reserve is given up at once, and there is no room before it is back", async () => {
+test("a full disk releases the reserve and stays full until the reserve is restored", async () => {
   const { disk, state, room } = fixture();
   disk.free = 0;
   expect(await room.shortage()).toContain("disk that holds this hub's data is full");
@@ -51,7 +51,7 @@ test("a database near the platform's limit has no room, whatever the disk has", 
   expect(await fixture(9_900_000_000).room.shortage()).toContain("10 GB");
 });
 
-test("a directory that does not answer, or that there is none, is no reason to refuse writes", async () => {
+test("a missing or unresponsive disk service does not block writes", async () => {
   const broken = { fetch: () => Promise.reject(new Error("gone")) };
   for (const disk of [broken, undefined])
     expect(await new FreeSpace({ disk, databaseBytes: () => 0, now: () => 0 }).shortage()).toBeNull();

@@ -53,7 +53,7 @@ test("a migration that fails leaves no trace and says which statement it was", (
   expect(() => database.raw.exec("SELECT * FROM c")).toThrow(/no such table/);
 });
 
-test("a build that is put back starts over what a newer one has added, and the newer one finds its own again", () => {
+test("a rollback tolerates newer migrations, and the newer build still finds its tables", () => {
   const database = memoryDatabase();
   migrate(database, [FIRST, SECOND], 1);
   expect(migrate(database, [FIRST], 2)).toEqual([]);
@@ -82,7 +82,7 @@ test("every migration that drizzle-kit wrote is bundled, and those on disk apply
   expect(migrate(memoryDatabase(), onDisk, 1)).toEqual(tags);
 });
 
-/** What builds that do not know of it can live with. An added column that must not be null has a default, or SQLite refuses it. */
+/** Statements that older builds tolerate. SQLite itself requires a default for an added NOT NULL column. */
 const ADDS = /^(CREATE TABLE|CREATE INDEX|ALTER TABLE `\w+` ADD) /;
 
 test("a migration that does more than add says that it breaks older builds", () => {

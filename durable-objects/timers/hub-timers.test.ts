@@ -51,7 +51,7 @@ test("a near timer fires in memory, once, with its newest token", () => {
   expect(clocks.state.alarms).toEqual([REST_MS]);
 });
 
-test("the alarm fires what memory has lost, and ringing twice does nothing more", () => {
+test("the alarm fires timers lost from memory, and a duplicate alarm is harmless", () => {
   const { clocks, fired, timers } = fixture();
   timers.set("hub", 8_000, 7);
   timers.replan();
@@ -69,7 +69,7 @@ test("an alarm left behind by an earlier run is used and not paid for again", ()
   expect(clocks.state.alarms).toEqual([]);
 });
 
-test("an alarm that rings early arms the rest of the way", () => {
+test("an early alarm re-arms for the remaining time", () => {
   const { clocks, fired, timers } = fixture(6_000);
   timers.set("hub", 10_500, 1);
   timers.replan();

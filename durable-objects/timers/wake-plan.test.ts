@@ -45,17 +45,17 @@ describe("an object that may rest", () => {
   const plan = (earliest: number, armedAt: number | null, isWorking = false) =>
     planWake({ earliest, armedAt, restMs: REST_MS, isWorking }, NOW);
 
-  test("waits in memory only for what an alarm would cost more to wait for", () => {
+  test("uses an in-memory timer only when that is cheaper than an alarm", () => {
     expect(plan(NOW + NEAR_MS, null)).toEqual({ memoryAt: NOW + NEAR_MS, alarmAt: BEAT });
     expect(plan(NOW + NEAR_MS + 1, null)).toEqual({ memoryAt: null, alarmAt: NOW + NEAR_MS + 1 });
   });
 
-  test("waits in memory while requests are under way: what they answer mostly settles what is due", () => {
+  test("uses an in-memory timer while requests are in flight", () => {
     expect(plan(NOW + 3_000, NOW + 8_000, true)).toEqual({ memoryAt: NOW + 3_000, alarmAt: null });
     expect(plan(NOW + 3_000, NOW + 8_000)).toEqual({ memoryAt: null, alarmAt: NOW + 3_000 });
   });
 
-  test("leaves what is due to an alarm that rings by then, however soon that is", () => {
+  test("relies on an existing alarm that fires in time", () => {
     expect(plan(NOW + 300, NOW + 300)).toEqual({ memoryAt: null, alarmAt: null });
     expect(plan(NOW + 300, NOW + 301)).toEqual({ memoryAt: NOW + 300, alarmAt: null });
   });
@@ -70,13 +70,13 @@ describe("an object that may rest", () => {
     expect(plan(NOW + 60_000, null).alarmAt).toBe(NOW + REST_MS);
   });
 
-  test("does not pay for an alarm again that is a little late, and does when it is more", () => {
+  test("keeps an alarm that is slightly late and resets a later one", () => {
     expect(plan(NOW + 5_000, NOW + 5_000 + LATE_MS).alarmAt).toBeNull();
     expect(plan(NOW + 5_000, NOW + 5_001 + LATE_MS).alarmAt).toBe(NOW + 5_000);
   });
 });
 
-test("every timer is covered by one clock, no later than a resting object's alarm may be or an awake one's safety net", () => {
+test("every timer is covered by an in-memory timer or by an alarm within the allowed delay", () => {
   const time = fc.integer({ min: NOW - 100_000, max: NOW + 100_000 });
   fc.assert(
     fc.property(time, fc.option(time), fc.constantFrom(0, REST_MS), (earliest, armedAt, restMs) => {

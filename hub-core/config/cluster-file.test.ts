@@ -19,7 +19,7 @@ const errors = (text: string, env = ENV) => {
   return parsed.ok ? [] : parsed.errors.map(({ line, message, nearest }) => ({ line, message, nearest }));
 };
 
-test("CONFIG-29: a cluster file says what is registered; without a check by the hubs, heartbeats must come", () => {
+test("CONFIG-29: a cluster file yields a registration, with a TTL if hubs do not check it", () => {
   expect(fileKind(FILE)).toBe("cluster");
   const parsed = parseClusterFile(FILE, ENV);
   expect(parsed).toMatchObject({
@@ -50,7 +50,7 @@ test("CONFIG-29: mistakes are named with their line, and never with the token", 
   expect(JSON.stringify(parseClusterFile(FILE.replace(/token: .*/, "token: [hush]"), ENV))).not.toContain("hush");
 });
 
-test("CONFIG-30: editors are told of every kind of file, as JSON Schema that knows the keys and forbids others", () => {
+test("CONFIG-30: every kind of file has a JSON Schema that forbids unknown keys", () => {
   for (const kind of FILE_KINDS) {
     expect(jsonSchemaOf(kind)).toMatchObject({
       type: "object",

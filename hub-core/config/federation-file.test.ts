@@ -53,7 +53,7 @@ test("CONFIG-15: the responsive profile settles a silent death within 4 s and to
   expect(pauseToleranceMs).toBe(3_000);
 });
 
-test("CONFIG-6: a key in the file stands over the profile", () => {
+test("CONFIG-6: a key in the file overrides the profile", () => {
   const parsed = parseFederationFile(`${FILE}membership: { redial_interval: 1.5 }\n`, {});
   expect(parsed.ok && parsed.value.settings.membership).toMatchObject({
     redialIntervalMs: 1_500,
@@ -73,7 +73,7 @@ test("CONFIG-14: authentication none is refused when a region or a hub is reache
   }
 });
 
-test("CONFIG-10: a federation has no more hubs than each keeps records of", () => {
+test("CONFIG-10: a federation with more than 512 hubs is refused", () => {
   const regions = Array.from({ length: 3 }, (_, r) => ({ id: `r${r}`, coordinates: { latitude: r, longitude: r } }));
   const parse = (count: number) => {
     const local = (i: number) => ({ id: `l${i}`, region: `r${i % 3}`, hub_tier: "local", parent_hub: `hub-r${i % 3}` });
@@ -233,7 +233,7 @@ test("CONFIG-8: a region without a regional hub is refused", () => {
   expect(errors).toMatchObject([{ line: 5, path: "regions[2].id" }]);
 });
 
-/** Path and line of everything that is said of the file with these replacements. */
+/** Returns the path and line of each error in the file after these replacements. */
 function said(replacements: readonly (readonly [string, string])[], env: Record<string, string> = {}) {
   let text = FILE;
   for (const [from, to] of replacements) {
@@ -266,19 +266,19 @@ test.each<[string, readonly [string, string], string]>([
   ["a limit out of range", ["latency:", "limits: { max_child_hubs: 0 }\nlatency:"], "14 limits.max_child_hubs"],
   ["a variable that is not set", ["name: pair", `name: "\${NAME}"`], "1 federation.name"],
   ["an id that waits for a variable", ["id: us-east-hub, ", `id: "\${NAME}", `], "7 hubs[1].id"],
-])("CONFIG-21: %s hides nothing else, and nothing is said because of it", (_, mistake, at) => {
+])("CONFIG-21: %s neither hides nor causes other errors", (_, mistake, at) => {
   expect(said([mistake])).toEqual([at]);
   const all = said([mistake, DUPLICATE, WRONG_PARENT]);
   expect(all.toSorted()).toEqual([at, ...CLASHING].toSorted());
 });
 
-test("CONFIG-21: what depends on a value that cannot be read is not said", () => {
+test("CONFIG-21: errors that depend on an invalid value are not reported", () => {
   const limits = ["latency:", `limits: { max_child_hubs: "\${MOST}" }\nlatency:`] as const;
   expect(said([limits])).toEqual(["14 limits.max_child_hubs"]);
   expect(said([limits], { MOST: "1" })).toEqual(["11 hubs[5].parent_hub"]);
 });
 
-test("CONFIG-21: a file that is wrong throughout is not gone through for each mistake", () => {
+test("CONFIG-21: a file with very many errors is not cross-checked once per error", () => {
   const clusters = `clusters: [${`{ id: "\${ID}" }, `.repeat(40)}${"{}, ".repeat(19_000)}]`;
   expect(said([["clusters:\n", `${clusters}\nx:\n`]])).toHaveLength(50);
   const unset = `clusters: [${`{ id: "\${ID}" }, `.repeat(19_000)}]`;

@@ -53,7 +53,7 @@ services: [{ name: checkout, version: 1.10, tags: [1.0, on, null, 2026-12-24] }]
   expect(split.checkout).toMatchObject([{ version: "1.20" }]);
 });
 
-test("CONFIG-32: an emptied section or value is as good as none", () => {
+test("CONFIG-32: an empty section or value counts as absent", () => {
   expect(settings("limits:\n  # max_clusters: 5\nproxy: { timeout: ~ }\n")).toEqual(settings(""));
   expect(() => node("limit:\n")).toThrow('unknown key "limit"');
 });
@@ -99,7 +99,7 @@ hubs:
   expect(!wrong.ok && wrong.errors.map(({ line }) => line)).toContain(5);
 });
 
-test("CONFIG-34: what an editor put round a secret, a name or a URL is removed, and what is in it is named", () => {
+test("CONFIG-34: padding around a secret, name or URL is removed, and invalid characters inside are reported", () => {
   const { security } = settings(
     `security:\n  authentication:\n    secret_key: |\n      ${KEY}\n    issuer: “acme”\n    jwks_url: " https://a.example/keys\u200B"\n`,
   );

@@ -12,7 +12,7 @@ const IDLE: HubWork = {
   rowsRead: 0,
 };
 
-/** What a hub costs that does this in each second, before anything is free. */
+/** Returns the list price of a hub with this usage per second. */
 function listPrice(perSecond: Partial<HubWork>): number {
   const usage = hubUsage({ ...IDLE, ...perSecond }, 1_000);
   return Object.entries(usage).reduce((sum, [meter, amount]) => sum + usdOf(meter as Meter, amount), 0);
@@ -38,7 +38,7 @@ test("CONFIG-25: a bill has the plan and every meter, and only what is over the 
   expect(monthly).toBe(6);
 });
 
-test("CONFIG-25: hubs share the allowance, so that a bill is of their sum", () => {
+test("CONFIG-25: the free allowance applies to the sum of all hubs", () => {
   const hub = { hub_gb_seconds: 331_776 };
   expect(monthlyBill(hub).monthly).toBe(5);
   expect(monthlyBill(summedUsage([hub, hub])).monthly).toBe(8.29);

@@ -27,7 +27,7 @@ function broken(from: string, to: string, env: Record<string, string> = ENV): re
   return errorsOf(parseNodeFile(FILE.replace(from, to), env));
 }
 
-test("CONFIG-6: the file that operators know parses, and what it leaves out has its default", () => {
+test("CONFIG-6: the documented node file parses, and omitted keys get their defaults", () => {
   const parsed = parseNodeFile(FILE, ENV);
   expect(errorsOf(parsed)).toEqual([]);
   if (!parsed.ok) return;
@@ -64,7 +64,7 @@ test("CONFIG-2: a value out of range names the whole range", () => {
   expect(error?.expected).toBe("at most 90 (from -90 to 90)");
 });
 
-test("CONFIG-2: a hub has at least two links, for with one a group never meets", () => {
+test("CONFIG-2: a limit of fewer than two links is refused", () => {
   const [error] = broken("max_connections_per_node: 10", "max_connections_per_node: 1");
   expect(error).toMatchObject({
     line: 2,
@@ -186,7 +186,7 @@ test("CONFIG-24: conflict strategies, the clock bound and the number of keys are
   });
 });
 
-test("CONFIG-27: pages of every origin, or credentials, but not both; an origin has no path", () => {
+test("CONFIG-27: credentials with a wildcard origin are refused, and so is an origin with a path", () => {
   const withCors = (cors: string) => parseNodeFile(FILE.replace("security:", `security:\n  cors: { ${cors} }`), ENV);
   expect(errorsOf(withCors('allowed_origins: ["*"], allow_credentials: true'))).toMatchObject([
     { path: "security.cors.allow_credentials" },
@@ -262,7 +262,7 @@ test.each([
   expect(JSON.stringify(errors)).not.toContain(X);
 });
 
-test("CONFIG-26: an issuer's published keys are taken, and of each its public part", () => {
+test("CONFIG-26: an issuer's keys are accepted, and only their public fields are kept", () => {
   const jwks = `jwks: { keys: [{ kid: a, kty: OKP, crv: Ed25519, x: ${X}, x5t: extra }] }`;
   const parsed = parseNodeFile(FILE.replace("method: jwt", `method: jwt, audience: mpreg, ${jwks}`), ENV);
   expect(parsed.ok && parsed.value.settings.security).toMatchObject({
@@ -300,14 +300,14 @@ test("CONFIG-21: a variable that is not set hides no other mistake, of one value
   ]);
 });
 
-test("CONFIG-21: a time that cannot be read is in no contradiction, and those between the others are told", () => {
+test("CONFIG-21: an invalid duration causes no contradictions and does not hide others", () => {
   const slow = FILE.replace("suspicion_timeout: 30.0", "suspicion_timeout: 3.0");
   const paths = (text: string) => errorsOf(parseNodeFile(text, ENV)).map((error) => error.path);
   expect(paths(slow.replace("probe_timeout: 5.0", "probe_timeout: soon"))).toEqual(["membership.probe_timeout"]);
   expect(paths(slow.replace("fanout: 3", "fanout: three"))).toEqual(["gossip.fanout", "membership.suspicion_timeout"]);
 });
 
-test("CONFIG-17: what is not YAML is an error with a line, and nothing else is said", () => {
+test("CONFIG-17: invalid YAML gives only a syntax error with its line", () => {
   const errors = errorsOf(parseNodeFile("node: { id: a\ngossip: [", ENV));
   expect(errors.length).toBeGreaterThan(0);
   expect(errors.every((error) => error.message.startsWith("not valid YAML"))).toBe(true);

@@ -161,10 +161,10 @@ const CORRECTED: Readonly<Record<string, string>> = {
   LCA: "Larnaca",
   NAN: "Nadi",
 };
-/** Between what two sources take for the centre of a large city. */
+/** Two sources can place the centre of a large city this far apart. */
 const SAME_CITY_KM = 15;
 
-test("what the first release understood is understood, with the same place", () => {
+test("names that the first release accepted resolve to the same places", () => {
   for (const [query, at] of Object.entries(released)) {
     const place = findPlace(query);
     const [latitude = 0, longitude = 0] = at.split(",").map(Number);

@@ -48,7 +48,7 @@ test("CONFIG-22: six voters of whom two share a region, and a threshold of 0.7: 
     "group global: without region r0 (g, hub-r0) 4 of 6 votes are left and 5 are needed, so writes stop: " +
       "set consensus.threshold to 0.66 or less, or add one more region",
   ]);
-  // Both are as good as they are said to be.
+  // Both suggested remedies work.
   expect(globalGroup(planet(5, 0), 0.66).atRisk).toEqual([]);
   expect(globalGroup(planet(5, 0), 0.67).atRisk).not.toEqual([]);
   expect(warnings(planet(6, 0), 0.7)).toEqual([]);
@@ -72,14 +72,14 @@ test("CONFIG-22: the default planet survives the loss of any one region with wri
   expect(warnings(hubs, threshold)).toEqual([]);
 });
 
-test("CONFIG-22: one more region than one cannot help; what is advised would", () => {
+test("CONFIG-22: two regions cannot tolerate a region's loss, but the advised setup can", () => {
   expect(globalGroup(planet(2), 0.6).atRisk.map(({ region }) => region)).toEqual(["r0"]);
   expect(warnings(planet(2), 0.6)).toEqual([expect.stringMatching(/1 of 3 votes.*: add 2 more regions$/)]);
   expect(globalGroup(planet(3), 0.6).atRisk).not.toEqual([]);
   expect(globalGroup(planet(4), 0.6).atRisk).toEqual([]);
 });
 
-test("CONFIG-22: a group that needs all its votes is told what to do; one hub alone, or a group in one region, goes whole", () => {
+test("CONFIG-22: a group that needs all its votes gets advice, but a single hub or region does not", () => {
   expect(warnings(planet(4, 1), 0.6)).toEqual(
     ["r0", "r1", "r2", "r3"].map((region) =>
       expect.stringMatching(new RegExp(`^group ${region}: all 2 votes are needed.*: add one more local hub$`)),
@@ -92,12 +92,12 @@ test("CONFIG-22: a group that needs all its votes is told what to do; one hub al
   expect(warnings(planet(1), 0.6)).toEqual([expect.stringMatching(/^group global: all 2 votes/)]);
 });
 
-test("CONFIG-22: neither alone helps where unanimity is asked for in too few regions", () => {
+test("CONFIG-22: unanimity in few regions needs both a lower threshold and more hubs", () => {
   expect(warnings(planet(2), 1)[0]).toMatch(/: lower consensus.threshold and add hubs in further regions$/);
   expect(warnings(planet(7), 1)[0]).toMatch(/: set consensus.threshold to 0.85 or less$/);
 });
 
-test("CONFIG-22: where nobody knows who will be there, it is told by the number of voters", () => {
+test("CONFIG-22: without known members, fault tolerance is reported by number of voters", () => {
   expect(survivalBySize(0.7).map(({ requiredVotes, mayLose }) => [requiredVotes, mayLose])).toEqual([
     [1, 0],
     [2, 0],
@@ -109,7 +109,7 @@ test("CONFIG-22: where nobody knows who will be there, it is told by the number 
   ]);
 });
 
-test("CONFIG-6: a hub is told the threshold and the time of its proposals", () => {
+test("CONFIG-6: a hub's configuration includes the consensus threshold and proposal timeout", () => {
   const file = `
 federation: { name: f }
 regions: [{ id: r, coordinates: { latitude: 0, longitude: 0 } }]

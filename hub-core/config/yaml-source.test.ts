@@ -10,7 +10,7 @@ function errorsOf(text: string): readonly ConfigError[] {
   return parsed.ok ? [] : parsed.errors;
 }
 
-/** What YAML is made of, in the mixtures that nobody writes. */
+/** Fragments of YAML syntax, to be combined at random. */
 const fragment = fc.oneof(
   fc.constantFrom(
     ..."node gossip hubs x : , - ? | > { } [ ] & * ! % @ ` # ' \" ~ << <<: &a *a &b *b !!set !!binary !!omap !!merge !!js/function .inf -.nan 0x1F $ {X} __proto__ constructor".split(
@@ -72,7 +72,7 @@ test.each([
   expect(errors[0]).toMatchObject({ line, column, expected: "valid YAML", message: expect.stringContaining(said) });
 });
 
-test("CONFIG-19: repetition that multiplies is refused, not unrolled", () => {
+test("CONFIG-19: exponential alias expansion is refused", () => {
   const tens = (of: string): string => `[${Array.from({ length: 10 }, () => of).join(",")}]`;
   const bomb = `a: &a ${tens("x")}\nb: &b ${tens("*a")}\nc: &c ${tens("*b")}\nd: &d ${tens("*c")}\nnode: ${tens("*d")}\n`;
   expect(errorsOf(bomb)[0]?.message).toContain("aliases repeat more than");
@@ -82,7 +82,7 @@ test.each([
   ["a mapping", "gossip: ", "{a: "],
   ["a list", "gossip: ", "["],
   ["lists on one line", "", "- "],
-])("CONFIG-19: depth without end is refused: %s", (_, before, opening) => {
+])("CONFIG-19: excessive nesting is refused: %s", (_, before, opening) => {
   for (const depth of [40, 5_000]) {
     const [error] = errorsOf(before + opening.repeat(depth));
     expect(error?.line).toBe(1);
@@ -94,15 +94,12 @@ test("CONFIG-19: a mapping that is merged from something else is an error", () =
   expect(errorsOf("%YAML 1.1\n---\nnode: { <<: 1 }\n")[0]?.message).toContain("<< takes a mapping");
 });
 
-test.each([".inf", "-.inf", ".nan"])(
-  "CONFIG-2: %s is told as it is written, and a finite number expected",
-  (written) => {
-    const [error] = errorsOf(
-      `node: { id: a, region: r, hub_tier: global, coordinates: { latitude: ${written}, longitude: 0 } }\n`,
-    );
-    expect(error?.message).toBe(`node.coordinates.latitude is ${written}, expected a finite number`);
-  },
-);
+test.each([".inf", "-.inf", ".nan"])("CONFIG-2: %s is quoted in an error that expects a finite number", (written) => {
+  const [error] = errorsOf(
+    `node: { id: a, region: r, hub_tier: global, coordinates: { latitude: ${written}, longitude: 0 } }\n`,
+  );
+  expect(error?.message).toBe(`node.coordinates.latitude is ${written}, expected a finite number`);
+});
 
 test.each(["", "\n\n", "# nothing yet\n", "---\n"])("CONFIG-2: an empty file (%j) is called empty", (written) => {
   expect(errorsOf(written)[0]?.message).toContain("the file is empty, expected a mapping of node");

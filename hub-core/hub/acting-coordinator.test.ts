@@ -16,10 +16,10 @@ const PLANET: readonly WorldHub[] = [
   regional("west"),
   local("l-west-1", "west"),
 ];
-/** One child may be gone as well, and more than half are left. */
+/** Large enough to keep a majority after the parent and one child fail. */
 const WIDER = [...PLANET, local("l-east-3", "east"), local("l-east-4", "east")];
 const NOTHING = { identity: null, records: new Map(), peers: [], outcomes: new Map(), logs: new Map() };
-/** For a death to be noticed, an election, and the way into the group above. */
+/** Time to detect the failure, elect a coordinator and join the group above. */
 const FAILOVER_MS = 15_000;
 
 let world: HubWorld;
@@ -42,7 +42,7 @@ const memberOf = (seenBy: HubId, group: string, id: HubId) =>
 const storedOf = (id: HubId) =>
   storedAfter(world.trace.filter(({ hub: who }) => who === id).flatMap(({ effects }) => effects));
 
-/** Kills the regional hub. @returns who its group elects in its place, and another child. */
+/** Kills the regional hub. Returns the acting coordinator and another child. */
 function failOver(hubs: readonly WorldHub[] = PLANET): { readonly standIn: HubId; readonly other: HubId } {
   start(hubs);
   return replaced("r-east");
@@ -85,7 +85,7 @@ test("COORD-1: the elected child of a parent that is gone enters the group above
   }
 });
 
-test("COORD-1: a stand-in has no part in what the group above agrees on", () => {
+test("COORD-1: an acting coordinator does not take part in the consensus of the group above", () => {
   const { standIn } = failOver();
   const { voters, learners } = hub("g").agreement.of("global")?.raft.state.configuration ?? {
     voters: [],
@@ -94,7 +94,7 @@ test("COORD-1: a stand-in has no part in what the group above agrees on", () => 
   expect([...voters, ...learners].map(({ hubId }) => hubId)).not.toContain(standIn);
 });
 
-test("COORD-2: by a stand-in the records of its region go up whole, and those of the others come down in routing form", () => {
+test("COORD-2: an acting coordinator sends its region's records in full and receives others in routing form", () => {
   const { standIn, other } = failOver();
   register(other, "from-the-orphans");
   register("l-west-1", "from-afar");
@@ -108,7 +108,7 @@ test("COORD-2: by a stand-in the records of its region go up whole, and those of
   for (const id of [standIn, other]) expect(metadata(id, "from-afar")).toEqual({ routing: { weight: 2 } });
 });
 
-test("COORD-2: what a stand-in holds in routing form never goes up from it", () => {
+test("COORD-2: an acting coordinator never sends reduced records to the group above", () => {
   const { standIn, other } = failOver();
   register("l-west-1", "from-afar");
   world.run(3_000);
@@ -117,7 +117,7 @@ test("COORD-2: what a stand-in holds in routing form never goes up from it", () 
   expect(up.changesSince(other, 0, 60_000).rumors.length).toBeGreaterThan(0);
 });
 
-test("COORD-3: a coordinator says so in its record, with its term; everyone sees who acts for whom", () => {
+test("COORD-3: a coordinator publishes its role and term to all hubs", () => {
   const { standIn } = failOver();
   const term = hub(standIn).coordination.standing("east")?.term;
   for (const id of alive()) {
@@ -143,7 +143,7 @@ test("COORD-3: status says who coordinates each group, whether acting, in which 
   expect(groups).toContainEqual(expect.objectContaining({ group: "west", coordinator: "r-west", acting: false }));
 });
 
-test("COORD-4: a stand-in that is replaced leaves once its successor is there, without having left its region", () => {
+test("COORD-4: a replaced acting coordinator leaves only the group above, once its successor has joined", () => {
   const { standIn, other } = failOver();
   ask(standIn, { kind: "drain" });
   let gaps = 0;
@@ -160,7 +160,7 @@ test("COORD-4: a stand-in that is replaced leaves once its successor is there, w
   }
 });
 
-test("COORD-5: the parent that is back leads again and relieves its stand-in; nobody is taken for gone", () => {
+test("COORD-5: a recovered parent takes its role back, and no hub is declared failed", () => {
   start();
   const stored = storedOf("r-east");
   replaced("r-east");
@@ -173,7 +173,7 @@ test("COORD-5: the parent that is back leads again and relieves its stand-in; no
   }
 });
 
-test("COORD-5: in the group above at once, the parent and its stand-in leave each other alone", () => {
+test("COORD-5: a parent and its acting coordinator can both be in the group above without conflict", () => {
   const { standIn } = failOver();
   world.boot("r-east", NOTHING);
   let both = 0;
@@ -187,7 +187,7 @@ test("COORD-5: in the group above at once, the parent and its stand-in leave eac
   expect(hub("r-east").metrics.value("membership_suspicions_total", { group: "global", evidence: "silence" })).toBe(0);
 });
 
-test("COORD-6: a coordinator without enough of its group keeps its duties for a while, and then says that it has none", () => {
+test("COORD-6: a coordinator without a quorum keeps its role for a while and then gives it up", () => {
   const { standIn, other } = failOver();
   world.kill(other);
   world.run(8_000);
@@ -198,14 +198,14 @@ test("COORD-6: a coordinator without enough of its group keeps its duties for a 
   expect(stateOf("g", standIn)).toBe("alive");
 });
 
-test("COORD-7: a stand-in tells the others how its siblings are", () => {
+test("COORD-7: an acting coordinator publishes the states of its siblings", () => {
   const { other } = failOver(WIDER);
   world.kill(other);
   world.run(10_000);
   for (const id of alive()) expect(stateOf(id, other), id).toBe("failed");
 });
 
-test("COORD-7: when a stand-in is gone too, everyone hears of it, and its successor speaks next", () => {
+test("COORD-7: the failure of an acting coordinator is published, and its successor takes over", () => {
   const first = failOver(WIDER);
   const second = replaced(first.standIn);
   expect(second.standIn).not.toBe(first.standIn);
@@ -216,7 +216,7 @@ test("COORD-7: when a stand-in is gone too, everyone hears of it, and its succes
   }
 });
 
-test("COORD-7, REG-22: a stand-in that never met a sibling since its start fails it after the grace", () => {
+test("COORD-7, REG-22: an acting coordinator declares a sibling that it never saw failed after the grace period", () => {
   const { standIn, other } = failOver([...WIDER, local("l-east-5", "east"), local("l-east-6", "east")]);
   world.kill(other);
   world.run(10_000);
@@ -231,7 +231,7 @@ test("COORD-7, REG-22: a stand-in that never met a sibling since its start fails
   for (const id of alive()) expect(stateOf(id, other), id).toBe("failed");
 });
 
-test("COORD-8: with a stand-in what local hubs answer is fresh; where nobody acts it ages", () => {
+test("COORD-8: local hubs' data stays fresh with an acting coordinator and ages without one", () => {
   start();
   register("r-centre", "from-afar");
   world.run(1_000);
@@ -245,7 +245,7 @@ test("COORD-8: with a stand-in what local hubs answer is fresh; where nobody act
   expect(ageAt("l-west-1")).toBeGreaterThan(20_000);
 });
 
-test("COORD-9: clusters of the parent that is gone are placed by its stand-in", () => {
+test("COORD-9: an acting coordinator reassigns the failed parent's clusters", () => {
   start();
   register("r-east", "of-the-parent");
   world.run(1_000);
@@ -278,7 +278,7 @@ test("COORD-10: without the global hub, the elected regional hub speaks for its 
   for (const id of alive()) expect(stateOf(id, victim), id).toBe("failed");
 });
 
-test("COORD-10: a stand-in for the parent refuses joiners beyond the group's places", () => {
+test("COORD-10: an acting coordinator refuses joins beyond the group's capacity", () => {
   const children = Array.from({ length: 20 }, (_, i) => local(`l-east-${i + 10}`, "east"));
   const { standIn } = failOver([...PLANET.slice(0, 3), ...children]);
   // Not named in the federation's file, as one that was started by hand.
@@ -288,7 +288,7 @@ test("COORD-10: a stand-in for the parent refuses joiners beyond the group's pla
   expect(hub("l-99").groups[0]?.membership.status().refusal).toMatchObject({ code: "capacity_exhausted", limit: 20 });
 });
 
-test("COORD-11: a stand-in that failed and came back as itself is not asked for any more in the group above", () => {
+test("COORD-11: the group above stops dialling a former acting coordinator after its restart", () => {
   start();
   const stored = new Map(PLANET.map(({ id }) => [id, storedOf(id)]));
   const { standIn } = replaced("r-east");

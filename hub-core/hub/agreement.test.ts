@@ -32,7 +32,7 @@ function ask(hub: string, request: Request, within = 300): Reply | undefined {
 const ballot = (key: string, value: number) =>
   ({ kind: "proposal-create", proposalKind: "ballot", key, value, timeoutMs: 20_000 }) as const;
 
-test("VOTE-10: every hub judges a ballot by itself, and all groups of a hub list what came of theirs", () => {
+test("VOTE-10: every hub votes independently, and lists the results of all its groups", () => {
   const global = inside(ask("r-east", ballot("quota", 5)));
   expect(global).toMatchObject({ group: "global", state: "pending", proposer: "r-east", value: 5 });
   const regional = inside(ask("r-east", { ...ballot("quota", 6), group: "east" }));
@@ -57,7 +57,7 @@ test("VOTE-10: every hub judges a ballot by itself, and all groups of a hub list
   expect(inside(ask("g", { kind: "state-get", group: "global", key: "quota", consistency: "stale" })).value).toBe(5);
 });
 
-test("VOTE-8: an operator speaks for the hub asked, in its time before the hubs judge, and the first vote stands", () => {
+test("VOTE-8: an operator can cast a hub's vote before the hub does, and the first vote counts", () => {
   const { proposal_id: proposalId } = inside(ask("g", ballot("quota", 5), 100));
   const no = { kind: "proposal-vote", proposalId, vote: "no", reason: "not now" } as const;
   expect(inside(ask("r-east", no, 100)).votes).toMatchObject([
@@ -85,7 +85,7 @@ test("SESS-5: a retry at another hub of the group with the same Idempotency-Key 
   expect(ask("r-east", { ...ballot("quota", 5), idempotencyKey: "b" })).toEqual(proposed);
 });
 
-test("STRONG-8: what a lease holds is gone when its time is over, though nobody asks", () => {
+test("STRONG-8: a lease's keys expire without any request", () => {
   const { lease_id: lease } = inside(ask("r-east", { kind: "lease-grant", group: "global", ttlMs: 2_000 }));
   expect(inside(ask("r-west", { kind: "state-put", group: "global", key: "lock", value: 1, lease }))).toMatchObject({
     lease,
@@ -112,7 +112,7 @@ test("STRONG-15: a group raises its revision once all its hubs can read that", (
   expect(inside(ask("r-east", advance))).toMatchObject({ revision: 5_000 });
 });
 
-test("STRONG-15: a linked hub is as new as it says on the link, whatever its record lost on the way", () => {
+test("STRONG-15: a link's protocol version takes precedence over a relayed hub record", () => {
   const { registry } = world.hubs.get("r-east") as Hub;
   const store = registry.storeFor("east");
   const upTo = store.completeTo("l-east-2");

@@ -78,7 +78,7 @@ test("ROUTE-50: when all hubs start again none has caught up before it has the r
   expect(sorted(caughtUp(world, ids, PATIENCE_MS / 3))).toEqual(sorted(everything(ids)));
 });
 
-test("ROUTE-50: a hub whose others never come answers for itself in the end, sooner in its first run, and at once without others", () => {
+test("ROUTE-50: a hub stops waiting for missing peers, sooner on its first start and immediately if alone", () => {
   const { config } = new HubWorld(PLANET).hubs.get("g") as Hub;
   /** When it has caught up, to the second. */
   const syncedAfter = (named: readonly string[], stored: StoredState) => {
@@ -95,7 +95,7 @@ test("ROUTE-50: a hub whose others never come answers for itself in the end, soo
   expect(syncedAfter(["g"], first.stored).ms).toBe(0);
 });
 
-test("ROUTE-69: a hub that has not caught up says of nothing that it does not exist, and changes no cluster on condition", () => {
+test("ROUTE-69: an unsynced hub never answers 404 and refuses conditional cluster writes", () => {
   const { config } = new HubWorld(PLANET).hubs.get("g") as Hub;
   const hub = new Hub({ config, stored: EMPTY, seed: 1, softwareVersion: "test" }, 0);
   hub.step({ kind: "start" }, 0);
@@ -131,7 +131,7 @@ test("ROUTE-69: a hub that has not caught up says of nothing that it does not ex
     expect([request.kind, ...ask(request, later)]).toEqual([request.kind, 404, code]);
 });
 
-test("ROUTE-69: a new hub without a quorum says that another one may have it, and later that there is none", () => {
+test("ROUTE-69: no_quorum is marked as unsynced only shortly after a start", () => {
   const world = new HubWorld(PLANET);
   world.run(3_000);
   const stored = storedBy(world, "r-west");

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { LATENCY_PROBE_INTERVAL_MS } from "../routing/index.ts";
 import { HubWorld } from "./hub-world.test-helper.ts";
 
-test("ROUTE-48: a hub sounds a cluster of another owner, every hub learns of it, and the owner's own checks go on", () => {
+test("ROUTE-48: a hub probes another hub's cluster and publishes the latency, while the owner's checks continue", () => {
   const world = new HubWorld([
     { id: "g", region: "east", tier: "global", parent: null },
     { id: "r-east", region: "east", tier: "regional", parent: "g" },

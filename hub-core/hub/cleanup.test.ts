@@ -11,7 +11,7 @@ const HUBS = [
 
 const outcome = (at: number): StoredOutcome => ({ request: "r", reply: { ok: true, status: 200, value: {} }, at });
 
-/** A hub that has remembered two answers, the first of them for a day in a minute. */
+/** A hub with two stored outcomes, the first of which expires in a minute. */
 function remembering(): { readonly world: HubWorld; readonly hub: () => Hub } {
   const world = new HubWorld(HUBS);
   world.now = 2 * DAY_MS;
@@ -23,7 +23,7 @@ function remembering(): { readonly world: HubWorld; readonly hub: () => Hub } {
   return { world, hub: () => world.hubs.get("g") as Hub };
 }
 
-test("what is past its time is forgotten every cleanup_interval, from storage too, and counted", () => {
+test("expired entries are purged from memory and storage every cleanup_interval, and counted", () => {
   const { world, hub } = remembering();
   const { cleanupIntervalMs } = hub().config.limits;
   const look = (at: number) => hub().step({ kind: "introduce", hubs: [] }, at);
@@ -43,7 +43,7 @@ test("what is past its time is forgotten every cleanup_interval, from storage to
   expect(hub().metrics.value("federation_cleaned_up_total", { what: "idempotency_keys" })).toBe(1);
 });
 
-test("nobody is woken for a clean-up: it sets no timer of its own", () => {
+test("cleanup sets no timer of its own", () => {
   const { world, hub } = remembering();
   const { cleanupIntervalMs } = hub().config.limits;
   const timers = world.trace.flatMap(({ effects }) => effects.filter(({ kind }) => kind === "set-timer"));

@@ -13,7 +13,7 @@ const WEST = new Set(["r-west", "l-west"]);
 const cutOffSince = (world: HubWorld, seenBy: string, hub: string) =>
   world.hubs.get(seenBy)?.registry.catalog.hub(hub)?.record?.cutOffSince;
 
-test("REG-75: a region that hears no other says so to its own hubs, with the time, and takes it back when it hears again", () => {
+test("REG-75: an isolated region publishes when it was cut off, and clears that on recovery", () => {
   const world = new HubWorld(PLANET);
   world.run(10_000);
   const cutAt = world.now;

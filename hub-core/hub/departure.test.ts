@@ -56,7 +56,7 @@ test.each(["l-east-1", "r-east", "g"])("HUB-10: %s says `left`, then goodbye, th
     if (effect.kind === "close-link") said.set(effect.link, [...(said.get(effect.link) ?? []), "close"]);
   }
   expect(told.length).toBeGreaterThan(0);
-  // What it still had to say goes out before.
+  // Queued messages are sent first.
   const last = [...said.values()].map((words) => words.slice(-3));
   expect(last).toEqual(told.map(() => ["news left", "goodbye", "close"]));
 });
@@ -98,7 +98,7 @@ test("HUB-13: a hub that goes hands its clusters over first: each has an owner a
 const put = (at: string, key: string) =>
   world.ask(at, key, { kind: "state-put", group: "global", key, value: 1, expect: null } as never);
 
-test("HUB-13: a write under way is answered before the leader goes; a new one is another hub's", () => {
+test("HUB-13: a leaving leader finishes pending writes and refuses new ones", () => {
   put("g", "before");
   expect(shutdown("g")).toMatchObject({ state: "finishing" });
   put("g", "after");
@@ -114,7 +114,7 @@ test("HUB-13: a write under way is answered before the leader goes; a new one is
   expect(world.replies.get("later")).toMatchObject({ ok: true });
 });
 
-test("HUB-13: who watches is answered at once, and goes on elsewhere", () => {
+test("HUB-13: a leaving hub ends its watches immediately", () => {
   world.ask("l-east-1", "watch", {
     ...{ kind: "state-watch", group: "east", prefix: "", since: 0, waitMs: 15_000, limit: 10 },
   } as never);
@@ -124,7 +124,7 @@ test("HUB-13: who watches is answered at once, and goes on elsewhere", () => {
   expect(world.replies.get("watch")).toMatchObject({ ok: true, value: { changes: [] } });
 });
 
-test("HUB-13: it goes when its time is up, whatever is unfinished, and a shorter time counts", () => {
+test("HUB-13: a hub leaves at its deadline despite unfinished work, and the deadline can be shortened", () => {
   world = new HubWorld([TWO_REGIONS[0] as WorldHub, TWO_REGIONS[1] as WorldHub]);
   world.run(5_000);
   world.kill("r-east");
@@ -135,7 +135,7 @@ test("HUB-13: it goes when its time is up, whatever is unfinished, and a shorter
   expect(shutdown("g", 0)).toMatchObject({ state: "left", requests: 1 });
 });
 
-test("HUB-13: a hub that dies while it finishes starts again as one that never meant to go", () => {
+test("HUB-13: a hub that crashes during a shutdown restarts normally", () => {
   put("r-east", "unfinished");
   expect(shutdown("r-east")).toMatchObject({ state: "finishing" });
   world.run(20);
@@ -147,7 +147,7 @@ test("HUB-13: a hub that dies while it finishes starts again as one that never m
   expect(hub("g").registry.catalog.hub("r-east")).toMatchObject({ state: "alive", record: { draining: false } });
 });
 
-test("HUB-11: after its leave a hub only says how it is, takes no link and sets no timer", () => {
+test("HUB-11: a hub that has left answers only status requests, accepts no link and sets no timer", () => {
   const first = leave("l-east-1");
   world.ask("l-east-1", "health", { kind: "health" });
   world.ask("l-east-1", "status", { kind: "status" });

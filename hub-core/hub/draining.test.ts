@@ -51,7 +51,7 @@ test("COORD-12: a hub that drains hands its clusters to the hubs of its region, 
   expect(drain("l-east-1").value).toMatchObject({ draining: true, clusters: 0 });
 });
 
-test("COORD-12: it says so in its health and to everyone, takes no cluster, and answers", () => {
+test("COORD-12: a draining hub reports its state, takes no cluster and keeps answering", () => {
   drain("l-east-1");
   world.run(2_000);
   expect(health("l-east-1")).toMatchObject({ draining: true, status: "healthy" });
@@ -76,7 +76,7 @@ test("COORD-12: with no room elsewhere its clusters stay, and go once there is s
   expect(hub("g").registry.catalog.cluster("only")).toMatchObject({ owner: "r-east", vouched: true });
 });
 
-test("COORD-13: draining lasts over a restart, until it is taken back; then its clusters come home", () => {
+test("COORD-13: a drain survives a restart, and undraining returns the hub's clusters", () => {
   register("l-east-1", "moves");
   drain("l-east-1");
   world.run(3_000);

@@ -3,7 +3,7 @@ import { Metrics } from "../common/metrics.ts";
 import type { Links } from "../links/links.ts";
 import { StepContext } from "./effects.ts";
 
-test("all that a step writes is one transaction, before anything else; a step that writes nothing is none", () => {
+test("a step's writes come first and count as one transaction, or none if there are no writes", () => {
   const metrics = new Metrics();
   const step = () => new StepContext({} as Links, metrics, 0);
   const writing = step();

@@ -61,7 +61,7 @@ test("STATE-24: a counter is raised once for each Idempotency-Key, also across a
   expect(everywhere("hits")).toEqual(PLANET.map(() => 2));
 });
 
-test("STATE-18: a hub that lost its storage hears from its peers what it had counted, and counts on", () => {
+test("STATE-18: a hub that lost its storage recovers its counter from peers and continues", () => {
   count("l-west-1", "1", undefined, 5);
   const nothing = storedAfter([]);
   world.boot("l-west-1", nothing, 99);

@@ -18,7 +18,7 @@ interface Seen {
   readonly standsIn?: Leadership;
 }
 
-/** The global hub, with these members, and who the catalog says acts for r-east. */
+/** Creates the global hub's lookup, with these members and this coordinator for r-east. */
 function lookupAtG(members: readonly Seen[], told: Pick<Coordinator, "hubId" | "term"> | null = null): GroupLookup {
   const rows = members.map(({ hub, state = "alive", standsIn = null }) => ({ identity: hub, state, standsIn }));
   const membership = {
@@ -40,7 +40,7 @@ const R_EAST = identity("r-east", "regional", "g");
 const L1 = identity("l-1", "local", "r-east");
 const L2 = identity("l-2", "local", "r-east");
 
-test("COORD-1: a hub is met by its own place, or by the place that it stands in", () => {
+test("COORD-1: a hub's group follows from its parent or from its acting coordinator claim", () => {
   const groupLookup = lookupAtG([{ hub: R_EAST, state: "failed" }]);
   expect(groupLookup.groupFor(R_EAST)?.id).toBe("global");
   expect(groupLookup.groupFor(L1)).toBeUndefined();
@@ -49,7 +49,7 @@ test("COORD-1: a hub is met by its own place, or by the place that it stands in"
   expect(groupLookup.mayStandIn(identity("x", "local", "l-1"))).toBe(true);
 });
 
-test("COORD-1: nobody stands in for another's parent, nor into a group that the parent is not in", () => {
+test("COORD-1: a claim for another parent or for the wrong group is rejected", () => {
   const groupLookup = lookupAtG([{ hub: R_EAST, state: "failed" }]);
   expect(groupLookup.groupFor(identity("l-9", "local", "r-west"), claim(2))).toBeUndefined();
   expect(groupLookup.groupFor(L1, { ...claim(2), above: "another" })).toBeUndefined();
@@ -59,7 +59,7 @@ test.each([
   ["a member here with a higher term", [{ hub: L2, standsIn: claim(3) }], null],
   ["one that the catalog tells of", [], { hubId: "l-2", term: 3 }],
   ["the parent, elected again", [{ hub: R_EAST }], { hubId: "r-east", term: 3 }],
-] as const)("COORD-4: a stand-in is not let in after %s", (_, members, told) => {
+] as const)("COORD-4: an acting coordinator is rejected after %s", (_, members, told) => {
   expect(lookupAtG(members, told).groupFor(L1, claim(2))).toBeUndefined();
 });
 
@@ -68,6 +68,6 @@ test.each([
   ["one with a higher term that is gone", [{ hub: L2, standsIn: claim(3), state: "failed" }], null],
   ["what the catalog knew of itself", [], { hubId: "l-1", term: 3 }],
   ["the parent by its configuration alone", [{ hub: R_EAST }], { hubId: "r-east", term: 0 }],
-] as const)("COORD-4: a stand-in is let in before %s", (_, members, told) => {
+] as const)("COORD-4: an acting coordinator is accepted before %s", (_, members, told) => {
   expect(lookupAtG(members, told).groupFor(L1, claim(2))?.id).toBe("global");
 });

@@ -90,7 +90,7 @@ test("HUB-5: a rumor goes on in the hub's other group; other regions' records go
   expect(metadataAt("l-west-1")).toBe(null);
 });
 
-test("REG-10: metadata that ranks goes everywhere, and where the rest is not held the field is left out of answers", () => {
+test("REG-10: ranking metadata reaches every hub, and incomplete metadata is omitted from answers", () => {
   world.run(3_000);
   const metadata = { owner: "team-a", routing: { cost_ms: 5 } };
   const cluster = { clusterId: "c1", endpoints: [{ url: "https://c1.example" }], services: [{ name: "api" }] };
@@ -108,7 +108,7 @@ test("REG-10: metadata that ranks goes everywhere, and where the rest is not hel
   expect(value.clusters.map((each) => "metadata" in each)).toEqual([false]);
 });
 
-test("HUB-6: `now` that goes back is read as the last one", () => {
+test("HUB-6: a clock that goes backwards is ignored", () => {
   world.run(3_000);
   hub("g").step({ kind: "timer", timer: "hub", token: -1 }, world.now - 2_000_000);
   expect(hub("g").now).toBeGreaterThanOrEqual(world.now - 1_000);
@@ -151,7 +151,7 @@ test("health names what is wrong: a hub that others know of but cannot link to a
   });
 });
 
-test("HUB-8: a hub tells where any hub of the federation is, and of a stranger that it knows none", () => {
+test("HUB-8: a hub locates every hub of the federation and reports an unknown one", () => {
   world.run(5_000);
   world.ask("l-east-1", "far", { kind: "locate", hubId: "l-west-1" });
   world.ask("l-east-1", "stranger", { kind: "locate", hubId: "atlantis" });
@@ -164,7 +164,7 @@ test("HUB-8: a hub tells where any hub of the federation is, and of a stranger t
   expect(world.replies.get("stranger")).toMatchObject({ ok: false, problem: { status: 404, code: "hub_unknown" } });
 });
 
-test("HUB-8: a hub that was only introduced is told of as well", () => {
+test("HUB-8: a hub locates a hub that was only introduced", () => {
   const address = "https://elsewhere.example";
   const newcomer = { hubId: "r-south", region: "south", tier: "regional", parent: "g", address } as const;
   const hubs = [{ ...newcomer, coordinates: { latitude: 0, longitude: 0 } }];
@@ -191,7 +191,7 @@ test("ROUTE-43: a report counts for a day, and is forgotten then", () => {
   expect(told.map(({ expiresAt }) => expiresAt)).toEqual([at + 24 * 3_600_000]);
 });
 
-test("ROUTE-65: how long answers took counts where the way was taken for longer, and nowhere else", () => {
+test("ROUTE-65: a response time is used only if it is below the predicted round trip", () => {
   world.run(5_000);
   const tell = (id: string, rttMs: number): unknown => {
     const coordinates = { latitude: 60, longitude: 60 };
@@ -225,7 +225,7 @@ test("ROUTE-45: a report for which there is no room is refused with the limit, a
   expect(known()).toBe(1_000);
 });
 
-test("GOSSIP-33: the same key starts one test message, and with another payload none", () => {
+test("GOSSIP-33: an idempotency key starts one test message, and is refused with another payload", () => {
   world.run(3_000);
   const send = (id: string, payload: string) =>
     world.ask("l-east-1", id, { kind: "test-message-start", payload, idempotencyKey: "once" });
@@ -256,7 +256,7 @@ test("RING-3 LINK-7: a parent with more children than links to spare is not dial
     const opened = effects.filter(({ kind }) => kind === "open-link").length;
     if (opened > 0) dials.set(dialler, (dials.get(dialler) ?? 0) + opened);
   }
-  // Refused four times by then, at the latest after 75 s, each waits for 40 s and more; a dial is two, seconds apart.
+  // After at most 75 s each child has been refused four times and waits at least 40 s. One attempt can take two dials.
   expect(Math.max(0, ...dials.values())).toBeLessThanOrEqual(2);
   for (const { links, groups } of large.hubs.values()) {
     expect(links.greeted().length).toBeGreaterThanOrEqual(2);

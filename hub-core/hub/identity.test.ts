@@ -4,7 +4,7 @@ import { Identity } from "./identity.ts";
 
 const STORED = { incarnation: 4, seqCeiling: 64, firstStartedAt: 7, replica: 0 };
 
-test("a hub stored before there were replica numbers draws one, and keeps it from then on", () => {
+test("a hub stored without a replica id generates one and keeps it", () => {
   const { replica } = new Identity(STORED, new Random(1), 1_000);
   expect(replica).toBeGreaterThan(0);
   expect(new Identity({ ...STORED, replica }, new Random(2), 2_000).replica).toBe(replica);

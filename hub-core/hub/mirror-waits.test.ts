@@ -30,7 +30,7 @@ function following() {
   return { world, ask, answerTo, standing, register };
 }
 
-test("ROUTE-56: an edge that waits is told of changes as they happen, those of a moment together", () => {
+test("ROUTE-56: a long poll returns changes promptly and batches simultaneous ones", () => {
   const { world, ask, answerTo, standing, register } = following();
   ask("news", standing(), WAIT_MS);
   register("a");
@@ -43,7 +43,7 @@ test("ROUTE-56: an edge that waits is told of changes as they happen, those of a
   expect(text).toContain("http://b");
 });
 
-test("ROUTE-56: who waits at a hub that leaves is told, and can wait at another", () => {
+test("ROUTE-56: a leaving hub answers its long polls", () => {
   const { world, ask, answerTo, standing } = following();
   ask("waits", standing(), WAIT_MS);
   world.ask(HUB, "leave", { kind: "shutdown" });

@@ -41,7 +41,7 @@ test("HUB-15: without room in storage, writes are refused with the reason, and a
   expect(consensusOf(world, "g").status).toBe("healthy");
 });
 
-test("RAFT-64: hubs that have all lost their storage found no group, and say so", () => {
+test("RAFT-64: hubs that all lost their storage report that and do not create a new log", () => {
   const world = new HubWorld(HUBS);
   world.run(SETTLED_MS);
   for (const { id } of HUBS) world.kill(id);

@@ -4,7 +4,7 @@ import type { Links } from "../links/links.ts";
 import { StepContext } from "./effects.ts";
 import { Wake } from "./wake.ts";
 
-/** When the timer is set to, after the wake was armed for each deadline in turn; null where it was left as it was. */
+/** Arms the timer for each deadline and returns the times set, or null where the timer was unchanged. */
 function settings(wake: Wake, deadlines: readonly number[]): (number | null)[] {
   return deadlines.map((deadline) => {
     // No link is used by what sets a timer.
@@ -15,7 +15,7 @@ function settings(wake: Wake, deadlines: readonly number[]): (number | null)[] {
   });
 }
 
-test("HUB-9: an earlier deadline moves the timer, one a little later leaves it, one much later takes it along", () => {
+test("HUB-9: the timer moves for an earlier or much later deadline, but not for a slightly later one", () => {
   expect(settings(new Wake(), [5_000, 5_000, 5_099, 4_900, 5_000, 5_050])).toEqual([
     5_000,
     null,

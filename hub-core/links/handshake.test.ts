@@ -60,7 +60,7 @@ function linksOf(self: HubIdentity, more: Partial<LinksOptions>): Links {
   });
 }
 
-/** A link that comes in, and what is heard on it, each in a frame of its own. */
+/** Opens an incoming link and delivers each message in its own frame. */
 function hear(
   links: Links,
   peer: HubIdentity,
@@ -88,30 +88,30 @@ const G = identity("g", "global", null);
 const STAND_IN = identity("l-east-1", "local", "r-east");
 const CLAIM: Message = { kind: "stand-in", leadership: LEADERSHIP };
 
-test("COORD-1: who has no place here by its hello gets one by saying for whom it stands in", () => {
+test("COORD-1: a hub outside the group is accepted after its acting coordinator claim", () => {
   hear(linksOf(G, {}), STAND_IN, [CLAIM]);
   expect(news).toEqual([{ kind: "up", hub: STAND_IN, incarnation: 4, instance: 7, version: 2, standsIn: LEADERSHIP }]);
   expect(closed).toEqual([]);
 });
 
-test("COORD-1: without saying so it is no member, whatever else it says", () => {
+test("COORD-1: a hub outside the group is not accepted without a claim", () => {
   hear(linksOf(G, {}), STAND_IN, [{ kind: "ping", seq: 1, coordinate: null, updates: [] }]);
   expect(news).toEqual([]);
 });
 
-test("COORD-4: whose place is taken is sent away", () => {
+test("COORD-4: a superseded acting coordinator is rejected", () => {
   hear(linksOf(G, { related: (hub) => hub.parent === "g" }), STAND_IN, [CLAIM]);
   expect(news).toEqual([]);
   expect(closed).toEqual(["not-in-group"]);
 });
 
-test("COORD-1: a hub that cannot be a stand-in here is sent away at its hello, and so is one of the older protocol", () => {
+test("COORD-1: a hub that cannot be an acting coordinator, or uses the older protocol, is rejected at its hello", () => {
   hear(linksOf(G, {}), identity("x", "local", "r-unknown"), []);
   hear(linksOf(G, {}), STAND_IN, [], 1);
   expect(closed).toEqual(["not-in-group", "not-in-group"]);
 });
 
-test("LINK-12: who is wanted and has no group in common is not dialled again at once, whichever end says so", () => {
+test("LINK-12: a peer without a shared group is not redialled immediately, whichever end refused", () => {
   const oldest = { versions: { oldest: 1, newest: 1 } };
   const goodbye: Message = { kind: "goodbye", reason: "not-in-group" };
   const ends = [
@@ -126,7 +126,7 @@ test("LINK-12: who is wanted and has no group in common is not dialled again at 
   }
 });
 
-test("COORD-1: a stand-in says so behind its hello, before anything else, once it knows to whom", () => {
+test("COORD-1: an acting coordinator sends its claim first after the peer's hello", () => {
   const links = linksOf(STAND_IN, { related: () => true, standsIn: () => LEADERSHIP });
   hear(links, G, []);
   links.queue("g", { kind: "ping", seq: 1, coordinate: null, updates: [] }, 0);
@@ -145,7 +145,7 @@ test.each([
   expect(metrics.value("federation_peers_refused_total", { reason })).toBe(1);
 });
 
-test("LINK-20: a peer of an older build proves no tier, and is heard", () => {
+test("LINK-20: an older peer whose token has no tier is accepted", () => {
   hear(linksOf(G, {}), identity("r-east", "regional", "g"), [], 2, { region: "east", tier: null });
   expect(news).toMatchObject([{ kind: "up", hub: { hubId: "r-east" } }]);
 });

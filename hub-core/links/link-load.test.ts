@@ -4,7 +4,7 @@ import { LinkLoad } from "./link-load.ts";
 const WINDOW_BYTES = 1_000;
 const quality = () => ({ rttMs: 10, loss: 0 });
 
-test("LINK-6: a renewed link is still there at every look, and counts from zero", () => {
+test("LINK-6: a renewed link stays in every measurement, and its byte count restarts", () => {
   const load = new LinkLoad();
   const look = (at: number, bytesSent: number) => load.measure([{ peer: "b", bytesSent }], WINDOW_BYTES, quality, at);
   expect(look(0, 0)).toEqual([]);
@@ -14,7 +14,7 @@ test("LINK-6: a renewed link is still there at every look, and counts from zero"
   expect(look(3_000, 20_000)).toMatchObject([{ peer: "b", utilisation: 0.1 }]);
 });
 
-test("LINK-6: a link that went is measured anew when it returns", () => {
+test("LINK-6: a reopened link is measured from scratch", () => {
   const load = new LinkLoad();
   load.measure([{ peer: "b", bytesSent: 5 }], WINDOW_BYTES, quality, 0);
   expect(load.measure([], WINDOW_BYTES, quality, 1_000)).toEqual([]);

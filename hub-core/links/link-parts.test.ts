@@ -80,7 +80,7 @@ function relay(length: number, hops: number): Message {
 
 const ping = (seq: number): Message => ({ kind: "ping", seq, coordinate: null, updates: [] });
 
-/** Of version 2, and not put together: part by part, as someone else would send them. */
+/** Encodes each message as its own frame of version 2. */
 function framed(...messages: Message[]): Uint8Array[] {
   return [...encodeFrames(messages, { version: 2, maxBytes: MAX_BYTES, compression: false }).frames];
 }
@@ -103,7 +103,7 @@ beforeEach(() => {
   greet(a, b);
 });
 
-test("LINK-17: what a peer's version does not know is not sent to it: who sends is told, and it is counted", () => {
+test("LINK-17: sending a message that the peer's version lacks fails and is counted", () => {
   const old = new End("old", 1, 1);
   const c = new End("c");
   greet(c, old);
@@ -134,7 +134,7 @@ test("LINK-18: a message that fits no frame arrives as one, in its place among t
   expect(a.metrics.value("federation_messages_oversized_total", { kind: "group-relay" })).toBe(1);
 });
 
-test("LINK-18: with frames lost, doubled and late no message is made of two, the link stays, and what follows arrives", () => {
+test("LINK-18: lost, duplicated and late parts never mix two messages or block later ones", () => {
   const strike = fc.record({ at: fc.nat(11), kind: fc.constantFrom("lose", "repeat", "late") });
   fc.assert(
     fc.property(fc.array(strike, { maxLength: 6 }), (strikes) => {
@@ -181,14 +181,14 @@ test("LINK-18: a restart behind the link drops what was unfinished, and the next
   expect(b.heard()).toEqual([relay(50_000, 3)]);
 });
 
-test("LINK-18: the end of a link is the end of what was unfinished on it", () => {
+test("LINK-18: closing a link drops its incomplete messages", () => {
   a.links.queue("b", relay(100_000, 1), 0);
   b.hear(a.said().slice(0, 2));
   b.links.closed(1, 0, b.news);
   expect(b.dropped("link")).toBe(1);
 });
 
-test("LINK-9: what is whole and cannot be read is garbage like any other; parts out of order are not", () => {
+test("LINK-9: an undecodable reassembled message counts as garbage, but out-of-order parts do not", () => {
   const stray = partsOf(new Uint8Array(20_000), 5, MAX_BYTES)[1] as Message;
   for (let i = 0; i < 40; i++) b.hear(framed(stray));
   expect(b.closed).toEqual([]);

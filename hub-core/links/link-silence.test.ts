@@ -54,7 +54,7 @@ beforeEach(() => {
   link = newLink(1, "b", "out", 0, options);
 });
 
-describe("LINK-19: a link on which nothing is heard though something was asked is silent", () => {
+describe("LINK-19: a link with an overdue reply is silent", () => {
   test("after two round trips and a margin, counted from the first question", () => {
     asked(link, ping, 1_000);
     asked(link, ping, 1_300);
@@ -63,7 +63,7 @@ describe("LINK-19: a link on which nothing is heard though something was asked i
     expect(isSilent(link, 80, 1_411)).toBe(true);
   });
 
-  test("a longer way is given longer, and one that nobody has measured as long as the longest", () => {
+  test("slower links get more time, and unmeasured links get the intercontinental default", () => {
     asked(link, ping, 0);
     expect([isSilent(link, 280, 800), isSilent(link, undefined, 800), isSilent(link, undefined, 900)]).toEqual([
       false,
@@ -72,14 +72,14 @@ describe("LINK-19: a link on which nothing is heard though something was asked i
     ]);
   });
 
-  test("what nobody answers asks nothing, so an idle link never is", () => {
+  test("messages that expect no reply never mark a link as silent", () => {
     const unanswered: Message[] = [ack, { kind: "goodbye", reason: "unwanted" }];
     for (const message of unanswered) asked(link, message, 0);
     expect(isSilent(link, 80, 1_000_000)).toBe(false);
     expect(isSilent(undefined, 80, 1_000_000)).toBe(false);
   });
 
-  test("any frame ends it, and a link that takes the place of another begins without", () => {
+  test("any frame ends the silence, and a replacement link does not inherit it", () => {
     const links = new Links(options);
     greet(links, 1, "b", 0);
     links.queue("b", ping, 0);

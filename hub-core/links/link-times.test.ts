@@ -8,7 +8,7 @@ test("REST-1: where hubs rest, a link is renewed on the last beat before its lea
   expect(new LinkTimes({ ...network, restMs: 9_000 }).renewAt(100)).toBe(837_000);
 });
 
-test("REST-1: what a link waits for is given up on a beat", () => {
+test("REST-1: link timeouts are aligned with a beat", () => {
   const times = new LinkTimes({ ...network, restMs: 9_000 });
   expect([times.greetedBy(100), times.greetedBy(5_000), times.readUntil(100)]).toEqual([9_000, 18_000, 9_000]);
 });

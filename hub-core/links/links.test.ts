@@ -128,7 +128,7 @@ describe("greeting", () => {
     expect(links.greeted().map((link) => link.greeting?.version)).toEqual([1]);
   });
 
-  test("LINK-13: another instance behind an open link is a restart: down, then up anew, and greeted again", () => {
+  test("LINK-13: a new instance id on an open link reports the peer down, then up after a new handshake", () => {
     const links = linksOf("a");
     greet(links, 1, "b", "in", 0, 1);
     links.flush(out);
@@ -176,7 +176,7 @@ describe("greeting", () => {
     expect(news.at(-1)).toEqual({ kind: "dial-failed", peer: "b", reason: "unreachable" });
   });
 
-  test("LINK-12: a hub of no common group hears who we are, then goodbye, and what it answered is news", () => {
+  test("LINK-12: a hub without a shared group gets a hello and a goodbye, and its answer is reported", () => {
     const links = linksOf("a");
     links.opened({ link: 1, peer: "z", direction: "out" }, contextAt(0, out));
     hear(links, 1, hello("z", { parent: "elsewhere" }), 0);
@@ -300,7 +300,7 @@ describe("dialling", () => {
 });
 
 describe("limits", () => {
-  test("LINK-15: at most 16 dials are under way; one more is refused at once, frees nobody's place and is held against nobody", () => {
+  test("LINK-15: a seventeenth concurrent dial is refused without back-off or effect on the others", () => {
     const links = linksOf("a");
     const peers = Array.from({ length: 17 }, (_, i) => `b${i}`);
     expect(peers.map((peer) => links.request(peer, contextAt(0, out)))).toEqual(peers.map((_, i) => i < 16));
@@ -317,7 +317,7 @@ describe("limits", () => {
     expect(out.dialled.at(-1)).toBe("b16");
   });
 
-  test("LINK-15: a renewal waits for a dial to end, and asks for no time of its own until then", () => {
+  test("LINK-15: a renewal waits for a free dial slot without setting a timer", () => {
     const links = linksOf("a");
     links.want(["b"], 0);
     greet(links, 1, "b", "out", 0);
@@ -342,7 +342,7 @@ describe("limits", () => {
     expect(links.greeted().map(({ peer }) => peer)).toEqual(["b", "c"]);
   });
 
-  test("LINK-7: a joiner that nobody wants yet takes the place of the unwanted link not heard from for longest", () => {
+  test("LINK-7: a joining hub replaces the longest idle link that the overlay does not need", () => {
     const links = linksOf("a", 3);
     links.want(["b"], 0);
     greet(links, 1, "b", "in", 0);
@@ -354,7 +354,7 @@ describe("limits", () => {
     expect(links.greeted().map(({ peer }) => peer)).toEqual(["b", "x", "joiner"]);
   });
 
-  test("LINK-7: who is refused again and again, links in between or not, asks every five minutes in the end", () => {
+  test("LINK-7: repeated refusals back off to five minutes, even with connections in between", () => {
     const links = linksOf("a");
     links.want(["b"], 0);
     const waits: number[] = [];

@@ -19,7 +19,10 @@ const VOTED: MessageOf<"raft-voted"> = {
   granted: true,
 };
 
-/** Hubs and their links; who of them knows whose links. Over a road of `swallowed` nothing arrives. */
+/**
+ * Builds a network in which the `published` hubs' links are in the catalog. Directions in `swallowed` drop all
+ * messages.
+ */
 function network(links: readonly (readonly [HubId, HubId])[], published: readonly HubId[] = []) {
   const swallowed = new Set<string>();
   /** `a>b`: a asked b, and heard nothing since. */
@@ -80,7 +83,7 @@ function network(links: readonly (readonly [HubId, HubId])[], published: readonl
   return { send, ways, hand, later, forget, carried, received, silent, swallowed };
 }
 
-test("RAFT-57: over a link that is there it goes by that; without one by a hub that is linked with the addressee", () => {
+test("RAFT-57: a message uses the direct link, or else a relay that is linked to the destination", () => {
   const { send, carried, received } = network(
     [
       ["a", "b"],
@@ -96,7 +99,7 @@ test("RAFT-57: over a link that is there it goes by that; without one by a hub t
   expect(received.at(-1)).toEqual({ at: "z", from: "a", message: VOTED });
 });
 
-test("RAFT-57: where no such hub is known, each way is tried in turn, never back", () => {
+test("RAFT-57: without a known relay, neighbours are tried in turn, except the previous hop", () => {
   const { send, carried } = network([
     ["a", "b"],
     ["a", "c"],
@@ -108,7 +111,7 @@ test("RAFT-57: where no such hub is known, each way is tried in turn, never back
   expect(carried.filter((hop) => hop.endsWith(">a"))).toEqual([]);
 });
 
-test("RAFT-57: it goes four times at most, and a ring of hubs ends it", () => {
+test("RAFT-57: the limit of four hops ends a forwarding loop", () => {
   const ids = ["a", "b", "c", "d", "e", "f"];
   const ring = ids.map((id, i) => [id, ids[(i + 1) % ids.length] as HubId] as const);
   const { send, carried } = network(ring);
@@ -126,7 +129,7 @@ test("RAFT-57: it goes four times at most, and a ring of hubs ends it", () => {
   expect(chain.received.map(({ at }) => at)).toEqual(["e", "f"]);
 });
 
-test("RAFT-57: without any way it says so", () => {
+test("RAFT-57: sending fails if there is no path", () => {
   const { send, carried } = network([["a", "b"]]);
   expect([send("b", "a"), send("a", "z"), carried]).toEqual([true, true, ["b>a", "a>b"]]);
   expect(network([["x", "y"]]).carried).toEqual([]);
@@ -141,7 +144,7 @@ test("RAFT-57: without any way it says so", () => {
   ).toBe(false);
 });
 
-test("RAFT-57: what is inside must be a message, of that group's consensus, and no relay again", () => {
+test("RAFT-57: a relayed payload must be a consensus message of the same group", () => {
   const { hand, received } = network([["a", "b"]]);
   const relayed = (
     message: Message | null,
@@ -164,7 +167,7 @@ test("RAFT-57: what is inside must be a message, of that group's consensus, and 
   expect(received).toHaveLength(1);
 });
 
-test("RAFT-57: what came after the relayed version goes by a link or not at all: the addressee may be older", () => {
+test("RAFT-57: message kinds newer than the relay version use only direct links", () => {
   const { ways, carried, send } = network([
     ["a", "b"],
     ["b", "z"],
@@ -182,7 +185,7 @@ const TRIANGLE: readonly (readonly [HubId, HubId])[] = [
   ["b", "c"],
 ];
 
-test("RAFT-61: by a silent link nothing goes that others can take, and nothing but that is changed", () => {
+test("RAFT-61: a silent link is bypassed if a relay is available", () => {
   const { ways, silent } = network(TRIANGLE, ["a", "b", "c"]);
   silent.add("a>b");
   expect(ways("a", "b")).toEqual(["a>c", "c>b"]);
@@ -191,7 +194,7 @@ test("RAFT-61: by a silent link nothing goes that others can take, and nothing b
   expect(ways("a", "b")).toEqual(["a>b"]);
 });
 
-test("RAFT-61: nothing is handed to a hub whose link is silent; where all are, it goes by the link as ever", () => {
+test("RAFT-61: silent links are not used for relays, and the direct link is used if all are silent", () => {
   const { ways, silent } = network([...TRIANGLE, ["a", "d"], ["b", "d"]], ["b", "c", "d"]);
   silent.add("a>b").add("a>c");
   for (let i = 0; i < 3; i++) expect(ways("a", "b")).toEqual(["a>d", "d>b"]);
@@ -199,7 +202,7 @@ test("RAFT-61: nothing is handed to a hub whose link is silent; where all are, i
   expect(ways("a", "b")).toEqual(["a>b"]);
 });
 
-test("RAFT-61: a hub that hands on goes round a silent link too, and by it when there is no way round", () => {
+test("RAFT-61: a relay also bypasses a silent link, unless there is no alternative", () => {
   const square = [
     ["a", "b"],
     ["b", "z"],
@@ -213,7 +216,7 @@ test("RAFT-61: a hub that hands on goes round a silent link too, and by it when 
   expect(ways("a", "z")).toEqual(["a>b", "b>z"]);
 });
 
-test("RAFT-61: who is sent so what a link would have brought answers both ways, until the link is used again", () => {
+test("RAFT-61: a linked peer that uses a relay is answered on both paths until it uses the link again", () => {
   const { ways, send, silent, swallowed } = network(TRIANGLE, ["a", "b", "c"]);
   // What b says to a is lost on the way; what a says arrives.
   swallowed.add("b>a");
@@ -228,7 +231,7 @@ test("RAFT-61: who is sent so what a link would have brought answers both ways, 
   expect(ways("a", "b")).toEqual(["a>b"]);
 });
 
-test("RAFT-61: what comes round when the link has just brought the same is no sign, or two hubs would never come to an end", () => {
+test("RAFT-61: a relayed copy just after a direct message does not mark the link as broken", () => {
   const { ways, send, later, silent } = network(TRIANGLE, ["a", "b", "c"]);
   silent.add("a>b");
   send("a", "b");
@@ -240,7 +243,7 @@ test("RAFT-61: what comes round when the link has just brought the same is no si
   expect([ways("b", "a"), ways("a", "b")]).toEqual([["b>a"], ["a>b"]]);
 });
 
-test("RAFT-61: a link that takes the place of another begins anew", () => {
+test("RAFT-61: a replacement link resets the relay state", () => {
   const { ways, send, silent, forget } = network(TRIANGLE, ["a", "b", "c"]);
   silent.add("a>b");
   send("a", "b");

@@ -22,7 +22,7 @@ function ask(name: string, now: number, version = catalog.version): void {
   waits.submit(request, WAIT_MS, { now }, (answer) => told.push([name, answer]));
 }
 
-test("ROUTE-56: when nothing changed an edge is told that, after as long as it waits", () => {
+test("ROUTE-56: a long poll without changes is answered when its wait ends", () => {
   ask("e", 0);
   expect(waits.nextDeadline()).toBe(WAIT_MS);
   waits.tick({ now: WAIT_MS - 1 });
@@ -32,7 +32,7 @@ test("ROUTE-56: when nothing changed an edge is told that, after as long as it w
   expect(waits.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("ROUTE-56: what changes within 50 ms is told together, and what no edge is told of wakes nobody", () => {
+test("ROUTE-56: changes within 50 ms are batched, and changes that edges do not mirror end no poll", () => {
   ask("e", 0);
   catalog.putCluster(clusterView("a"));
   waits.tick({ now: 1 });
@@ -49,7 +49,7 @@ test("ROUTE-56: what changes within 50 ms is told together, and what no edge is 
   expect(waits.nextDeadline()).toBe(100 + WAIT_MS);
 });
 
-test("who asks for what it has missed, or is one too many, does not wait", () => {
+test("a poll that is behind or over the limit is answered immediately", () => {
   const before = catalog.version;
   catalog.putCluster(clusterView("a"));
   ask("late", 0, before);

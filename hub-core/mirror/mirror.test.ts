@@ -58,13 +58,13 @@ const self: HubIdentity = hubView({ hubId: "h0", at: PLACES[0] as (typeof PLACES
 const routerOf = (catalog: MemoryCatalog | Mirror) =>
   new Router({ self, catalog, config: { maxGraphCacheSize: 1_000 }, metrics: new Metrics(), random: new Random(1) });
 
-/** Up to date. */
+/** Syncs the follower and returns its mirror. */
 function brought(follower: Follower, source: MirrorSource): Mirror {
   while (!follower.hear(source.since(follower.request)));
   return follower.mirror as Mirror;
 }
 
-test("ROUTE-51: an edge that follows a hub's catalog gives the hub's answer, word for word, whatever changed in between", () => {
+test("ROUTE-51: a mirror gives exactly the hub's answer after any changes", () => {
   fc.assert(
     fc.property(fc.array(fc.array(change, { maxLength: 12 }), { maxLength: 8 }), (rounds) => {
       const catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: self.coordinates }));
@@ -87,7 +87,7 @@ test("ROUTE-51: an edge that follows a hub's catalog gives the hub's answer, wor
   );
 });
 
-test("ROUTE-52: what has not changed is not told again; who is too far behind, or knew another hub, is told all", () => {
+test("ROUTE-52: only changes are sent, unless the edge is too far behind or has switched hubs", () => {
   const catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: self.coordinates }));
   for (let i = 0; i < 200; i++) catalog.putCluster(clusterView(`c${i}`));
   const source = new MirrorSource("h0", catalog);
@@ -104,7 +104,7 @@ test("ROUTE-52: what has not changed is not told again; who is too far behind, o
   expect(new Mirror(anew).cluster("c7")?.record.load).toBe(0.99);
 });
 
-test("ROUTE-49: what an edge has not heard of since is as old as that", () => {
+test("ROUTE-49: the data age includes the time since the edge's last sync", () => {
   const catalog = new MemoryCatalog()
     .putHub(hubView({ hubId: "h0", at: self.coordinates }))
     .putCluster(clusterView("c", { owner: "h0" }));
@@ -115,7 +115,7 @@ test("ROUTE-49: what an edge has not heard of since is as old as that", () => {
   expect(edge.route({ ...QUESTION, maxAgeMs: 3_999 }, 9_000, 5_000)).toMatchObject({ problem: { code: "stale" } });
 });
 
-test("ROUTE-52: a large whole comes in parts, and whatever changes meanwhile, the edge has what the hub has in the end", () => {
+test("ROUTE-52: a snapshot in parts converges despite concurrent changes", () => {
   const catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: self.coordinates }));
   const put = (i: number, load: number) => void catalog.putCluster(clusterView(`c${i}`, { record: { load } }));
   for (let i = 0; i < 3 * PART_CLUSTERS; i++) put(i, 0);
@@ -137,20 +137,20 @@ test("ROUTE-52: a large whole comes in parts, and whatever changes meanwhile, th
   expect([...(follower.mirror as Mirror).clustersOffering("api")]).toHaveLength(inOrder(catalog).length);
 });
 
-test("ROUTE-52: when its hub is gone an edge goes over to another, whose parts follow each other as well", () => {
+test("ROUTE-52: an edge whose hub fails loads another hub's snapshot in parts", () => {
   const catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: self.coordinates }));
   for (let i = 0; i < 2 * PART_CLUSTERS; i++) catalog.putCluster(clusterView(`c${i}`));
   const [first, second] = ["h0", "h1"].map((id) => new MirrorSource(id, catalog)) as [MirrorSource, MirrorSource];
   const follower = new Follower();
   const before = brought(follower, first);
   expect(follower.hear(second.since(follower.request))).toBe(false);
-  // Until the other's is whole, the last good one is there.
+  // The previous mirror stays in use until the new one is complete.
   expect([follower.hubId, follower.mirror]).toEqual(["h1", before]);
   const after = brought(follower, second);
   expect([after.hubId, [...after.clusters()].length]).toEqual(["h1", 2 * PART_CLUSTERS]);
 });
 
-test("ROUTE-52: a part of another hub's whole is not taken for the beginning, though both count alike", () => {
+test("ROUTE-52: a later part from another hub is ignored, even with the same version", () => {
   const catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: self.coordinates }));
   for (let i = 0; i < 2 * PART_CLUSTERS; i++) catalog.putCluster(clusterView(`c${i}`));
   const [first, second] = ["h0", "h1"].map((id) => new MirrorSource(id, catalog)) as [MirrorSource, MirrorSource];

@@ -29,7 +29,7 @@ const cluster = fc
     });
   });
 
-test("what is packed is what was put there, whatever came and went before", () => {
+test("packed clusters read back unchanged after any puts and deletes", () => {
   const step = fc.oneof(
     { weight: 5, arbitrary: cluster },
     fc.nat(30).map((n) => `c${n}`),

@@ -43,7 +43,7 @@ test("REG-41: while a region is without its regional hub the local hub with the 
   expect(world.owners("r1-l1", ["a", "b"])).toEqual({ a: "r1-l2", b: "r1-l1" });
 });
 
-test("REG-42: when all hubs of a region are gone its sponsor places the clusters among those it reaches", () => {
+test("REG-42: when a whole region fails, the hub that probes it reassigns its clusters", () => {
   const world = new World({ hubs: planet(3, 2) });
   world.run(100);
   const clusters = [...ids("a", 5), ...ids("b", 5)];
@@ -120,7 +120,7 @@ test("REG-45: an adopted cluster is checked at once, and one that is dead is cri
   expect(world.registry("g").catalog.cluster("a")).toMatchObject({ owner: "r1-l2", record: { state: "critical" } });
 });
 
-test("REG-45: until it has answered, what is told of an adopted cluster is dated as its last owner told it", () => {
+test("REG-45: an adopted cluster keeps its previous timestamp until it responds", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a", { healthCheck: { url: "http://a/health" } });
@@ -151,11 +151,11 @@ test("REG-45: an adopted cluster stays unvouched until it has answered its new o
     states.push(`${seen("asked")?.owner} ${seen("asked")?.vouched}`);
   }
   expect([...new Set(states)]).toEqual(["r1-l1 true", "r1-l1 false", "r1-l2 false", "r1-l2 true"]);
-  // Nothing can be asked of it, so its word stands.
+  // The cluster has no check or heartbeat, so it needs no verification.
   expect(seen("silent")).toMatchObject({ owner: "r1-l2", vouched: true });
 });
 
-test("REG-46: a home that is back gets its clusters back, so many a second, and does not fight for them", () => {
+test("REG-46: a recovered home hub gets its clusters back at a limited rate, without reclaiming them", () => {
   const world = new World({ hubs: planet(1, 2), registry: { handBackPerSecond: 5 } });
   world.run(100);
   const clusters = ids("c", 20);
@@ -177,7 +177,7 @@ test("REG-46: a home that is back gets its clusters back, so many a second, and 
   expect(world.registry("r1-l1").catalog.cluster("c3")?.record.metadata).toEqual({ id: "c3" });
 });
 
-test("REG-46, REG-47: clusters that another region adopted go home by way of the parents, with all they carry", () => {
+test("REG-46, REG-47: clusters adopted by another region return through the parent hubs with their full records", () => {
   const world = new World({ hubs: planet(3, 2) });
   world.run(100);
   world.register("r3-l1", "a", { metadata: { team: "blue" } });
@@ -192,7 +192,7 @@ test("REG-46, REG-47: clusters that another region adopted go home by way of the
   expect(world.registry("r1-l1").catalog.cluster("a")?.record.metadata).toBeNull();
 });
 
-test("REG-23: the sponsor visits the local hubs of an orphaned region and speaks for them until their regional hub is back", () => {
+test("REG-23: an orphaned region's local hubs are probed and reported until the regional hub returns", () => {
   const world = new World({ hubs: planet(3, 2) });
   world.run(1_000);
   world.kill("r3");
@@ -213,7 +213,7 @@ test("REG-23: the sponsor visits the local hubs of an orphaned region and speaks
   expect(outside().hub("r3-l2")?.state).toBe("alive");
 });
 
-test("REG-23: a single missed visit fails nobody", () => {
+test("REG-23: one missed probe does not fail a hub", () => {
   const world = new World({ hubs: planet(2, 1) });
   world.run(1_000);
   world.kill("r2");
@@ -238,7 +238,7 @@ test("REG-23: a region that falls silent is failed as a whole, its local hubs to
   for (const from of ["g", "r1", "r2"]) expect(states(from)).toEqual(["failed", "failed", "failed", "failed"]);
 });
 
-test("REG-23: in a region of more hubs than can be dialled at once, a visit that waits for a dial is none that was missed", () => {
+test("REG-23: a probe that waits for a dial slot does not count as missed", () => {
   const world = new World({ hubs: planet(2, 20) });
   world.run(1_000);
   // The living are the last in the order of the ids, so every dial is taken when their turn comes.
@@ -255,7 +255,7 @@ test("REG-23: in a region of more hubs than can be dialled at once, a visit that
   expect(failed()).toHaveLength(dead.length);
 });
 
-test("REG-23: while the regional hub is only suspected nobody is failed, and its return takes every word back", () => {
+test("REG-23: probe results do not apply while the regional hub is only suspect, and are withdrawn on its return", () => {
   const world = new World({ hubs: planet(3, 2) });
   world.run(1_000);
   const region = ["r3", "r3-l1", "r3-l2"];
@@ -285,7 +285,7 @@ test("REG-23: a local hub that answers after a pause of the allowed length is no
   expect(world.registry("g").catalog.hub("r3")?.state).toBe("failed");
 });
 
-test("REG-21: a coordinator tells of its children once per change, and a stand-in for a dead global hub", () => {
+test("REG-21: each change of a child is published once, also by the replacement of a dead global hub", () => {
   const world = new World({ hubs: planet(3, 1) });
   world.run(1_000);
   const words = (by: string) => {
@@ -310,7 +310,7 @@ test("REG-21: a coordinator tells of its children once per change, and a stand-i
   expect(world.registry("r2-l1").catalog.hub("r1-l1")?.state).toBe("alive");
 });
 
-test("REG-21: of a parent that no group above speaks of, its stand-in does, and takes it back on its return", () => {
+test("REG-21: the acting coordinator publishes the global hub's failure and recovery", () => {
   const children = ["l1", "l2", "l3"].map((id) => hub(id, "local", "r", "r"));
   const world = new World({ hubs: [hub("r", "regional", "r", null), ...children] });
   const words = (by: string) =>

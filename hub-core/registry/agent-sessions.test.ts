@@ -61,7 +61,7 @@ test("AGENT-1: metadata keeps the digits that the agent sent", () => {
   ]);
 });
 
-test("AGENT-1: what is no message is refused with what is wrong in it, and reaches nobody", () => {
+test("AGENT-1: an invalid message is answered with its errors and not forwarded", () => {
   const { sessions, says } = sessionsOf();
   sessions.opened(1, fresh);
   expect(answer(sessions.received(1, "{", 0))).toMatchObject([
@@ -82,7 +82,7 @@ test("AGENT-1: a socket speaks for the one cluster that it has registered", () =
   expect(answer(another)).toMatchObject([{ status: 409, body: { code: "socket_taken" } }]);
 });
 
-test("AGENT-2: the end of a socket has its cluster checked, and nothing else is concluded from it", () => {
+test("AGENT-2: a closed socket only triggers a check of its cluster", () => {
   const { sessions, register } = sessionsOf();
   sessions.opened(1, fresh);
   sessions.opened(2, fresh);
@@ -92,7 +92,7 @@ test("AGENT-2: the end of a socket has its cluster checked, and nothing else is 
   expect(sessions.closed(2)).toBeNull();
 });
 
-test("AGENT-2: who leaves needs no check", () => {
+test("AGENT-2: a cluster that deregisters is not checked", () => {
   const { sessions, says, register } = sessionsOf();
   sessions.opened(1, fresh);
   register(1);
@@ -101,7 +101,7 @@ test("AGENT-2: who leaves needs no check", () => {
   expect(sessions.closed(1)).toBeNull();
 });
 
-test("AGENT-3: the latest socket speaks for a cluster; an older one is closed, and its end means nothing", () => {
+test("AGENT-3: a newer socket replaces the cluster's older one without triggering a check", () => {
   const { sessions, register } = sessionsOf();
   sessions.opened(1, fresh);
   sessions.opened(2, fresh);
@@ -111,7 +111,7 @@ test("AGENT-3: the latest socket speaks for a cluster; an older one is closed, a
   expect(sessions.closed(2)).toMatchObject({ clusterId: "a" });
 });
 
-test("AGENT-4: an agent whose cluster is another hub's is told which, and comes there as one that was sent", () => {
+test("AGENT-4: an agent is redirected to its cluster's hub and registers there with its redirect count", () => {
   const { sessions, says, register } = sessionsOf();
   sessions.opened(1, fresh);
   register(1);
@@ -138,7 +138,7 @@ test("AGENT-4: a hub that has left lets its agents go", () => {
   expect(sessions.closed(1)).toBeNull();
 });
 
-test("AGENT-4: a hub that has left lets also those agents go that say nothing, and asks nobody about their clusters", () => {
+test("AGENT-4: a hub that has left disconnects idle agents without checking their clusters", () => {
   const { sessions, register } = sessionsOf();
   sessions.opened(1, fresh);
   sessions.opened(2, fresh);
@@ -153,7 +153,7 @@ test("AGENT-4: a hub that has left lets also those agents go that say nothing, a
   expect(sessions.dismissed()).toEqual([]);
 });
 
-test("AGENT-5: messages are bounded in size and rate, and sockets in number, where those that speak for a cluster stay", () => {
+test("AGENT-5: message size, message rate and socket count are limited, and registered sockets are kept", () => {
   const { sessions, says, register } = sessionsOf(2);
   sessions.opened(1, fresh);
   register(1);
@@ -165,7 +165,7 @@ test("AGENT-5: messages are bounded in size and rate, and sockets in number, whe
   expect(closings(sessions.opened(3, fresh))).toEqual([[2, 1013]]);
 });
 
-test("AGENT-6: what a socket speaks for outlives the hub's memory, and ends with its token", () => {
+test("AGENT-6: an agent's session survives hibernation and ends when its token expires", () => {
   const { sessions, says, register } = sessionsOf();
   sessions.opened(1, { clusterId: null, expiresAt: 1_000 });
   const kept = register(1).flatMap((act) => (act.kind === "keep" ? [act.session] : []));

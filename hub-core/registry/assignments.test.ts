@@ -20,7 +20,7 @@ const hub = (letter: string): HubIdentity => ({
   address: "https://hub.example",
 });
 
-test("REG-47: clusters as large as they may be reach hubs with the least message size that may be configured", () => {
+test("REG-47: clusters of maximum size fit the smallest allowed message size", () => {
   const self = hub("a");
   const directory = new HubDirectory(self, 1, () => {});
   directory.setMember(hub("b"), 1, "alive", 0);

@@ -20,7 +20,7 @@ function catalogOf(): Catalog {
   return catalog;
 }
 
-/** What a change of the catalog is told as. */
+/** Returns how the catalog reports `change`. */
 function effectOf(catalog: Catalog, change: () => void): { clusters: readonly string[] | null; network: boolean } {
   const { version, networkVersion } = catalog;
   change();
@@ -29,7 +29,7 @@ function effectOf(catalog: Catalog, change: () => void): { clusters: readonly st
 }
 
 describe("what changed", () => {
-  test("REG-49: a load names its cluster and leaves the network as it was; a move or a round trip does not", () => {
+  test("REG-49: a cluster's move or round trip changes the network version, but its load does not", () => {
     const catalog = catalogOf();
     const put = (more: Parameters<typeof clusterRecord>[0]) => () =>
       catalog.changed("h", recordKeys.cluster("c"), clusterRecord(more), 1);
@@ -41,7 +41,7 @@ describe("what changed", () => {
     expect(effectOf(catalog, withdraw)).toEqual({ clusters: ["c"], network: true });
   });
 
-  test("REG-49: a hub's load is no news of the network; its failure is, and names the clusters that lose their owner", () => {
+  test("REG-49: a hub's failure changes the network version and lists its clusters, but its load does not", () => {
     const catalog = catalogOf();
     const busy = () => catalog.changed("h", recordKeys.hub, hubRecord({ load: 0.9, clusters: 1 }), 1);
     expect(effectOf(catalog, busy)).toEqual({ clusters: [], network: false });
@@ -51,7 +51,7 @@ describe("what changed", () => {
     expect(catalog.cluster("c")?.vouched).toBe(false);
   });
 
-  test("REG-49: links and reported round trips are news of the network, by coming and by going", () => {
+  test("REG-49: adding or removing links and latency reports changes the network version", () => {
     const catalog = catalogOf();
     const links: RecordBody = { kind: "links", links: [], updatedAt: 1 };
     const latency: RecordBody = { kind: "latency", from: "x", coordinates: null, to: "c", rttMs: 5, observedAt: 1 };
@@ -66,7 +66,7 @@ describe("what changed", () => {
     }
   });
 
-  test("REG-49: what is too long ago to tell is said to be, and the newest changes always can be told", () => {
+  test("REG-49: recent changes are always listed, and an old version is reported as unavailable", () => {
     const catalog = catalogOf();
     const { version } = catalog;
     for (let i = 0; i < 5_000; i++) catalog.changed("h", recordKeys.cluster("c"), clusterRecord({ inFlight: i }), i);

@@ -16,7 +16,7 @@ function after(subject: ClusterHealth, ...outcomes: CheckOutcome[]) {
   return subject.verdict(clusterRecord().services).state;
 }
 
-test("REG-32: it takes the thresholds in a row to turn a state, down and up", () => {
+test("REG-32: a state changes only after the threshold of consecutive results", () => {
   const subject = health();
   expect(after(subject, BROKEN, BROKEN)).toBe("passing");
   expect(after(subject, OK, BROKEN, BROKEN)).toBe("passing");
@@ -61,7 +61,7 @@ test("REG-33: 429 and slow answers warn", () => {
   expect(thrice(answer(200, 499))).toBe("passing");
 });
 
-test("REG-33: one slow answer is a busy moment; it takes the thresholds to warn and to take it back", () => {
+test("REG-33: entering and leaving the warning state also requires the thresholds", () => {
   const slow: CheckOutcome = { kind: "answered", status: 200, latencyMs: 800 };
   const subject = health();
   expect(after(subject, slow, slow)).toBe("passing");

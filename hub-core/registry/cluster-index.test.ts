@@ -24,7 +24,7 @@ test("REG-15: the highest incarnation wins, at equal ones a tombstone, then the 
   expect(beats(record("b", 1), record("a", 1))).toBe(true);
 });
 
-test("REG-17: a withdrawal keeps an earlier lifetime from coming back, and stands in no owner's way", () => {
+test("REG-17: a withdrawal suppresses earlier lifetimes but no current owner", () => {
   const next = endOfLifetime(1) + 1;
   const index = new ClusterIndex();
   for (const { origin, body } of [record("a", 1), record("b", next)]) index.set(origin, "x", body);

@@ -21,7 +21,7 @@ function serve(wanted: (beat: number) => number, beats: number): { load: number;
 }
 
 test.each([1.1, 1.5, 2])(
-  "REG-90: of %f times its capacity a cluster is soon asked no more than it can carry, and stays so",
+  "REG-90: with a demand of %f times its capacity, a cluster's load soon settles below full",
   (wanted) => {
     const beats = serve((beat) => (beat < 5 ? 0.7 : wanted), 60);
     expect(beats.slice(0, 5).every(({ demand }) => demand === 0.7)).toBe(true);
@@ -33,7 +33,7 @@ test.each([1.1, 1.5, 2])(
   },
 );
 
-test("REG-90: strangers are not what is asked of it; what it no longer serves, it was asked for", () => {
+test("REG-90: demand excludes spilled traffic and is kept while the cluster does not serve", () => {
   const cluster = new ClusterLoad(idle, 0);
   const demandAt = (load: number, { serves = true, strangers = false }, beat: number) => {
     cluster.report({ load }, beat * BEAT);
@@ -46,7 +46,7 @@ test("REG-90: strangers are not what is asked of it; what it no longer serves, i
   expect(demandAt(0.8, {}, 80)).toBe(0.8);
 });
 
-test("REG-91: a load of 1 stops new clients at once; of a busy cluster it does so when passing clients on has not helped for half a minute", () => {
+test("REG-91: a load of 1 is published immediately, or after 30 s of spilling for a busy cluster", () => {
   const toldBy = (loads: readonly number[]) => {
     const cluster = new ClusterLoad(idle, 0);
     return loads.map((load, beat) => {

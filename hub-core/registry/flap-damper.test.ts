@@ -4,7 +4,7 @@ import { FLAP_BURST, FlapDamper, SETTLING_CHANGES, SETTLING_MS } from "./flap-da
 
 const WINDOW = 30_000;
 
-test("REG-35: a cluster that toggles every second tells at most its burst plus one change per window", () => {
+test("REG-35: a cluster that toggles every second publishes at most a burst plus one change per window", () => {
   const damper = new FlapDamper(WINDOW, 0);
   let shown = true;
   let changes = 0;
@@ -36,7 +36,7 @@ test("REG-35: however it flaps, changes stay within burst + time / window", () =
   );
 });
 
-test("REG-35: an improvement that is held back is let through when the damper said", () => {
+test("REG-35: a delayed recovery is allowed at the predicted time", () => {
   const damper = new FlapDamper(WINDOW, 0);
   for (let i = 0; i < FLAP_BURST; i++) damper.spend(SETTLING_MS);
   expect(damper.mayImprove(SETTLING_MS)).toBe(false);
@@ -45,7 +45,7 @@ test("REG-35: an improvement that is held back is let through when the damper sa
   expect(damper.mayImprove(at)).toBe(true);
 });
 
-test("REG-35: what did not last while it waited must last for a window", () => {
+test("REG-35: after a relapse, a recovery waits a full window", () => {
   const damper = new FlapDamper(WINDOW, 0);
   const now = 10 * WINDOW;
   damper.relapsed(now);
@@ -54,7 +54,7 @@ test("REG-35: what did not last while it waited must last for a window", () => {
   expect(damper.mayImprove(now + WINDOW)).toBe(true);
 });
 
-test("REG-35: one worsening and its end, while the owner settles in, leave the cluster all of its burst", () => {
+test("REG-35: one failure and recovery just after the owner's start do not use the burst", () => {
   const damper = new FlapDamper(WINDOW, 0);
   for (let i = 0; i < SETTLING_CHANGES; i++) damper.spend(3_000);
   for (let i = 0; i < FLAP_BURST - 2; i++) damper.spend(4_000);

@@ -20,7 +20,7 @@ beforeEach(() => {
   directory.setRecord("l", hubRecord({ tier: "local", region: "there", parent: "r", incarnation: 3 }), 0);
 });
 
-test("REG-20: of a hub in an own group membership says how it is, whatever others say", () => {
+test("REG-20: membership overrides reports for hubs in our own groups", () => {
   directory.setReport("g", "r", { ...word(9, "failed", 5), hubId: "r" }, 1);
   expect(state("r")).toBe("alive");
   directory.setMember(hub("r", "regional", "there", "g"), 1, "suspect", 2);
@@ -28,7 +28,7 @@ test("REG-20: of a hub in an own group membership says how it is, whatever other
   expect(directory.changedAt("r")).toBe(2);
 });
 
-test("REG-20: of another hub its parent says, and nobody else while the parent lives", () => {
+test("REG-20: only a live parent's reports count for other hubs", () => {
   expect(state()).toBe("alive");
   directory.setReport("x", "l", word(3, "failed", 9), 1);
   expect(state()).toBe("alive");
@@ -36,7 +36,7 @@ test("REG-20: of another hub its parent says, and nobody else while the parent l
   expect(state()).toBe("left");
 });
 
-test("REG-20: when its parent is gone the latest word of anyone counts, and the parent's again on its return", () => {
+test("REG-20: while the parent is down, the latest report from any hub counts", () => {
   directory.setReport("x", "l", word(3, "failed", 9), 1);
   directory.setReport("y", "l", word(3, "alive", 8), 1);
   const parent = hub("r", "regional", "there", "g");
@@ -50,21 +50,21 @@ test("REG-20: when its parent is gone the latest word of anyone counts, and the 
   expect(state()).toBe("alive");
 });
 
-test("REG-20: a word about an earlier incarnation is over", () => {
+test("REG-20: a report about an earlier incarnation is ignored", () => {
   directory.setReport("r", "l", word(3, "failed", 1), 1);
   expect(state()).toBe("failed");
   directory.setRecord("l", hubRecord({ tier: "local", region: "there", parent: "r", incarnation: 4 }), 2);
   expect(state()).toBe("alive");
 });
 
-test("REG-20: a hub is the judge of itself, and of nobody nothing is said", () => {
+test("REG-20: a hub ignores reports about itself, and an unknown hub has no view", () => {
   directory.setReport("g", "self", { ...word(9, "failed", 1), hubId: "self" }, 1);
   expect(directory.view("self")).toMatchObject({ state: "alive", incarnation: 7 });
   expect(directory.view("nobody")).toBeUndefined();
   expect(directory.isGone("nobody")).toBe(true);
 });
 
-test("a change is told once, and none when nothing changed", () => {
+test("the listener is called once per actual change", () => {
   changes.length = 0;
   directory.setReport("r", "l", word(3, "failed", 1), 1);
   directory.setReport("r", "l", word(3, "failed", 1), 2);
@@ -74,7 +74,7 @@ test("a change is told once, and none when nothing changed", () => {
   expect(directory.view("l")).toBeUndefined();
 });
 
-test("records that name each other as parents do not send words round in circles", () => {
+test("hubs that name each other as parents cause no loop", () => {
   directory.setRecord("a", hubRecord({ tier: "local", parent: "b" }), 1);
   directory.setRecord("b", hubRecord({ tier: "local", parent: "a" }), 1);
   directory.setReport("x", "a", { ...word(1, "failed", 1), hubId: "a" }, 2);
@@ -92,7 +92,7 @@ test("children are those that name the hub as their parent", () => {
   expect(directory.childrenOf("self")).toEqual(["l"]);
 });
 
-test("ROUTE-49: a hub that learns late who died before knows since when, if anyone says it", () => {
+test("ROUTE-49: a failure learned late keeps its reported time", () => {
   directory.setReport("r", "l", word(3, "failed", 40), 1_000);
   expect(directory.changedAt("l")).toBe(1_000);
   expect(directory.stateSince("l")).toBe(40);

@@ -36,7 +36,7 @@ test("REG-31: a missed heartbeat is critical at once, and a heartbeat takes it b
   expect(record()).toMatchObject({ state: "passing", rampUntil: world.now + 10_000 });
 });
 
-test("REG-32: a cluster that refuses connections is critical within one interval and its second look", () => {
+test("REG-32: a cluster that refuses connections is critical after one interval and one retry", () => {
   const { world, record } = single();
   world.register("h", "a", HEALTH_CHECK);
   world.run(10_000);
@@ -119,7 +119,7 @@ test("REG-34: a check whose answer is lost is given up, and an answer that comes
   expect(record()?.state).toBe("critical");
 });
 
-test("REG-35: a cluster that flaps tells at most its burst plus one change per window, and is seen down meanwhile", () => {
+test("REG-35: a flapping cluster's changes are limited, and it stays down in between", () => {
   const { world, told, heartbeat, record } = single({ flapWindowMs: 30_000 });
   world.register("h", "a");
   for (let second = 0; second < 600; second++) {
@@ -145,7 +145,7 @@ test("REG-35: a thousand changes an hour of one cluster do not hold another's ba
   expect(record("b")?.state).toBe("passing");
 });
 
-test("REG-37: loads are told when they move by a tenth, else every 30 s, as bulk", () => {
+test("REG-37: load changes of 0.1 are published promptly and smaller ones every 30 s, with bulk priority", () => {
   const { world, told, heartbeat, record } = single();
   world.register("h", "a");
   for (let i = 1; i <= 9; i++) heartbeat({ load: 0.01 * i });
@@ -254,7 +254,7 @@ test("REG-38: a dead cluster is removed though its hub restarts again and again,
   expect(record()?.state).toBe("passing");
 });
 
-test("REG-38: one that still sends heartbeats is kept, however sick", () => {
+test("REG-38: a critical cluster that still sends heartbeats is kept", () => {
   const { world, record, heartbeat } = single({ deregisterAfterMs: 60_000 });
   world.register("h", "a", { ttlMs: 30_000 });
   for (let i = 0; i < 20; i++) {
@@ -264,7 +264,7 @@ test("REG-38: one that still sends heartbeats is kept, however sick", () => {
   expect(record()?.state).toBe("critical");
 });
 
-test("REG-38: one that promised neither heartbeats nor checks is kept while its endpoint is silent", () => {
+test("REG-38: a cluster without heartbeats or checks is kept while its endpoint is down", () => {
   const { world, record, request } = single({ deregisterAfterMs: 60_000 });
   world.register("h", "a");
   world.outcome = () => REFUSED;
@@ -276,7 +276,7 @@ test("REG-38: one that promised neither heartbeats nor checks is kept while its 
   expect(record()?.state).toBe("passing");
 });
 
-test("REG-79: a silent endpoint is silent for the hub's next run as well, until it answers", () => {
+test("REG-79: a failed endpoint stays failed across a restart until it responds", () => {
   const { world, record, request } = single();
   world.register("h", "a");
   world.outcome = () => REFUSED;
@@ -316,7 +316,7 @@ test("REG-36: a drained cluster stays drained whatever it reports, and ramps up 
   expect(record()).toMatchObject({ state: "passing", rampUntil: world.now + 10_000 });
 });
 
-test("REG-62: a time-out that was itself waited for too long says nothing of the cluster, unless it goes on and on", () => {
+test("REG-62: timeouts that are reported late are ignored a limited number of times", () => {
   const { world, node, record } = single({ unhealthyThreshold: 1 });
   const out = { ...world.outbox(node), check: (check: (typeof node.checks)[number]) => void node.checks.push(check) };
   const cluster = { clusterId: "a", endpoints: [], services: [], ...HEALTH_CHECK };
@@ -354,7 +354,7 @@ test("REG-62: a hub that was frozen over a check does not hold it against the cl
   expect(record()?.state).toBe("passing");
 });
 
-test("REG-48: a cluster that comes back is as far off as its owner measured it, not as far as from where it was meanwhile", () => {
+test("REG-48: a returning cluster gets its home hub's earlier round-trip time", () => {
   const world = new World({ hubs: planet(2, 1) });
   const rtt = () => world.registry("g").catalog.cluster("a")?.record;
   world.outcome = () => ({ kind: "answered", status: 200, latencyMs: world.node("r1-l1").up ? 4 : 90 });
@@ -382,7 +382,7 @@ test("REG-48: a cluster that comes back is as far off as its owner measured it, 
   expect(new Set(said)).toEqual(new Set([4]));
 });
 
-test("REG-48: of a cluster that has moved, or is checked at another address, nothing is known", () => {
+test("REG-48: the round-trip time is reset when a cluster moves or its check URL changes", () => {
   const { world, record, request } = single();
   const at = (latitude: number, url = "http://a/health", more = {}) =>
     world.register("h", "a", {
@@ -414,7 +414,7 @@ test("REG-48: of a cluster that has moved, or is checked at another address, not
   expect(record()?.checkRttMs).toBe(4);
 });
 
-test("REG-48: a cluster that registers again after a restart has not moved, however exactly it says where it is", () => {
+test("REG-48: rounding of stored coordinates does not count as a move", () => {
   const { world, record } = single();
   const again = () =>
     world.register("h", "a", { coordinates: { latitude: 50.123456789, longitude: 9 }, ...HEALTH_CHECK });
@@ -426,7 +426,7 @@ test("REG-48: a cluster that registers again after a restart has not moved, howe
   expect(record()?.checkRttMs).toBe(10);
 });
 
-test("REG-48: a hub that takes over a cluster does not tell another hub's round trip as its own", () => {
+test("REG-48: a new owner does not publish the previous owner's round-trip time", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.outcome = () => ({ kind: "answered", status: 200, latencyMs: 4 });
   world.register("r1-l1", "a", HEALTH_CHECK);

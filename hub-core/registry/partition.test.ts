@@ -35,7 +35,7 @@ function everywhere(world: World): Set<string> {
   );
 }
 
-test("REG-74: what was asked of a cluster on one side of a partition outlives its adoption by the other", () => {
+test("REG-74: a request on one side of a partition survives an adoption on the other", () => {
   const world = divided();
   ask(world, "r2-l1", { kind: "cluster-drain", clusterId: "a" });
   world.heal(ISLAND);
@@ -44,7 +44,7 @@ test("REG-74: what was asked of a cluster on one side of a partition outlives it
   expect(world.registry("r2-l1").catalog.cluster("a")?.record.metadata).toEqual({ team: "blue" });
 });
 
-test("REG-74: of what was asked on both sides the latest counts", () => {
+test("REG-74: the latest request from either side of a partition wins", () => {
   for (const [first, second] of [
     ["r2-l1", "r1-l1"],
     ["r1-l1", "r2-l1"],
@@ -52,7 +52,7 @@ test("REG-74: of what was asked on both sides the latest counts", () => {
     const world = divided();
     ask(world, first, { kind: "cluster-drain", clusterId: "a" });
     world.run(1_000);
-    // Where it is not drained, that is a word as well.
+    // Undraining a cluster that is not drained still counts as a request.
     ask(world, second, { kind: "cluster-undrain", clusterId: "a" });
     world.heal(ISLAND);
     world.run(20_000);
@@ -70,7 +70,7 @@ test("REG-74: a removal outranks whatever was asked of the cluster on the other 
   for (const id of EVERYONE) expect(world.registry(id).catalog.cluster("a")).toBeUndefined();
 });
 
-test("REG-74: a hub that dies with a word that nobody heard brings it back with it", () => {
+test("REG-74: a request that was not replicated before a crash takes effect after the restart", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a");
@@ -87,7 +87,7 @@ test("REG-74: a hub that dies with a word that nobody heard brings it back with 
     expect(world.registry(id).catalog.cluster("a")).toMatchObject({ owner: "r1-l1", record: { state: "draining" } });
 });
 
-/** A hand-over that was decided before the last word, and arrives after its owner's death. */
+/** Delivers an assignment that predates the latest request, after the owner has died. */
 function assignLate(world: World, to: string, record: ClusterRecord): void {
   const node = world.node(to);
   const assign = { kind: "assign", assignment: 1, from: "r1", to, hops: 0, purpose: "adoption" } as const;
@@ -100,7 +100,7 @@ function recordAt(world: World, hub: string): ClusterRecord {
   return view.record;
 }
 
-test("REG-74: a hand-over that is late does not override what the taker knows to have been asked since", () => {
+test("REG-74: a late assignment does not override a newer request", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a");
@@ -117,7 +117,7 @@ test("REG-74: a hand-over that is late does not override what the taker knows to
   expect(recordAt(world, "g").state).toBe("draining");
 });
 
-test("REG-74: a taker that holds the last word in routing form follows it, and leaves it to who holds it whole", () => {
+test("REG-74: a new owner with only the reduced record applies it and yields to the hub with the full record", () => {
   const world = new World({ hubs: planet(2, 1) });
   world.run(100);
   world.register("r2-l1", "a", { metadata: { team: "blue" } });

@@ -52,7 +52,7 @@ function replica(maxRecordsPerOrigin = 2) {
   return { store, apply, metrics };
 }
 
-test("STATE-23: records of state do not crowd out the catalog, nor it them", () => {
+test("STATE-23: eventual keys and the catalog have separate quotas", () => {
   const { store, apply } = replica();
   for (let i = 0; i < 10; i++) expect(apply(recordKeys.state("1", `k${i}`), word("x"))).toBe("applied");
   for (const id of ["c1", "c2"])
@@ -62,7 +62,7 @@ test("STATE-23: records of state do not crowd out the catalog, nor it them", () 
   expect([store.catalogQuota.records, store.stateQuota.records]).toEqual([2, 11]);
 });
 
-test("STATE-23: past its share of bytes or records a new word is rejected, and one that makes room is taken", () => {
+test("STATE-23: at the quota a new record is rejected, but a smaller replacement is accepted", () => {
   const { store, apply, metrics } = replica();
   const large = word("x".repeat(20_000));
   let taken = 0;
@@ -78,7 +78,7 @@ test("STATE-23: past its share of bytes or records a new word is rejected, and o
   expect(small.store.stateQuota.records).toBe(MAX_STATE_RECORDS);
 });
 
-test("STATE-22: a withdrawal of a word of state is the work of a hub that cannot carry it, and is not taken", () => {
+test("STATE-22: an older hub's placeholder for an eventual-key record is rejected", () => {
   const { store, apply } = replica();
   expect(apply(recordKeys.state("1", "k"), word("x"))).toBe("applied");
   expect(apply(recordKeys.state("1", "k"), { kind: "withdrawn", incarnation: 0 })).toBe("rejected");
@@ -87,7 +87,7 @@ test("STATE-22: a withdrawal of a word of state is the work of a hub that cannot
   expect(store.completeTo("a")).toBe(1);
 });
 
-test("REG-6: a record that would make the catalog heavier than it may be is rejected, and one that makes it lighter is taken", () => {
+test("REG-6: at the catalog's size limit a larger record is rejected and a smaller one accepted", () => {
   const { apply, store } = replica(Number.MAX_SAFE_INTEGER);
   const heavy = (id: string, length: number) =>
     clusterRecord({ clusterId: id, metadata: { text: "x".repeat(length) } });
@@ -98,7 +98,7 @@ test("REG-6: a record that would make the catalog heavier than it may be is reje
   expect(apply(recordKeys.cluster("late"), heavy("late", 8_000))).toBe("applied");
 });
 
-test("AUDIT-4: audit records do not crowd out the catalog; each has its place, and no other", () => {
+test("AUDIT-4: audit records have their own quota, and each must use its slot's key", () => {
   const { store, apply, metrics } = replica();
   for (let i = 1; i <= 1_000; i++) expect(apply(recordKeys.audit(i), audited(i))).toBe("applied");
   expect([store.auditQuota.records, store.catalogQuota.records]).toEqual([MAX_AUDITED, 0]);
@@ -109,7 +109,7 @@ test("AUDIT-4: audit records do not crowd out the catalog; each has its place, a
   expect([store.auditQuota.records, store.auditQuota.bytes, store.origins]).toEqual([0, 0, 0]);
 });
 
-test("AUDIT-3: a full share passes over a record, counts it, and leaves no gap in the log that it came in", () => {
+test("AUDIT-3: a full audit quota skips and counts a record without leaving a gap", () => {
   const { store, apply, metrics } = replica();
   const target = "x".repeat(TARGET_BYTES);
   const passedOver = () => metrics.value("registry_rumors_rejected_total", { limit: "audit" }) ?? 0;

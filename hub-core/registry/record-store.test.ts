@@ -151,7 +151,7 @@ test("REG-3: a log is complete up to the first number that is missing", () => {
   expect(store.vector().get("a")).toBe(9);
 });
 
-test("REG-4: what is past a gap counts at once, and what is sent on vouches only up to the gap", () => {
+test("REG-4: records beyond a gap apply immediately, but completeness is reported only up to the gap", () => {
   const { store, catalog } = replica();
   store.apply(rumor("a", 1, cluster("x")), "p", NOW);
   store.apply(rumor("a", 7, cluster("y")), "p", NOW);
@@ -161,7 +161,7 @@ test("REG-4: what is past a gap counts at once, and what is sent on vouches only
   expect(sent).toMatchObject({ upTo: 1, more: false });
 });
 
-test("REG-4: numbers past a gap are remembered up to a limit, beyond which the gap is anti-entropy's", () => {
+test("REG-4: a limited number of sequence numbers is tracked beyond a gap", () => {
   const { store } = replica(10_000);
   for (let seq = 2; seq < MAX_AHEAD + 100; seq++) store.apply(rumor("a", seq, cluster(`x${seq}`)), "p", NOW);
   store.apply(rumor("a", 1, cluster("x1")), "p", NOW);
@@ -169,7 +169,7 @@ test("REG-4: numbers past a gap are remembered up to a limit, beyond which the g
   expect(store.get("a", MAX_AHEAD + 50)).toBeDefined();
 });
 
-test("REG-3: changes come in order, within a size, and say what they complete", () => {
+test("REG-3: changes are returned in order, within a size limit, with the number that they complete", () => {
   const { store } = replica();
   for (let seq = 1; seq <= 20; seq++) store.apply(rumor("a", seq, cluster(`x${seq % 7}`)), "p", NOW);
   const seen: number[] = [];
@@ -235,7 +235,7 @@ test("REG-9: the gaps of a hub that is gone can be given up", () => {
   expect(store.gapped()).toEqual([]);
 });
 
-test("REG-9: what was given up is asked for again once the hub is back, and nothing that is here goes", () => {
+test("REG-9: abandoned gaps are requested again when the hub returns, and existing records stay", () => {
   const { store, catalog } = replica();
   store.apply(rumor("a", 1, cluster("w")), "p", NOW);
   store.apply(rumor("a", 5, cluster("x")), "p", NOW);
@@ -254,7 +254,7 @@ test("REG-9: what was given up is asked for again once the hub is back, and noth
   expect(store.reopen("a")).toBe(false);
 });
 
-test("REG-8: a forgotten hub is as if never heard of", () => {
+test("REG-8: forgetting a hub removes all traces of its log", () => {
   const { store, catalog } = replica();
   store.apply(rumor("a", 1, cluster("x")), "p", NOW);
   store.forget("a", NOW);
@@ -263,7 +263,7 @@ test("REG-8: a forgotten hub is as if never heard of", () => {
   expect(store.apply(rumor("a", 1, cluster("x")), "p", NOW)).toBe("applied");
 });
 
-test("REG-12: a record of its own is never taken from a peer, and one it does not know is reported", () => {
+test("REG-12: a hub never accepts its own records from a peer, and reports unknown ones", () => {
   const { store, echoes } = replica();
   store.putOwn(rumor(SELF.hubId, 5, cluster("x")), NOW);
   expect(store.apply(rumor(SELF.hubId, 5, cluster("x")), "p", NOW)).toBe("stale");

@@ -15,7 +15,7 @@ test("REG-28: a registration goes to the nearest hub with room, and that hub tak
   expect(taken).toMatchObject({ ok: true, status: 201, value: { cluster_id: "a", hub_id: "r2-l2", ttl_ms: null } });
 });
 
-test("REG-28: a region that is named comes before distance, and stands for coordinates that are not", () => {
+test("REG-28: an explicit region overrides distance and provides default coordinates", () => {
   const { register } = federation();
   expect(register("r1-l1", "a", { region: "r2" })).toMatchObject({ problem: { extra: { hub_id: "r2-l1" } } });
 });
@@ -29,7 +29,7 @@ test("REG-28: a draining hub takes nothing new", () => {
   expect(register("r1-l2", "a", at(1, 20))).toMatchObject({ ok: true });
 });
 
-test("REG-27: a hub never owns more than it may, and with no room anywhere the limits are told", () => {
+test("REG-27: a hub never exceeds its cluster limit, and the capacity error states the limits", () => {
   const { world, register } = federation({ limits: { maxClusters: 2 } });
   let refusals = 0;
   for (let i = 0; i < 40; i++) {
@@ -54,7 +54,7 @@ test("REG-27: a hub never owns more than it may, and with no room anywhere the l
   expect(refusals).toBe(40 - 14);
 });
 
-test("REG-27: with hearsay of room everywhere and room nowhere, redirects end", () => {
+test("REG-27: redirects end even if all hubs wrongly appear to have capacity", () => {
   const { register } = federation({ limits: { maxClusters: 1 } });
   register("r1-l1", "a", {}, { assigned: true });
   expect(register("r1-l1", "b", {}, { assigned: true, redirects: 3 })).toMatchObject({ problem: { status: 507 } });
@@ -91,7 +91,7 @@ test("REG-29: writes for a cluster of another living hub are sent on to it", () 
   expect(register("r2-l1", "a", {}, { assigned: true })).toMatchObject({ problem: { extra: { hub_id: "r1-l1" } } });
 });
 
-test("REG-29: of a hub that is gone whoever is asked takes the cluster over", () => {
+test("REG-29: a hub that receives a write takes over the cluster of a dead hub", () => {
   const { world, ask, register } = federation({ registry: { adoptAfterMs: 600_000 } });
   register("r1-l1", "a");
   register("r1-l1", "b");
@@ -237,7 +237,7 @@ test("clusters are listed by id, filtered and paged", () => {
   expect(list({}).clusters[0]?.age_ms).toBe(1_000);
 });
 
-test("one cluster, one service, all services, and the registry's status are answered in the words of the API", () => {
+test("clusters, services and the registry status have the API's format", () => {
   const { world, ask, register } = federation();
   register("r1-l1", "a", {
     services: [{ name: "web", capacity: 100 }],
@@ -295,7 +295,7 @@ test("one cluster, one service, all services, and the registry's status are answ
   });
 });
 
-test("REG-26: the registry's status tells what each region's hub says of the region, wherever it is asked", () => {
+test("REG-26: every hub's registry status includes each region's summary", () => {
   const { world, ask, register } = federation();
   register("r1-l1", "a", { services: [{ name: "web", capacity: 100 }, { name: "api" }] }, { assigned: true });
   register("r1-l1", "b", { services: [{ name: "web", capacity: 300 }] }, { assigned: true });
@@ -320,7 +320,7 @@ test("REG-26: the registry's status tells what each region's hub says of the reg
   for (const hub of ["g", "r1-l1", "r2-l2"]) expect(summarised(hub)).toEqual(expected);
 });
 
-test("a time that no calendar holds is written as the latest there is", () => {
+test("a time beyond the date range is clamped", () => {
   expect(isoTime(Number.MAX_SAFE_INTEGER)).toBe("+275760-09-13T00:00:00.000Z");
   expect(isoTime(0)).toBe("1970-01-01T00:00:00.000Z");
 });

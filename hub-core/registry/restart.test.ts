@@ -37,7 +37,7 @@ test("REG-11: numbers are reserved in blocks, before the first of a block is use
   expect(node.seqCeiling).toBe(reserved + SEQ_BLOCK);
 });
 
-test("REG-13: clusters, drains and tombstones outlive a restart without being told again", () => {
+test("REG-13: clusters, drains and tombstones survive a restart without being republished", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   for (const id of ["a", "b", "c"]) world.register("r1-l1", id);
@@ -120,7 +120,7 @@ describe("REG-82: a load that was stored before the last heartbeat does not come
   });
 });
 
-test("REG-13: the build before reads the log that this one has stored, should it be rolled back", () => {
+test("REG-13: the previous build can read the stored log after a rollback", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   world.register("r1-l1", "a");
@@ -169,7 +169,7 @@ test.each([
   const world = new World({ hubs: planet(1, 2) });
   world.run(100);
   for (const id of ["a", "b"]) world.register("r1-l1", id);
-  // Numbers of a life go by the clock: the next one's are above.
+  // Sequence numbers start from the clock, so the next log begins above this one.
   world.run(5_000);
   world.kill("r1-l1", "lost");
   world.start("r1-l1");
@@ -183,13 +183,13 @@ test.each([
   expect(world.registry("r1-l1").storeFor(null).digest()).toEqual(world.registry("g").storeFor(null).digest());
 });
 
-/** As a peer passes it on that does not know of eventual state. */
+/** Returns the placeholder that a peer without eventual keys would forward. */
 const uncarried = (origin: string, seq: number): Rumor => {
   const body = { kind: "withdrawn", incarnation: 0 } as const;
   return { origin, seq, key: recordKeys.state("a", "k"), priority: "normal", expiresAt: null, body };
 };
 
-test("REG-77: a log that comes back by way of an older version says nothing of eventual state, until a newer one does", () => {
+test("REG-77: log recovery ignores placeholders and restores eventual keys from newer peers", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(2_000);
   world.kill("r1-l1", "lost");
@@ -212,7 +212,7 @@ test("REG-77: a log that comes back by way of an older version says nothing of e
   expect(node.registry.storeFor(null).digest()).toEqual(world.registry("g").storeFor(null).digest());
 });
 
-test("REG-77: what an older version has stored in place of eventual state is forgotten, and peers are complete past it", () => {
+test("REG-77: stored placeholders are deleted and leave no gap at peers", () => {
   const world = new World({ hubs: planet(1, 2) });
   world.run(2_000);
   const node = world.node("r1-l1");
@@ -227,7 +227,7 @@ test("REG-77: what an older version has stored in place of eventual state is for
   expect(node.registry.storeFor(null).digest()).toEqual(world.registry("g").storeFor(null).digest());
 });
 
-test("REG-61: a parent says once of each child that it lives, and again when it has lost its storage", () => {
+test("REG-61: a parent publishes each child as alive once, and again after losing its storage", () => {
   const world = new World({ hubs: planet(1, 2) });
   const parent = world.node("r1");
   const words = (): unknown[] =>
@@ -249,7 +249,7 @@ test("REG-61: a parent says once of each child that it lives, and again when it 
   expect(words().sort()).toEqual(children);
 });
 
-test("REG-12: a hub that restarted since it lost its storage still knows a peer of its former life", () => {
+test("REG-12: a hub still detects its lost log after a further restart", () => {
   const world = new World({ hubs: planet(1, 1) });
   const node = world.node("r1");
   world.register("r1", "a");
@@ -290,7 +290,7 @@ test("REG-14, REG-8: a hub that was away for longer than the tombstone TTL bring
   expect(world.registry("g").catalog.hub("r1-l1")?.record?.clusters).toBe(0);
 });
 
-test("REG-7: a tombstone outlives its time while another hub's record waits behind it", () => {
+test("REG-7: an expired tombstone is kept while it suppresses another hub's record", () => {
   const world = new World({ hubs: planet(1, 2), registry: { tombstoneTtlMs: 60_000, adoptAfterMs: 600_000 } });
   world.run(100);
   world.register("r1-l1", "a");
@@ -328,7 +328,7 @@ test("REG-24: a burst of registrations is one change of the hub's own record", (
   expect(records.map(({ body }) => body)).toMatchObject([{ clusters: 50, capacity: 100, load: 0.5 }]);
 });
 
-test("REG-25: links are told with their least round trip, when one comes or goes, when it changes, and every hour", () => {
+test("REG-25: links are published with their minimum round trip on every significant change and every hour", () => {
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
   const node = world.node("h");
   const measure = (rttMs: number, loss = 0, ...more: string[]) => {
@@ -368,7 +368,7 @@ test("REG-25: links are told with their least round trip, when one comes or goes
   expect(told()).toBe(8);
 });
 
-test("REG-25: after a restart links are as long as they were, whatever a cold process measures at first", () => {
+test("REG-25: link round-trip times survive a restart despite slow first samples", () => {
   const world = new World({ hubs: [hub("h", "local", "r", null)] });
   const node = world.node("h");
   const measure = (rttMs: number) => {

@@ -16,7 +16,7 @@ test("REG-30: a retry with the same key gets the first outcome, with another bod
   expect(ask("r1-l1", remove)).toMatchObject({ status: 204 });
 });
 
-test("REG-30: a removal that comes again where nobody remembers the first try is done", () => {
+test("REG-30: a retried removal succeeds at a hub that has only the tombstone", () => {
   const { world, ask, register } = federation();
   register("r1-l1", "a", {}, { assigned: true });
   world.run(1_000);
@@ -35,7 +35,7 @@ test("REG-30: a removal that comes again where nobody remembers the first try is
   });
 });
 
-test("REG-30: a retry is sent after the first try, and tried anew when it comes back or the hub is gone", () => {
+test("REG-30: a retry follows the first redirect, unless it is sent back or that hub is down", () => {
   const { world, ask, register } = federation();
   register("r1-l1", "a", {}, { assigned: true });
   world.run(1_000);
@@ -65,7 +65,7 @@ test("REG-30: a hub that a request is sent back to answers it, and the table kee
   expect(register("r1-l1", "a", at(2, 41), write)).toMatchObject({ status: 200 });
 });
 
-test("REG-30: after a restart a retry is still one, and nothing is applied twice", () => {
+test("REG-30: a retry after a restart is not applied again", () => {
   const { world, ask, register } = federation();
   const first = register("r1-l1", "a", {}, { idempotencyKey: "new" });
   const drained = ask("r1-l1", { kind: "cluster-drain", clusterId: "a", idempotencyKey: "drain" });
@@ -81,7 +81,7 @@ test("REG-30: after a restart a retry is still one, and nothing is applied twice
   expect(register("r1-l1", "a", {}, { idempotencyKey: "new" })).toMatchObject({ status: 200 });
 });
 
-test("REG-76: who asks for a cluster where its registration was sent on is sent after it until the news has come", () => {
+test("REG-76: requests follow a redirected registration until its record arrives", () => {
   const { world, ask, register, at } = federation();
   const redirected = { problem: { code: "redirect", extra: { hub_id: "r2-l2" } } };
   expect(register("r1-l1", "a", at(2, 41))).toMatchObject(redirected);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { RESTING_RTT_SPACING_MS, RoundTrip, RTT_SPACING_MS, shouldPublishRtt } from "./round-trip.ts";
 
-test("REG-48: busy machines only add to a round trip, and what they add is not told", () => {
+test("REG-48: queueing delay is not published", () => {
   const trip = new RoundTrip(null);
   for (const sample of [10, 60, 11, 95, 10, 10.5, 240, 11]) trip.sample(sample);
   expect(trip.baseMs).toBe(10);
@@ -11,7 +11,7 @@ test("REG-48: busy machines only add to a round trip, and what they add is not t
   expect(trip.baseMs).toBe(50);
 });
 
-test("REG-48: with nothing known, nothing is told of the first checks of a cold process", () => {
+test("REG-48: the first few samples give no estimate", () => {
   const trip = new RoundTrip(null);
   for (const sample of [342, 39, 12]) {
     trip.sample(sample);
@@ -21,7 +21,7 @@ test("REG-48: with nothing known, nothing is told of the first checks of a cold 
   expect(trip.baseMs).toBe(12);
 });
 
-test("REG-48: what was known before a restart outweighs every check of a busy start", () => {
+test("REG-48: an earlier estimate overrides slow samples after a restart", () => {
   const trip = new RoundTrip(1);
   for (let i = 0; i < 15; i++) {
     trip.sample(342 - i);
@@ -31,7 +31,7 @@ test("REG-48: what was known before a restart outweighs every check of a busy st
   expect(trip.baseMs).toBe(300);
 });
 
-test("REG-48: a shorter way is news at once, a longer one not more often than its spacing", () => {
+test("REG-48: a decrease is published immediately, and increases are rate-limited", () => {
   expect(shouldPublishRtt(null, 10, 0, 0, false)).toBe(true);
   expect(shouldPublishRtt(30, 10, 0, 1, false)).toBe(true);
   expect(shouldPublishRtt(10, 30, 0, RTT_SPACING_MS - 1, false)).toBe(false);
@@ -42,7 +42,7 @@ test("REG-48: a shorter way is news at once, a longer one not more often than it
   expect(shouldPublishRtt(10, null, 0, RTT_SPACING_MS, false)).toBe(false);
 });
 
-test("REG-48: where hubs rest neither is, but for the first that is known", () => {
+test("REG-48: hibernating hubs rate-limit all changes except the first estimate", () => {
   expect(shouldPublishRtt(null, 10, 0, 0, true)).toBe(true);
   expect(shouldPublishRtt(30, 10, 0, RESTING_RTT_SPACING_MS - 1, true)).toBe(false);
   expect(shouldPublishRtt(30, 10, 0, RESTING_RTT_SPACING_MS, true)).toBe(true);

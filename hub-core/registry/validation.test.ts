@@ -23,7 +23,7 @@ test("REG-70: no cluster takes the id of a hub, its own or another's, near or fa
   expect(register("r1-l1", "r9-l9")).toMatchObject({ ok: true, status: 201 });
 });
 
-test("REG-70: a hub that comes later by a cluster's id is what the id means, and the cluster is routed to as before", () => {
+test("REG-70: a hub that joins with a cluster's id wins lookups, and the cluster stays routable", () => {
   const { world, register } = federation();
   expect(register("r1-l1", "twin")).toMatchObject({ status: 201 });
   world.run(1_000);
@@ -38,7 +38,7 @@ test("REG-70: a hub that comes later by a cluster's id is what the id means, and
   expect(register("r1", "twin")).toMatchObject({ problem: { status: 409, code: "id_taken" } });
 });
 
-test("REG-71: a region that no hub is in is refused with those that there are", () => {
+test("REG-71: an unknown region is refused with the list of known regions", () => {
   const { register } = federation();
   expect(register("r1-l1", "c", { region: "mars" })).toMatchObject({
     problem: { status: 422, code: "region_unknown", extra: { regions: ["r1", "r2"] } },
@@ -54,13 +54,13 @@ test.each([
     { intervalMs: 9_000, timeoutMs: 3_000 },
     { intervalMs: 9_000, timeoutMs: 3_000 },
   ],
-])("REG-72: of a check that says %j the rest fits", (said, kept) => {
+])("REG-72: a health check with %j gets compatible defaults", (said, kept) => {
   const { world, register } = federation({ registry: { healthCheckIntervalMs: 5_000, healthCheckTimeoutMs: 1_000 } });
   expect(register("r1-l1", "c", { healthCheck: { url: "http://c", ...said } })).toMatchObject({ ok: true });
   expect(world.registry("r1-l1").catalog.cluster("c")?.record.healthCheck).toEqual({ url: "http://c", ...kept });
 });
 
-test("REG-73: a full hub counts itself as it is at that moment, and says what it only knows by hearsay", () => {
+test("REG-73: the capacity error uses this hub's live count and marks the other hubs' counts as reported", () => {
   const { world, register } = federation({ limits: { maxClusters: 4 } });
   for (let i = 0; i < 4; i++) register("r1-l1", `c${i}`);
   const others = 4 * (world.nodes.size - 1);
@@ -73,7 +73,7 @@ test("REG-73: a full hub counts itself as it is at that moment, and says what it
   expect(register("r1-l1", "c9", {}, 0)).toMatchObject({ problem: { status: 507, extra: { limits: all } } });
 });
 
-test("REG-24: that a hub is full, or no longer, is told at once", () => {
+test("REG-24: becoming full or no longer full is published immediately", () => {
   const { world, register } = federation({ limits: { maxClusters: 2 } });
   register("r1-l1", "a");
   register("r1-l1", "b");

@@ -50,7 +50,7 @@ test("ROUTE-54: a decision that is replayed gives the answer that it gave, byte 
   );
 });
 
-test("ROUTE-55: what is remembered is bounded: the newest decisions, and as much of the past as fits", () => {
+test("ROUTE-55: retained decisions and catalog history are bounded", () => {
   const { catalog, log, decide, replay } = world();
   const [first] = decide();
   for (let i = 0; i < 5_000; i++) {

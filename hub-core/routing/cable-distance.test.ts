@@ -33,7 +33,7 @@ test("ROUTE-40: the map names each waypoint once, its corridors lead to waypoint
     expect(pathSourceOf(pathEndOf(unitVector(from))).toWaypoint.every(Number.isFinite)).toBe(true);
 });
 
-test("ROUTE-40: a way is as long in either direction, and never shorter than the great circle", () => {
+test("ROUTE-40: cable distance is symmetric and never shorter than the great circle", () => {
   fc.assert(
     fc.property(places, places, (a, b) => {
       const km = way(a, b);
@@ -49,7 +49,7 @@ test("ROUTE-40: oceans with cables are crossed straight, those without are gone 
   expect(detour(SAO_PAULO, MUMBAI)).toBeGreaterThan(1.6);
 });
 
-test("ROUTE-40: near places are as far as the land lies, wherever the next waypoint is", () => {
+test("ROUTE-40: nearby places are connected overland, regardless of waypoints", () => {
   const yakutsk = { latitude: 62, longitude: 129.7 };
   const magadan = { latitude: 59.6, longitude: 150.8 };
   expect(detour(yakutsk, magadan)).toBeCloseTo(1.5, 1);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { BoundedCache } from "./cache.ts";
 
-test("ROUTE-13: the entry longest unused goes first", () => {
+test("ROUTE-13: the least recently used entry is evicted first", () => {
   const cache = new BoundedCache<number>(2);
   cache.set("a", 1);
   cache.set("b", 2);
@@ -11,7 +11,7 @@ test("ROUTE-13: the entry longest unused goes first", () => {
   expect([cache.get("a"), cache.get("c"), cache.size]).toEqual([1, 3, 2]);
 });
 
-test("ROUTE-13: weight is bounded as well, and what is heavier than all of it is not kept", () => {
+test("ROUTE-13: total weight is bounded, and an oversized value is not cached", () => {
   const cache = new BoundedCache<number>(10, 5);
   cache.set("a", 1, 3);
   cache.set("b", 2, 3);

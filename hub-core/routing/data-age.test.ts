@@ -29,11 +29,11 @@ function age(catalog: MemoryCatalog, selfId: string, record: Partial<ClusterReco
   return NOW - asOf(catalog, self, clusterView("c", { owner, record: { healthCheck: CHECK, ...record } }), NOW);
 }
 
-test("ROUTE-49: what a living owner says is the present, however long ago it last had to say anything", () => {
+test("ROUTE-49: data from a live owner counts as fresh regardless of its last update", () => {
   for (const self of ["g", "eu", "eu-l", "us", "us-l"]) expect(age(federation({}), self, { updatedAt: 5 })).toBe(0);
 });
 
-test("ROUTE-49: what is said of the clusters of a hub that fell silent is of when it did", () => {
+test("ROUTE-49: data from a failed owner ages from the time of the failure", () => {
   for (const state of ["suspect", "failed", "left"] as const) {
     const catalog = federation({ "eu-l": state });
     catalog.since.set("eu-l", NOW - 7_000);
@@ -41,7 +41,7 @@ test("ROUTE-49: what is said of the clusters of a hub that fell silent is of whe
   }
 });
 
-test("ROUTE-49: who hears of an owner by a hub that fell silent knows no more than that one said", () => {
+test("ROUTE-49: data relayed by a failed hub ages from the time of that failure", () => {
   const doubted = federation({ eu: "suspect" });
   doubted.since.set("eu", NOW - 2_000);
   expect(age(doubted, "us")).toBe(2_000);
@@ -53,7 +53,7 @@ test("ROUTE-49: who hears of an owner by a hub that fell silent knows no more th
   expect(age(cutOff, "g")).toBe(0);
 });
 
-test("ROUTE-49: what an owner repeats from its storage after a start is as old as it is, until it must have asked anew", () => {
+test("ROUTE-49: after a restart, stored data keeps its age until the first checks are due", () => {
   const startedAt = NOW - 700;
   const stored = { updatedAt: startedAt - 14_000 };
   for (const self of ["eu-l", "eu", "us-l"]) {
@@ -68,13 +68,13 @@ test("ROUTE-49: what an owner repeats from its storage after a start is as old a
   }
 });
 
-test("ROUTE-49: what was taken over and not yet asked is as old as the last owner's word; an owner unknown vouches for nothing", () => {
+test("ROUTE-49: data of an unverified cluster or an unknown owner ages from its last update", () => {
   expect(age(federation({}), "us", { verified: false, updatedAt: NOW - 20_000 })).toBe(20_000);
   expect(age(federation({}), "us", { updatedAt: NOW - 3_000 }, "nobody")).toBe(3_000);
   expect(age(federation({}), "us", { updatedAt: NOW + 3_000 }, "nobody")).toBe(0);
 });
 
-test("ROUTE-49: a region that hears of no other knows of them what it knew when it last did, at each of its hubs", () => {
+test("ROUTE-49: in an isolated region, remote data ages from the last contact on every hub", () => {
   const catalog = federation({});
   const us = catalog.hub("us");
   if (!us) throw new Error("no hub us");

@@ -128,7 +128,7 @@ describe("k shortest paths", () => {
     expect(kShortestPaths(graph, 0, 2, 4).map(({ edges }) => edges.length)).toEqual([2]);
   });
 
-  test("ROUTE-23: what there is one of is given however long it is: a shortest path, and a disjoint pair", () => {
+  test("ROUTE-23: the shortest path and the disjoint pair have no hop limit", () => {
     const graph = ring(MAX_HOPS * 4);
     const across = pathTo(graph, shortestPathTree(graph, 0), MAX_HOPS * 2);
     expect(across?.edges.length).toBe(MAX_HOPS * 2);

@@ -51,7 +51,7 @@ describe("geography", () => {
   });
 });
 
-describe("what is faster than light", () => {
+describe("a round trip faster than light", () => {
   const NAIROBI = { latitude: -1.29, longitude: 36.82 };
   const JOHANNESBURG = { latitude: -26.2, longitude: 28.05 };
   const floor = fibreMs(greatCircleKm(NAIROBI, JOHANNESBURG));
@@ -62,13 +62,13 @@ describe("what is faster than light", () => {
       .putHub(hubView({ hubId: "jnb", at: JOHANNESBURG }))
       .putLinks("nbo", [{ peer: "jnb", rttMs: 1, loss: 0, utilisation: 0 }]);
 
-  test("ROUTE-47: is no measurement of the way between two places", () => {
+  test("ROUTE-47: is not used as a measurement", () => {
     const { ms, source } = LatencyModel.of(oneRoom()).between(NAIROBI, JOHANNESBURG);
     expect(source).toBe("geographic");
     expect(ms).toBeGreaterThan(floor);
   });
 
-  test("ROUTE-47: a cluster checked from next door is as far from the client as the way between them", () => {
+  test("ROUTE-47: does not make a distant cluster appear near", () => {
     const at = { latitude: -26.1, longitude: 28.2 };
     const catalog = oneRoom().putCluster(clusterView("c", { at, owner: "jnb", record: { checkRttMs: 1.5 } }));
     const model = LatencyModel.of(catalog);
@@ -77,7 +77,7 @@ describe("what is faster than light", () => {
     expect(ms).toBeGreaterThan(floor);
   });
 
-  test("ROUTE-47: neither a check nor a report counts when it is, between known positions", () => {
+  test("ROUTE-47: is ignored in both checks and reports", () => {
     const catalog = oneRoom().putCluster(
       clusterView("c", { at: JOHANNESBURG, owner: "nbo", record: { checkRttMs: 1 } }),
     );
@@ -256,7 +256,7 @@ describe("reports from outside", () => {
     });
   });
 
-  test("ROUTE-47: one faster than light is left out and named, and the others are taken", () => {
+  test("ROUTE-47: an observation faster than light is listed as ignored, and the others are accepted", () => {
     const observations = [
       { from: "lon", coordinates: null, to: "c", rttMs: 1 },
       { from: "lon", coordinates: null, to: "c", rttMs: 8 },
@@ -269,7 +269,7 @@ describe("reports from outside", () => {
     });
   });
 
-  test("ROUTE-45: when one makes no sense nothing is taken, and each fault is named", () => {
+  test("ROUTE-45: one invalid observation rejects the report, and all errors are listed", () => {
     const observations = [
       { from: "lon", coordinates: null, to: "c", rttMs: 8 },
       { from: "nowhere", coordinates: null, to: "nobody", rttMs: -1 },

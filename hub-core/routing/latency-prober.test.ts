@@ -65,7 +65,7 @@ function run(latencyProber: LatencyProber, catalog: MemoryCatalog, hours: number
   return reports;
 }
 
-describe("soundings", () => {
+describe("latency probes", () => {
   test("ROUTE-48: a hub measures a twentieth of the places and then stops, none twice", () => {
     const catalog = catalogOf(60);
     const reports = run(soundingsOver(catalog), catalog, 12);
@@ -73,7 +73,7 @@ describe("soundings", () => {
     expect(new Set(reports.map(({ to }) => to)).size).toBe(3);
   });
 
-  test("ROUTE-48: one sounding each interval, of three checks, the least of which is told", () => {
+  test("ROUTE-48: each interval runs one probe of three requests and publishes the fastest", () => {
     const catalog = catalogOf(40);
     const latencyProber = soundingsOver(catalog);
     const out = new Checks();
@@ -95,7 +95,7 @@ describe("soundings", () => {
     expect(latencyProber.nextDeadline()).toBe(2 * LATENCY_PROBE_INTERVAL_MS);
   });
 
-  test("ROUTE-48: silence tells nothing, a late answer and a check of somebody else's are not taken", () => {
+  test("ROUTE-48: timeouts, late results and unrelated checks publish nothing", () => {
     const catalog = catalogOf(40);
     const latencyProber = soundingsOver(catalog);
     const out = new Checks();
@@ -116,7 +116,7 @@ describe("soundings", () => {
     expect(out.asked.length).toBe(2);
   });
 
-  test("ROUTE-48: own clusters, those without a check and those that fail are not sounded", () => {
+  test("ROUTE-48: own clusters, failing clusters and clusters without a check are not probed", () => {
     const own = catalogOf(40, "self");
     expect(run(soundingsOver(own), own, 6)).toEqual([]);
     const silent = new MemoryCatalog().putHub(SELF);
@@ -124,7 +124,7 @@ describe("soundings", () => {
     expect(run(soundingsOver(silent), silent, 6)).toEqual([]);
   });
 
-  test("ROUTE-48: what was sounded is measured from there on", () => {
+  test("ROUTE-48: a probed location counts as measured", () => {
     const catalog = catalogOf(40);
     const [report] = run(soundingsOver(catalog), catalog, 2);
     const to = catalog.cluster(report?.to ?? "");

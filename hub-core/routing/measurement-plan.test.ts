@@ -28,7 +28,7 @@ test("ROUTE-46: the place that could change a choice comes before one that could
   expect(worthMeasuring(alone)).toBeNull();
 });
 
-test("ROUTE-46: of two alike, the one that the model is less sure of is measured", () => {
+test("ROUTE-46: of two equal predictions, the less certain one is measured", () => {
   const alike: Belief[] = [
     { mean: 50, deviation: 2 },
     { mean: 50, deviation: 20 },

@@ -254,7 +254,7 @@ describe("a decision", () => {
     expect(value(router.route(QUESTION, 2_000))).toMatchObject({ data_age_ms: 1_000, chosen: { cluster_id: "d" } });
   });
 
-  test("ROUTE-3: a cluster whose owner is away is chosen when there is no other, however far, busy or ailing that one is", () => {
+  test("ROUTE-3: a cluster whose owner is down is chosen only if no other is eligible", () => {
     const load = fc.integer({ min: 0, max: 100 }).map((percent) => percent / 100);
     fc.assert(
       fc.property(fc.constantFrom(...STRATEGIES), load, fc.boolean(), fc.string(), (strategy, busy, ailing, sticky) => {
@@ -306,8 +306,8 @@ describe("a decision", () => {
   });
 });
 
-describe("the way to a cluster that another hub stands in for", () => {
-  test("ROUTE-16: leads to the hub that the cluster is nearest to, not to one across the sea", () => {
+describe("the path to an adopted cluster", () => {
+  test("ROUTE-16: ends at the hub nearest to the cluster instead of its distant owner", () => {
     const adopted = clusterView("c", { at: NAIROBI, owner: "au", record: { homeHub: "ke" } });
     const hubs = new MemoryCatalog()
       .putHub(hubView({ hubId: "eu", at: FRANKFURT, tier: "global" }))

@@ -73,7 +73,7 @@ describe("rules remove", () => {
     ]);
   });
 
-  test("ROUTE-1: an open window is named before a capacity that is used up, and after what comes first", () => {
+  test("ROUTE-1: an open maintenance window is reported before capacity and after earlier rules", () => {
     const record = { maintenance: { startsAt: 100, endsAt: 200 } };
     expect(reason({ service: { capacity: 0 }, record }, {}, 150)).toBe("maintenance");
     expect(reason({ service: { capacity: 0 }, record }, {}, 250)).toBe("capacity");
@@ -131,7 +131,7 @@ describe("rules remove", () => {
     expect(accepts("1.1.0-rc.1", "1.1.0-rc.1", "1.1.0")).toEqual([true, false]);
   });
 
-  test("ROUTE-7: what is no range is told from one that matches nothing", () => {
+  test("ROUTE-7: an invalid range is distinguished from one that matches nothing", () => {
     for (const text of ["banana", "^nonsense", "1.2.3.4", "a || 1"]) expect(versionRange(text)).toBeNull();
   });
 

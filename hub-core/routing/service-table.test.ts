@@ -76,7 +76,7 @@ function workAfter({ router, metrics }: Followed, change: () => void, question: 
 const NOTHING: Work = { rows: 0, tables: 0, columns: 0, models: 0, graphs: 0 };
 
 describe("following the catalog", () => {
-  test("ROUTE-17: a heartbeat writes one row, and nothing else is made anew", () => {
+  test("ROUTE-17: a heartbeat writes one row and rebuilds nothing", () => {
     const catalog = catalogOf();
     const followed = routerOver(catalog);
     const { router } = followed;
@@ -98,7 +98,7 @@ describe("following the catalog", () => {
     expect(workAfter(followed, () => undefined, { service: "other" })).toEqual(NOTHING);
   });
 
-  test("ROUTE-17: many heartbeats of one cluster before a question are one row; those of other services are none", () => {
+  test("ROUTE-17: many heartbeats of one cluster write one row, and those of other services write none", () => {
     const catalog = catalogOf();
     const followed = routerOver(catalog);
     const { router } = followed;
@@ -110,7 +110,7 @@ describe("following the catalog", () => {
     expect(workAfter(followed, many("o-1", "other"))).toEqual(NOTHING);
   });
 
-  test("ROUTE-17: a cluster that comes, goes, moves or is released anew rebuilds the table of its own service alone", () => {
+  test("ROUTE-17: adding, removing, moving or upgrading a cluster rebuilds only its service's table", () => {
     const catalog = catalogOf();
     const followed = routerOver(catalog);
     const { router } = followed;
@@ -122,7 +122,7 @@ describe("following the catalog", () => {
     expect(workAfter(followed, () => undefined, { service: "other" })).toMatchObject({ tables: 0, rows: 0 });
   });
 
-  test("ROUTE-17: news of the network makes latencies and graph anew, and no table", () => {
+  test("ROUTE-17: a network change rebuilds latencies and the graph, but no table", () => {
     const catalog = catalogOf();
     const followed = routerOver(catalog);
     const { router } = followed;
@@ -131,7 +131,7 @@ describe("following the catalog", () => {
     expect(workAfter(followed, links)).toEqual({ ...NOTHING, columns: 1, models: 1, graphs: 1 });
   });
 
-  test("ROUTE-17: when it is too long ago to tell what changed, the table is built again", () => {
+  test("ROUTE-17: the table is rebuilt when the change journal has overflowed", () => {
     const catalog = catalogOf();
     const followed = routerOver(catalog);
     const { router } = followed;

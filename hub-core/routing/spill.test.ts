@@ -24,7 +24,7 @@ function answer(router: Router, decisionId: string, now = 0): RouteAnswer {
   return reply.value;
 }
 
-/** Part of the clients by cluster, in hundredths: as they are sent one by one, which is what is foretold of all of them. */
+/** Returns each cluster's percentage of individually routed clients, which must match the predicted shares. */
 function parts(router: Router, now = 0): Readonly<Record<string, number>> {
   const counts: Record<string, number> = {};
   for (let i = 0; i < DRAWS; i++) {
@@ -43,13 +43,13 @@ function expectParts(found: Readonly<Record<string, number>>, wanted: Readonly<R
   for (const [id, part] of Object.entries(wanted)) expect(Math.abs((found[id] ?? 0) - part), id).toBeLessThan(3);
 }
 
-test("ROUTE-60: a cluster of which twice as much is asked as it should carry passes half on, to the nearest, as far as each has room", () => {
+test("ROUTE-60: a cluster with twice its target demand spills half to the nearest clusters with capacity", () => {
   const router = routerTo({ near: demand(1.84), next: demand(0.5), third: demand(0.2), last: demand(0) });
   // 92 look for room: 40 find it in the next, 52 in the third.
   expectParts(parts(router), { near: 50, next: 22, third: 28 });
 });
 
-test("ROUTE-60: clusters that carry one request at a time take strangers as well, the nearest first", () => {
+test("ROUTE-60: clusters with a capacity of 1 accept spilled clients too, nearest first", () => {
   const single = (value: number): ClusterSpec => ({ service: { ...demand(value).service, capacity: 1 } });
   expectParts(parts(routerTo({ near: single(1.84), next: single(0.5), third: single(0.2), last: single(0) })), {
     near: 50,
@@ -58,13 +58,13 @@ test("ROUTE-60: clusters that carry one request at a time take strangers as well
   });
 });
 
-test("ROUTE-60: clients stay with a cluster whose owner is away while that is so of all others, too", () => {
+test("ROUTE-60: clients stay with their cluster if the owners of all clusters are down", () => {
   const unvouched = { ...demand(0.5), vouched: false };
   expectParts(parts(routerTo({ near: unvouched, next: unvouched })), { near: 100 });
   expectParts(parts(routerTo({ near: unvouched, next: unvouched, far: demand(0.65) })), { near: 75, far: 25 });
 });
 
-test("ROUTE-3: a cluster whose owner is away takes no strangers, however full the others are", () => {
+test("ROUTE-3: a cluster whose owner is down gets no spilled clients, even if the others are full", () => {
   expectParts(parts(routerTo({ near: demand(1.84), away: { ...demand(0), vouched: false } })), { near: 100 });
 });
 
@@ -72,7 +72,7 @@ test("ROUTE-60: up to 92 % of its capacity a cluster keeps all who are nearest t
   expectParts(parts(routerTo({ near: demand(0.92), next: demand(0) })), { near: 100 });
 });
 
-test("ROUTE-60: what a lost cluster carried is shared out by the room that there is, before any load tells of it", () => {
+test("ROUTE-60: a lost cluster's traffic is divided by spare capacity before any load changes", () => {
   const critical = { record: { state: "critical" } } as const;
   const survivors = { a: demand(0.7), b: demand(0.8), c: demand(0.7), d: demand(0.3), e: demand(0) };
   const shared = parts(routerTo({ lost: { ...demand(0.7), ...critical }, ...survivors }));
@@ -80,7 +80,7 @@ test("ROUTE-60: what a lost cluster carried is shared out by the room that there
   expectParts(parts(routerTo({ lost: { ...demand(0.7), vouched: false }, ...survivors })), shared);
 });
 
-test("ROUTE-60: where nobody has room, all are filled alike", () => {
+test("ROUTE-60: without spare capacity, the excess is spread over all clusters", () => {
   const lost = { ...demand(0.9), record: { state: "critical" } } as const;
   expectParts(parts(routerTo({ lost, a: demand(0.92), b: demand(0.92) })), { a: 50, b: 50 });
 });
@@ -100,7 +100,7 @@ test("ROUTE-32: the only cluster near by takes its clients back over its ramp, t
   expectParts(parts(router, 10_000), { back: 100 });
 });
 
-test("ROUTE-62: an answer tells whose client it was, and why another takes it", () => {
+test("ROUTE-62: an answer reports the cluster that spilled the client, and why", () => {
   const spilled = (near: ClusterSpec) =>
     Array.from({ length: 50 }, (_, i) => answer(routerTo({ near, next: demand(0) }), `d-${i}`))
       .flatMap(({ spilled }) => spilled ?? [])

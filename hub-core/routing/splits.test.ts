@@ -40,7 +40,7 @@ test("ROUTE-63: one client in twenty is sent to the new version, the others to t
   expect(ask(on("old")[0] as string).split).toEqual({ share: 0.95, kept: true });
 });
 
-test("ROUTE-63: the explanation names the split, and who asks for a version is on no side", () => {
+test("ROUTE-63: the explanation names the split, and a request for a version bypasses it", () => {
   const { ask, on } = world(canary(0.05));
   const client = on("old")[0] as string;
   const filtered = ask(client, { explain: true }).explain?.candidates.filter(({ eligible }) => !eligible);

@@ -81,7 +81,7 @@ describe("near-ties", () => {
     }
   });
 
-  test("ROUTE-31: the band of a score holds it, and is the same for all in it", () => {
+  test("ROUTE-31: a score lies within its band, and all scores of a band share one cutoff", () => {
     for (let score = 0; score < 500; score += 0.25) {
       const end = stickyCutoff(score);
       expect(end).toBeGreaterThan(score);

@@ -39,7 +39,7 @@ function ask(view: MemoryCatalog, supposition: Partial<typeof NOTHING>, streams:
   return reply.value;
 }
 
-test("ROUTE-53: what a cluster carries now goes to those that have room when it drains, nearest first, and the catalog is as it was", () => {
+test("ROUTE-53: a drained cluster's traffic moves to the nearest clusters with capacity, and the catalog is unchanged", () => {
   const view = catalog(0.4);
   const { version } = view;
   const answer = ask(view, { drain: ["paris"] } as never);
@@ -50,7 +50,7 @@ test("ROUTE-53: what a cluster carries now goes to those that have room when it 
   expect([view.version, view.cluster("paris")?.record.state]).toEqual([version, "passing"]);
 });
 
-test("ROUTE-53: a region that fails takes its clusters with it, and what finds no room is told", () => {
+test("ROUTE-53: a failed region loses its clusters, and unserved traffic is reported", () => {
   const answer = ask(catalog(0.6), { fail: ["eu"] } as never);
   expect(answer.unserved.before).toBe(0);
   expect(Math.abs(answer.unserved.after - 80)).toBeLessThanOrEqual(1);
@@ -78,7 +78,7 @@ const SEARCH = [
   { from: "Paris", position: { ...PARIS, source: "place" } as const, service: "search", namespace: null, inFlight: 10 },
 ];
 
-test("ROUTE-53: that all move is told also when no cluster had more than a small part of them", () => {
+test("ROUTE-53: a move is reported even if each cluster had only a small share", () => {
   const { moves } = ask(manyAlike(25), { fail: ["west"] } as never, SEARCH);
   const by = { before: "spread", after: "spread" };
   expect(moves).toMatchObject([{ from: "Paris", service: "search", by }]);
@@ -119,7 +119,7 @@ test("ROUTE-53: a cluster that is added twice, for one service each, offers both
   expect(unserved).toEqual({ before: 20, after: 0 });
 });
 
-test("ROUTE-53: ids that name nothing are told", () => {
+test("ROUTE-53: unknown ids are reported", () => {
   const { reply } = asked(catalog(0), { fail: ["atlantis"] } as never);
   expect(reply).toMatchObject({
     ok: false,
@@ -136,7 +136,7 @@ function demandsOf(count: number): Streams {
   return streamsOf(demands, 100);
 }
 
-test("ROUTE-67: others are answered while it is worked out: it pauses after each so many clusters looked at", () => {
+test("ROUTE-67: a simulation yields after a fixed amount of work", () => {
   const few = asked(catalog(0.4), { fail: ["paris"] } as never, demandsOf(10));
   const many = asked(catalog(0.4), { fail: ["paris"] } as never, demandsOf(1_000));
   expect(few.reply.ok && many.reply.ok).toBe(true);
@@ -144,7 +144,7 @@ test("ROUTE-67: others are answered while it is worked out: it pauses after each
   expect(many.pauses).toBeGreaterThan(50);
 });
 
-test("ROUTE-67: those who ask for the same from the same place are sent on their way together", () => {
+test("ROUTE-67: clients with the same service and location are routed together", () => {
   const [one] = demandsOf(1) ?? [];
   const same = Array.from({ length: 1_000 }, (_, i) => ({ ...one, from: `client-${i}` }) as NonNullable<typeof one>);
   const { reply, pauses } = asked(catalog(0.4), { fail: ["paris", "lyon"] } as never, same);
@@ -152,7 +152,7 @@ test("ROUTE-67: those who ask for the same from the same place are sent on their
   expect(pauses).toBeLessThan(5);
 });
 
-test("ROUTE-67: more than an edge can work out is refused, with how much it can", () => {
+test("ROUTE-67: an oversized simulation is refused with the limit", () => {
   const view = catalog(0);
   for (let i = 0; i < 3_000; i++)
     view.putCluster(clusterView(`more-${i}`, { owner: "h0", at: PARIS, service: { capacity: 1 } }));
@@ -162,7 +162,7 @@ test("ROUTE-67: more than an edge can work out is refused, with how much it can"
   expect(problem.extra).toEqual({ limit: 756 });
 });
 
-test("ROUTE-67: more moves than an edge can tell of are refused, with how many it can", () => {
+test("ROUTE-67: a result with too many moves is refused with the limit", () => {
   const same = Array.from({ length: 20_001 }, () => SEARCH).flat();
   const { reply } = asked(manyAlike(1), { fail: ["west"] } as never, same);
   expect(reply).toMatchObject({ ok: false, problem: { code: "question_too_large", extra: { limit: 20_000 } } });

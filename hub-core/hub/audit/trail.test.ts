@@ -55,7 +55,7 @@ const count = (key: string): Request => ({
   op: { type: "counter", op: "increment" },
 });
 
-test("AUDIT-1: who changed what, when, and at which hub, in the step that answers; never a value", () => {
+test("AUDIT-1: a change is recorded with caller, time and hub in the step that answers it, without its value", () => {
   expect(ask("l-east-1", count("hits")).ok).toBe(true);
   const { effects } = world.trace.find(({ effects }) => effects.some(({ kind }) => kind === "reply")) ?? {
     effects: [],
@@ -84,12 +84,12 @@ test("AUDIT-1: what is refused, and what changes nothing, leaves no record", () 
   expect([...storedAfter(effectsOf("r-east")).records.keys()].filter((key) => key.startsWith("audit/"))).toEqual([]);
 });
 
-test("AUDIT-1: a hub that leaves tells the others who had it leave", () => {
+test("AUDIT-1: a leaving hub publishes the audit record of its shutdown", () => {
   expect(ask("l-west-1", { kind: "shutdown" }).ok).toBe(true);
   expect(entries("g")).toMatchObject([{ action: "hub.shutdown", subject: "ada", hub_id: "l-west-1" }]);
 });
 
-test("AUDIT-2: a change that was asked of the group and never answered is told after the next start", () => {
+test("AUDIT-2: an unanswered consensus write is published after a restart", () => {
   world.ask("l-east-1", "never", { ...put("rate"), caller: ada });
   world.run(0);
   const stored = storedAfter(effectsOf("l-east-1"));
@@ -102,7 +102,7 @@ test("AUDIT-2: a change that was asked of the group and never answered is told a
   expect(entries("g")).toMatchObject([{ action: "state.put", target: "east:rate", count: 0, unsettled: 1 }]);
 });
 
-test("AUDIT-3: every hub tells it, also when the hub that took the change is gone, or has lost its storage", () => {
+test("AUDIT-3: every hub lists a record, even after its origin fails or loses its storage", () => {
   ask("l-west-1", count("hits"));
   for (const { id } of TWO_REGIONS) expect(entries(id), id).toMatchObject([{ hub_id: "l-west-1", target: "hits" }]);
   world.kill("l-west-1");
@@ -113,7 +113,7 @@ test("AUDIT-3: every hub tells it, also when the hub that took the change is gon
   for (const { id } of TWO_REGIONS) expect(entries(id), id).toMatchObject([{ hub_id: "l-west-1", target: "hits" }]);
 });
 
-test("AUDIT-4: many changes of one caller are few records, which count them all", () => {
+test("AUDIT-4: a caller's repeated changes are aggregated into a few records with counts", () => {
   const told = () =>
     (world.hubs.get("l-east-1") as Hub).metrics.value("registry_records_published_total", { kind: "audit" });
   for (let i = 0; i < 200; i++) ask("l-east-1", count(`hits-${i % 50}`), ada, 10);
@@ -128,7 +128,7 @@ test("AUDIT-4: many changes of one caller are few records, which count them all"
   expect(entries("g")).toHaveLength(RECORDS_PER_WINDOW + 1);
 });
 
-test("AUDIT-4: who is refused again and again, all day, pushes no change out", () => {
+test("AUDIT-4: a day of denied requests evicts no change", () => {
   ask("l-east-1", count("hits"));
   const refusal: Request = { kind: "audit-note", action: "refused", target: "GET /admin/config" };
   for (let i = 0; i < 2 * MAX_AUDITED; i++) ask("l-east-1", refusal, { ...ada, subject: "poller" }, WINDOW_MS / 4);
@@ -137,7 +137,7 @@ test("AUDIT-4: who is refused again and again, all day, pushes no change out", (
   expect(told.reduce((sum, entry) => sum + entry.count, 0)).toBe(2 * MAX_AUDITED + 1);
 });
 
-test("AUDIT-4: the latest of a hub are kept, in memory and in storage", () => {
+test("AUDIT-4: a hub keeps its latest records in memory and in storage", () => {
   for (let i = 0; i < MAX_AUDITED + 20; i++) ask("l-east-1", count("hits"), { ...ada, subject: `user-${i}` }, 10);
   world.run(1_000);
   const subjects = entries("g", { limit: 1_000 }).map(({ subject }) => subject);
@@ -146,7 +146,7 @@ test("AUDIT-4: the latest of a hub are kept, in memory and in storage", () => {
   expect(stored).toHaveLength(MAX_AUDITED);
 });
 
-test("AUDIT-4: what is refused late leaves the place alone that a later change has taken", () => {
+test("AUDIT-4: a late rejection does not discard a slot that a newer record uses", () => {
   const kept = new Map<number, number>();
   const store: AuditStore = {
     of: () => [],
@@ -184,7 +184,7 @@ test("AUDIT-7: the log has each change, those too that the records only count, a
   expect(logged.at(-1)).toEqual({ action: "state.put", target: "east:rate", outcome: "done", ...who });
 });
 
-test("AUDIT-5: by who, what, where and since when; pages hold while records come", () => {
+test("AUDIT-5: records can be filtered, and cursors stay valid while records are added", () => {
   ask("l-east-1", count("hits"));
   ask("r-west", count("hits"), { ...ada, subject: "bob" });
   const since = world.now;

@@ -43,7 +43,7 @@ function decide(key: string, value: Json, at: HubId = "g"): Record<string, Json>
   return ask(at, { kind: "proposal-get", proposalId: opened.value?.proposal_id }).value ?? {};
 }
 
-test("DECIDE-1: what the federation decides about itself is written by a ballot of the global group and in no other way", () => {
+test("DECIDE-1: only a ballot of the global group writes federation decisions", () => {
   const removal = { key: "mpreg/regions/east", value: { state: "removed" } };
   expect(ask("g", { kind: "state-put", group: "global", ...removal }).problem).toMatchObject({ code: "key_reserved" });
   expect(ask("g", { kind: "state-delete", group: "global", key: removal.key }).problem).toMatchObject({
@@ -68,7 +68,7 @@ test.each([
   expect(problem?.detail).toContain(why);
 });
 
-test("DECIDE-8: about a region that nobody knows nothing is put to the vote, and the regions that there are are told", () => {
+test("DECIDE-8: a proposal about an unknown region is refused with the list of known regions", () => {
   for (const state of ["removed", "active"]) {
     const mars = { kind: "proposal-create", proposalKind: "ballot", key: "mpreg/regions/mars", value: { state } };
     expect(ask("r-west", mars).problem).toMatchObject({
@@ -105,14 +105,14 @@ test("DECIDE-2: a region with clusters in service is not removed, unless that is
   expect(decide("mpreg/regions/east", { state: "removed", force: true })).toMatchObject({ state: "committed" });
 });
 
-test("DECIDE-2: a region is not removed whose votes the others could not do without, also where that is forced", () => {
+test("DECIDE-2: a region that the quorum needs is not removed, even with force", () => {
   const refused = decide("mpreg/regions/west", { state: "removed", force: true }, "r-south");
   expect(refused).toMatchObject({ state: "rejected" });
   expect(JSON.stringify(refused.votes)).toContain("without the votes of west");
   expect(ask("r-south", putGlobal).ok).toBe(true);
 });
 
-test("DECIDE-2: regions that have left are removed, though their hubs are remembered and no other is there", () => {
+test("DECIDE-2: regions whose hubs have left can be removed, even if no other region remains", () => {
   for (const id of ["r-south", "l-east", "r-east"]) {
     ask(id, { kind: "shutdown" });
     world.run(15_000);
@@ -122,7 +122,7 @@ test("DECIDE-2: regions that have left are removed, though their hubs are rememb
     expect(decide(`mpreg/regions/${region}`, { state: "removed" })).toMatchObject({ state: "committed" });
 });
 
-test("DECIDE-3: the hubs of a removed region are members and voters no more, left for all others, and well at home", () => {
+test("DECIDE-3: a removed region's hubs stop being members and voters, but keep working locally", () => {
   expect(votersOf("g")).toContain("r-east");
   expect(decide("mpreg/regions/east", { state: "removed" })).toMatchObject({ state: "committed" });
   world.run(10_000);
@@ -146,7 +146,7 @@ test("DECIDE-4: a region that is active again joins by itself", () => {
   expect(votersOf("g")).toContain("r-east");
 });
 
-test("DECIDE-5 and DECIDE-6: the agreed configuration stands over that of the file on every hub, local ones too, until it is agreed on no more", () => {
+test("DECIDE-5 and DECIDE-6: settings changed by ballot override the file on all hubs until they are dropped", () => {
   const before = hub("l-east").config.registry.rampUpMs;
   decide("mpreg/config", { registry: { ramp_up: 3 }, consensus: { threshold: 0.8 } });
   for (const [id, { config }] of world.hubs) expect(config.registry.rampUpMs, id).toBe(3_000);
@@ -155,7 +155,7 @@ test("DECIDE-5 and DECIDE-6: the agreed configuration stands over that of the fi
   for (const [id, { config }] of world.hubs) expect(config.registry.rampUpMs, id).toBe(before);
 });
 
-test("DECIDE-7: when as many proposals are open as may be, the federation can still decide about itself, and any may be withdrawn", () => {
+test("DECIDE-7: at the proposal limit, federation decisions and withdrawals still work", () => {
   decide("mpreg/config", { limits: { max_consensus_proposals: 2 } });
   const ballot = (key: string, value: Json = 1) =>
     ask("g", { kind: "proposal-create", proposalKind: "ballot", key, value, threshold: 1 });
@@ -173,7 +173,7 @@ test("DECIDE-7: when as many proposals are open as may be, the federation can st
   });
 });
 
-test("DECIDE-7: what is set aside for decisions is set aside of the most that a group can hold, too", () => {
+test("DECIDE-7: the slots for decisions are also reserved within a group's hard limit", () => {
   expect(maxOpen("k", 100)).toBe(100);
   expect(maxOpen("mpreg/config", 100)).toBe(116);
   expect(maxOpen("k", 10_000)).toBe(9_984);
@@ -183,7 +183,7 @@ const healthAt = (id: HubId) => JSON.stringify(ask(id, { kind: "health" }).value
 const putGlobal = { kind: "state-put", group: "global", key: "k", value: 1 };
 const putEventual = { kind: "state-eventual-put", key: "e", op: { type: "lww", op: "set", value: 1 } };
 
-test("DECIDE-9: a region that was removed while it was there, or while it was away, says so, and takes what stays at home only", () => {
+test("DECIDE-9: a region removed while up or down reports that and accepts only regional writes", () => {
   const away = ["r-east", "l-east"];
   for (const id of away) world.kill(id);
   world.run(60_000);
@@ -203,7 +203,7 @@ test("DECIDE-9: a region that was removed while it was there, or while it was aw
   expect(ask("l-west", putEventual).ok).toBe(true);
 });
 
-test("DECIDE-9: once it is let in again it takes all again", () => {
+test("DECIDE-9: a reactivated region accepts all writes again", () => {
   decide("mpreg/regions/east", { state: "removed" });
   world.run(30_000);
   expect(ask("l-east", putEventual).problem).toMatchObject({ code: "region_removed" });
@@ -219,7 +219,7 @@ test("DECIDE-9: once it is let in again it takes all again", () => {
 });
 
 test.each([false, true])(
-  "DECIDE-9: turned away is who was removed, not who gives way to its parent: %s",
+  "DECIDE-9: a rejected link implies removal, except for a replaced acting coordinator: %s",
   (givesWay) => {
     const east = hub("r-east");
     vi.spyOn(east.actingCoordinator, "isLeaving", "get").mockReturnValue(givesWay);
@@ -231,7 +231,7 @@ test.each([false, true])(
   },
 );
 
-test("DECIDE-5: what a hub may take from now on is told to all by its record", () => {
+test("DECIDE-5: a hub publishes its changed cluster limit", () => {
   decide("mpreg/config", { limits: { max_clusters: 3 } });
   world.run(5_000);
   for (const id of ["r-west", "l-east", "r-south"]) expect(hub("g").registry.catalog.hub(id)?.record?.capacity).toBe(3);

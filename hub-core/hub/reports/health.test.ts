@@ -16,7 +16,7 @@ function settled(): HubWorld {
   return world;
 }
 
-/** The hub ends, and begins anew with another configuration and nothing stored. */
+/** Restarts the hub with another configuration and empty storage. */
 function reconfigured(world: HubWorld, id: string, change: (config: HubConfig) => HubConfig, more = {}): void {
   const { config } = world.hubs.get(id) as Hub;
   world.run(10);
@@ -48,7 +48,7 @@ test("HUB-14: hubs that find each other are healthy, and so is one that is alone
   expect(health(alone(), "g")).toMatchObject({ status: "healthy", draining: false });
 });
 
-test("HUB-14: a group of one has nobody who could confirm its news, and is well all the same", () => {
+test("HUB-14: a group of one is healthy without gossip acknowledgements", () => {
   const world = new HubWorld([...TWO_REGIONS, { id: "r-south", region: "south", tier: "regional", parent: "g" }]);
   world.run(SETTLED_MS);
   register(world, "r-south", 10);
@@ -58,7 +58,7 @@ test("HUB-14: a group of one has nobody who could confirm its news, and is well 
   }
 });
 
-test("HUB-14: gossip is degraded while peers do not confirm what they are told", () => {
+test("HUB-14: gossip is degraded while acknowledgements are overdue", () => {
   const world = new HubWorld(TWO_REGIONS);
   // Repeats often enough to be sure before the silent link is closed.
   reconfigured(world, "l-east-1", ({ gossip, ...rest }) => ({ ...rest, gossip: { ...gossip, intervalMs: 100 } }));
@@ -73,7 +73,7 @@ test("HUB-14: gossip is degraded while peers do not confirm what they are told",
   expect(seen.some((details) => /rumors are not confirmed in time/.test(details))).toBe(true);
 });
 
-test("HUB-14: gossip is degraded when a peer says what cannot be read, and for a while after", () => {
+test("HUB-14: gossip is degraded for a while after an undecodable frame", () => {
   const world = settled();
   const hub = world.hubs.get("l-east-1") as Hub;
   const link = hub.links.greeted().find(({ peer }) => peer === "r-east") as Link;
@@ -104,7 +104,7 @@ test("HUB-14: gossip is unhealthy while a queue is full", () => {
   });
 });
 
-test("HUB-14: gossip is degraded for as long as gossip reaches no peer, though nothing is queued any more", () => {
+test("HUB-14: gossip is degraded while no peer is reachable, even with empty queues", () => {
   const world = settled();
   world.island = new Set(["l-east-1"]);
   register(world, "l-east-1", 1, "unheard");
@@ -118,7 +118,7 @@ test("HUB-14: gossip is degraded for as long as gossip reaches no peer, though n
   expect(health(world, "l-east-1").checks.gossip_protocol.status).toBe("healthy");
 });
 
-test("HUB-14: membership is degraded for who lost one group, unhealthy for who stood between two and lost both", () => {
+test("HUB-14: membership is degraded after losing one group and unhealthy after losing both", () => {
   const world = settled();
   world.island = new Set(["r-east"]);
   world.run(60_000);
@@ -131,7 +131,7 @@ test("HUB-14: membership is degraded for who lost one group, unhealthy for who s
   expect(health(world, "r-east").checks.membership_protocol.status).toBe("healthy");
 });
 
-test("HUB-14: membership is unhealthy while another run of the hub is about, and for a while after", () => {
+test("HUB-14: membership is unhealthy for a while after a second instance of the hub is seen", () => {
   const world = settled();
   const hub = world.hubs.get("l-east-1") as Hub;
   const link = hub.links.greeted().find(({ peer }) => peer === "r-east") as Link;
@@ -147,7 +147,7 @@ test("HUB-14: membership is unhealthy while another run of the hub is about, and
   expect(healthOf(hub, world.now + 300_000).checks.membership_protocol.status).not.toBe("unhealthy");
 });
 
-test("HUB-14: a hub that stood still says so for a moment", () => {
+test("HUB-14: a hub briefly reports that it was paused", () => {
   const world = settled();
   const hub = world.hubs.get("l-east-1") as Hub;
   const later = world.now + 30_000;

@@ -14,7 +14,7 @@ function lone(): { readonly world: HubWorld; readonly hub: Hub } {
   return { world, hub: world.hubs.get("g") as Hub };
 }
 
-test("sockets are bounded, those that nobody has greeted on included: one more is closed", () => {
+test("the socket limit includes sockets in the handshake", () => {
   const { world, hub } = lone();
   const { max } = hub.links.sockets;
   const open = (link: number) =>

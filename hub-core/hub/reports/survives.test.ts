@@ -16,7 +16,7 @@ function toldBy(world: HubWorld, hub: string, group: string): GroupSurvives {
   return survives(found, inMillionths(0.6));
 }
 
-test("CONFIG-22: a hub tells what its groups survive, less those that are gone already", () => {
+test("CONFIG-22: a hub reports its groups' fault tolerance, taking failed voters into account", () => {
   const world = new HubWorld(PLANET);
   world.run(5_000);
   const voters = ["g", "r-b", "r-c", "r-d", "r-a"];
@@ -29,7 +29,7 @@ test("CONFIG-22: a hub tells what its groups survive, less those that are gone a
   expect(toldBy(world, "g", "global")).toEqual({ ...whole, votes: 4, may_lose: 1, regions_at_risk: ["a"] });
 });
 
-test("CONFIG-22: the voters that a group has settled on are taken as they are, whoever would be chosen", () => {
+test("CONFIG-22: fault tolerance uses the group's actual voters", () => {
   const world = new HubWorld(PLANET);
   world.run(5_000);
   const group = (world.hubs.get("g") as Hub).groups.find(({ id }) => id === "global");

@@ -62,7 +62,7 @@ test("DECIDE-10: a token that an admin revokes is refused by every hub within a 
   expect(refusedAt(by({}))).toEqual([]);
 });
 
-test("DECIDE-10: of a subject those that were issued until a moment, and those that do not say when", () => {
+test("DECIDE-10: revoking a subject covers its earlier tokens and those without an issue time", () => {
   const at = world.now;
   ask("g", put("mpreg/revoked/subjects/ada", revoked(3_600_000, { issued_before_at: iso(at) })), admin);
   world.run(1_000);
@@ -71,7 +71,7 @@ test("DECIDE-10: of a subject those that were issued until a moment, and those t
   expect(judged({ subject: "bob", issuedAt: 0 })).toBe(0);
 });
 
-test("DECIDE-10: nobody but an admin revokes, nowhere but in the global group, and nothing that could not be read", () => {
+test("DECIDE-10: a revocation requires an admin, the global group and a valid value", () => {
   const key = "mpreg/revoked/tokens/t2";
   expect(ask("g", put(key, revoked(1_000))).problem).toMatchObject({ status: 403, code: "key_reserved" });
   expect(ask("g", put(key, revoked(1_000), { group: "west" }), admin).problem?.code).toBe("key_reserved");
@@ -82,7 +82,7 @@ test("DECIDE-10: nobody but an admin revokes, nowhere but in the global group, a
   expect(world.replies.get("unsaid")).toMatchObject({ problem: { code: "key_reserved" } });
 });
 
-test("DECIDE-11: a revocation goes by itself, here and where it was copied to", () => {
+test("DECIDE-11: an expired revocation is deleted from all groups", () => {
   ask("g", put("mpreg/revoked/tokens/t1", revoked(20_000)), admin);
   world.run(1_000);
   const known = () => HUBS.map((id) => (world.hubs.get(id) as Hub).decisions.revocations.size);
@@ -118,7 +118,7 @@ const cluster = (clusterId: string, namespace?: string) => ({
   },
 });
 
-test("DECIDE-12: who is limited to namespaces sees and changes no cluster of others, and takes no id from them", () => {
+test("DECIDE-12: a namespaced token cannot read, change or replace other namespaces' clusters", () => {
   const pay = by({ namespaces: ["payments", "pay-*"] });
   ask("l-west", cluster("shop-1", "shop"));
   ask("l-west", cluster("pay-1", "payments"), pay);
@@ -145,7 +145,7 @@ test("DECIDE-12: who is limited to namespaces sees and changes no cluster of oth
   expect(list(9, by({}))).toEqual(["free-1", "pay-1", "pay-3", "shop-1"]);
 });
 
-test("DECIDE-1: a vote on what the federation decides about itself takes an admin", () => {
+test("DECIDE-1: voting on a federation decision requires an admin", () => {
   const ballot = {
     kind: "proposal-create",
     proposalKind: "ballot",

@@ -1,4 +1,4 @@
-/** What a hub makes of the word of others that a cluster cannot be reached. */
+/** Tests how a hub handles reports that a cluster is unreachable. */
 import { expect, test } from "vitest";
 import { contextAt } from "../common/context.test-helper.ts";
 import type { CheckOutcome } from "../common/outbox.ts";
@@ -30,7 +30,7 @@ test("REG-78: a cluster that somebody could not reach is checked at once, and cr
   expect(state()).toBe("critical");
 });
 
-test("REG-78: however many lie about a cluster that is well, it stays, and costs one check a second", () => {
+test("REG-78: false reports do not affect a healthy cluster and cause at most one check per second", () => {
   const { world, node, suspect, state } = fixture(SLOWLY_CHECKED);
   world.run(10_000);
   const told = () => node.published.filter(({ key }) => key === "cluster/a").length;
@@ -40,12 +40,12 @@ test("REG-78: however many lie about a cluster that is well, it stays, and costs
     world.run(10);
   }
   expect(state()).toBe("passing");
-  // How far off it is, now that there are checks enough to know.
+  // The extra checks can yield a first round-trip time, which is published.
   expect(told() - before).toBeLessThanOrEqual(1);
   expect(node.checks.length - checks).toBeLessThanOrEqual(11);
 });
 
-test("REG-78: a doubt during a check that still passed is looked into after it", () => {
+test("REG-78: a report during a passing check triggers another check", () => {
   const { world, suspect, state } = fixture(SLOWLY_CHECKED);
   world.run(10_000);
   suspect();
@@ -56,7 +56,7 @@ test("REG-78: a doubt during a check that still passed is looked into after it",
   expect(state()).toBe("critical");
 });
 
-test("REG-79: without a health check its endpoint is asked, long before its heartbeat runs out, until it answers", () => {
+test("REG-79: without a health check, the endpoint is probed until it responds", () => {
   const { world, node, suspect, state } = fixture({ ttlMs: 600_000 });
   expect(node.checks).toEqual([]);
   world.outcome = () => NOT_FOUND;
@@ -87,7 +87,7 @@ test("REG-79: endpoints that are not HTTP are never probed", () => {
   expect(probed("grpc://a:1", "http://a")).toEqual(["critical", "http://a"]);
 });
 
-test("REG-79: one that only this hub cannot reach is lost once, and then its heartbeats count alone", () => {
+test("REG-79: a cluster that only this hub cannot reach fails once, and then only its heartbeats count", () => {
   const { world, suspect, heartbeat, state } = fixture({ ttlMs: 20_000 });
   world.outcome = () => REFUSED;
   const states = [];
@@ -101,7 +101,7 @@ test("REG-79: one that only this hub cannot reach is lost once, and then its hea
   expect(state()).toBe("passing");
 });
 
-test("REG-79: a cluster that starts again and says so before it is asked is no such one", () => {
+test("REG-79: a restarted cluster whose heartbeat precedes the probe is not considered out of reach", () => {
   const { world, suspect, heartbeat, state } = fixture({ ttlMs: 600_000 });
   for (const _ of [1, 2]) {
     world.outcome = () => REFUSED;
@@ -115,7 +115,7 @@ test("REG-79: a cluster that starts again and says so before it is asked is no s
   }
 });
 
-test("REG-79: a cluster of which one endpoint is dead stays for the others, and is lost with the last", () => {
+test("REG-79: a cluster stays available until its last endpoint fails", () => {
   const endpoints = ["a", "b", "c"].map((name) => ({ url: `http://${name}` }));
   const { world, suspect, state } = fixture({ ttlMs: 600_000, endpoints });
   world.outcome = (_, url) => (url === "http://c" ? OK : REFUSED);
