@@ -1,4 +1,6 @@
 /** Reads Server-Sent Events from an edge and resumes the stream after an interruption. */
+
+import { createParser } from "eventsource-parser";
 import type { Edges } from "./edges.ts";
 import { type Problem, ProblemError, problemOf, reasonOf } from "./errors.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
@@ -88,21 +90,20 @@ async function* heard(stream: ReadableStream<Uint8Array>, silenceMs: number): As
   }
 }
 
+/** Also yields blocks that have only an id, because they advance the position from which a stream resumes. */
 export async function* events(stream: AsyncIterable<Uint8Array>): AsyncGenerator<StreamEvent> {
   const decoder = new TextDecoder();
-  let text = "";
+  const parsed: StreamEvent[] = [];
+  const parser = createParser({
+    onId: (id) => parsed.push({ id, event: null, data: null }),
+    onEvent: ({ id = null, event = null, data }) => {
+      // The parser has just called `onId` for the same block.
+      if (id !== null) parsed.pop();
+      parsed.push({ id, event, data });
+    },
+  });
   for await (const bytes of stream) {
-    text += decoder.decode(bytes, { stream: true });
-    const blocks = text.split("\n\n");
-    text = blocks.pop() ?? "";
-    for (const block of blocks) yield eventOf(block);
+    parser.feed(decoder.decode(bytes, { stream: true }));
+    yield* parsed.splice(0);
   }
-}
-
-function eventOf(block: string): StreamEvent {
-  const field = (name: string): string | null => {
-    const line = block.split("\n").find((each) => each.startsWith(`${name}: `));
-    return line === undefined ? null : line.slice(name.length + 2);
-  };
-  return { id: field("id"), event: field("event"), data: field("data") };
 }

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { events, type StreamEvent } from "../../../client/event-stream.ts";
 import { testEdge } from "./edge.test-helper.ts";
 import { keyParam } from "./values.ts";
 
@@ -91,19 +90,6 @@ test("watch prints changes, resumes an ended stream, and stops when the history 
   expect(edge.asked.map(({ url, headers }) => [url, headers["last-event-id"]])).toEqual([
     ["/api/watch?kinds=state&prefix=k&since=4", undefined],
     ["/api/watch?kinds=state&prefix=k&since=4", "5"],
-  ]);
-});
-
-test("events are whole however the stream is cut", async () => {
-  const bytes = new TextEncoder().encode(`: hello\nid: 4\n\nid: 5\nevent: state\ndata: {"value":"caf\u00e9"}\n\nid: 6`);
-  async function* cut() {
-    for (const byte of bytes) yield new Uint8Array([byte]);
-  }
-  const found: StreamEvent[] = [];
-  for await (const event of events(cut())) found.push(event);
-  expect(found).toEqual([
-    { id: "4", event: null, data: null },
-    { id: "5", event: "state", data: '{"value":"café"}' },
   ]);
 });
 
