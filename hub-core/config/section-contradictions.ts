@@ -1,4 +1,5 @@
 /** Finds settings that are valid individually but contradict each other. */
+import ipaddr from "ipaddr.js";
 import type { Contradiction } from "./read-file.ts";
 import type { Sections } from "./sections.ts";
 import type { Settings } from "./settings.ts";
@@ -75,10 +76,11 @@ function health({ registry }: Settings): Contradiction[] {
   ];
 }
 
-const LOOPBACK = /^(localhost|127(\.\d{1,3}){3}|::1|\[::1\])$/i;
-
 export function isLoopback(host: string): boolean {
-  return LOOPBACK.test(host);
+  const address = host.replace(/^\[(.*)\]$/, "$1");
+  // Resolvers disagree about short and octal forms of IPv4, so they do not count.
+  const isAddress = ipaddr.IPv6.isValid(address) || ipaddr.IPv4.isValidFourPartDecimal(host);
+  return isAddress ? ipaddr.parse(address).range() === "loopback" : host.toLowerCase() === "localhost";
 }
 
 function authentication(

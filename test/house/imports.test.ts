@@ -29,6 +29,7 @@ const PURE_PACKAGES = [
   "flatqueue",
   "@dnsquery/dns-packet",
   "ipaddr.js",
+  "ipaddr.js",
   "semver/classes/range.js",
 ];
 const PURE_TEST_PACKAGES = [...PURE_PACKAGES, "vitest", "fast-check"];

@@ -2,6 +2,7 @@
  * The per-client rate limit. It uses Cloudflare's rate limit binding, which counts per location, if one is configured.
  * Otherwise each isolate counts separately.
  */
+import ipaddr from "ipaddr.js";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import { RateLimit as Buckets } from "../../hub-core/common/rate-limit.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
@@ -62,10 +63,11 @@ export function clientOf(headers: Headers): string | null {
 
 /** Reduces an IPv6 address to its /64 prefix, because one client typically controls the whole prefix. */
 export function networkOf(address: string): string {
-  if (!address.includes(":")) return address;
-  const [head = "", tail] = address.toLowerCase().split("::");
-  const before = head === "" ? [] : head.split(":");
-  const after = tail ? tail.split(":") : [];
-  const zeros = tail === undefined ? [] : Array<string>(Math.max(0, 8 - before.length - after.length)).fill("0");
-  return [...before, ...zeros, ...after].slice(0, 4).join(":");
+  if (!ipaddr.IPv6.isValid(address)) return address;
+  const parsed = ipaddr.IPv6.parse(address);
+  if (parsed.isIPv4MappedAddress()) return parsed.toIPv4Address().toString();
+  return parsed.parts
+    .slice(0, 4)
+    .map((part) => part.toString(16))
+    .join(":");
 }

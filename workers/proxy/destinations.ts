@@ -3,7 +3,6 @@ import type { Context } from "hono";
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { isHttp } from "../../hub-core/common/endpoint-address.ts";
 import type { ClusterId } from "../../hub-core/common/types.ts";
-import { isLoopback } from "../../hub-core/config/index.ts";
 import { partOf, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../edge-env.ts";
 import { decisionOf } from "../routing/index.ts";
@@ -86,5 +85,5 @@ function reachable({ chosen, alternatives }: RouteAnswer, { deployment, clusters
 
 function isOnLoopback({ region, regionUrls }: Deployment): boolean {
   const here = regionUrls.get(region.id);
-  return here !== undefined && isLoopback(endpointOf(here).host);
+  return here !== undefined && endpointOf(here).isLoopback;
 }

@@ -1,4 +1,6 @@
 /** Parses a cluster's endpoint URL and caches the result. */
+
+import { isLoopback } from "../../hub-core/config/index.ts";
 import { isAddress, isPublicHost } from "./public-host.ts";
 
 export interface Endpoint {
@@ -12,6 +14,7 @@ export interface Endpoint {
   readonly isPublic: boolean;
   /** True if the host is an IP literal. */
   readonly isBare: boolean;
+  readonly isLoopback: boolean;
 }
 
 const MAX_KNOWN = 1_024;
@@ -28,6 +31,7 @@ export function endpointOf(address: string): Endpoint {
     authority: `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`,
     isPublic: isPublicHost(hostname),
     isBare: isAddress(hostname),
+    isLoopback: isLoopback(hostname),
   };
   if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value as string);
   known.set(address, endpoint);
