@@ -124,7 +124,7 @@ test("no_quorum after an unanswered attempt becomes an unknown outcome", async (
 test("a hub's own outcome_unknown reaches the client, with the key", async () => {
   world.says = () => refused(504, "outcome_unknown", "leader lost", { term: 7 });
   const body = await (await put("/api/state/k")).json();
-  expect(body).toMatchObject({ detail: expect.stringContaining("leader lost"), term: 7, idempotency_key: keys()[0] });
+  expect(body).toMatchObject({ detail: "leader lost", term: 7, idempotency_key: keys()[0] });
   // It has waited as long as the next one would.
   expect(hubs()).toEqual(["regional-us"]);
 });

@@ -177,7 +177,8 @@ class Turn<K extends RequestKind> {
     const advice = key
       ? "Look, or repeat it with the Idempotency-Key given here: it is applied once."
       : "Look before you repeat it.";
-    const detail = `${own?.detail ?? silence} ${advice}`;
+    // A hub's own message already ends with advice.
+    const detail = own?.detail ?? `${silence} ${advice}`;
     return refused(504, "outcome_unknown", detail, { ...own?.extra, hubs: this.#asked, ...key });
   }
 }
