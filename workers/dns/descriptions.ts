@@ -93,7 +93,7 @@ export const postDnsQuery = createRoute({
   method: "post",
   path: "/dns-query",
   operationId: "postDnsQuery",
-  summary: "DNS over HTTPS: a message in the body (RFC 8484)",
+  summary: "DNS over HTTPS: a binary message in the body (RFC 8484), which the example shows in hexadecimal",
   request: { query: clientSchema, body: { required: true, content: message } },
   responses: { 200: { description: "The DNS response", content: message }, ...problems },
 });

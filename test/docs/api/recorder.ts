@@ -8,6 +8,8 @@ import { type ApiOperation, httpRequest, OPERATIONS, roleOf } from "./operations
 const PATIENCE_MS = 30_000;
 const LIST_ENTRIES = 2;
 const TEXT_LINES = 8;
+/** Examples show bodies of this type in hexadecimal. */
+const BINARY = "application/dns-message";
 
 export class Recorder {
   readonly examples: Record<string, Example> = {};
@@ -47,8 +49,10 @@ export class Recorder {
       sent.setHeader("connection", "upgrade").setHeader("sec-websocket-version", 13);
       sent.setHeader("sec-websocket-key", randomBytes(16).toString("base64"));
     }
+    const payload =
+      headers["content-type"] === BINARY ? Buffer.from(`${request.body}`, "hex") : JSON.stringify(request.body);
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      sent.on("response", resolve).on("upgrade", resolve).on("error", reject).end(JSON.stringify(request.body));
+      sent.on("response", resolve).on("upgrade", resolve).on("error", reject).end(payload);
     });
     const status = response.statusCode ?? 0;
     const type = response.headers["content-type"]?.split(";")[0];
@@ -61,7 +65,7 @@ export class Recorder {
 
 async function bodyOf(response: IncomingMessage, type: string): Promise<unknown> {
   let text = "";
-  for await (const chunk of response.setEncoding("utf8")) {
+  for await (const chunk of response.setEncoding(type === BINARY ? "hex" : "utf8")) {
     text += chunk;
     if (type === "text/event-stream" && /^data:[\s\S]*\n\n$/m.test(text)) break;
   }

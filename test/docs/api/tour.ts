@@ -1,5 +1,6 @@
 /** Calls every operation of the API once. A new operation needs a call here. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { encode } from "@dnsquery/dns-packet";
 import { startFederation } from "../../../infra/testing/index.ts";
 import type { Example } from "../../../workers/docs/examples.ts";
 import { Recorder } from "./recorder.ts";
@@ -12,7 +13,7 @@ export async function recordExamples(): Promise<Record<string, Example>> {
     const api = new Recorder(federation.regions["us-east"] as string, federation.tokens);
     const otherEdge = federation.regions["eu-west"] as string;
     await conflict(api, new Recorder(otherEdge, federation.tokens));
-    for (const part of [keys, proposals, status, routing, clusters, peers]) await part(api);
+    for (const part of [keys, proposals, status, routing, dns, clusters, peers]) await part(api);
     await administration(api, otherEdge);
     return api.examples;
   } finally {
@@ -80,6 +81,13 @@ async function routing(api: Recorder): Promise<void> {
   const basket = { service, path: "basket/7" };
   for (const method of ["get", "delete"]) await api.call(`${method}ViaProxy`, basket);
   for (const method of ["post", "put", "patch"]) await api.call(`${method}ViaProxy`, basket, { items: 2 });
+}
+
+async function dns(api: Recorder): Promise<void> {
+  const [name, from] = ["checkout.nearest.mpreg", "Lyon"];
+  await api.call("getDnsEndpoints", { name, from });
+  await api.call("getDnsQuery", { name, type: "SRV", from });
+  await api.call("postDnsQuery", { from }, Buffer.from(encode({ questions: [{ name, type: "A" }] })).toString("hex"));
 }
 
 async function clusters(api: Recorder): Promise<void> {
