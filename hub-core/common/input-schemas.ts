@@ -43,7 +43,7 @@ export const endpointUrlSchema = publicUrl(
 function publicUrl(schema: z.ZodURL): z.ZodURL {
   return schema
     .max(2_048)
-    .refine((url) => !hasCredentials(url), "an address is public: no user or password in it")
+    .refine((url) => !hasCredentials(url), "must not contain a user name or password, because addresses are public")
     .refine((url) => !url.includes("#"), "a fragment is never sent: leave it out");
 }
 

@@ -17,7 +17,7 @@ export function jsonFault(value: unknown, maxBytes: number): string | null {
   const fault = faultWithin(value, MAX_DEPTH);
   if (fault !== null) return fault;
   const bytes = jsonBytes(value);
-  return bytes > maxBytes ? `${bytes} bytes of JSON, at most ${maxBytes} fit` : null;
+  return bytes > maxBytes ? `${bytes} bytes of JSON, but the limit is ${maxBytes}` : null;
 }
 
 /** Returns the UTF-8 size of the value as JSON. Check the nesting depth first. */

@@ -9,103 +9,111 @@ const warn = (meaning: string) => ({ level: "warn", meaning }) as const;
 const error = (meaning: string) => ({ level: "error", meaning }) as const;
 
 const HUB = {
-  hub_loaded: debug("A run of the hub has read its storage"),
-  hub_started: info("A run of the hub has begun"),
-  cleaned_up: debug("What is past its time was forgotten"),
-  hub_draining: info("The hub hands over its duties"),
-  hub_undrained: info("The hub takes duties again"),
-  hub_leaving: info("The hub takes no new work, and leaves when it has finished what it has"),
-  hub_started_again: info("A hub that had left is undrained, and starts anew"),
-  hub_left: info("The hub has left the federation, until its next start"),
-  hub_left_unfinished: warn("The hub has left as its time was up, with work that was not finished"),
-  hub_not_started: error("The hub could not begin: its configuration or its storage is at fault"),
-  hub_crashed: error("A run ended in a defect or because storage failed; the next begins at once"),
-  alarm_not_set: error("The platform refused an alarm: the hub may sleep too long"),
-  clone_detected: warn("Another run of this very hub is alive somewhere"),
-  region_removed: info("A hub belongs to a region that was voted out"),
+  hub_loaded: debug("The hub loaded its stored state"),
+  hub_started: info("The hub started"),
+  cleaned_up: debug("Expired entries were purged"),
+  hub_draining: info("The hub is handing over its clusters and leadership"),
+  hub_undrained: info("The hub was undrained and accepts clusters and leadership again"),
+  hub_leaving: info("The hub accepts no new work and will leave when its current work is done"),
+  hub_started_again: info("A hub that had left was undrained and is restarting"),
+  hub_left: info("The hub left the federation until its next start"),
+  hub_left_unfinished: warn("The hub reached its shutdown deadline and left with unfinished work"),
+  hub_not_started: error("The hub failed to start because of its configuration or storage"),
+  hub_crashed: error("The hub crashed because of a bug or a storage failure, and restarts immediately"),
+  alarm_not_set: error("Setting the Durable Object alarm failed, so the hub may wake up late"),
+  clone_detected: warn("Another running instance uses this hub's id"),
+  region_removed: info("A hub belongs to a region that was removed by a vote"),
 } as const;
 
 const AUDIT = {
-  change_made: info("Somebody changed something: who, what, and by which token. None of these lines is left out"),
+  change_made: info("Audit record of a change, with its caller, target and token. These lines are never dropped"),
 } as const;
 
 const LINKS = {
-  dial_failed: debug("A peer was not reached"),
-  peer_address_invalid: warn("A peer says an address that nobody can dial"),
-  peer_refused: warn("A peer was turned away; `reason` is that of `federation_peers_refused_total`"),
-  link_silent: warn("A peer did not answer on an open link, which was closed to be dialled again"),
-  link_over_limit: debug("A link was let go, at the limit of links"),
-  frame_rejected: warn("The first frame of a link that could not be read"),
-  message_oversized: error("A message fits no frame, and was not sent"),
+  dial_failed: debug("A connection attempt to a peer failed"),
+  peer_address_invalid: warn("A peer advertised an invalid address"),
+  peer_refused: warn("A peer was refused. `reason` has the same values as in `federation_peers_refused_total`"),
+  link_silent: warn("A link was closed and will be redialled because the peer stopped responding"),
+  link_over_limit: debug("A link was closed because the hub reached its link limit"),
+  frame_rejected: warn("A frame could not be decoded. This is logged once per link"),
+  message_oversized: error("A message was too large to send"),
 } as const;
 
 const MEMBERSHIP = {
-  member_changed: info("A hub is alive, suspected, or has left"),
+  member_changed: info("A member became alive, became suspect or left"),
   member_failed: warn("A hub was declared failed"),
-  all_links_lost: warn("The hub has lost every link of a group at once: it suspects itself"),
-  contact_dropped: warn("A hub to be redialled was forgotten, at the limit of contacts"),
-  join_refused: warn("A hub was not let in: the group is full"),
-  join_refused_by_parent: error("This hub was not let in: its group is full"),
-  member_contradicted: warn("A hub tells of another what that one has proven otherwise"),
-  member_forgotten: info("A hub that was gone for long is not redialled any more"),
-  peer_clone_detected: warn("Two runs of a peer are alive"),
-  refuted: info("Others suspected this hub, and it said that it lives"),
+  all_links_lost: warn("The hub lost all its links in a group at once and assumes that it is isolated"),
+  contact_dropped: warn("A hub will not be redialled because the contact list is full"),
+  join_refused: warn("A hub could not join because the group is full"),
+  join_refused_by_parent: error("This hub could not join because its group is full"),
+  member_contradicted: warn("Ignored gossip about a member that contradicts what the member itself reported"),
+  member_forgotten: info("A long-absent hub was removed from the member list and is no longer redialled"),
+  peer_clone_detected: warn("Two running instances use the same peer id"),
+  refuted: info("This hub refuted a suspicion that it had failed"),
 } as const;
 
 const GOSSIP = {
-  gossip_rumor_oversized: warn("A rumor fits no message, and is not spread"),
-  gossip_receipt_lost: warn("The receipt of a test message went in circles"),
-  gaps_asked_for_again: info("Records of a hub were missing, and are asked for once more"),
+  gossip_rumor_oversized: warn("A record is too large for a gossip message and was not sent"),
+  gossip_receipt_lost: warn("Dropped a test-message receipt that exceeded its hop limit"),
+  gaps_asked_for_again: info("Missing records of another hub were requested again"),
 } as const;
 
 const CONSENSUS = {
-  consensus_founded: info("A group has got its log"),
-  consensus_leader: info("This hub leads the group"),
-  consensus_follows: debug("The group has another leader"),
-  consensus_stepped_down: warn("This hub led the group and lost touch with its quorum"),
+  consensus_founded: info("This hub created the group's Raft log"),
+  consensus_leader: info("This hub became the group's leader"),
+  consensus_follows: debug("This hub follows a new leader"),
+  consensus_stepped_down: warn(
+    "This hub stepped down as leader because it lost its quorum or was removed from the voters",
+  ),
   consensus_transfer: info("Leadership is being handed over"),
-  consensus_compacted: debug("The log was replaced by a snapshot"),
-  consensus_reads_abandoned: debug("Reads wait for the next leader"),
-  consensus_second_leader: error("Two hubs lead in one term: a defect, or forged messages"),
-  consensus_committed_contradicted: error("A leader contradicts what was committed: a defect, or lost storage"),
-  consensus_entry_unreadable: error("An entry of the leader cannot be read"),
-  consensus_snapshot_unreadable: error("A snapshot of the leader cannot be read"),
-  coordinator_elected: info("Another hub speaks for a group"),
-  two_leaders_in_a_term: error("Two hubs say that they lead a group in one term"),
-  stands_in: info("This hub acts for its parent, which is gone"),
-  stands_in_no_more: info("The parent is back, or another hub acts for it"),
+  consensus_compacted: debug("The Raft log was compacted into a snapshot"),
+  consensus_reads_abandoned: debug("The leader could not confirm some reads, so they will be retried"),
+  consensus_second_leader: error(
+    "A second hub claimed to lead the same term, which indicates a bug or forged messages",
+  ),
+  consensus_committed_contradicted: error(
+    "The leader's entries conflict with committed ones, which indicates a bug or lost storage",
+  ),
+  consensus_entry_unreadable: error("A log entry from the leader is invalid or cannot be decoded"),
+  consensus_snapshot_unreadable: error("A snapshot from the leader cannot be decoded"),
+  coordinator_elected: info("A group elected a coordinator"),
+  two_leaders_in_a_term: error("Two hubs were reported as leaders of the same group and term"),
+  stands_in: info("This hub became acting coordinator in place of its parent"),
+  stands_in_no_more: info("This hub is no longer acting coordinator"),
 } as const;
 
 const REGISTRY = {
-  cluster_state_changed: info("A cluster passes its checks, or does not any more"),
-  cluster_assigned: info("A cluster whose hub is gone was given to another"),
-  cluster_taken_over: info("A cluster registered here that another hub had"),
-  cluster_claimed_again: info("Two hubs had a cluster, and this one keeps it"),
-  cluster_withdrawn: info("Two hubs had a cluster, and the other keeps it"),
-  cluster_deregistered: info("A cluster was gone for too long, and was removed"),
-  clusters_discarded_after_absence: warn("The hub was away so long that others have its clusters"),
+  cluster_state_changed: info("A cluster's health state changed"),
+  cluster_assigned: info("A cluster whose hub is gone was assigned to another hub"),
+  cluster_taken_over: info("A cluster that belonged to another hub registered with this hub"),
+  cluster_claimed_again: info("Two hubs claimed the same cluster, and this hub keeps it"),
+  cluster_withdrawn: info("Two hubs claimed the same cluster, and the other hub keeps it"),
+  cluster_deregistered: info("A cluster was removed after being down for too long"),
+  clusters_discarded_after_absence: warn(
+    "The hub discarded its clusters after a long absence, because other hubs have adopted them",
+  ),
   stored_record_unreadable: error("A stored record cannot be read by this version"),
-  own_log_recovered_from_peers: warn("The hub had lost its storage and got its records back from its peers"),
-  state_discarded_after_absence: warn("The hub was away so long that what it kept of the merged state is void"),
-  state_clock_skew: warn("The clock of a hub is too far ahead: its writes are refused"),
+  own_log_recovered_from_peers: warn("The hub recovered its records from its peers after losing its storage"),
+  state_discarded_after_absence: warn("The hub discarded its writes to eventual keys after a long absence"),
+  state_clock_skew: warn("Writes from another hub were rejected because its clock is too far ahead"),
 } as const;
 
 /** Events for requests with a sampled `traceparent`. Each component that handles such a request logs one line. */
 const TRACED = {
-  request_answered: info("An edge has answered a traced request"),
-  question_asked: info("A hub takes up a traced question"),
-  write_taken: info("The leader of a group has taken a traced write or ballot for its log"),
+  request_answered: info("An edge answered a traced request"),
+  question_asked: info("A hub received a traced request"),
+  write_taken: info("A group's leader received a traced write or ballot"),
 } as const;
 
 const EDGE = {
   hub_unreachable: warn("A hub of this region did not answer"),
   region_unreachable: warn("The edge of another region did not answer"),
-  upload_broken_off: warn("A body that was too large was not taken to its end"),
-  mirror_unreadable: error("What a hub tells of its catalog cannot be read by this build: hubs are asked instead"),
-  issuer_away: warn("The issuer of tokens does not tell its keys; those that are known go on counting"),
-  authentication_off: warn("Whoever reaches this edge may do all that an admin may"),
-  deployment_misconfigured: error("The variables of this deployment are not valid: every request fails"),
-  edge_failed: error("A defect at the edge: the request got 500"),
+  upload_broken_off: warn("The edge stopped reading an oversized request body"),
+  mirror_unreadable: error("The edge cannot decode a hub's catalog updates, so it sends requests to the hubs instead"),
+  issuer_away: warn("The token issuer's keys could not be fetched, so the cached keys stay in use"),
+  authentication_off: warn("Authentication is off, so every caller of this edge has admin rights"),
+  deployment_misconfigured: error("Every request fails because the deployment's variables are invalid"),
+  edge_failed: error("A request failed with 500 because of an internal error at the edge"),
 } as const;
 
 export const LOG_EVENTS = {

@@ -137,7 +137,7 @@ export class GroupState implements ReplicatedState {
     this.#hash = Math.imul(this.#hash ^ (this.#hash >>> 15) ^ word, 0x01000193) >>> 0;
   }
 
-  // ── Stored ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Snapshots ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   encode(): Uint8Array<ArrayBuffer> {
     const writer = new Writer(CODEC_VERSION, 65_536);
@@ -162,7 +162,7 @@ export class GroupState implements ReplicatedState {
     this.#hash = hash;
   }
 
-  // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Queries ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Returns the proposal, or 404 `proposal_unknown`. */
   proposal(proposalId: string): Reply<ProposalAnswer> {

@@ -82,7 +82,9 @@ test("RAFT-30: a read that has its index, and not the entries up to it, is told 
   readers.submit({ answer: () => answered({}), deadline: 1_000, finish: (reply) => replies.push(reply) });
   readers.ready(readers.unasked(1, 1, 0), 8);
   readers.expire(1_000, { quorum: { have: 7, need: 5 }, leader: "b" });
-  expect(replies).toMatchObject([{ problem: { detail: expect.stringMatching(/this hub has not received all/) } }]);
+  expect(replies).toMatchObject([
+    { problem: { detail: expect.stringMatching(/this hub has not received the latest writes/) } },
+  ]);
 });
 
 test("RAFT-31: as many wait as may; one more is refused", () => {

@@ -49,7 +49,7 @@ export class Readers {
 
   submit(wanted: ReadWanted): void {
     if (this.#waiting.size >= MAX_READS_WAITING) {
-      const detail = `this hub has ${MAX_READS_WAITING} reads of group ${this.#group} under way: try again in a moment`;
+      const detail = `this hub has ${MAX_READS_WAITING} reads of group ${this.#group} in progress, which is the limit. Try again in a moment.`;
       return wanted.finish(refused(429, "too_many_reads", detail, { limits: { max_reads: MAX_READS_WAITING } }));
     }
     this.#lastId += 1;
@@ -112,14 +112,14 @@ export class Readers {
 
 /** The error for a stale read after a restart, when the key may be in entries whose commit status is unknown. */
 export function commitStatusUnknown(group: GroupId, unsettled: number, quorum: QuorumView): Reply<never> {
-  const detail = `this hub has just started, and does not know yet whether the last entries of its log of group ${group} count (${unsettled} with commands): what you ask for may be among them. Ask another hub, or try again`;
+  const detail = `this hub has just started and does not know yet whether the last log entries of group ${group} are committed (${unsettled} with commands). They may contain the requested data. Ask another hub, or try again.`;
   return refused(503, "no_quorum", detail, { group, quorum });
 }
 
 const TRY_AGAIN = "Try again, or read with consistency=stale.";
 
 function cannotRead(group: GroupId, quorum: QuorumView): Reply<never> {
-  const detail = `group ${group} has ${quorum.have} of the ${quorum.need} votes that it takes, so this hub cannot know whether it has the latest value. Try again when more of its hubs are back, or read with consistency=stale.`;
+  const detail = `group ${group} has ${quorum.have} of the ${quorum.need} votes that it needs, so this hub cannot know whether it has the latest value. Try again when more of its hubs are back, or read with consistency=stale.`;
   return refused(503, "no_quorum", detail, { group, quorum });
 }
 
@@ -127,12 +127,12 @@ function notConfirmed(group: GroupId, { quorum, leader }: ReadDelay): Reply<neve
   if (quorum.have < quorum.need) return cannotRead(group, quorum);
   const cause =
     leader === null
-      ? `group ${group} has not elected a leader in time, although enough of its hubs are there`
+      ? `group ${group} has not elected a leader in time, although enough of its hubs are reachable`
       : `the leader of group ${group}, ${leader}, has not confirmed the read in time: its hubs are busy, or the network between them is slow`;
   return refused(503, "no_quorum", `${cause}. ${TRY_AGAIN}`, { group, quorum });
 }
 
 function behind(group: GroupId, { quorum }: ReadDelay): Reply<never> {
-  const detail = `this hub has not received all that group ${group} had written when the read began. ${TRY_AGAIN}`;
+  const detail = `this hub has not received the latest writes of group ${group} in time. ${TRY_AGAIN}`;
   return refused(503, "no_quorum", detail, { group, quorum });
 }

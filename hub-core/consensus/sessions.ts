@@ -153,17 +153,17 @@ function superseded(hubId: HubId): Reply<never> {
   return refused(
     409,
     "superseded",
-    `${hubId} has started anew since it sent this, and it was not applied. Send it again.`,
+    `${hubId} restarted after it sent this command, so the command was not applied. Send it again.`,
   );
 }
 
 function settled(hubId: HubId): Reply<never> {
-  const detail = `${hubId} has settled this command before, and how it ended is no longer kept. Read the state to see.`;
+  const detail = `${hubId} has already finished this command, and its result is no longer stored. Read the key to check the outcome.`;
   return refused(504, "outcome_unknown", detail);
 }
 
 function tooMany(hubId: HubId): Reply<never> {
-  const detail = `${hubId} has ${MAX_OUTSTANDING} commands under way, and this one was not applied. Send it again when some have ended.`;
+  const detail = `${hubId} has ${MAX_OUTSTANDING} commands in progress, so this one was not applied. Try again in a moment.`;
   return refused(429, "too_many_commands", detail, { limits: { commands: { max: MAX_OUTSTANDING } } });
 }
 

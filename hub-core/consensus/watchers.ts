@@ -69,6 +69,6 @@ export class Watchers {
 }
 
 export function revisionUnknown(since: number, revision: number): Reply<never> {
-  const detail = `The group is at revision ${revision}, and you asked for changes after ${since}, which is none of it. List the keys, and watch from the revision that the list tells.`;
+  const detail = `Revision ${since} does not exist, because the group is only at revision ${revision}. List the keys, and watch from the revision in that response.`;
   return refused(410, "revision_unknown", detail, { revision });
 }

@@ -55,7 +55,7 @@ export class Writers {
 
   submit(asked: WriteAsked): void {
     if (this.#waiting.size >= MAX_WRITES) {
-      const detail = `this hub has ${MAX_WRITES} writes to group ${this.#group} under way: try again in a moment`;
+      const detail = `this hub has ${MAX_WRITES} writes to group ${this.#group} in progress, which is the limit. Try again in a moment.`;
       return asked.finish(refused(429, "too_many_writes", detail, { limits: { max_writes: MAX_WRITES } }));
     }
     const seq = this.#seq + 1;
@@ -137,7 +137,7 @@ export function noQuorum(group: GroupId, quorum: QuorumView): Reply<never> {
   const detail =
     quorum.have >= quorum.need
       ? `group ${group} has no leader yet, and nothing was written: try again`
-      : `group ${group} has ${quorum.have} of the ${quorum.need} votes that it takes, so nothing was written. Try again when more of its hubs are back.`;
+      : `group ${group} has ${quorum.have} of the ${quorum.need} votes that it needs, so nothing was written. Try again when more of its hubs are back.`;
   return refused(503, "no_quorum", detail, { group, quorum });
 }
 

@@ -40,7 +40,7 @@ export class Plumtree {
     this.#transmitter = transmitter;
   }
 
-  // ── Spreading ──────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Broadcasting ───────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** Broadcasts a rumor that is already stored: our own, or one relayed from this hub's other group. */
   publish(rumor: Rumor, hops: number, except: HubId | null, ctx: Context): void {
@@ -144,7 +144,7 @@ export class Plumtree {
     else if ("updatedAt" in body && !(body.kind === "cluster" && !body.verified)) counters.arrived(body.updatedAt, now);
   }
 
-  // ── What peers say ─────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Incoming messages ──────────────────────────────────────────────────────────────────────────────────────────────
 
   receivePush(peer: Peer, message: GossipMessageOf<"gossip-push">, ctx: Context): void {
     const { trees } = this.#state;
@@ -185,7 +185,7 @@ export class Plumtree {
     for (const origin of message.origins) this.#state.trees.prune(origin, peer.hubId);
   }
 
-  // ── The trees ──────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Tree maintenance ───────────────────────────────────────────────────────────────────────────────────────────────
 
   /**
    * Grafts all lazy links of the trees in which the lost peer was our parent. Otherwise the next rumor would wait for
@@ -235,7 +235,7 @@ export class Plumtree {
     return Math.min(MAX_GRAFT_WAIT_MS, Math.max(MIN_GRAFT_WAIT_MS, wait)) * (1 + this.#state.random.float());
   }
 
-  // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Timers ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   nextDeadline(): Millis {
     return Math.min(this.#flushAt, this.#announceAt, this.#state.missing.nextDue);

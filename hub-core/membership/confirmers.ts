@@ -1,6 +1,6 @@
 /**
- * Chooses the jury of a suspect, the members that confirm the suspicion: its nearest unsuspected neighbours on each
- * ring. Every member can compute the jury locally, and during a partition it ends up on that member's own side.
+ * Chooses the members that confirm a suspicion: the suspect's nearest unsuspected neighbours on each
+ * ring. Every member can compute them locally, and during a partition they end up on that member's own side.
  */
 import type { HubId } from "../common/types.ts";
 import { isLive } from "./member.ts";

@@ -135,6 +135,7 @@ export class Membership {
     this.#detector.refused(peer, now);
   }
 
+  /** `expected` is true if the peer sent a goodbye. Any other close triggers an immediate probe. */
   linkClosed(peer: HubId, expected: boolean, ctx: Context): void {
     this.#detectPause(ctx.now);
     const { links, roster, isolation, awareness, options } = this.#shared;
@@ -261,7 +262,7 @@ export class Membership {
     this.#neighbours.setMax(maxNeighbours);
   }
 
-  // ── What is known ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Queries ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   member(id: HubId): Member | undefined {
     return this.#shared.roster.get(id);
@@ -311,7 +312,7 @@ export class Membership {
     return statusOf(this.#shared, this.#own, this.#suspicionTracker, this.neighbours(), maxima, this.#now);
   }
 
-  // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Internals ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   #handle(from: HubId, message: MembershipMessage, ctx: Context): void {
     const { now } = ctx;

@@ -24,7 +24,7 @@ export class Reconnector {
     return this.#nextAt;
   }
 
-  /** The parent first, then any. */
+  /** Dials the parent and a random sample of the other known hubs. */
   start(ctx: Context): void {
     const { options } = this.#shared;
     const absent = this.#absent();

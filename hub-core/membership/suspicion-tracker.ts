@@ -62,7 +62,7 @@ export class SuspicionTracker {
   }
 
   /**
-   * Probes each suspect whose jury includes this hub. Either the suspect responds and refutes, or this hub confirms the
+   * Probes each suspect that this hub must confirm. Either the suspect responds and refutes, or this hub confirms the
    * suspicion.
    */
   #probeSuspects(ctx: Context): void {

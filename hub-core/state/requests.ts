@@ -13,7 +13,8 @@ const by = z.preprocess(plainNumber, z.int().min(1).max(1_000_000_000_000).optio
 const field = z.string().min(1).max(MAX_FIELD_BYTES);
 /** Validates the value without copying it. A zod copy would drop a property named `__proto__`. */
 const value = z.custom<Json>(isJsonValue, {
-  error: ({ input }) => (input === undefined ? "is missing: any JSON" : "is no JSON, which has finite numbers only"),
+  error: ({ input }) =>
+    input === undefined ? "is missing: expected a JSON value" : "is not valid JSON: numbers must be finite",
 });
 const setParts = {
   value: value.optional(),

@@ -30,12 +30,12 @@ export function compress(body: Uint8Array): Uint8Array<ArrayBuffer> | null {
 export function decompress(packed: Uint8Array, maxBytes: number): Uint8Array<ArrayBuffer> | DecodeError {
   if (packed.length <= LENGTH_BYTES) return new DecodeError("a compressed body without content");
   const length = new DataView(packed.buffer, packed.byteOffset).getUint32(0, true);
-  if (length > maxBytes) return new DecodeError(`unfolds past the limit of ${maxBytes} bytes`);
+  if (length > maxBytes) return new DecodeError(`decompresses past the limit of ${maxBytes} bytes`);
   // The buffer never grows. One spare byte reveals a body that is longer than declared.
   const room = new Uint8Array(length + 1);
   try {
     const body = inflateSync(packed.subarray(LENGTH_BYTES), { out: room });
-    if (body.length !== length) return new DecodeError(`unfolds to other than its ${length} bytes`);
+    if (body.length !== length) return new DecodeError(`does not decompress to the declared ${length} bytes`);
     return room.subarray(0, length);
   } catch (error) {
     if (isFlateError(error)) return new DecodeError(`deflate: ${error.message}`);

@@ -179,7 +179,7 @@ export function decodeSnapshot(encoded: Uint8Array): Snapshot | DecodeError {
   return decode(snapshot, encoded, LOG_VERSION);
 }
 
-// ── The state that the log builds ────────────────────────────────────────────────────────────────────────────────────
+// ── The replicated state machine ─────────────────────────────────────────────────────────────────────────────────────
 
 export interface ApplyContext {
   readonly index: number;

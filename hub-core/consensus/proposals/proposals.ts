@@ -150,7 +150,7 @@ export class Proposals {
     return next;
   }
 
-  // ── Judgement ──────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Automatic votes ────────────────────────────────────────────────────────────────────────────────────────────────
 
   verdicts(voter: HubId): readonly Verdict[] {
     return [...this.#pending.values()]
@@ -217,7 +217,7 @@ export class Proposals {
     return proposalSummary(one, this.#group);
   }
 
-  // ── Stored ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Snapshots ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   write(writer: Writer): void {
     storedPending.write(writer, [...this.#pending.values()]);

@@ -15,7 +15,7 @@ export function notJson(key: string): Reply<never> {
 }
 
 export function proposalExists(proposalId: string): Reply<never> {
-  return refused(409, "proposal_exists", `There is a proposal "${proposalId}" already. Propose under another id.`);
+  return refused(409, "proposal_exists", `Proposal "${proposalId}" already exists. Use another id.`);
 }
 
 /** `freesAt` is when the next pending proposal expires, or Infinity if none is pending. */
@@ -24,7 +24,7 @@ export function tooManyProposals(
   freesAt: Millis,
 ): Reply<never> {
   const detail =
-    "This group has as many undecided proposals as it may. Vote on them, withdraw some (DELETE /api/consensus/proposals/{id}), or wait until they expire.";
+    "This group has reached its limit of pending proposals. Vote on them, withdraw some (DELETE /api/consensus/proposals/{id}), or wait until they expire.";
   return refused(429, "too_many_proposals", detail, {
     limits,
     ...(freesAt < Infinity && { frees_at: isoTime(freesAt) }),
@@ -38,14 +38,18 @@ export function notAVoter(hub: HubId, { proposalId, electorate }: Proposal): Rep
 }
 
 export function notItsVote(hub: HubId, voter: HubId): Reply<never> {
-  return refused(403, "not_a_voter", `${hub} cannot vote for ${voter}: a hub gives its own vote only. Ask ${voter}.`);
+  return refused(
+    403,
+    "not_a_voter",
+    `${hub} cannot vote for ${voter}: a hub can only cast its own vote. Send the vote to ${voter}.`,
+  );
 }
 
 export function alreadyDecided({ proposalId, state }: Proposal): Reply<never> {
-  return refused(409, "already_decided", `"${proposalId}" is ${state}, and stays so.`, { state });
+  return refused(409, "already_decided", `"${proposalId}" is already ${state} and cannot be changed.`, { state });
 }
 
 export function alreadyVoted(voter: HubId, vote: Vote, { proposalId }: Proposal): Reply<never> {
-  const detail = `${voter} has voted ${vote} on "${proposalId}", and the first vote stands.`;
+  const detail = `${voter} has already voted ${vote} on "${proposalId}". A vote cannot be changed.`;
   return refused(409, "already_voted", detail, { vote });
 }

@@ -107,7 +107,7 @@ export class Leadership {
     return isMajority(this.#s.configuration, (member) => this.#isReachable(member, now));
   }
 
-  // ── Work ───────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Operations ─────────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** False during a leadership transfer, or while too many bytes are uncommitted. */
   get mayPropose(): boolean {
@@ -221,7 +221,7 @@ export class Leadership {
     return "lead";
   }
 
-  // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Responses ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   appended(from: HubId, { from: replica, match, round }: MessageOf<"raft-appended">, ctx: Context): ReadReady[] {
     const progress = this.#recordResponse(from, replica, round, ctx.now);
@@ -273,7 +273,7 @@ export class Leadership {
     for (const progress of this.#progress.values()) this.#replicate(progress, ctx, { always: true, quiesce });
   }
 
-  // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Internals ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   #appended(ctx: Context): void {
     this.wake(ctx.now);

@@ -69,7 +69,7 @@ export class EventualState {
     return found && !found.isDead ? read(key, found.state, this.#options.config.state) : undefined;
   }
 
-  // ── What the store tells ───────────────────────────────────────────────────────────────────────────────────────────
+  // ── Callbacks from the record store ────────────────────────────────────────────────────────────────────────────────
 
   admits(rumor: Rumor, now: Millis): boolean {
     return this.#skew.admits(rumor, now);
@@ -115,7 +115,7 @@ export class EventualState {
     if (discarded > 0) ctx.log("warn", "state_discarded_after_absence", { candidates: discarded });
   }
 
-  // ── Time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Timers ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   nextDeadline(): Millis {
     if (this.#presence.isDue || this.#skew.isDue) return 0;
@@ -130,7 +130,7 @@ export class EventualState {
     this.#orphanKeeper.tick(ctx);
   }
 
-  // ── What it says of itself ─────────────────────────────────────────────────────────────────────────────────────────
+  // ── Status ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   status(now: Millis): EventualStatus {
     const removed = [...this.#table.all()].filter(({ isDead }) => isDead).length;
@@ -208,7 +208,7 @@ export class EventualState {
   }: Extract<StateRequest, { kind: "state-conflicts" }>): Reply<StateAnswers["state-conflicts"]> {
     const before = cursor === undefined ? Number.POSITIVE_INFINITY : Number(cursor);
     if (Number.isNaN(before))
-      return refused(400, "cursor_invalid", "The cursor is none that a page of conflicts gave. Begin without one.");
+      return refused(400, "cursor_invalid", "Invalid cursor. Omit it to start from the first page.");
     const size = pageSize(limit);
     const conflicts: Conflict[] = [];
     for (const [, conflict] of this.#conflicts.list(prefix, before)) {

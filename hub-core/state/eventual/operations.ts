@@ -29,7 +29,7 @@ export function validateKey(key: string, config: StateConfig): Refusal | null {
   if (bytes === 0 || bytes > MAX_KEY_BYTES || !key.isWellFormed())
     return refused(400, "key_invalid", `A key is text of 1 to ${MAX_KEY_BYTES} bytes of UTF-8; this one has ${bytes}.`);
   if (key.startsWith("mpreg/"))
-    return refused(403, "key_reserved", "Keys that begin with mpreg/ are MPREG's own. Choose another beginning.");
+    return refused(403, "key_reserved", "Keys that begin with mpreg/ are reserved. Choose another prefix.");
   if (configuredStrategy(config, key) !== "consensus_required") return null;
   const detail = "This key's prefix has the strategy consensus_required: write it with consistency=strong.";
   return refused(409, "consensus_required", detail);
@@ -103,13 +103,13 @@ function assigned(
   const side = versions(state, slot, field);
   const strategy: ConflictStrategy = strategyFor(config, key, slot);
   if (strategy === "first_write_wins" && side.length > 0)
-    return refused(409, "already_written", "Of this key the first write counts, and it is written. Remove it first.");
+    return refused(409, "already_written", "This key uses first_write_wins and already has a value. Delete it first.");
   if (context === undefined) return assign(state, slot, field, text, dot());
   const read = readContext(context);
-  if (!read) return refused(400, "invalid_op", "The context is none that a GET gave. Send it back as it came.");
+  if (!read) return refused(400, "invalid_op", "Invalid context. Send the context from a GET response unchanged.");
   const seen = (entry: Entry): boolean => read.has(dotKey(entry.dot));
   if (side.filter((entry) => !seen(entry)).length >= MAX_SIBLINGS) {
-    const detail = `${MAX_SIBLINGS} versions stand side by side already. GET the key, and write with the context it gives.`;
+    const detail = `The key has reached its limit of ${MAX_SIBLINGS} concurrent versions. GET the key, and write with the returned context.`;
     return refused(409, "too_many_siblings", detail, { limits: { max_siblings: MAX_SIBLINGS, used: side.length } });
   }
   return assign(state, slot, field, text, dot(), seen);
@@ -117,12 +117,15 @@ function assigned(
 
 function counted({ state, dot }: Write, field: string, { op, by = 1 }: CounterOp): KeyState | Refusal {
   const delta = count(state, field, op === "increment" ? by : -by, dot());
-  return delta ?? refused(422, "counter_exhausted", "This hub has counted as much here as a whole number can hold.");
+  return (
+    delta ??
+    refused(422, "counter_exhausted", "This hub's total for the counter would exceed 2^53 - 1. Use another key.")
+  );
 }
 
 function changedSet({ state, dot }: Write, slot: SetSlot, field: string, op: SetOp): KeyState | Refusal {
   const given = [...(op.values ?? []), ...(op.value === undefined ? [] : [op.value])];
-  if (given.length === 0) return refused(400, "invalid_op", "A set is changed by its value, or values.");
+  if (given.length === 0) return refused(400, "invalid_op", "A set operation needs the field `value` or `values`.");
   // 1.0 and 1 are the same element. The set keeps the spelling that was added first.
   const asked = new Map(given.map(canonical).map((text) => [plainestSpelling(text), text]));
   const mistake = validateValues([...asked.values()]);

@@ -90,15 +90,15 @@ export class Writer {
     const { maxClockSkewMs } = this.#options.config.state;
     if (aheadMs <= maxClockSkewMs) return null;
     const detail =
-      `This hub has written, or taken from others, stamps that are ${aheadMs} ms ahead of its clock, and others would refuse ` +
-      `what is more than ${maxClockSkewMs} ms ahead of theirs. Set its clock, or try again in ${Math.ceil(aheadMs / 1_000)} s.`;
+      `This hub has timestamps that are ${aheadMs} ms ahead of its clock. Other hubs reject ` +
+      `writes that are more than ${maxClockSkewMs} ms ahead. Correct this hub's clock, or try again in ${Math.ceil(aheadMs / 1_000)} s.`;
     return refused(503, "clock_skew", detail, { ahead_ms: aheadMs, max_clock_skew_ms: maxClockSkewMs });
   }
 
   #checkKeyLimit(key: string): Refusal | null {
     const { maxKeys } = this.#options.config.state;
     if (this.#table.get(key) || this.#table.size < maxKeys) return null;
-    const detail = `This hub keeps ${maxKeys} eventual keys (state.max_keys), and has them. Remove some, or allow more.`;
+    const detail = `This hub has reached its limit of ${maxKeys} eventual keys. Delete some, or raise state.max_keys.`;
     return refused(507, "capacity_exhausted", detail, { limits: { max_keys: maxKeys, used: this.#table.size } });
   }
 }
@@ -122,12 +122,12 @@ function nothingLeft(key: string, { type }: EventualOp, state: EventualKey["stat
 }
 
 function tooLarge(limit: string, max: number, used: number): Refusal {
-  const detail = "The key would hold more than one update can carry. Remove something from it, or use several keys.";
+  const detail = "The key would exceed its size limit. Remove something from it, or use several keys.";
   return refused(507, "capacity_exhausted", detail, { limits: { [limit]: max, used } });
 }
 
 function noRoom(): Refusal {
   const detail =
-    "This hub's share for eventual state is used up (state_records or state_bytes in the status). Remove keys.";
+    "This hub's quota for eventual state is used up (state_records or state_bytes in the status). Remove keys.";
   return refused(507, "capacity_exhausted", detail);
 }

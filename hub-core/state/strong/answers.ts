@@ -80,7 +80,7 @@ export function changesSince(
 
 function compacted(space: KeySpace, since: number): Reply<never> {
   const { forgotten } = space.history;
-  const detail = `Changes up to revision ${forgotten} are no longer kept, and you asked for those after ${since}. List the keys, and watch from the revision that the list tells.`;
+  const detail = `Changes up to revision ${forgotten} are no longer kept, and you asked for those after ${since}. List the keys, and watch from the revision in that response.`;
   return refused(410, "compacted", detail, { compacted_revision: forgotten, revision: space.revision });
 }
 

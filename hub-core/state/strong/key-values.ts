@@ -166,7 +166,7 @@ export class StrongKeyValues implements KeyValues {
     this.#leases.remove(lease);
   }
 
-  // ── Stored ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Snapshots ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   write(writer: Writer): void {
     writeContents(writer, this.#space, this.#leases);
@@ -180,7 +180,7 @@ export class StrongKeyValues implements KeyValues {
     };
   }
 
-  // ── Answers ────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Queries ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   get(key: string): Reply<KeyInGroup> {
     const held = this.#space.get(key);

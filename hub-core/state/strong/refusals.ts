@@ -5,7 +5,7 @@ import { MAX_LEASE_MS, MIN_LEASE_MS } from "./limits.ts";
 import type { StoredKey } from "./stored-key.ts";
 
 export function keyUnknown(key: string): Reply<never> {
-  const detail = `There is no key "${key}" in this scope. One that was written with another scope is found with it, as in scope=region:{id}.`;
+  const detail = `There is no key "${key}" in this scope. If it was written in another scope, specify that scope, for example scope=region:{id}.`;
   return refused(404, "key_unknown", detail);
 }
 
@@ -13,12 +13,12 @@ export function leaseUnknown(lease: string): Reply<never> {
   return refused(
     404,
     "lease_unknown",
-    `There is no lease "${lease}": it has ended, or was never granted. Take a new one.`,
+    `There is no lease "${lease}": it has ended, or was never granted. Create a new lease.`,
   );
 }
 
 export function leaseExists(lease: string): Reply<never> {
-  return refused(409, "lease_exists", `There is a lease "${lease}" already. Renew it, or take one of another name.`);
+  return refused(409, "lease_exists", `Lease "${lease}" already exists. Renew it, or create another lease.`);
 }
 
 export function leaseTtl(ttlMs: number): Reply<never> {
@@ -30,14 +30,14 @@ export function versionMismatch(key: string, expected: number, present: StoredKe
   const version = present?.version ?? null;
   const wanted = expected === 0 ? "absent" : `at version ${expected}`;
   const is = version === null ? "is absent" : `has version ${version}`;
-  const detail = `"${key}" ${is}, and was to be ${wanted}. Read it again and decide anew.`;
+  const detail = `"${key}" ${is}, but was expected to be ${wanted}. Read it again before you retry.`;
   return refused(412, "version_mismatch", detail, { key, version });
 }
 
 export function fencedOff({ key, token }: Fence, present: StoredKey | undefined): Reply<never> {
   const held = present?.heldSince ?? null;
   const is = held === null ? "is held by nobody" : `is held with fencing token ${held}`;
-  const detail = `"${key}" ${is}, and this write came under token ${token}: whoever held it with that one has lost it, and must not write under it.`;
+  const detail = `"${key}" ${is}, but this write has token ${token}. The lock was lost. Acquire it again before you write.`;
   return refused(412, "fenced_off", detail, { key, fencing_token: held });
 }
 

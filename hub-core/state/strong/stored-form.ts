@@ -49,14 +49,15 @@ export function readContents(reader: Reader): { readonly space: KeySpace; readon
   const leases = new Leases();
   for (const lease of stored.leases) leases.add({ ...lease, keys: new Set() });
   const keys = stored.keys.map(storedKey);
-  if (keys.some(({ lease }) => lease !== null && !leases.get(lease))) throw new DecodeError("a key of no lease");
+  if (keys.some(({ lease }) => lease !== null && !leases.get(lease)))
+    throw new DecodeError("a key refers to an unknown lease");
   const latest = new Map(keys.map((one) => [one.key, one]));
   const changes = stored.changes.map((change): Change => {
     const { key, revision } = change;
     if (change.kind === "deleted") return { revision, key, put: null };
     if (change.kind === "replaced") return { revision, key, put: replaced(change) };
     const put = latest.get(key);
-    if (put?.version !== revision) throw new DecodeError("a change that the key does not show");
+    if (put?.version !== revision) throw new DecodeError("a change does not match its key's version");
     return { revision, key, put };
   });
   return { space: new KeySpace(leases, stored.revision, keys, new WatchHistory(stored.forgotten, changes)), leases };
