@@ -36,6 +36,6 @@ test("a journal says when it does not reach back far enough, and never leaves a 
   );
 });
 
-test("a journal from before its beginning is no journal", () => {
+test("a journal returns null for versions before its start", () => {
   expect(new ChangeJournal<string>(4, 10).since(9)).toBeNull();
 });

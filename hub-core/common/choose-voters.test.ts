@@ -7,7 +7,7 @@ const parent = (hubId: string, region: string): Electable => ({ hubId, region, i
 
 const REGIONS = ["af", "ap", "eu", "sa", "us-east", "us-west", "z"];
 
-test("CONFIG-23: of eight in seven regions, the one that shares the parent's region is the learner, whatever its id", () => {
+test("CONFIG-23: with eight hubs in seven regions, the second hub of the parent's region is the learner", () => {
   for (const shared of ["a-us-east", "zz-us-east"]) {
     const members = REGIONS.map((region) => child(region === "us-east" ? shared : `r-${region}`, region));
     const voters = chooseVoters([...members, parent("global", "us-east")]);
@@ -17,7 +17,7 @@ test("CONFIG-23: of eight in seven regions, the one that shares the parent's reg
   }
 });
 
-test("CONFIG-23: in one region they are chosen by id, the parent first", () => {
+test("CONFIG-23: within one region, voters are chosen by id after the parent", () => {
   const members = ["d", "b", "c", "a"].map((id) => child(id, "r"));
   expect(chooseVoters([...members, parent("z", "r")], 3)).toEqual(["z", "a", "b"]);
 });
@@ -32,7 +32,7 @@ const anyMembers = fc.uniqueArray(
   { selector: ({ hubId }) => hubId, maxLength: 20 },
 );
 
-test("CONFIG-23: the order in which members are told changes nothing, and no region has two more than another that could have more", () => {
+test("CONFIG-23: the choice of voters ignores the input order and is balanced across regions", () => {
   fc.assert(
     fc.property(anyMembers, fc.nat(7), (members, max) => {
       const children = members.map((member) => ({ ...member, isParent: false }));

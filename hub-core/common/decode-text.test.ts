@@ -51,7 +51,7 @@ test("UTF-32, damaged UTF-16 and binary data are refused by name", () => {
   expect(refusal(Uint8Array.of(0x50, 0x4b, 3, 4, 0, 0, 8, 0))).toContain("not text");
 });
 
-test("whatever the bytes are, a text has no replacement character that was not in them", () => {
+test("decoding never introduces a replacement character", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       const decoded = decodeText(bytes);

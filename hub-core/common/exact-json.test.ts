@@ -37,7 +37,7 @@ test("a number in any spelling keeps its digits, wherever it stands", () => {
   );
 });
 
-test("numbers that JavaScript writes as they were typed stay usual ones", () => {
+test("numbers that JavaScript prints unchanged stay ordinary numbers", () => {
   fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 3 }), (value) => {
       const text = JSON.stringify(value);

@@ -7,7 +7,7 @@ const point = fc.record({
   longitude: fc.double({ min: -180, max: 180, noNaN: true }),
 });
 
-test("a quarter of the globe, and known cities", () => {
+test("distances match a quarter of the globe and known city pairs", () => {
   expect(greatCircleKm({ latitude: 0, longitude: 0 }, { latitude: 90, longitude: 0 })).toBeCloseTo(
     (Math.PI / 2) * EARTH_RADIUS_KM,
     6,

@@ -9,7 +9,7 @@ test("JSON is bounded in depth without being recursed into", () => {
   expect(jsonFault(nested(100_000), 1_000_000)).toContain("deep");
 });
 
-test("what a body's numbers are too large for is refused, and not kept as null", () => {
+test("a number that overflows to Infinity is rejected instead of stored as null", () => {
   expect(jsonFault(JSON.parse("1.7e308"), 1_000)).toBeNull();
   for (const text of ["1e400", '{"a":[-1e400]}']) expect(jsonFault(JSON.parse(text), 1_000)).toContain("1.8e308");
 });

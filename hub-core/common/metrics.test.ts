@@ -3,7 +3,7 @@ import { Metrics } from "./metrics.ts";
 
 const GLOBAL = { group: "global" };
 
-test("what an earlier run counted goes on in the next, which still knows its own part", () => {
+test("counts continue across a restart, and value() reports only the current run", () => {
   const before = new Metrics();
   before.count("membership_failures_total", 2, GLOBAL);
   before.observe("gossip_message_latency_seconds", 0.004, GLOBAL);
@@ -16,7 +16,7 @@ test("what an earlier run counted goes on in the next, which still knows its own
   expect(after.value("membership_failures_total", GLOBAL)).toBe(1);
 });
 
-test("what another version counted and this one does not know is left out", () => {
+test("metrics unknown to this build are skipped when counts are merged", () => {
   const metrics = new Metrics();
   metrics.absorb({
     counters: [
@@ -35,7 +35,7 @@ test("past the limit of series new ones are folded away, and that is counted", (
   expect(metrics.counters().at(-1)).toEqual({ name: "federation_metric_series_folded_total", labels: {}, value: 1 });
 });
 
-test("what was taken is not taken twice, and counting goes on", () => {
+test("take() returns each increment once, and counting continues", () => {
   const [isolate, hub] = [new Metrics(), new Metrics()];
   const failed = isolate.counter("membership_failures_total", GLOBAL);
   for (let i = 1; i <= 3; i++) {

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { covers, coversKey, coversKeysUnder } from "./namespaces.ts";
 
-test("a limit covers its names, and what begins as one that ends in a star", () => {
+test("a namespace limit matches exact names and prefixes that end in *", () => {
   const limit = ["payments", "web-*"];
   expect(["payments", "web-", "web-shop"].every((name) => covers(limit, name))).toBe(true);
   expect(["payments2", "pay", "web", ""].some((name) => covers(limit, name))).toBe(false);

@@ -16,7 +16,7 @@ test("HUB-12: a caller has its burst at once, then its rate, to the unit, whatev
   expect(all).toBe(600);
 });
 
-test("HUB-12: who is refused is told when it will be taken, and it is, and not before", () => {
+test("HUB-12: a rejected caller gets the exact time of its next token", () => {
   const of = limit();
   taken(of, "a", 0, 20);
   const free = of.take("a", 30) as number;
@@ -25,7 +25,7 @@ test("HUB-12: who is refused is told when it will be taken, and it is, and not b
   expect(of.take("a", free)).toBeNull();
 });
 
-test("HUB-12: callers beyond the limit cost no memory, and make room by who called least lately", () => {
+test("HUB-12: beyond the caller limit, the least recently seen caller is evicted", () => {
   const of = limit();
   taken(of, "busy", 0, 20);
   for (let i = 0; i < MAX_CALLERS - 1; i++) of.take(`c${i}`, 0);

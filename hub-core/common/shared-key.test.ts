@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { acceptedKeys, bareKey, signingKey } from "./shared-key.ts";
 
-test("a key is signed with its line break, as the first release does, and without anything else round it", () => {
+test("the signing key keeps a trailing line break, as in the first release, but no other padding", () => {
   expect(["k", "k\n", "k\r\n", ' "k" ', "k\n\n"].map((key) => signingKey(key))).toEqual([
     "k",
     "k\n",
@@ -21,6 +21,6 @@ test("whatever one side signs with, the other accepts", () => {
   expect(acceptedKeys("\n")).toEqual([]);
 });
 
-test("a key with a character that no key should have is taken as it is", () => {
+test("a key with an invalid character is used unchanged", () => {
   expect(bareKey("a\u200Bb\n")).toBe("a\u200Bb\n");
 });

@@ -24,7 +24,7 @@ test("what a clipboard, an editor or a shell put round a value is removed", () =
       expect(typedValue(typed, kind), `${kind} ${JSON.stringify(typed)}`).toEqual({ ok: true, value: TOKEN });
 });
 
-test("a token may stand after its scheme", () => {
+test("a Bearer prefix is stripped from a token", () => {
   for (const typed of [
     `Bearer ${TOKEN}`,
     `bearer  "${TOKEN}"`,
@@ -35,7 +35,7 @@ test("a token may stand after its scheme", () => {
   expect(typedValue("Bearer", "token")).toEqual({ ok: true, value: "Bearer" });
 });
 
-test("what belongs to a value stays", () => {
+test("characters that are part of a value are kept", () => {
   for (const [kind, value] of [
     ["secret", "correct horse 'battery' $taple"],
     ["secret", "c2VjcmV0IGluIHR3\nbyBsaW5lcw=="],
@@ -53,7 +53,7 @@ test("what belongs to a value stays", () => {
   expect(typedValue("<https://a.example>", "url")).toEqual({ ok: true, value: "https://a.example" });
 });
 
-test("a character that no such value has is reported by its name and position", () => {
+test("an invalid character is reported by name and position", () => {
   for (const [kind, typed, name] of [
     ["token", "eyJhbGci”", "a right double quotation mark (U+201D) at character 9"],
     ["token", " “eyJ.e3\u200B0.c2ln”", "a zero-width space (U+200B) at character 9"],

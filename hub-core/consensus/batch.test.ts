@@ -15,7 +15,7 @@ function filled(one: Command): readonly Command[] {
   return batch.commands;
 }
 
-test("RAFT-18: a batch ends by number", () => {
+test("RAFT-18: a batch is limited by count", () => {
   expect(filled({ ...command("x"), idempotency: null, operation: { kind: "lapse" } })).toHaveLength(MAX_BATCH);
 });
 
@@ -23,7 +23,7 @@ test.each([
   ["the largest values", "x".repeat(65_000)],
   ["values of three bytes a letter", "\u20ac".repeat(21_000)],
   ["middling values", "x".repeat(3_000)],
-])("RAFT-18: a batch ends by bytes, and is an entry that fits: %s", (_, value) => {
+])("RAFT-18: a batch is limited by size and fits into one entry: %s", (_, value) => {
   const commands = filled(command(value));
   expect(commands.length).toBeGreaterThan(0);
   expect(commands.length).toBeLessThan(MAX_BATCH);

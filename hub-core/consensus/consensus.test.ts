@@ -1,4 +1,4 @@
-/** Groups under faults of every kind, drawn per seed; whoever asks to be woken for nothing makes the stage throw. */
+/** Runs groups under seeded random faults. The harness also throws if a hub's timer spins. */
 
 import { expect, test } from "vitest";
 import { contextAt } from "../common/context.test-helper.ts";
@@ -10,7 +10,7 @@ import { GROUP } from "./consensus.test-helper.ts";
 import { isSettled, settledGroup } from "./group.test-helper.ts";
 import { Stage } from "./stage.test-helper.ts";
 
-/** What must hold at every moment. */
+/** Checks the invariants that must hold at every moment. */
 class Watch {
   readonly #leaders = new Map<number, HubId>();
   readonly #hashes = new Map<number, number>();
@@ -77,7 +77,7 @@ function rough(stage: Stage, random: Random): void {
 const seeds = Array.from({ length: 40 }, (_, i) => i + 1);
 
 test.each(seeds)(
-  "RAFT-26, RAFT-52 and RAFT-56: whatever breaks, logs agree, answers are true, and it mends (seed %i)",
+  "RAFT-26, RAFT-52 and RAFT-56: under random faults, logs agree, replies are correct and the group recovers (seed %i)",
   (seed) => {
     const random = new Random(seed);
     const ids = [..."abcdefgh"].slice(0, 3 + random.below(6));
@@ -131,7 +131,7 @@ test.each(seeds)(
   },
 );
 
-test("RAFT-47: after all that a group falls silent, and no timer is left", () => {
+test("RAFT-47: after the faults, the group quiesces and no timer remains", () => {
   const { stage } = settledGroup(["a", "b", "c", "d", "e"]);
   const random = new Random(7);
   for (let i = 0; i < 60; i++) rough(stage, random);
@@ -177,7 +177,7 @@ test("RAFT-37: messages of another lineage, for another replica, or from itself 
   expect(stage.lines.length).toBe(lines);
 });
 
-test("RAFT-37: a hub that is no replica yet joins what a leader sends to it, and to it alone", () => {
+test("RAFT-37: a hub without a log joins only when a leader addresses its replica id", () => {
   const stage = new Stage({ hubs: ["z"], parent: "none" });
   stage.start();
   const append: MessageOf<"raft-append"> = {

@@ -10,13 +10,13 @@ const FIVE = ["a", "b", "c", "d", "e"];
 const replyOf = (stage: Stage, name: string) => briefly(stage.replies.get(name));
 const count = (stage: Stage, what: string) => stage.lines.filter((line) => line.includes(what)).length;
 
-/** Only this hub takes the others for gone. */
+/** Makes only the hub `at` suspect the given peers. */
 function suspectsAt(stage: Stage, at: HubId, whom: readonly HubId[], suspected = true): void {
   for (const id of whom)
     stage.step(at, (consensus, out) => consensus.setSuspected(id, suspected, contextAt(stage.now, out)));
 }
 
-test("RAFT-53, RAFT-66: with four of seven, and five required, a write is refused, at the leader and through a follower, and at once when the votes are missing for long", () => {
+test("RAFT-53, RAFT-66: with four of five required votes, writes fail on leader and follower, immediately once the loss has lasted", () => {
   const { stage, leader, others } = settledGroup([...FIVE, "f", "g"], { threshold: 0.7 });
   const gone = others.slice(-3);
   stage.stop(...gone);
@@ -41,14 +41,14 @@ test("RAFT-53: nobody can be elected: a write is refused at once", () => {
   expect(replyOf(stage, name)).toBe("503 no_quorum");
 });
 
-test("RAFT-53, RAFT-52: what a leader has in its log it never refuses, however often it is handed", () => {
+test("RAFT-53, RAFT-52: a leader never rejects a resent command that is already in its log", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   const [follower = ""] = others;
   stage.lose = (from, _to, { kind }) => from === leader && kind === "raft-append";
   const name = stage.put(follower, "k");
   stage.run(20);
   suspectsAt(stage, leader, others);
-  // Handed again, to a leader that has no quorum by now.
+  // The command is resent to a leader that has since lost its quorum.
   const forwarded = () => count(stage, "for the log");
   expect(stage.runUntil(() => forwarded() > 1, 1_500)).toBe(true);
   suspectsAt(stage, leader, others);
@@ -60,7 +60,7 @@ test("RAFT-53, RAFT-52: what a leader has in its log it never refuses, however o
   expect(replyOf(stage, name)).toBe("201");
 });
 
-test("RAFT-53: what a leader refused it does not take in that term, however late a copy comes", () => {
+test("RAFT-53: a leader never accepts a late duplicate of a command that it rejected in this term", () => {
   const { stage, leader, others } = settledGroup(FIVE, { threshold: 0.8 });
   const [follower = "", second = "", third = ""] = others;
   const copies: MessageOf<"raft-forward">[] = [];
@@ -82,7 +82,7 @@ test("RAFT-53: what a leader refused it does not take in that term, however late
   expect(briefly(stage.of(leader).state.keyValues.get("k"))).toMatch(/^404/);
 });
 
-test("RAFT-54: one that leads no more says so once, is forgotten, and the write goes to the next leader", () => {
+test("RAFT-54: after one not-leader rejection, the write goes to the next leader", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   stage.stop(leader);
   stage.start(leader);
@@ -120,7 +120,7 @@ test("RAFT-18, RAFT-54: many large writes go in entries that fit, and all are an
   expect(new Set(names.map((name) => replyOf(stage, name)))).toEqual(new Set(["201"]));
 });
 
-test("RAFT-18: under load, what is proposed while four entries are on their way goes together", () => {
+test("RAFT-18: commands are batched while four entries are in flight", () => {
   const { stage, leader } = settledGroup(["a", "b", "c"]);
   const before = stage.of(leader).raft.state.log.lastIndex;
   const names = Array.from({ length: 300 }, (_, i) => stage.put(leader, `k${i}`));
@@ -129,7 +129,7 @@ test("RAFT-18: under load, what is proposed while four entries are on their way 
   expect(stage.of(leader).raft.state.log.lastIndex - before).toBeLessThanOrEqual(6);
 });
 
-test("RAFT-52: a write whose leader is gone is told, in time, that it may be written", () => {
+test("RAFT-52: a write whose leader fails times out with an unknown outcome", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   const name = stage.put(others[0] as HubId, "k");
   stage.stop(leader, others[1] as HubId);

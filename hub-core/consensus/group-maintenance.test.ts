@@ -18,7 +18,7 @@ const ballot = (stage: Stage, at: HubId) =>
   });
 const countOf = (stage: Stage, what: string) => stage.lines.filter((line) => line.includes(what)).length;
 
-test("RAFT-36, RAFT-37: a parent that lost its storage founds nothing while anyone has the log; it learns", () => {
+test("RAFT-36, RAFT-37: a parent that lost its storage rejoins as a learner instead of bootstrapping a second log", () => {
   const stage = new Stage({ hubs: ["a", "b", "c"], parent: "a" });
   stage.start("b", "c", "a");
   stage.runUntil(() => isSettled(stage) && stage.votersNow.length === 3, 10_000);
@@ -32,7 +32,7 @@ test("RAFT-36, RAFT-37: a parent that lost its storage founds nothing while anyo
   expect(stage.configurationAt("b").voters).toContainEqual({ hubId: "a", replica: 2 });
 });
 
-test("RAFT-36: only the parent founds, and a group of one at once", () => {
+test("RAFT-36: only the parent bootstraps a group, immediately if it is alone", () => {
   const stage = new Stage({ hubs: ["a", "b"], parent: "a" });
   stage.start("b");
   stage.run(60_000);
@@ -48,7 +48,7 @@ const outcome = (stage: Stage, name: string) => {
   return reply && (reply.ok ? reply.status : { ...reply.problem, ...reply.problem.extra });
 };
 
-test("RAFT-58: from its foundation on a group acknowledges nothing that fewer disks have than it calls for", () => {
+test("RAFT-58: a new group acknowledges no write before a full quorum has stored it", () => {
   const stage = new Stage({ hubs: ["a", "b", "c"], parent: "a" });
   // Their hub records say that they have no log, and they are not to be reached.
   stage.part(["a", "b"], ["a", "c"]);
@@ -71,7 +71,7 @@ test("RAFT-58: from its foundation on a group acknowledges nothing that fewer di
   for (const id of ["a", "b"]) expect(briefly(stage.of(id).state.keyValues.get("late"))).toBe("200");
 });
 
-test("RAFT-58: a group begins once as many of its voters are there as a commit takes, and takes the others in later", () => {
+test("RAFT-58: a group starts once a commit quorum is up, and adds the other hubs later", () => {
   const stage = new Stage({ hubs: ["a", "b", "c", "d", "e"], parent: "a", threshold: 0.6 });
   for (const id of ["c", "d", "e"]) stage.player(id).replica = 0;
   stage.start("b", "a");
@@ -92,7 +92,7 @@ test("RAFT-58: a group begins once as many of its voters are there as a commit t
   ]);
 });
 
-test("RAFT-59: a founder that starts again before others have its log is elected by them, and they have it then", () => {
+test("RAFT-59: a parent that restarts before replicating its new log is elected and replicates it", () => {
   const stage = new Stage({ hubs: ["a", "b", "c"], parent: "a" });
   stage.lose = (from) => from === "a";
   stage.start("b", "c", "a");
@@ -109,7 +109,7 @@ test("RAFT-59: a founder that starts again before others have its log is elected
   expect(stage.votersNow).toEqual(["a", "b", "c"]);
 });
 
-test("RAFT-59: who asks for the vote of another replica of its name brings no log", () => {
+test("RAFT-59: a vote request for another replica id does not make a hub join the log", () => {
   const stage = new Stage({ hubs: ["a", "b"], parent: "a" });
   stage.start("b");
   const asks = (to: number): void => {
@@ -123,7 +123,7 @@ test("RAFT-59: who asks for the vote of another replica of its name brings no lo
   expect(stage.of("b").lineage).toBe(9);
 });
 
-test("RAFT-51: a lease that is past its time ends by an entry of the leader, and its keys with it", () => {
+test("RAFT-51: the leader expires an overdue lease and its keys with a log entry", () => {
   const { stage, leader } = settledGroup(["a", "b", "c"]);
   const granted = grant(stage, leader, 2_000);
   stage.run(50);
@@ -135,14 +135,14 @@ test("RAFT-51: a lease that is past its time ends by an entry of the leader, and
   for (const id of ["a", "b", "c"]) expect(briefly(stage.of(id).state.keyValues.get("k"))).toMatch(/^404/);
 });
 
-test("RAFT-51, RAFT-56: while it cannot be ended it is tried again in time, and not again and again", () => {
+test("RAFT-51, RAFT-56: a failed expiry is retried after a delay, without spinning", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c", "d", "e"], { threshold: 0.8 });
   grant(stage, leader, 1_000);
   stage.run(50);
   const gone = others.slice(-2);
   stage.stop(...gone);
   for (const id of gone) stage.judge(id, "failed");
-  // The stage throws at a hub that wants to be woken for what it then does not do.
+  // The harness throws if a hub's tick does not clear its deadline.
   stage.run(10_000);
   stage.start(...gone);
   for (const id of gone) stage.judge(id, "alive");
@@ -160,7 +160,7 @@ test("RAFT-51: every voter judges a ballot, once, and it is decided", () => {
   expect(stage.of("a").state.verdicts("a")).toEqual([]);
 });
 
-test("RAFT-51: in a group of one, too, a vote that is refused is not given again and again", () => {
+test("RAFT-51: a rejected vote is not retried in a tight loop, even in a group of one", () => {
   const stage = groupOf(["a"]);
   stage.start();
   stage.runUntil(() => isSettled(stage));
@@ -174,7 +174,7 @@ test("RAFT-51: in a group of one, too, a vote that is refused is not given again
   expect(stage.of("a").raft.state.log.lastIndex - before).toBeLessThan(10);
 });
 
-test("RAFT-46: the coordinator gets its office back under load too, though it never has quite all", () => {
+test("RAFT-46: leadership returns to the coordinator under load, although its log always lags slightly", () => {
   const far = (from: HubId, to: HubId) => (from === "a" || to === "a" ? 150 : 5);
   const stage = groupOf(["a", "b", "c"], { parent: "a", latency: far });
   stage.judge("a", "failed");
@@ -196,7 +196,7 @@ test("RAFT-46: the coordinator gets its office back under load too, though it ne
   expect(stage.leaders).toEqual(["a"]);
 });
 
-test("RAFT-41: a far newcomer gets its vote under load", () => {
+test("RAFT-41: a distant learner is promoted under load", () => {
   const far = (from: HubId, to: HubId) => (from === "d" || to === "d" ? 150 : 5);
   const stage = new Stage({ hubs: ["a", "b", "c", "d"], parent: "a", latency: far });
   stage.player("d").state = "left";
@@ -213,7 +213,7 @@ test("RAFT-41: a far newcomer gets its vote under load", () => {
   expect(stage.votersNow).toEqual(["a", "b", "c", "d"]);
 });
 
-test("RAFT-46: one that drains gives leadership away, and again when it is elected once more", () => {
+test("RAFT-46: a draining hub transfers leadership, and again if it is re-elected", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   stage.player(leader).draining = true;
   const handOver = () => stage.step(leader, (consensus, out) => consensus.handOver(contextAt(stage.now, out)));
@@ -226,7 +226,7 @@ test("RAFT-46: one that drains gives leadership away, and again when it is elect
   expect(stage.leaders.filter((id) => id !== leader)).toHaveLength(1);
 });
 
-test("RAFT-43, RAFT-47: following the roster leaves no timer behind, also with a learner that will never vote", () => {
+test("RAFT-43, RAFT-47: a stable configuration leaves no timer, even with a permanent learner", () => {
   const hubs = [..."abcdefghi"];
   const stage = new Stage({ hubs, parent: "a" });
   stage.player("i").draining = true;

@@ -70,7 +70,7 @@ const body: fc.Arbitrary<Entry["body"]> = fc.oneof(
 const log = fc.array(fc.record({ body, after: fc.constantFrom(0, 100, 1_500) }), { maxLength: 25 });
 type Written = readonly { readonly body: Entry["body"]; readonly after: number }[];
 
-/** Applies all, and calls `between` after each. */
+/** Applies all entries, and calls `between` after each. */
 function build(state: GroupState, written: Written, between: (index: number) => GroupState = () => state): Applied[] {
   let [now, at, index, inForce] = [state, START, 0, configurationOf(HUBS)];
   return written.flatMap((entry) => {
@@ -83,7 +83,7 @@ function build(state: GroupState, written: Written, between: (index: number) => 
   });
 }
 
-test("STRONG-13: equal entries give equal bytes, hash and replies, whether whole or by way of a snapshot after every one", () => {
+test("STRONG-13: equal entries give equal bytes, hash and replies, with or without snapshots in between", () => {
   fc.assert(
     fc.property(log, (written) => {
       const whole = freshState();
@@ -108,7 +108,7 @@ test("STRONG-13: equal entries give equal bytes, hash and replies, whether whole
   );
 });
 
-test("STRONG-13: what differs in an entry, in its order or in its effect shows in the hash, and goes on showing", () => {
+test("STRONG-13: a difference in an entry's content, order or effect changes the hash permanently", () => {
   const hashOf = (...operations: Operation[]): number => {
     const one = new Log();
     for (const each of operations) one.run(each);
@@ -156,7 +156,7 @@ test("STRONG-13: a state that cannot be read leaves everything as it was", () =>
   expect(other.state.encode()).toEqual(bytes);
 });
 
-test("STRONG-8: leases end with the first entry at or past their time, before its commands; a lapse is enough", () => {
+test("STRONG-8: leases expire with the first entry at or after their deadline, before its commands run", () => {
   const one = new Log();
   one.run(grant("l", 2_000));
   one.run(put("k", 1, { lease: "l" }));
@@ -168,7 +168,7 @@ test("STRONG-8: leases end with the first entry at or past their time, before it
   expect(inside(one.later(2_000).run({ kind: "lapse" }))).toEqual({ revision: 4, group: "global" });
 });
 
-test("STRONG-9: the first entry of a term gives leases their time again before any can end", () => {
+test("STRONG-9: the first entry of a term renews all leases before any can expire", () => {
   const one = new Log();
   one.run(grant("l", 2_000));
   one.run(put("k", 1, { lease: "l" }));

@@ -12,7 +12,7 @@ const record = (
   reply = ok as Parameters<IdempotencyKeys["record"]>[1],
 ) => keys.record({ key, request: "r" }, reply, JSON.stringify(reply), at);
 
-test("SESS-6: a refusal that another try may turn is no outcome", () => {
+test("SESS-6: a transient error is not stored under its Idempotency-Key", () => {
   const keys = new IdempotencyKeys();
   for (const status of [429, 507, 504]) record(keys, `${status}`, 0, refused(status, "later", "Try again."));
   record(keys, "412", 0, refused(412, "version_mismatch", "No."));

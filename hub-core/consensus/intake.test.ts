@@ -21,7 +21,7 @@ function taken(intake: Intake): number[] {
   return batch.commands.map(({ session }) => session.seq);
 }
 
-test("RAFT-54: what comes again is taken once, queued or in the log, until it is applied", () => {
+test("RAFT-54: duplicates of a queued or appended command are ignored until it is applied", () => {
   const intake = intakeOf();
   expect([intake.offer(command(1)), intake.offer(command(2)), intake.offer(command(1))]).toEqual([true, true, true]);
   expect(taken(intake)).toEqual([1, 2]);
@@ -30,7 +30,7 @@ test("RAFT-54: what comes again is taken once, queued or in the log, until it is
   expect(intake.hasTaken(command(1).session)).toBe(false);
 });
 
-test("RAFT-53: what was refused is refused for the rest of the term, and not in the next", () => {
+test("RAFT-53: a rejected command stays rejected for the term, but not in the next", () => {
   const intake = intakeOf();
   intake.refuse(command(1).session);
   expect([intake.offer(command(1)), intake.offer(command(2)), intake.offer(command(1, "b", 2))]).toEqual([
@@ -44,7 +44,7 @@ test("RAFT-53: what was refused is refused for the rest of the term, and not in 
   expect([intake.queued, intake.offer(command(1))]).toEqual([0, true]);
 });
 
-test("RAFT-53: of many refusals the oldest stand for all before them of their hub", () => {
+test("RAFT-53: old rejections are folded into a high-water mark per hub", () => {
   const intake = intakeOf();
   for (let seq = 1; seq <= MAX_REFUSED + 10; seq++) intake.refuse(command(2 * seq).session);
   for (const seq of [1, 2, 3, 20, 22, 2 * MAX_REFUSED + 20]) expect(intake.offer(command(seq)), `${seq}`).toBe(false);
@@ -55,7 +55,7 @@ test("RAFT-53: of many refusals the oldest stand for all before them of their hu
   ]);
 });
 
-test("RAFT-55: as many wait as may; there is room again when some are taken", () => {
+test("RAFT-55: the queue is bounded and accepts commands again after a batch is taken", () => {
   const intake = intakeOf();
   for (let seq = 1; seq <= MAX_QUEUED; seq++) expect(intake.offer(command(seq))).toBe(true);
   expect(intake.offer(command(9_999))).toBe(false);
@@ -63,7 +63,7 @@ test("RAFT-55: as many wait as may; there is room again when some are taken", ()
   expect(intake.offer(command(9_999))).toBe(true);
 });
 
-test("RAFT-54: when leadership ends nothing is kept: who forwarded it hands it to the next", () => {
+test("RAFT-54: the queue is dropped when leadership ends", () => {
   const intake = intakeOf();
   intake.offer(command(1));
   intake.clear();

@@ -10,7 +10,7 @@ import { GroupState } from "./group-state.ts";
 import { says } from "./raft/actor.test-helper.ts";
 import type { GroupRequest } from "./requests.ts";
 
-/** Of the group of a, b and c: started with its log, and no word of the others. */
+/** One hub of the group a, b, c, started with its log and no information about its peers. */
 function started() {
   const disk = new Disk();
   const configuration = votersOf(["a", "b", "c"]);
@@ -47,7 +47,7 @@ function started() {
   const setSuspected = (hubIds: readonly string[], suspected: boolean, now: number): void => {
     for (const hubId of hubIds) consensus.setSuspected(hubId, suspected, contextAt(now, out));
   };
-  /** Up to then, as it asks to be woken. */
+  /** Fires the hub's timers up to the given time. */
   const wait = (until: number): void => {
     for (let at = consensus.nextDeadline(); at <= until; at = consensus.nextDeadline())
       consensus.tick(contextAt(at, out));
@@ -55,14 +55,14 @@ function started() {
   return { consensus, out, told, put, get, setSuspected, wait };
 }
 
-/** It follows `b`. */
+/** A hub that follows `b`. */
 function follower() {
   const world = started();
   world.consensus.receive("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1 }), contextAt(1, world.out));
   return world;
 }
 
-test("RAFT-30, RAFT-52, RAFT-66: cut off with its leader known still, a hub says that there is no quorum once that has lasted, and then at once", () => {
+test("RAFT-30, RAFT-52, RAFT-66: an isolated follower reports no_quorum after the grace period, and immediately from then on", () => {
   const { consensus, out, told, put, get, setSuspected, wait } = follower();
   setSuspected(["b", "c"], true, 10);
   expect(consensus.status(11)).toMatchObject({ leader: "b", quorum: { have: 1, need: 2 } });
@@ -77,7 +77,7 @@ test("RAFT-30, RAFT-52, RAFT-66: cut off with its leader known still, a hub says
   expect(out.takeOf("raft-forward")).toEqual([]);
 });
 
-test("RAFT-52: what the leader was handed before is told of only when it is known, and nothing is refused while the leader is there", () => {
+test("RAFT-52: a forwarded write waits for its outcome, and nothing is rejected while the leader is reachable", () => {
   const { out, told, put, get, setSuspected } = follower();
   put("before", 2);
   expect(out.takeOf("raft-forward")).toHaveLength(1);
@@ -90,7 +90,7 @@ test("RAFT-52: what the leader was handed before is told of only when it is know
   expect(out.takeOf("raft-forward").at(-1)?.commands).toHaveLength(1);
 });
 
-test("RAFT-62: a hub that starts and hears nobody says so within four election time-outs, and at once from then", () => {
+test("RAFT-62: a hub that starts alone reports no_quorum within four election timeouts, and immediately from then on", () => {
   const { consensus, told, put, get, wait } = started();
   put("early", 10);
   get("early-read", 10);
@@ -104,7 +104,7 @@ test("RAFT-62: a hub that starts and hears nobody says so within four election t
   expect(consensus.status(4_500).quorum).toEqual({ have: 1, need: 2 });
 });
 
-test("RAFT-62: of those that a hub has heard of, from themselves or others, it doubts none; one that it missed is heard again", () => {
+test("RAFT-62: peers with a sign of life are not suspected, and a message clears a suspicion", () => {
   const { consensus, out, told, put, setSuspected, wait } = started();
   setSuspected(["b"], false, 500);
   wait(2_000);

@@ -3,7 +3,7 @@ import { LeadershipReturn } from "./leadership-return.ts";
 
 const ELECTION_MS = 1_000;
 
-test("RAFT-46: the coordinator leads again once it has been well without a break", () => {
+test("RAFT-46: the coordinator leads again after an uninterrupted healthy period", () => {
   const back = new LeadershipReturn("a", ELECTION_MS);
   back.leads("b", 0);
   expect(back.dueAt(true, 1_000)).toBe(6_000);
@@ -26,7 +26,7 @@ test("RAFT-67: each leadership of the coordinator that ends soon doubles the wai
   expect(waits).toEqual([10_000, 20_000, 40_000, 80_000, 160_000, 160_000, 160_000, 160_000]);
 });
 
-test("RAFT-67: a leadership that lasted is no reason to wait longer, and neither is a time without a leader", () => {
+test("RAFT-67: neither a stable leadership nor a leaderless period increases the wait", () => {
   const back = new LeadershipReturn("a", ELECTION_MS);
   back.leads("a", 0);
   back.leads("b", 1_000);

@@ -24,7 +24,7 @@ test("RAFT-30: a read is answered once this hub has applied up to its index", ()
   expect([replies, readers.waiting]).toEqual([["200"], 0]);
 });
 
-test("RAFT-29: an index that comes late is taken, whichever attempt it answers", () => {
+test("RAFT-29: a late read index is accepted, whichever attempt it answers", () => {
   const { readers, replies } = readersWith();
   const first = readers.unasked(3, 10, 100);
   expect(readers.unasked(3, 10, 100)).toEqual([]);
@@ -49,14 +49,14 @@ test("RAFT-29: a read whose index is past the end of the next leader's log gets 
   expect(replies).toEqual(["200"]);
 });
 
-test("RAFT-30: refused by a leader that cannot commit, or when nobody can be elected, it is told so at once", () => {
+test("RAFT-30: a read fails immediately if the leader lacks a quorum or none can be elected", () => {
   const { readers, replies } = readersWith(3);
   const [first = 0, second = 0] = readers.unasked(3, 2, 0);
   readers.ready([first], 4);
   readers.refusedBy([first, second, 99], QUORUM);
   expect(replies).toEqual(["503 no_quorum"]);
   readers.fail(QUORUM);
-  // What a leader has vouched for needs no quorum any more.
+  // A read that already has its index needs no quorum.
   expect([replies.length, readers.waiting]).toEqual([2, 1]);
 });
 
@@ -64,7 +64,7 @@ test.each([
   [{ quorum: { have: 4, need: 5 }, leader: "b" }, /has 4 of the 5 votes/],
   [{ quorum: { have: 7, need: 5 }, leader: null }, /has not elected a leader in time/],
   [{ quorum: { have: 7, need: 5 }, leader: "b" }, /the leader of group global, b, has not confirmed the read in time/],
-])("RAFT-30: at its deadline a read is told the cause: %j", (delay, cause) => {
+])("RAFT-30: a read that times out reports the cause: %j", (delay, cause) => {
   const readers = new Readers("global", 0);
   const replies: Reply[] = [];
   readers.submit({ answer: () => answered({}), deadline: 1_000, finish: (reply) => replies.push(reply) });
@@ -76,7 +76,7 @@ test.each([
   expect(readers.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("RAFT-30: a read that has its index, and not the entries up to it, is told so at its deadline", () => {
+test("RAFT-30: a read that times out waiting for entries reports that the hub lags", () => {
   const readers = new Readers("global", 0);
   const replies: Reply[] = [];
   readers.submit({ answer: () => answered({}), deadline: 1_000, finish: (reply) => replies.push(reply) });
@@ -87,7 +87,7 @@ test("RAFT-30: a read that has its index, and not the entries up to it, is told 
   ]);
 });
 
-test("RAFT-31: as many wait as may; one more is refused", () => {
+test("RAFT-31: a read beyond the limit is rejected", () => {
   const { readers, replies } = readersWith(MAX_READS_WAITING + 1);
   expect([replies, readers.unasked(1, 10, 0).length]).toEqual([["429 too_many_reads"], 10]);
 });

@@ -21,7 +21,7 @@ test("RAFT-27: reads at every hub see what was acknowledged before they began", 
   }
 });
 
-test("RAFT-29: a leader that was cut off from its group and replaced vouches for nothing", () => {
+test("RAFT-29: a partitioned and replaced leader confirms no reads", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   stage.part([leader, others[0] as HubId], [leader, others[1] as HubId]);
   stage.runUntil(() => stage.leaders.some((id) => id !== leader));
@@ -32,7 +32,7 @@ test("RAFT-29: a leader that was cut off from its group and replaced vouches for
   expect(replyOf(stage, stale)).toBe("503 no_quorum");
 });
 
-test("RAFT-30: asked of a leader that was evicted, a read goes to the next one, and is asked but a few times", () => {
+test("RAFT-30: a read sent to an evicted leader goes to the next leader, with few retries", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   stage.stop(leader);
   stage.start(leader);
@@ -43,7 +43,7 @@ test("RAFT-30: asked of a leader that was evicted, a read goes to the next one, 
   expect(replyOf(stage, name)).toMatch(/^404/);
 });
 
-test("RAFT-30: questions and answers that are lost are asked again", () => {
+test("RAFT-30: lost read index requests and responses are retried", () => {
   const { stage, others } = settledGroup(["a", "b", "c"]);
   let lost = 0;
   stage.lose = (_from, _to, { kind }) => (kind === "raft-read" || kind === "raft-read-index") && lost++ < 2;
@@ -52,7 +52,7 @@ test("RAFT-30: questions and answers that are lost are asked again", () => {
   expect(replyOf(stage, name)).toMatch(/^404/);
 });
 
-test("RAFT-28, RAFT-30: a leader that has not been able to commit its first entry for a while says so at once, to everyone", () => {
+test("RAFT-28, RAFT-30: reads fail immediately on every hub once the leader has long been unable to commit its first entry", () => {
   const seven = ["a", "b", "c", "d", "e", "f", "g"];
   const { stage, leader, others } = settledGroup(seven, { threshold: 0.7 });
   stage.stop(leader, ...others.slice(-2));
@@ -66,7 +66,7 @@ test("RAFT-28, RAFT-30: a leader that has not been able to commit its first entr
     expect(stage.replies.get(name)).toMatchObject({ problem: { extra: { quorum: { have: 4, need: 5 } } } });
 });
 
-test("RAFT-30: without a majority a read is told so at once, and stale ones go on", () => {
+test("RAFT-30: without a majority, linearizable reads fail immediately and stale reads succeed", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   stage.stop(leader, others[1] as HubId);
   for (const id of [leader, others[1] as HubId]) stage.judge(id, "failed");
@@ -77,7 +77,7 @@ test("RAFT-30: without a majority a read is told so at once, and stale ones go o
   expect([replyOf(stage, name), replyOf(stage, stale)]).toEqual(["503 no_quorum", expect.stringMatching(/^404/)]);
 });
 
-test("STRONG-14: a watch from a revision that the group is not at is refused; one that only this hub is not at is waited for", () => {
+test("STRONG-14: a watch from a revision ahead of the group fails, and one only ahead of this hub waits", () => {
   const { stage, others } = settledGroup(["a", "b", "c"]);
   const [here = "", there = ""] = others;
   const watch = (since: number): string =>
@@ -87,7 +87,7 @@ test("STRONG-14: a watch from a revision that the group is not at is refused; on
   expect(stage.replies.get(future)).toMatchObject({
     problem: { status: 410, code: "revision_unknown", extra: { revision: 0 } },
   });
-  // What is acknowledged elsewhere is on its way to this hub.
+  // The write is acknowledged on another hub but has not reached this one.
   const first = stage.put(there, "k", 1);
   stage.lose = (_from, to, { kind }) => kind === "raft-append" && to === here;
   expect(stage.runUntil(() => stage.replies.has(first))).toBe(true);

@@ -3,7 +3,7 @@ import type { HubId } from "../common/types.ts";
 import { settledGroup } from "./group.test-helper.ts";
 import type { Stage } from "./stage.test-helper.ts";
 
-/** This many entries, of this many bytes each. */
+/** Writes the given number of entries of the given size. */
 function write(stage: Stage, at: HubId, entries: number, bytes = 10): void {
   for (let i = 0; i < entries; i++) {
     const name = stage.put(at, `k${i % 50}`, "x".repeat(bytes));
@@ -13,7 +13,7 @@ function write(stage: Stage, at: HubId, entries: number, bytes = 10): void {
 
 const logOf = (stage: Stage, id: HubId) => stage.of(id).raft.state.log;
 
-test("RAFT-32: past a mebibyte, and past the size of its last snapshot, a log gives way to a snapshot", () => {
+test("RAFT-32: the log is compacted once it exceeds both 1 MiB and its last snapshot", () => {
   const { stage, leader } = settledGroup(["a", "b", "c"]);
   write(stage, leader, 15, 60_000);
   expect(logOf(stage, leader).snapshotIndex).toBe(0);
@@ -26,7 +26,7 @@ test("RAFT-32: past a mebibyte, and past the size of its last snapshot, a log gi
   }
 });
 
-test("RAFT-32: past 2,000 entries; a follower that is being fed holds it up, for a while", () => {
+test("RAFT-32: the log is compacted at 2,000 entries, or later if a follower lags", () => {
   const { stage, leader, others } = settledGroup(["a"]);
   expect(others).toEqual([]);
   write(stage, leader, 2_050);
@@ -34,7 +34,7 @@ test("RAFT-32: past 2,000 entries; a follower that is being fed holds it up, for
 
   const three = settledGroup(["a", "b", "c"]);
   const [slow = ""] = three.others;
-  // It is there, and nothing of what it is sent arrives.
+  // The follower is alive, but the messages to it are lost.
   three.stage.lose = (_from, to, { kind }) => to === slow && kind === "raft-append";
   write(three.stage, three.leader, 20, 60_000);
   expect(logOf(three.stage, three.leader).snapshotIndex).toBe(0);
@@ -42,7 +42,7 @@ test("RAFT-32: past 2,000 entries; a follower that is being fed holds it up, for
   expect(logOf(three.stage, three.leader).snapshotIndex).toBeGreaterThan(40);
 });
 
-test("RAFT-35, RAFT-19: a hub that crashes at any step has on its disk what it was, and goes on from there", () => {
+test("RAFT-35, RAFT-19: a hub that crashes at any step resumes from a consistent disk", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   const [victim = ""] = others;
   for (let i = 0; i < 60; i++) {
@@ -66,7 +66,7 @@ test("RAFT-35, RAFT-19: a hub that crashes at any step has on its disk what it w
   expect(stage.of(victim).state.hash).toBe(stage.of(leader).state.hash);
 });
 
-test("RAFT-34: the state that a snapshot brought is the state of who sent it", () => {
+test("RAFT-34: an installed snapshot reproduces the sender's state", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   const [away = ""] = others;
   stage.stop(away);
@@ -84,7 +84,7 @@ test("RAFT-34: the state that a snapshot brought is the state of who sent it", (
   expect(stage.of(away).state.hash).toBe(stage.of(leader).state.hash);
 });
 
-test("RAFT-34: a snapshot of a version that this software does not read leaves it where it was", () => {
+test("RAFT-34: a snapshot in an unknown format leaves the state unchanged", () => {
   const { stage, leader, others } = settledGroup(["a", "b", "c"]);
   const [away = ""] = others;
   stage.stop(away);

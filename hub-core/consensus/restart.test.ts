@@ -34,7 +34,7 @@ function aloneAfterWrites() {
   return { stage, hub, stale };
 }
 
-test("RAFT-35: a hub that starts without a leader has applied what it knew to be committed when it last wrote", () => {
+test("RAFT-35: a hub that restarts without a leader applies entries up to its stored commit index", () => {
   const { stage, hub, stale } = aloneAfterWrites();
   expect(["k1", "k2"].map((key) => inside(stale(key)).value)).toEqual(["k1", "k2"]);
   const { commit_index, applied_index, log_entries, leader } = stage.of(hub).status(stage.now);
@@ -42,7 +42,7 @@ test("RAFT-35: a hub that starts without a leader has applied what it knew to be
   expect(log_entries - commit_index).toBeLessThanOrEqual(1);
 });
 
-test("RAFT-60: what its last entries say it neither tells nor denies until it knows that they count", () => {
+test("RAFT-60: after a restart, stale reads of keys in the uncommitted tail answer 503, neither 200 nor 404", () => {
   const { stage, hub, stale } = aloneAfterWrites();
   expect([briefly(stale("k3")), briefly(stale("nothing"))]).toEqual(["503 no_quorum", "503 no_quorum"]);
   stage.start(...["a", "b", "c"].filter((id) => id !== hub));
@@ -51,7 +51,7 @@ test("RAFT-60: what its last entries say it neither tells nor denies until it kn
   expect([inside(stale("k3")).value, briefly(stale("nothing"))]).toEqual(["k3", "404 key_unknown"]);
 });
 
-test("RAFT-35: what was stored of commits is never more than the log, nor less than its snapshot", () => {
+test("RAFT-35: the stored commit index is clamped between the snapshot and the end of the log", () => {
   const disk = diskWith({ configuration, terms: [1, 1, 1] });
   disk.commits.set(2, 1).set(3, 2);
   expect(new Actor("a", disk).state.commit).toBe(2);
@@ -60,7 +60,7 @@ test("RAFT-35: what was stored of commits is never more than the log, nor less t
   expect(Actor.with("a", { configuration, terms: [1, 1] }).state.commit).toBe(0);
 });
 
-test("RAFT-35: an entry is written with what is committed by then, and nothing is written for a commit alone", () => {
+test("RAFT-35: the commit index is stored with each entry and never causes a write of its own", () => {
   const actor = Actor.with("a", { configuration, terms: [1] });
   const entries = [emptyEntry(1)];
   actor.hears("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1, entries, commit: 1 }));
@@ -71,7 +71,7 @@ test("RAFT-35: an entry is written with what is committed by then, and nothing i
   expect(actor.restarts().state.commit).toBe(2);
 });
 
-test("RAFT-60: entries that another leader or a snapshot has put an end to are no question any more", () => {
+test("RAFT-60: entries replaced by a new leader or a snapshot no longer block stale reads", () => {
   const restarted = () => {
     const disk = diskWith({ configuration, terms: [1, 1, 1] });
     for (const index of [2, 3]) disk.entries.set(index, write(index));
@@ -88,7 +88,7 @@ test("RAFT-60: entries that another leader or a snapshot has put an end to are n
   expect([installed.state.commit, installed.state.unsettled]).toEqual([2, 0]);
 });
 
-test("RAFT-60: entries without commands leave nothing open", () => {
+test("RAFT-60: entries without commands do not block stale reads", () => {
   const actor = Actor.with("a", { configuration, terms: [1, 1, 1] });
   expect([actor.state.commit, actor.state.unsettled]).toEqual([0, 0]);
 });

@@ -46,7 +46,7 @@ const told = (configuration: Configuration | null) =>
   };
 const voters = (ids: string, learners = "") => votersOf([...ids], { learners: [...learners] });
 
-/** Until it stays: each change is committed, and joint ones are left. */
+/** Applies configuration changes, completing joint ones, until the configuration is stable. */
 function follow(from: Configuration, at: RosterView) {
   let present = from;
   const changes: Configuration[] = [];
@@ -59,7 +59,7 @@ function follow(from: Configuration, at: RosterView) {
   throw new Error("it goes on for ever");
 }
 
-test("RAFT-41: newcomers learn, and vote once they have caught up", () => {
+test("RAFT-41: new hubs join as learners and become voters once they have caught up", () => {
   const slow = view(membersOf("abc"), { caughtUp: () => false });
   expect(told(nextConfiguration(voters("a"), slow))).toEqual({ voters: "a", learners: "bc", joint: false });
   expect(nextConfiguration(voters("a", "bc"), slow)).toBeNull();
@@ -73,7 +73,7 @@ test("RAFT-41: at most seven vote, one of each region before a second of any, th
   expect(told(present)).toMatchObject({ voters: "abcghij", learners: "def" });
 });
 
-test("RAFT-42: a voter that is away keeps its vote for ten seconds, and while nobody takes it", () => {
+test("RAFT-42: a failed voter is removed only after ten seconds, and only if it can be replaced", () => {
   const seven = voters("abcdefg", "h");
   const away = (since: number) => view([...membersOf("abdefgh"), member("c", { state: "failed", stateSince: since })]);
   expect(nextConfiguration(seven, away(NOW - 9_999))).toBeNull();
@@ -83,7 +83,7 @@ test("RAFT-42: a voter that is away keeps its vote for ten seconds, and while no
   expect(nextConfiguration(alone, gone)).toBeNull();
 });
 
-test("RAFT-42: one that has left, or lost its storage, has no vote; the new replica learns", () => {
+test("RAFT-42: a voter that left or lost its storage is removed, and its new replica is a learner", () => {
   const left = view([...membersOf("ab"), member("c", { state: "left" })]);
   expect(told(nextConfiguration(voters("abc"), left))).toEqual({ voters: "ab", learners: "", joint: true });
   const lost = view([...membersOf("ab"), member("c", { replica: 2 })], { caughtUp: () => false });
@@ -91,7 +91,7 @@ test("RAFT-42: one that has left, or lost its storage, has no vote; the new repl
   expect(told(follow(voters("abc"), { ...lost, caughtUp: () => true }).present)).toMatchObject({ voters: "abc2" });
 });
 
-test("RAFT-42: nobody loses a vote because little is known yet: no record, or no membership", () => {
+test("RAFT-42: a missing hub record or membership entry does not remove a voter", () => {
   const noRecords = view(membersOf("abc").map((one) => ({ ...one, replica: 0, lineage: null })));
   expect(nextConfiguration(voters("abc"), noRecords)).toBeNull();
   const alone = view(membersOf("a"), { since: NOW - 5_000 });
@@ -102,7 +102,7 @@ test("RAFT-42: nobody loses a vote because little is known yet: no record, or no
   expect(told(nextConfiguration(voters("abcdefg", "hij"), later))).toMatchObject({ voters: "abcdhij" });
 });
 
-test("RAFT-41: one that drains keeps its vote, and is not given one", () => {
+test("RAFT-41: a draining voter stays, and a draining learner is not promoted", () => {
   const drains = view([...membersOf("ab"), member("c", { draining: true }), member("d", { draining: true })]);
   expect(nextConfiguration(voters("abc", "d"), drains)).toBeNull();
 });
@@ -127,7 +127,7 @@ test("RAFT-41: a region that had no vote gets one from a region that has two", (
   expect(told(nextConfiguration(voters("abcdefg", "h"), view(members)))).toMatchObject({ voters: "abcdefh" });
 });
 
-test("RAFT-43: a threshold that is configured otherwise is followed, without a joint configuration", () => {
+test("RAFT-43: a changed threshold is applied without a joint configuration", () => {
   const next = nextConfiguration(voters("abc"), view(membersOf("abc"), { threshold: 700_000 }));
   expect([next?.threshold, next?.outgoing]).toEqual([700_000, null]);
 });
@@ -144,7 +144,7 @@ const anyMember = fc.record({
 const anyRoster = fc.array(anyMember, { minLength: ids.length, maxLength: ids.length });
 const anyPresent = fc.tuple(fc.subarray(ids, { minLength: 1, maxLength: 7 }), fc.subarray(ids));
 
-test("RAFT-43: from any configuration a few changes lead to one that stays", () => {
+test("RAFT-43: any configuration becomes stable after a few changes", () => {
   fc.assert(
     fc.property(anyRoster, anyPresent, fc.constantFrom(0, NOW), (roster, [voting, learning], since) => {
       const members = roster.flatMap(({ known, ...one }, i) =>
@@ -159,7 +159,7 @@ test("RAFT-43: from any configuration a few changes lead to one that stays", () 
         expect(next.length).toBeGreaterThan(0);
         expect(next.length).toBeLessThanOrEqual(MAX_VOTERS);
         expect(new Set([...next, ...rest].map(({ hubId }) => hubId)).size).toBe(next.length + rest.length);
-        // Whoever is no voter any more has left, drains, is another replica now, or was away, unknown or second to one who came.
+        // A removed voter must have left, be draining, have a new replica id, be down or unknown, or be outranked.
         if (outgoing === null) continue;
         const lost = outgoing.filter(
           (one) => !next.some(({ hubId, replica }) => hubId === one.hubId && replica === one.replica),
@@ -175,7 +175,7 @@ test("RAFT-43: from any configuration a few changes lead to one that stays", () 
   );
 });
 
-test("RAFT-41: where all are there, no region has two votes while a hub of another has none", () => {
+test("RAFT-41: with all hubs up, no region has two voters while another has none", () => {
   const regions = fc.array(fc.constantFrom("one", "two", "three", "four"), { minLength: 12, maxLength: 12 });
   fc.assert(
     fc.property(regions, anyPresent, (each, [voting]) => {
@@ -193,7 +193,7 @@ test("RAFT-41: where all are there, no region has two votes while a hub of anoth
   );
 });
 
-test("RAFT-43: it is looked again when somebody is to catch up or has been away for long enough, and else never", () => {
+test("RAFT-43: a recheck is scheduled only for a learner's catch-up or a failed voter's replacement", () => {
   expect(nextCheckAt(voters("abc"), view(membersOf("abc")), 250)).toBe(Number.POSITIVE_INFINITY);
   expect(nextCheckAt(voters("ab", "c"), view(membersOf("abc"), { caughtUp: () => false }), 250)).toBe(NOW + 250);
   const away = view([...membersOf("ab"), member("c", { state: "failed", stateSince: NOW - 4_000 })]);
@@ -221,11 +221,11 @@ test.each([
   ["one has it", { b: 0, c: 9 }, 60_000, null],
   ["one that nobody expected has it", { b: 0, c: 0, z: 9 }, 60_000, null],
   ["one that nobody expected has none either", { b: 0, c: 0, d: 0 }, 0, "abcd"],
-] as const)("RAFT-36: a group is founded, or not: %s", (_, lineages, waited, first) => {
+] as const)("RAFT-36: whether a group is bootstrapped: %s", (_, lineages, waited, first) => {
   expect(founding("abc", lineagesOf(lineages), waited)).toBe(first);
 });
 
-test("RAFT-36: who is gone does not count, whatever it has said", () => {
+test("RAFT-36: a departed hub does not count towards bootstrapping", () => {
   const others = [member("b", { lineage: 0 }), member("c", { lineage: 0, state: "failed" })];
   expect([founding("abc", others, 0), founding("abc", others, LATER)]).toEqual([null, "ab"]);
   expect(founding("ab", [member("b", { lineage: 0, state: "left" })], 60_000)).toBeNull();
@@ -239,7 +239,7 @@ test.each([
   ["as many as the threshold asks for", "abcdefg", "bcde", 600_000, "abcde"],
   ["of more than may vote, as many as the voters' commits take", "abcdefghi", "ehi", 500_000, "aehi"],
   ["more than may vote are there", "abcdefghi", "bcdefghi", 500_000, "abcdefg"],
-] as const)("RAFT-58: a group begins with enough for its commits: %s", (_, named, there, threshold, first) => {
+] as const)("RAFT-58: a group starts with at least a commit quorum: %s", (_, named, there, threshold, first) => {
   const others = [...there].map((id) => member(id, { lineage: 0 }));
   expect(founding(named, others, LATER, threshold)).toBe(first);
 });

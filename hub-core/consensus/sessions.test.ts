@@ -15,7 +15,7 @@ const session = (seq: number, floor = 1, incarnation = 1, hubId = "a"): Session 
 });
 const write = (of: Session): Command => ({ session: of, idempotency: null, operation: put(`k${of.seq}`, of.seq) });
 
-test("SESS-1: a command that comes again gets its first reply, and changes nothing", () => {
+test("SESS-1: a duplicate command gets the original reply and changes nothing", () => {
   const log = new Log();
   const first = log.append([write(session(1))])[0];
   expect(briefly(first?.reply)).toBe("201");
@@ -35,7 +35,7 @@ test("SESS-1: a command that comes again gets its first reply, and changes nothi
   expect(restored.outcome(session(1, 1, 2))).toBeUndefined();
 });
 
-test("SESS-1: in whatever order and however often commands come, each is applied once, or not at all when it was settled", () => {
+test("SESS-1: reordered and duplicated commands are applied once, or never if they are below the floor", () => {
   // Commands as a hub makes them: `seq` goes up by one, and the floor never goes back.
   const made = fc
     .array(fc.record({ restart: fc.nat(9).map((n) => n === 0), raise: fc.nat(3) }), { minLength: 1, maxLength: 20 })
@@ -76,7 +76,7 @@ test("SESS-1: in whatever order and however often commands come, each is applied
   );
 });
 
-test("SESS-2: what a hub sent before it started anew is refused, and never applied", () => {
+test("SESS-2: a command from before its hub's restart is rejected", () => {
   const log = new Log();
   log.append([write(session(7, 7, 2))]);
   expect(briefly(log.append([write(session(8, 7, 1))])[0]?.reply)).toBe("409 superseded");
@@ -86,7 +86,7 @@ test("SESS-2: what a hub sent before it started anew is refused, and never appli
   expect(log.state.keyValues.revision).toBe(2);
 });
 
-test("SESS-2: a hub that lost its storage counts from one again, and none of its commands is taken for one of before", () => {
+test("SESS-2: commands of a hub that lost its storage are not mistaken for its earlier ones", () => {
   const sessions = new Sessions();
   for (const replica of [1, 2]) {
     const first = { ...session(1, 1, 3), replica };
@@ -98,7 +98,7 @@ test("SESS-2: a hub that lost its storage counts from one again, and none of its
   expect(sessions.outcome({ ...session(1, 1, 3), replica: 2 })).toBe(2);
 });
 
-test("SESS-3: what is settled is not applied, and its reply is not kept", () => {
+test("SESS-3: a command below the floor is not applied, and its reply is dropped", () => {
   const log = new Log();
   for (const seq of [1, 2, 3]) log.append([write(session(seq))]);
   const bytes = log.state.usage().outcome_bytes.used;
@@ -111,7 +111,7 @@ test("SESS-3: what is settled is not applied, and its reply is not kept", () => 
   expect(log.state.keyValues.revision).toBe(5);
 });
 
-test("SESS-4: past its outstanding commands a hub's command is refused, and so is every copy of it", () => {
+test("SESS-4: a command beyond the session's window is rejected, and so are its duplicates", () => {
   const log = new Log();
   log.append([write(session(MAX_OUTSTANDING))]);
   expect(briefly(log.append([write(session(MAX_OUTSTANDING + 1))])[0]?.reply)).toBe("429 too_many_commands");
@@ -120,7 +120,7 @@ test("SESS-4: past its outstanding commands a hub's command is refused, and so i
   expect(log.state.keyValues.revision).toBe(2);
 });
 
-test("SESS-4: the session that wrote longest ago gives way, and replies have a bound in bytes", () => {
+test("SESS-4: the least recently used session is evicted, and cached replies are limited in size", () => {
   const sessions = new Sessions();
   const settle = (seq: number, hub: string) => {
     expect(sessions.begin(session(seq, 1, 1, hub))).toBeUndefined();
@@ -135,7 +135,7 @@ test("SESS-4: the session that wrote longest ago gives way, and replies have a b
   expect(sessions.outcome(session(1, 1, 1, "hub-2"))).toBe(1);
 });
 
-test("SESS-4: at the limit of bytes the oldest replies of who wrote longest ago are settled, and none of them is applied again", () => {
+test("SESS-4: at the size limit, the least recently used session loses its oldest replies, and no command is reapplied", () => {
   const sessions = new Sessions();
   const reply = JSON.stringify("x".repeat(250_000));
   const settle = (seq: number, hub: string) => {

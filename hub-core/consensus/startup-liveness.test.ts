@@ -7,7 +7,7 @@ function started(electionMs = 1_000): StartupLiveness {
   return startupLiveness;
 }
 
-test("RAFT-62: who was not heard of by two election time-outs after the start is missed, once", () => {
+test("RAFT-62: a peer that is silent for two election timeouts after the start is reported once", () => {
   const startupLiveness = started();
   startupLiveness.met("c");
   expect(startupLiveness.nextDeadline()).toBe(2_100);
@@ -17,14 +17,14 @@ test("RAFT-62: who was not heard of by two election time-outs after the start is
   expect(startupLiveness.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("RAFT-62: where elections are slow it takes three seconds, and nothing is due once all are met", () => {
+test("RAFT-62: the grace period is capped at three seconds, and ends once all peers are seen", () => {
   const startupLiveness = started(20_000);
   expect(startupLiveness.nextDeadline()).toBe(3_100);
   for (const hubId of ["b", "c", "d"]) startupLiveness.met(hubId);
   expect(startupLiveness.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("RAFT-62: a hub that was paused meanwhile was not listening, and listens first", () => {
+test("RAFT-62: a pause restarts the grace period", () => {
   const startupLiveness = started();
   expect(startupLiveness.missed(60_000)).toEqual([]);
   expect(startupLiveness.nextDeadline()).toBe(62_000);

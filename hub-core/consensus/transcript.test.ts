@@ -1,4 +1,6 @@
-/** Stories to be read (transcripts/*.txt): what a few hubs say to each other. A change of one is a change of behaviour. */
+/**
+ * Golden transcripts (transcripts/*.txt) of the messages between hubs. A changed transcript means changed behaviour.
+ */
 
 import { expect, test } from "vitest";
 import { contextAt } from "../common/context.test-helper.ts";

@@ -1,4 +1,4 @@
-/** What a client is told, in every order in which hubs, leaders and clocks may speak. */
+/** Tests the replies to writes under every order of leader changes, rejections and timeouts. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { answered, type Reply } from "../common/problem.ts";
@@ -28,7 +28,7 @@ function hand(writers: Writers, term: number): number[] {
 const applied = (writers: Writers, seq: number, incarnation = 1) =>
   writers.applied({ hubId: "a", replica: 1, incarnation, seq, floor: 1 }, answered({}));
 
-test("RAFT-52: what no leader was handed was not written: said at once when nobody can be elected, else in time", () => {
+test("RAFT-52: a write that reached no leader fails as not written, immediately if no leader can be elected", () => {
   const { writers, replies } = writersWith(2);
   writers.failUnhanded(QUORUM);
   expect(replies).toEqual(["503 no_quorum", "503 no_quorum"]);
@@ -39,7 +39,7 @@ test("RAFT-52: what no leader was handed was not written: said at once when nobo
   expect(late.replies).toEqual(["503 no_quorum"]);
 });
 
-test("RAFT-52: what one was handed, and did not show in the log, may be written", () => {
+test("RAFT-52: a write that reached a leader but not the log has an unknown outcome", () => {
   const { writers, replies } = writersWith();
   hand(writers, 3);
   writers.failUnhanded(QUORUM);
@@ -48,7 +48,7 @@ test("RAFT-52: what one was handed, and did not show in the log, may be written"
   expect(replies).toEqual(["504 outcome_unknown"]);
 });
 
-test("RAFT-52: refused by the only leader that had it, it was not written; refused by one of two, it may be", () => {
+test("RAFT-52: a rejected write is reported as not written only if no other leader received it", () => {
   const one = writersWith();
   hand(one.writers, 3);
   one.writers.refusedBy(1, 3, QUORUM);
@@ -64,7 +64,7 @@ test("RAFT-52: refused by the only leader that had it, it was not written; refus
   expect(two.replies).toEqual(["504 outcome_unknown"]);
 });
 
-test("RAFT-54: handed to each later leader, and again when nothing is heard, but to none that refused it", () => {
+test("RAFT-54: a write is resent to each new leader and after a timeout, but not to a leader that rejected it", () => {
   const { writers } = writersWith(2);
   expect([hand(writers, 3), hand(writers, 3), hand(writers, 4)]).toEqual([[1, 2], [], [1, 2]]);
   writers.handAgain();
@@ -74,7 +74,7 @@ test("RAFT-54: handed to each later leader, and again when nothing is heard, but
   expect([hand(writers, 4), hand(writers, 5)]).toEqual([[2], [1, 2]]);
 });
 
-test("RAFT-52: what shows in the log is told as it ended there, once; another run's is not this one's", () => {
+test("RAFT-52: an applied write is answered once, and commands of another incarnation are ignored", () => {
   const { writers, replies } = writersWith(2);
   applied(writers, 1, 2);
   expect(replies).toEqual([]);
@@ -83,23 +83,23 @@ test("RAFT-52: what shows in the log is told as it ended there, once; another ru
   expect([replies, writers.waiting]).toEqual([["200"], 1]);
 });
 
-test("RAFT-52: what a snapshot has passed over is looked up", () => {
+test("RAFT-52: the result of a write contained in a snapshot is looked up", () => {
   const { writers, replies } = writersWith(2);
   writers.lookUp(({ seq }) => (seq === 2 ? answered({}, 201) : undefined));
   expect([replies, writers.waiting]).toEqual([["201"], 1]);
 });
 
-test("RAFT-55: as many as may are under way; one more is refused", () => {
+test("RAFT-55: a write beyond the limit is rejected", () => {
   const { writers, replies } = writersWith(MAX_WRITES + 1);
   expect([replies, writers.waiting, writers.nextDeadline()]).toEqual([["429 too_many_writes"], MAX_WRITES, 1_000]);
 });
 
-test("RAFT-52: whatever happens in whatever order, nobody is told that nothing was written of what may be", () => {
+test("RAFT-52: a write that may still commit is never reported as not written, in any order of events", () => {
   const what = fc.constantFrom("hand", "hand-again", "refuse", "busy", "fail", "apply", "new-term");
   fc.assert(
     fc.property(fc.array(what, { maxLength: 30 }), (steps) => {
       const { writers, replies } = writersWith();
-      /** Leaders that may have it in their log, as they know: had it and did not refuse it first. */
+      /** Terms whose leader received the command without rejecting it, and so may have it in its log. */
       const mayHave = new Set<number>();
       const refused = new Set<number>();
       let term = 1;
@@ -108,7 +108,7 @@ test("RAFT-52: whatever happens in whatever order, nobody is told that nothing w
         if (step === "hand-again") writers.handAgain();
         if (step === "hand" && hand(writers, term).length > 0 && !refused.has(term)) mayHave.add(term);
         if (step === "refuse") {
-          // A leader that took it does not refuse it; one that refused it does not take it: `lost` is a copy that never came.
+          // A leader either accepts or rejects a command. `lost` stands for a copy that never arrived.
           const lost = mayHave.has(term);
           if (lost) {
             mayHave.delete(term);

@@ -20,7 +20,7 @@ test.each([
   ["half a surrogate pair in a proposal", propose("p", { key: "\udfff", kindOfProposal: "write" })],
   ["a part of a millisecond", propose("p", { timeoutMs: 1_000.4 })],
   ["a lease of a part of a millisecond", { kind: "lease-grant", lease: "l", ttlMs: 2_000.5 }],
-] as const)("SESS-7: the hub that made a command applies what the others read: %s", (_, operation) => {
+] as const)("SESS-7: the proposer applies a command exactly as the other replicas decode it: %s", (_, operation) => {
   const entry: Entry = { term: 1, at: START, body: { kind: "commands", commands: submitted(operation).commands } };
   const context = { index: 1, term: 1, at: START, configuration: configurationOf(["a"]) };
   const [here, there] = [freshState(), freshState()];
@@ -32,7 +32,7 @@ test.each([
   expect(there.nextLapse()).toBe(here.nextLapse());
 });
 
-test("SESS-7: a command that does not fit is refused before it is one", () => {
+test("SESS-7: an oversized command is rejected before it is submitted", () => {
   const { replies, waiting } = submitted(put("k", "x".repeat(VALUE_BYTES)));
   expect(replies.map(briefly)).toEqual(["413 too_large"]);
   expect(waiting).toBe(0);

@@ -33,7 +33,7 @@ beforeEach(() => {
   coordination = new Coordination(SELF);
 });
 
-test("COORD-4: an older term changes nothing, and what is known already is no news", () => {
+test("COORD-4: an older term or a repeated result changes nothing", () => {
   coordination.led("east", { leader: "l-1", term: 4 }, contextAt(100, out));
   coordination.led("east", { leader: "l-2", term: 3 }, contextAt(200, out));
   coordination.led("east", { leader: "l-1", term: 4 }, contextAt(300, out));
@@ -48,7 +48,7 @@ test("COORD-4: an older term changes nothing, and what is known already is no ne
   expect(notices).toEqual([{ kind: "coordinator-changed", group: "east" }]);
 });
 
-test("COORD-4: a second leader in one term is not believed, and said aloud", () => {
+test("COORD-4: a second leader in the same term is ignored and logged", () => {
   coordination.led("east", { leader: "l-2", term: 4 }, contextAt(100, out));
   coordination.led("east", { leader: "l-1", term: 4 }, contextAt(200, out));
   expect(coordination.standing("east")?.leader).toBe("l-2");
@@ -56,7 +56,7 @@ test("COORD-4: a second leader in one term is not believed, and said aloud", () 
   expect(logged).toContain("two_leaders_in_a_term");
 });
 
-test("COORD-4: what a hub holds since is told across its terms, unless it had lapsed", () => {
+test("COORD-4: a re-elected coordinator keeps its start time unless its role had expired", () => {
   coordination.led("east", { leader: "l-1", term: 4 }, contextAt(100, out));
   coordination.led("east", null, contextAt(200, out));
   coordination.led("east", { leader: "l-1", term: 6 }, contextAt(300, out));
@@ -66,7 +66,7 @@ test("COORD-4: what a hub holds since is told across its terms, unless it had la
   expect(coordination.standing("east")?.since).toBe(400 + LAPSE_MS);
 });
 
-test("COORD-6: an office lapses a while after its election has no leader any more, and not before", () => {
+test("COORD-6: the coordinator role expires only after the group has been leaderless for LAPSE_MS", () => {
   coordination.led("east", { leader: "l-1", term: 4 }, contextAt(100, out));
   expect(coordination.lapsesAt(100)).toBe(Number.POSITIVE_INFINITY);
   coordination.led("east", null, contextAt(200, out));
@@ -76,7 +76,7 @@ test("COORD-6: an office lapses a while after its election has no leader any mor
   expect(coordination.lapsesAt(200 + LAPSE_MS)).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("COORD-1: facts of a group that this hub is not in are none of its business", () => {
+test("COORD-1: election results of other groups are ignored", () => {
   coordination.led("global", { leader: "l-1", term: 4 }, contextAt(100, out));
   expect(coordination.standing("global")).toBeUndefined();
   expect(notices).toEqual([]);

@@ -33,14 +33,14 @@ function completeTo(after: number, upTo: number, seqs: readonly number[]): numbe
   return hub.store.vector().get("far") ?? 0;
 }
 
-test("GOSSIP-22: a range from where this hub is makes it complete, over holes in the numbers", () => {
+test("GOSSIP-22: a contiguous range advances the version vector across sequence gaps", () => {
   expect(completeTo(0, 9, [2, 7])).toBe(9);
 });
 
-test("GOSSIP-22: a range whose forerunner was lost brings its rumors and completes nothing", () => {
+test("GOSSIP-22: a range after a lost one is applied but does not advance the version vector", () => {
   expect(completeTo(5, 9, [7])).toBe(0);
 });
 
-test("GOSSIP-22: what a peer sends beyond its own completeness is applied and not vouched for", () => {
+test("GOSSIP-22: rumors beyond the sender's version vector are applied but do not advance ours", () => {
   expect(completeTo(0, 2, [2, 7])).toBe(2);
 });

@@ -38,13 +38,13 @@ function relayed(
   return { group, gaps };
 }
 
-test("GOSSIP-24: of a batch taken in one step nothing is claimed past a rumor that is still to be published", () => {
+test("GOSSIP-24: a rumor names no predecessor while an earlier rumor of its batch is unpublished", () => {
   const { group, gaps } = relayed([2, 5, 9], [9, 2, 5]);
   expect(gaps.get(9)).toBe(0);
   for (const seq of [2, 5, 9]) expect(group.hub(1).store.get("far-away", seq)).toBeDefined();
 });
 
-test("GOSSIP-24: of a batch published in order each claims to follow the one before", () => {
+test("GOSSIP-24: each rumor of a batch published in order names its predecessor", () => {
   const { group, gaps } = relayed([2, 5, 9], [2, 5, 9]);
   expect([2, 5, 9].map((seq) => gaps.get(seq))).toEqual([1, 3, 4]);
   expect(group.hub(1).store.vector().get("far-away")).toBe(group.hub(0).store.vector().get("far-away"));

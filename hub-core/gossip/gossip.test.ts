@@ -44,7 +44,7 @@ test("GOSSIP-1: a rumor leaves at once, and those that follow within the coalesc
   ]);
 });
 
-test("GOSSIP-14: an acknowledgement waits for a message to ride on, but where hubs rest it is the answer", () => {
+test("GOSSIP-14: acknowledgements are piggybacked, or sent immediately if hubs hibernate", () => {
   const waited = (restMs: number): number[] => {
     const { group, traffic } = scene(2, [[0, 1]], { restMs });
     const began = group.now;
@@ -56,7 +56,7 @@ test("GOSSIP-14: an acknowledgement waits for a message to ride on, but where hu
   expect(waited(9_000)).toEqual([1]);
 });
 
-test("GOSSIP-3: a lazy neighbour is told ids only, later, and not what it is known to hold", () => {
+test("GOSSIP-3: a lazy peer gets only delayed ids, and none for rumors that it is known to have", () => {
   const { group, traffic } = scene(3, [
     [0, 1],
     [1, 2],
@@ -71,7 +71,7 @@ test("GOSSIP-3: a lazy neighbour is told ids only, later, and not what it is kno
   group.run(1_500);
   expect(pushes(traffic)).toHaveLength(2);
   const announced = traffic.filter(({ message }) => message.kind === "gossip-have");
-  // Of the pruned pair, whoever speaks first spares the other its announcement.
+  // On the pruned link, the first announcement makes the opposite one unnecessary.
   expect(announced).toHaveLength(1);
   expect(announced[0]?.bytes).toBeLessThan(30);
 });
@@ -98,7 +98,7 @@ test("GOSSIP-6: each origin has its own tree, so a link that one prunes the othe
   }
 });
 
-test("GOSSIP-5: who loses the peer that brought an origin's rumors asks all that could take its place, at once", () => {
+test("GOSSIP-5: a hub that loses its tree parent immediately grafts all lazy links", () => {
   const diamond = [
     [0, 1],
     [0, 2],
@@ -195,7 +195,7 @@ test("GOSSIP-10: under pressure urgent rumors leave before normal ones, and bulk
   expect(order.slice(-3)).toEqual(["bulk", "bulk", "bulk"]);
 });
 
-test("GOSSIP-12: a peer that cannot be reached fast enough costs bounded memory, and is made whole later", () => {
+test("GOSSIP-12: a slow peer costs bounded memory and catches up later", () => {
   const { group } = scene(2, [[0, 1]], {
     maxQueued: 400,
     config: { maxInFlightBytes: 2_000 },
@@ -253,7 +253,7 @@ test("GOSSIP-15: a rumor that fits no message is counted and never taken for del
   expect(group.hub(0).gossip.stats().oversized).toBeGreaterThan(0);
 });
 
-test("GOSSIP-16: what a peer does not confirm is announced again, a bounded number of times", () => {
+test("GOSSIP-16: an unconfirmed rumor is announced again a bounded number of times", () => {
   let deaf = false;
   const { group, traffic } = scene(2, [[0, 1]], {
     config: { mode: "push", antiEntropyIntervalMs: 10_000_000 },
@@ -274,7 +274,7 @@ test("GOSSIP-16: when everything is confirmed the repair tick is not even armed"
   for (const { gossip } of group.hubs) expect(gossip.nextDeadline()).toBeGreaterThan(group.now + 100_000);
 });
 
-test("GOSSIP-18: push, pull and push-pull each bring what the tree lost", () => {
+test("GOSSIP-18: push, pull and push-pull each repair lost rumors", () => {
   for (const mode of ["push", "pull", "push_pull"] satisfies GossipMode[]) {
     let deaf = false;
     const { group, traffic } = scene(
@@ -321,7 +321,7 @@ test("GOSSIP-21: views are compared as soon as a link opens, by one digest", () 
   expect(everyoneCovers(group, rumors)).toBe(true);
 });
 
-test("GOSSIP-22: a range on its way is not sent again when views are compared meanwhile", () => {
+test("GOSSIP-22: a range in flight is not resent by another anti-entropy round", () => {
   const meter = new Meter();
   const { group } = scene(2, [], {
     onTraffic: meter.note,
@@ -335,7 +335,7 @@ test("GOSSIP-22: a range on its way is not sent again when views are compared me
   expect(meter.rumors).toBe(300);
 });
 
-test("GOSSIP-23: what could not be applied is not seen, and comes again until it can be", () => {
+test("GOSSIP-23: a rejected rumor is redelivered until it can be applied", () => {
   const { group } = scene(2, [[0, 1]], { config: { antiEntropyIntervalMs: 1_000 } });
   group.hub(1).store.refuses = ({ key }) => key === "strange";
   const rumors = ["before", "strange", "after"].map((key) => group.hub(0).publish(key));

@@ -1,4 +1,4 @@
-/** A whole group at once: what the parts promise together. */
+/** End-to-end properties of gossip in a whole group. */
 import { expect, test } from "vitest";
 import { Random } from "../common/random.ts";
 import type { Rumor } from "../wire/catalog.ts";
@@ -25,7 +25,7 @@ function warmUp(group: VirtualGroup, rounds = 15): void {
   }
 }
 
-test("GOSSIP-2: after an origin's first rumor a group of 50 delivers each over 49 links, by the shortest ways there are", () => {
+test("GOSSIP-2: after an origin's first rumor, a group of 50 delivers each rumor over 49 links along shortest paths", () => {
   const meter = new Meter();
   const group = woven(50, { onTraffic: meter.note });
   for (let round = 0; round < 20; round++) {
@@ -76,7 +76,7 @@ test("GOSSIP-25: at 50 % loss nothing is lost", () => {
   expect(appliedTwice(group)).toEqual([]);
 });
 
-test("GOSSIP-5: hubs that die while a rumor spreads do not keep it from the living", () => {
+test("GOSSIP-5: a rumor reaches all live hubs even if others fail while it spreads", () => {
   const random = new Random(3);
   const group = woven(50);
   warmUp(group);
@@ -115,7 +115,7 @@ test("GOSSIP-22: a healed partition exchanges what differs and nothing else", ()
   group.link(0, 10);
   expect(group.runUntil(() => digestsEqual(group), 1_000)).toBe(true);
   group.run(20_000);
-  // 30 rumors, each to the ten hubs of the other side; a fifth more for what the tree had to be mended with.
+  // 30 rumors go to each of the ten hubs on the other side. Allow 20% more for tree repair.
   expect(meter.rumors).toBeGreaterThanOrEqual(300);
   expect(meter.rumors).toBeLessThanOrEqual(360);
 });

@@ -1,4 +1,4 @@
-/** A peer may say anything that decodes. */
+/** Feeds gossip arbitrary messages that pass the decoder. */
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -57,7 +57,7 @@ const message: fc.Arbitrary<GossipMessage> = fc.oneof(
   }),
 );
 
-test("GOSSIP-12: whatever a linked peer says, nothing is thrown, nothing loops and every queue keeps its limit", () => {
+test("GOSSIP-12: arbitrary messages from a peer cause no exception, loop or queue overflow", () => {
   fc.assert(
     fc.property(fc.array(message, { maxLength: 40 }), (said) => {
       let sent = 0;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { LogOrder } from "./log-order.ts";
 
-test("GOSSIP-24: in order, a rumor claims to follow the one before it, over holes in the numbers", () => {
+test("GOSSIP-24: a rumor published in order names its predecessor across sequence gaps", () => {
   const order = new LogOrder();
   expect(order.previousOf("a", 5, 5)).toBeNull();
   order.passed("a", 5);
@@ -10,7 +10,7 @@ test("GOSSIP-24: in order, a rumor claims to follow the one before it, over hole
   expect(order.previousOf("a", 1_001, 1_001)).toBe(1_000);
 });
 
-test("GOSSIP-24: out of order, or while something before it is missing, nothing is claimed", () => {
+test("GOSSIP-24: a rumor names no predecessor if it is out of order or earlier ones are missing", () => {
   const order = new LogOrder();
   order.passed("a", 5);
   expect(order.previousOf("a", 7, 5)).toBeNull();

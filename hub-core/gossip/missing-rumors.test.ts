@@ -4,7 +4,7 @@ import { MAX_GRAFTS, MissingRumors } from "./missing-rumors.ts";
 const id = { origin: "a", seq: 1 };
 const here = (): boolean => false;
 
-test("GOSSIP-4: announcers are asked one after another, with growing patience, a bounded number of times", () => {
+test("GOSSIP-4: announcers are asked in turn, with growing timeouts, a bounded number of times", () => {
   const missing = new MissingRumors(10);
   missing.announced(id, "x", 100);
   missing.announced(id, "y", 100);
@@ -22,7 +22,7 @@ test("GOSSIP-4: announcers are asked one after another, with growing patience, a
   expect(missing.size).toBe(0);
 });
 
-test("GOSSIP-4: nothing is asked for before its time, nor when it came meanwhile", () => {
+test("GOSSIP-4: a rumor is not requested before its deadline or after it has arrived", () => {
   const missing = new MissingRumors(10);
   missing.announced(id, "x", 100);
   expect(missing.due(99, here, () => 10)).toEqual([]);

@@ -8,7 +8,7 @@ import { type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
 const ORIGINS = 500;
 const FRAME_HEADER_BYTES = 3;
 
-/** Of as many origins, with ids as long as they may be. */
+/** Rumors from distinct origins with ids of maximum length. */
 const rumors = Array.from(
   { length: ORIGINS },
   (_, i): Rumor => ({
@@ -47,7 +47,7 @@ test("GOSSIP-15, GOSSIP-20: pages of the longest ids fit the least message size 
   expect(Math.max(...Object.values(most))).toBeLessThanOrEqual(LEAST_MESSAGE_BYTES);
 });
 
-test("GOSSIP-15: so do announcements, grafts, prunes and what a repair tells", () => {
+test("GOSSIP-15: announcements, grafts, prunes and repair messages fit the smallest message size", () => {
   const traffic: Traffic[] = [];
   const group = new VirtualGroup({
     size: 4,

@@ -31,7 +31,7 @@ test("GOSSIP-17: proximity prefers the lowest round trip", () => {
   expect(counts.get("hub-0")).toBeGreaterThan(4 * (counts.get("hub-11") ?? 0));
 });
 
-test("GOSSIP-17: topology_aware speaks to as many regions as it has picks", () => {
+test("GOSSIP-17: topology_aware picks each peer from a different region", () => {
   const random = new Random(8);
   for (let i = 0; i < 100; i++) {
     const regions = selectPeers("topology_aware", candidates, 3, own, random).map(({ region }) => region);

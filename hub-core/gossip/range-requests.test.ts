@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { MAX_RANGES, RangeRequests } from "./range-requests.ts";
 
-test("GOSSIP-22: a range stays on its way until the message that completed it is acknowledged", () => {
+test("GOSSIP-22: a range stays pending until its last message is acknowledged", () => {
   const ranges = new RangeRequests();
   ranges.add("a", 5);
   ranges.sent("a", 8, true, 1);

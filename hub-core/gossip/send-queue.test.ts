@@ -61,7 +61,7 @@ test("GOSSIP-12: at the limit the oldest bulk rumor is dropped, then normal, the
   expect(dropped).toEqual([null, null, null, "b", "c", "d", "a"]);
 });
 
-test("GOSSIP-24: what followed a superseded rumor follows its predecessor", () => {
+test("GOSSIP-24: the successor of a superseded rumor inherits its predecessor", () => {
   const queue = new SendQueue(10);
   queue.push(queued(7, "x", "bulk", 6));
   queue.push(queued(8, "y", "bulk", 7));
@@ -72,7 +72,7 @@ test("GOSSIP-24: what followed a superseded rumor follows its predecessor", () =
   ]);
 });
 
-test("GOSSIP-24: a claim never reaches over a rumor that was dropped", () => {
+test("GOSSIP-24: the predecessor chain never skips a dropped rumor", () => {
   const queue = new SendQueue(1);
   queue.push(queued(7, "x", "bulk", 6));
   queue.push(queued(8, "y", "normal", 7));

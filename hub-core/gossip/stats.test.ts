@@ -24,7 +24,7 @@ test("the statistics of a group have every field that the API names", () => {
   ]);
 });
 
-test("bytes are those of the frames, and their ratio is that of compression", () => {
+test("byte counters and the compression ratio reflect the frames", () => {
   const { gossip, metrics } = pair().hub(0);
   gossip.countBytes(300, 700, 1_200);
   gossip.countBytes(100, 0, 400);
@@ -32,7 +32,7 @@ test("bytes are those of the frames, and their ratio is that of compression", ()
   expect(metrics.value("gossip_bytes_sent_total", { group: "group" })).toBe(400);
 });
 
-test("the latency of a rumor that tells when it was made is observed in seconds", () => {
+test("the latency of a timestamped rumor is recorded in seconds", () => {
   const group = pair();
   group.hub(0).publish("news");
   group.run(500);
@@ -41,7 +41,7 @@ test("the latency of a rumor that tells when it was made is observed in seconds"
   expect(histogram?.sum).toBeCloseTo(0.04, 6);
 });
 
-test("a hub that comes later counts no latency of what was made before it was there", () => {
+test("a hub records no latency for rumors created before it joined", () => {
   const group = new VirtualGroup({ size: 2, conditions: { delay: () => 40 } });
   group.hub(0).publish("old");
   group.run(60_000);

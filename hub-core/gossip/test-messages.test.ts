@@ -21,7 +21,7 @@ function others(group: VirtualGroup, origin: number): string[] {
   return group.hubs.map(({ id }) => id).filter((id) => id !== group.hub(origin).id);
 }
 
-test("GOSSIP-29: every hub answers a test message, and the receipts tell its real way", () => {
+test("GOSSIP-29: every hub returns a receipt with the test message's real hop count", () => {
   const chain = new VirtualGroup({ size: 5, conditions: { delay: () => 7 } });
   for (let i = 0; i < 4; i++) chain.link(i, i + 1);
   chain.run(1_000);
@@ -44,7 +44,7 @@ test("GOSSIP-29: every hub answers a test message, and the receipts tell its rea
   });
 });
 
-test("GOSSIP-29: fifty hubs are home within a few round trips, with less than three receipt messages each", () => {
+test("GOSSIP-29: the receipts of fifty hubs arrive within a few round trips, in fewer than three messages each", () => {
   const meter = new Meter();
   const group = woven(50, { onTraffic: meter.note });
   const id = group.hub(9).startTest({ probe: 1 }, others(group, 9));
@@ -53,7 +53,7 @@ test("GOSSIP-29: fifty hubs are home within a few round trips, with less than th
   expect(meter.count("test-receipts")).toBeLessThanOrEqual(150);
 });
 
-test("GOSSIP-30: at 50 % loss every receipt still comes home", () => {
+test("GOSSIP-30: every receipt reaches the origin at 50 % loss", () => {
   const random = new Random(6);
   const group = woven(30, { conditions: { lost: () => random.float() < 0.5 } });
   const id = group.hub(0).startTest(null, others(group, 0));
@@ -61,7 +61,7 @@ test("GOSSIP-30: at 50 % loss every receipt still comes home", () => {
   expect(group.hub(0).tests.report(id, group.now)?.missing).toEqual([]);
 });
 
-test("GOSSIP-30: when the neighbour that brought the message is gone, the receipt takes another way", () => {
+test("GOSSIP-30: a receipt takes another path if its reverse hop is gone", () => {
   const group = new VirtualGroup({ size: 4, conditions: { delay: () => 10 } });
   for (const [a, b] of [
     [0, 1],
@@ -79,7 +79,7 @@ test("GOSSIP-30: when the neighbour that brought the message is gone, the receip
   expect(group.hub(0).tests.report(id, group.now)).toMatchObject({ complete: true });
 });
 
-test("GOSSIP-30: a hand-over that is repeated because its acknowledgement was lost is passed on once", () => {
+test("GOSSIP-30: a batch of receipts that is resent after a lost acknowledgement is relayed once", () => {
   const meter = new Meter();
   const group = new VirtualGroup({ size: 3, onTraffic: meter.note });
   group.link(0, 1);
@@ -99,7 +99,7 @@ test("GOSSIP-30: a hand-over that is repeated because its acknowledgement was lo
   expect(meter.count("test-receipts-ack")).toBe(4);
 });
 
-test("GOSSIP-30: a receipt without any way to go waits for a link", () => {
+test("GOSSIP-30: a receipt without a next hop waits for a link", () => {
   const group = new VirtualGroup({ size: 3 });
   group.link(1, 2);
   const origin = group.hub(0);
@@ -158,7 +158,7 @@ test("GOSSIP-32: beyond the limit the oldest test is forgotten", () => {
   expect(ids.map((id) => tests.report(id, group.now) !== undefined)).toEqual([false, false, true, true, true]);
 });
 
-test("GOSSIP-32: a receipt that nobody takes is given up after a minute, and one that goes in circles after 32 hand-overs", () => {
+test("GOSSIP-32: a receipt is dropped after one minute or 32 hops", () => {
   const group = new VirtualGroup({ size: 2 });
   const hub = group.hub(1);
   const receipt = { messageId: "m", origin: "far", hubId: "x", afterMs: 1, hops: 2, handOvers: 1 };

@@ -1,4 +1,6 @@
-/** A story to be read: transcript.txt is what five hubs say to each other, and a change of it is a change of behaviour. */
+/**
+ * A golden transcript (transcript.txt) of the messages between five hubs. A changed transcript means changed behaviour.
+ */
 import { expect, test } from "vitest";
 import type { Message } from "../wire/messages.ts";
 import { VirtualGroup } from "./testing/virtual-group.ts";

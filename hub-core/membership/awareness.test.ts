@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { AWARENESS_MAX, Awareness } from "./awareness.ts";
 import { Isolation } from "./isolation.ts";
 
-test("LHA-1: the score stays between well and the maximum, and stretches time by one more than itself", () => {
+test("LHA-1: the score stays between 0 and the maximum, and the multiplier is score + 1", () => {
   const awareness = new Awareness();
   awareness.apply(-1);
   expect(awareness.multiplier).toBe(1);
@@ -13,7 +13,7 @@ test("LHA-1: the score stays between well and the maximum, and stretches time by
   expect(awareness.score).toBe(AWARENESS_MAX - 1);
 });
 
-test("LHA-3: losing all links at once begins doubt, losing one of them or the only one does not", () => {
+test("LHA-3: losing all links at once means isolation, but losing one link or the only link does not", () => {
   const isolation = new Isolation();
   expect(isolation.closed(1, 5, 0)).toBe(false);
   expect(isolation.closed(0, 5, 100)).toBe(true);

@@ -44,7 +44,7 @@ const suspect = (hubId: string, from: string): MemberUpdate => ({
   silentMs: 0,
 });
 
-test("SWIM-8: news goes at once to everyone but the one who told it", () => {
+test("SWIM-8: an update is pushed immediately to every peer except its sender", () => {
   const broadcasts = new BroadcastQueue("me", 4);
   const out = recorder();
   broadcasts.announce(failed("x"), 0, "b", 0);
@@ -52,7 +52,7 @@ test("SWIM-8: news goes at once to everyone but the one who told it", () => {
   expect(out.sent.map(({ to }) => to)).toEqual(["a", "c"]);
 });
 
-test("SWIM-8: what follows at once shares a frame", () => {
+test("SWIM-8: updates in quick succession share a frame", () => {
   const broadcasts = new BroadcastQueue("me", 4);
   const out = recorder();
   broadcasts.announce(failed("x"), 0, null, 0);
@@ -75,7 +75,7 @@ test("SWIM-8: an item is sent at most λ·log₁₀(n+1) times", () => {
   expect(broadcasts.size).toBe(0);
 });
 
-test("SWIM-8: old news stops riding on probes", () => {
+test("SWIM-8: an expired update is no longer piggybacked", () => {
   const broadcasts = new BroadcastQueue("me", 4);
   broadcasts.announce(failed("x"), 0, null, 0);
   broadcasts.flush([], contextAt(0, recorder()));
@@ -105,7 +105,7 @@ test("SWIM-8: the queue is bounded, and the least urgent makes room", () => {
     if (message.kind === "news") expect(message.updates.length).toBeLessThanOrEqual(MAX_UPDATES);
 });
 
-test("SWIM-8: a suspicion tells how long the suspect is silent now, not when it was queued", () => {
+test("SWIM-8: a suspicion carries the suspect's silence at send time, not at queue time", () => {
   const broadcasts = new BroadcastQueue("me", 4);
   const out = recorder();
   broadcasts.announce(suspect("x", "a"), 100, null, 400);

@@ -98,7 +98,7 @@ test.each([5, 21])(
   },
 );
 
-test("SWIM-16, SWIM-17: a partition longer than the dead are remembered heals, also between siblings alone", () => {
+test("SWIM-16, SWIM-17: a partition that outlasts the tombstones heals, even between siblings only", () => {
   const world = settled({ hubs: 5, config: { ...RESPONSIVE, reclaimAfterMs: 60_000 } });
   world.crash(0, "close");
   world.run(10_000);
@@ -119,7 +119,7 @@ test("SWIM-16: a hub cut off alone for ten minutes is back within 1 s", () => {
   expect(world.now - start).toBeLessThanOrEqual(1_000);
 });
 
-test("SWIM-16: a partition that no socket notices, long enough for both sides to fail the other, heals as fast", () => {
+test("SWIM-16: a partition that leaves sockets open heals as fast after both sides have failed each other", () => {
   const world = settled({ hubs: 5 });
   world.cut((a, b) => a < 2 !== b < 2);
   expect(
@@ -199,20 +199,23 @@ test("SWIM-9: views that agree are compared, not sent", () => {
 test.each([
   ["0.5 s", RESPONSIVE, 300, 60_000],
   ["10 s", ECONOMY, 40, 400_000],
-] as const)("IDLE-1: with probes of %s, idle traffic is within the aim and flat in size", (_, config, aim, spanMs) => {
-  const perHub = [5, 21].map((hubs) => {
-    const world = settled({ hubs, config });
-    world.run(30_000);
-    const before = world.bytesSent;
-    world.run(spanMs);
-    // Sent and received.
-    return (2 * (world.bytesSent - before)) / (spanMs / 1_000) / hubs;
-  });
-  for (const bytes of perHub) expect(bytes).toBeLessThanOrEqual(aim);
-  expect(Math.max(...perHub) / Math.min(...perHub)).toBeLessThan(1.3);
-});
+] as const)(
+  "IDLE-1: with probes of %s, idle traffic meets the target at every group size",
+  (_, config, aim, spanMs) => {
+    const perHub = [5, 21].map((hubs) => {
+      const world = settled({ hubs, config });
+      world.run(30_000);
+      const before = world.bytesSent;
+      world.run(spanMs);
+      // Sent and received.
+      return (2 * (world.bytesSent - before)) / (spanMs / 1_000) / hubs;
+    });
+    for (const bytes of perHub) expect(bytes).toBeLessThanOrEqual(aim);
+    expect(Math.max(...perHub) / Math.min(...perHub)).toBeLessThan(1.3);
+  },
+);
 
-test("SWIM-2: every link is probed, and its round trip is what the network makes it", () => {
+test("SWIM-2: every link is probed, and its measured round trip matches the network's", () => {
   const world = settled({ hubs: 21 });
   world.run(60_000);
   for (const { index, membership } of world.nodes) {

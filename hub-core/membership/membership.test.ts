@@ -98,7 +98,7 @@ const alive = (hubId: string, incarnation: number): MemberUpdate => ({
   standsIn: null,
 });
 
-test("SWIM-19: what others tell of a linked hub counts for nothing where it contradicts the hub itself", () => {
+test("SWIM-19: gossip that contradicts a linked hub's own identity is ignored", () => {
   const self = member();
   for (const peer of ["x", "liar"]) linked(self, peer);
   const moved = { ...hub("x"), address: "https://liar.example" };
@@ -142,7 +142,7 @@ test("SWIM-4: updates merge to the same view in whatever order they arrive, and 
   );
 });
 
-test("SWIM-5, SWIM-6: a suspicion of this hub is refuted at once with a stored, higher incarnation, told to all", () => {
+test("SWIM-5, SWIM-6: a hub refutes a suspicion immediately by persisting and broadcasting a higher incarnation", () => {
   const self = member();
   self.start([], contextAt(0, out));
   linked(self, "a");
@@ -182,7 +182,7 @@ test("SWIM-6: a refutation with a higher incarnation clears suspicion and failur
   }
 });
 
-test("SWIM-7: a failed member that links again is told so first, and an outdated doubt is answered to the asker alone", () => {
+test("SWIM-7: a failed member is notified when it reconnects, and an outdated suspicion is refuted only to its sender", () => {
   const self = member();
   self.start([], contextAt(0, out));
   linked(self, "a");
@@ -204,7 +204,7 @@ test("SWIM-7: a failed member that links again is told so first, and an outdated
   expect(out.updatesTo("a").length).toBe(before);
 });
 
-test("SWIM-7: a doubtful member that is heard at all is told so, whatever it says, and not with every frame", () => {
+test("SWIM-7: any frame from a suspect triggers a rate-limited notification of the suspicion", () => {
   const self = member();
   self.start([], contextAt(0, out));
   linked(self, "a");
@@ -217,7 +217,7 @@ test("SWIM-7: a doubtful member that is heard at all is told so, whatever it say
   expect(told() - before).toBe(2);
 });
 
-test("SWIM-16: a failed member that is still linked has its turn too: it is told, and not dialled", () => {
+test("SWIM-16: a failed member with an open link is notified instead of redialled", () => {
   const self = member();
   self.start([], contextAt(0, out));
   for (const id of ["a", "x", "y"]) linked(self, id);
@@ -236,7 +236,7 @@ test("SWIM-16: a failed member that is still linked has its turn too: it is told
   expect(out.updatesTo("x").at(-1)).toMatchObject({ kind: "failed", hubId: "x" });
 });
 
-test("SWIM-10: what a peer's view calls failed is suspected, not failed", () => {
+test("SWIM-10: a member marked failed in a peer's list is only suspected", () => {
   const self = member();
   self.start([], contextAt(0, out));
   linked(self, "a");
@@ -262,7 +262,7 @@ test("SWIM-12: joining until the first exchange of views, alive at once when alo
   expect(joiner.member("me")?.state).toBe("alive");
 });
 
-test("SWIM-15: another run of this hub is noticed once per ten seconds", () => {
+test("SWIM-15: a clone of this hub is reported at most once per ten seconds", () => {
   const self = member();
   self.start([], contextAt(0, out));
   linked(self, "a");
@@ -288,7 +288,7 @@ test("SWIM-16: hubs never reached are dialled in turn, one per interval after a 
   for (const id of ["p", "q", "r", "s"]) expect(later.filter((dialled) => dialled === id).length).toBeGreaterThan(6);
 });
 
-test("SWIM-17: a failed member is forgotten after its time, a child is not, and the disk is told", () => {
+test("SWIM-17: an expired failed member is removed from memory and storage, unless it is a child", () => {
   const self = member(hub("me"), 60_000);
   self.start([hub("child", "me")], contextAt(0, out));
   linked(self, "a");
@@ -306,7 +306,7 @@ test("SWIM-17: a failed member is forgotten after its time, a child is not, and 
   expect(self.member("child")?.state).toBe("failed");
 });
 
-test("SWIM-16, SWIM-17: configured siblings are dialled for as long as this hub runs, others for their time", () => {
+test("SWIM-16, SWIM-17: configured siblings are redialled indefinitely, and other hubs until they expire", () => {
   const self = member(hub("me"), 60_000, ["s", "never"]);
   self.start(
     ["s", "never", "met"].map((id) => hub(id)),
@@ -351,7 +351,7 @@ test("SWIM-11, SWIM-17: a child that left is not dialled again, however long ago
   expect(self.member("child")?.state).toBe("left");
 });
 
-test("SUSP-6: a redial that succeeds ends what a closed socket began", () => {
+test("SUSP-6: a successful redial ends the probe that a closed socket started", () => {
   const self = member();
   self.start([], contextAt(0, out));
   for (const id of ["a", "b", "x"]) linked(self, id);
@@ -364,7 +364,7 @@ test("SUSP-6: a redial that succeeds ends what a closed socket began", () => {
   expect(self.member("x")?.state).not.toBe("suspect");
 });
 
-test("SUSP-6: a goodbye is no hint", () => {
+test("SUSP-6: a graceful close starts no probe", () => {
   const self = member();
   self.start([], contextAt(0, out));
   for (const id of ["a", "x"]) linked(self, id);
@@ -388,7 +388,7 @@ test("LHA-3: a hub that lost every link at once spreads no `closed`, and takes i
   expect(self.counts().suspect).toBe(0);
 });
 
-test("SWIM-8: a tick that is early, late by a little or repeated changes nothing but what is due", () => {
+test("SWIM-8: an early, slightly late or repeated tick only does the work that is due", () => {
   const self = member();
   self.start([], contextAt(0, out));
   linked(self, "a");
@@ -397,7 +397,7 @@ test("SWIM-8: a tick that is early, late by a little or repeated changes nothing
   expect(out.sent.length).toBeLessThanOrEqual(length + 1);
 });
 
-test("SWIM-18: a member that restarted unnoticed, behind a socket that outlived it, is told of as another run", () => {
+test("SWIM-18: a member that restarts behind an open socket is reported with its new incarnation", () => {
   const self = member();
   self.start([hub("x")], contextAt(0, out));
   linked(self, "x");

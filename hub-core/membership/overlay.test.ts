@@ -91,7 +91,7 @@ test("RING-3: a smaller budget keeps a subset of the larger one's neighbours", (
   }
 });
 
-test("RING-3: a changed budget gives the same rings as one that was always so", () => {
+test("RING-3: changing the budget gives the same rings as starting with that budget", () => {
   const numbers = Array.from({ length: 40 }, (_, i) => i);
   const changed = overlayOf(numbers, 4);
   changed.setMaxNeighbours(8);

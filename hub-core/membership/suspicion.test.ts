@@ -39,7 +39,7 @@ test("SUSP-2: silence is counted from the earliest accuser, and from the last si
   expect(suspicion.deadline({ ...RULES, heardAt: 2_000 })).toBe(5_000);
 });
 
-test("SUSP-3: enough closed sockets settle it after the settle time, fewer do not", () => {
+test("SUSP-3: a suspect fails early only if enough accusers report closed sockets", () => {
   const suspicion = new Suspicion(1);
   suspicion.accuse("a", "closed", 0, 100);
   suspicion.accuse("b", "closed", 0, 150);
@@ -73,7 +73,7 @@ test("SUSP-1: accusers are bounded", () => {
   expect(suspicion.accusers).toHaveLength(MAX_ACCUSERS);
 });
 
-test("SUSP-2: no rules make the deadline earlier than the bound that the tribunal waits for", () => {
+test("SUSP-2: earliestDeadline is a lower bound for the deadline under any rules", () => {
   const accusation = fc.record({
     from: fc.constantFrom("a", "b", "c", "d"),
     evidence: fc.constantFrom("silence" as const, "closed" as const),

@@ -59,7 +59,7 @@ test("VIV-2: one late answer in three does not change the round trip", () => {
   expect(quality.rttMs).toBe(40);
 });
 
-test("VIV-4: the round trip that a link is told with is the least of its last sixteen answers", () => {
+test("VIV-4: a link's published round trip is the minimum of its last 16 samples", () => {
   const quality = new LinkQuality();
   expect(quality.leastMs).toBeNull();
   for (const ms of [420, 90, 31, 77]) quality.answered(ms, 0);

@@ -26,7 +26,7 @@ const told: Rumor = {
   body: { kind: "audit", ...record },
 };
 
-test("AUDIT-6: a record comes back as it was told; to a hub of version 2 it is a withdrawal, which nobody takes from it", () => {
+test("AUDIT-6: an audit record round-trips, and becomes a placeholder withdrawal in version 2", () => {
   expect(decode(rumor, encode(rumor, told, NEWEST_VERSION), NEWEST_VERSION)).toEqual(told);
   const before = AUDIT_SINCE - 1;
   const heard = decode(rumor, encode(rumor, told, before), before) as Rumor;

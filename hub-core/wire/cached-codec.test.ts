@@ -12,7 +12,7 @@ const value = fc.record({
 /** So few slots that values push each other out. */
 const codec = cachedCodec(plain, 7, (idBytes) => 1 + idBytes + 8);
 
-test("WIRE-9: remembered or not, bytes and values are those of the plain codec", () => {
+test("WIRE-9: the cache does not change the bytes or values of the plain codec", () => {
   fc.assert(
     fc.property(fc.array(value, { maxLength: 40 }), (values) => {
       for (const each of values) {
@@ -28,7 +28,7 @@ test("WIRE-9: remembered or not, bytes and values are those of the plain codec",
   );
 });
 
-test("WIRE-9: what comes again is the very value that came before, and a changed byte is another value", () => {
+test("WIRE-9: identical bytes decode to the same object, and different bytes to another", () => {
   const bytes = encode(plain, { origin: "hub", seq: 7, note: "x" }, 2);
   const first = decode(codec, bytes, 2);
   expect(decode(codec, bytes, 2)).toBe(first);

@@ -19,7 +19,7 @@ test("WIRE-8: coordinates of up to six decimals come back as they were written",
 test.each([
   [90.000001, 0],
   [0, -180.000001],
-])("WIRE-8: %f, %f is no place on Earth, and is refused", (latitude, longitude) => {
+])("WIRE-8: the out-of-range coordinates %f, %f are rejected", (latitude, longitude) => {
   const degrees = scaled(1_000_000);
   const written = encode(struct({ latitude: degrees, longitude: degrees }), { latitude, longitude }, NEWEST_VERSION);
   expect(decode(coordinates, written, NEWEST_VERSION)).toBeInstanceOf(DecodeError);

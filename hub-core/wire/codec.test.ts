@@ -49,7 +49,7 @@ describe("WIRE-1: what is encoded decodes to the same value", () => {
       }),
     );
   });
-  test("WIRE-1: scaled numbers keep their steps", () => {
+  test("WIRE-1: fixed-point numbers keep their precision", () => {
     expect(decode(scaled(10), encode(scaled(10), 12.34, VERSION), VERSION)).toBe(12.3);
     expect(decode(scaled(10), encode(scaled(10), -0.7, VERSION), VERSION)).toBe(-0.7);
   });

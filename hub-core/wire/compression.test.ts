@@ -17,7 +17,7 @@ function recordLike(records: number): Uint8Array {
   return text(lines.join("\n"));
 }
 
-test("GOSSIP-27: what is compressed unfolds to the same bytes", () => {
+test("GOSSIP-27: a compressed body decompresses to the same bytes", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 4_000 }), fc.integer({ min: 1, max: 12 }), (seed, times) => {
       const body = new Uint8Array(seed.length * times);
@@ -42,7 +42,7 @@ test("GOSSIP-27: records of a catalog shrink by more than half", () => {
   expect(compress(body)?.length).toBeLessThan(body.length / 2);
 });
 
-test("GOSSIP-28: a body that unfolds past the limit is refused", () => {
+test("GOSSIP-28: a body that decompresses past the limit is rejected", () => {
   const packed = compress(new Uint8Array(10_000_000));
   expect(packed).not.toBeNull();
   if (!packed) return;
@@ -51,7 +51,7 @@ test("GOSSIP-28: a body that unfolds past the limit is refused", () => {
   expect(decompress(packed, 10_000_000)).toHaveLength(10_000_000);
 });
 
-test("GOSSIP-28: any bytes unfold to a value within the limit or to an error", () => {
+test("GOSSIP-28: arbitrary bytes decompress within the limit or give an error", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 2_000 }), (bytes) => {
       const unfolded = decompress(bytes, LIMIT);

@@ -1,4 +1,4 @@
-/** What versions look like as bytes. A line that changes is a version that others can no longer read: a new field takes a new version. */
+/** Golden bytes for each protocol version. A changed line breaks compatibility, so a new field needs a new version. */
 import { expect, test } from "vitest";
 import { clusterRecord, hubRecord } from "../registry/records.test-helper.ts";
 import { type RecordBody, recordBody } from "./catalog.ts";
@@ -52,7 +52,7 @@ const HELLO: Message = {
 const hex = (bytes: Uint8Array | undefined): string =>
   [...(bytes ?? [])].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 
-test("WIRE-12: the bytes of a version are as they were when it came out", async () => {
+test("WIRE-12: the encoding of a released version is unchanged", async () => {
   const lines: string[] = [];
   for (let version = OLDEST_VERSION; version <= NEWEST_VERSION; version++) {
     const { frames } = encodeFrames([HELLO], { version, maxBytes: 65_536, compression: false });

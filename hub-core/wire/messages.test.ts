@@ -8,7 +8,7 @@ import { registryMessages } from "./registry-messages.ts";
 
 const since = (kind: string): number => messageSince(kind as Message["kind"]);
 
-test("WIRE-12: what version 1 could say is as it was: its speakers refuse a frame with anything else", () => {
+test("WIRE-12: the set of version 1 messages is unchanged", () => {
   const first = { ...linkMessages, ...membershipMessages, ...gossipMessages, ...receiptMessages, ...registryMessages };
   const tags = Object.entries(first).map(([kind, { tag }]) => [tag, kind]);
   expect(Object.fromEntries(tags)).toEqual({
@@ -22,7 +22,7 @@ test("WIRE-12: what version 1 could say is as it was: its speakers refuse a fram
   for (const kind of Object.keys(first)) expect([kind, since(kind)]).toEqual([kind, 1]);
 });
 
-test("WIRE-12: parts, stand-ins, consensus and what is handed on came with version 2", () => {
+test("WIRE-12: part, stand-in, consensus and relay messages require version 2", () => {
   for (const kind of Object.keys({ ...partMessages, ...standInMessages, ...consensusMessages, ...relayMessages })) {
     expect([kind, since(kind)]).toEqual([kind, 2]);
   }

@@ -7,10 +7,10 @@ import { type Message, type MessageOf, message } from "./messages.ts";
 import { type DropReason, MAX_PARTED_BYTES, PartAssembly, partsOf } from "./parts.ts";
 
 const VERSION = 2;
-/** Of a `group-relay` with short names, beside what it relays. */
+/** Size of a `group-relay` message with short ids, without its payload. */
 const RELAY_BYTES = encode(message, relay(0, 1), VERSION).length;
 
-/** A message of any length; `salt` tells it from others. */
+/** Creates a message of the given length. `salt` makes its content distinct. */
 function relay(length: number, salt: number): Message {
   const bytes = Uint8Array.from({ length }, (_, i) => (i * 7 + (i >> 8) + salt) % 253);
   return { kind: "group-relay", group: "g", from: "a", to: "b", hops: salt, message: bytes };
@@ -58,8 +58,8 @@ const anyMessages = fc.array(
   { maxLength: 12 },
 );
 
-describe("WIRE-10: what fits no frame goes in parts", () => {
-  test("WIRE-10: and keeps its place among the others, whatever the size of frames", () => {
+describe("WIRE-10: a message that exceeds the frame size is split into parts", () => {
+  test("WIRE-10: a split message keeps its order among other messages, at any frame size", () => {
     fc.assert(
       fc.property(anyMessages, fc.integer({ min: 200, max: 4_000 }), (messages, maxBytes) => {
         const receiver = new Receiver().hear(framesOf(messages, maxBytes));
@@ -70,7 +70,7 @@ describe("WIRE-10: what fits no frame goes in parts", () => {
     );
   });
 
-  test("WIRE-10: a value of 64 KiB, and a message of 1 MiB to the byte, in frames of any size that may be configured", () => {
+  test("WIRE-10: a 64 KiB value and a message of exactly 1 MiB pass through every configurable frame size", () => {
     for (const maxBytes of [32_768, 65_536]) {
       const messages = [relay(65_536, 1), goodbye, relay(MAX_PARTED_BYTES - RELAY_BYTES - 2, 2), relay(9, 3)];
       expect(encode(message, messages[2] as Message, VERSION)).toHaveLength(MAX_PARTED_BYTES);
@@ -81,7 +81,7 @@ describe("WIRE-10: what fits no frame goes in parts", () => {
     }
   });
 
-  test("WIRE-10: not to a peer of version 1, nor past 1 MiB, nor what links say to each other: that is reported", () => {
+  test("WIRE-10: link messages, messages over 1 MiB and messages to version 1 are reported instead of split", () => {
     const large = relay(65_536, 1);
     const longer = relay(MAX_PARTED_BYTES - RELAY_BYTES - 1, 1);
     const hub = {
@@ -133,7 +133,7 @@ describe("WIRE-11: parts are put together in order or not at all", () => {
   test("WIRE-11: with frames lost, doubled and late a message comes whole or not at all, and what follows is unharmed", () => {
     fc.assert(
       fc.property(anyMessages, anyFaults, (messages, faults) => {
-        // Every message of its own kind, so that one made of two would show.
+        // Make every message distinct, so that a mix of two messages' parts is detected.
         const told = messages.map((each, i) => (each.kind === "group-relay" ? { ...each, hops: 100 + i } : each));
         const receiver = new Receiver().hear(struck(framesOf(told, 1_024), faults));
         const known = new Set(told.map((each) => JSON.stringify(each)));
@@ -162,7 +162,7 @@ describe("WIRE-11: parts are put together in order or not at all", () => {
     { noNullPrototype: true },
   );
 
-  test("WIRE-11: whatever parts a peer sends, nothing is thrown, and each ends in a message, an error, more to come or a drop", () => {
+  test("WIRE-11: arbitrary parts never throw, and each one completes, fails, continues or drops a message", () => {
     fc.assert(
       fc.property(fc.array(anyPart, { maxLength: 30 }), (parts) => {
         const receiver = new Receiver();
@@ -193,7 +193,7 @@ describe("WIRE-11: parts are put together in order or not at all", () => {
     expect(receiver.assembly.held).toBe(0);
   });
 
-  test("WIRE-11: parts within parts, and what links say to each other, are refused", () => {
+  test("WIRE-11: nested parts and split link messages are rejected", () => {
     const [inner] = partsOf(encode(message, goodbye, VERSION), 1, 1_024);
     for (const each of [goodbye, inner as Message]) {
       const receiver = new Receiver();

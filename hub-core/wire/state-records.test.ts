@@ -20,7 +20,7 @@ const said = (body: RecordBody, key = recordKeys.state("1", "x/y")): Rumor => ({
   body,
 });
 
-test("STATE-22: words of state come back as they were said; a hub of version 1 hears that the key is free", () => {
+test("STATE-22: state records round-trip, and become withdrawals in version 1", () => {
   for (const record of [
     said({ kind: "state", contribution: WORD, saidIn: 2 ** 48 - 1 }),
     said({ kind: "state", contribution: null, saidIn: 1 }),
@@ -36,7 +36,7 @@ test.each<[string, Partial<Contribution>]>([
   ["an actor that is not in the table", { cloud: [{ actor: 2, stamp: 1 }] }],
   ["a vector of another length", { vector: [1] }],
   ["a value that is not JSON", { entries: [{ actor: 0, stamp: 1, slot: "lww", field: "", value: "{" }] }],
-])("WIRE-2: a word with %s is refused", (_, wrong) => {
+])("WIRE-2: a contribution with %s is rejected", (_, wrong) => {
   const bytes = encode(contribution, { ...WORD, ...wrong }, NEWEST_VERSION);
   expect(decode(contribution, bytes, NEWEST_VERSION)).toBeInstanceOf(DecodeError);
 });

@@ -5,7 +5,7 @@ import { listProposals, type ProposalPage } from "./proposal-answers.ts";
 
 const iso = (after: number): string => new Date(START + after).toISOString();
 
-test("VOTE-14: a proposal is told with the field names of the API", () => {
+test("VOTE-14: a proposal is returned with the field names of the API", () => {
   const log = new Log();
   log.run(propose("p", { key: "k", value: "[1]", timeoutMs: 9_000 }), { hub: "b" });
   log.later(10).run(vote("p", "a", "no", { reason: "not today", byOperator: true }), { hub: "a" });

@@ -21,7 +21,7 @@ test("VOTE-2: a write is decided by the entry that carries it", () => {
   expect(log.state.pending).toBe(0);
 });
 
-test("VOTE-3: a write that asks for more votes than a commit is worth is pending until it has them", () => {
+test("VOTE-3: a write that needs more votes than a commit stays pending until it has them", () => {
   const log = new Log();
   expect(log.run(propose("more", { ...write, threshold: 1_000_000 }))).toMatchObject({
     status: 202,
@@ -40,7 +40,7 @@ test("VOTE-3: a write that asks for more votes than a commit is worth is pending
   expect(inside(log.state.keyValues.get("key-of-more")).value).toBe("agreed");
 });
 
-test("VOTE-4: voters and threshold are those in force where it was proposed", () => {
+test("VOTE-4: a proposal keeps the voters and threshold from its log index", () => {
   const log = new Log();
   log.run(propose("p"), { hub: "learner" });
   log.configuration = configurationOf(["c", "d", "e", "f", "g"], { threshold: 1_000_000 });
@@ -67,7 +67,7 @@ test("VOTE-4: in a joint configuration both halves must agree, and a voter of bo
   expect(stateOf(log, "q")).toBe("rejected");
 });
 
-test("VOTE-5: enough yes commits and writes, unless the precondition fell meanwhile", () => {
+test("VOTE-5: enough yes votes commit and write the key, unless the precondition no longer holds", () => {
   const log = new Log();
   log.run(propose("p", { key: "k", expect: { version: 0 } }));
   log.run(propose("q", { key: "k", expect: { version: 0 } }));
@@ -81,7 +81,7 @@ test("VOTE-5: enough yes commits and writes, unless the precondition fell meanwh
   expect(log.state.keyValues.revision).toBe(1);
 });
 
-test("VOTE-6: it is rejected as soon as yes can no longer get there", () => {
+test("VOTE-6: a proposal is rejected once it can no longer get enough yes votes", () => {
   const log = new Log({ configuration: configurationOf(["a", "b", "c", "d", "e"], { threshold: 800_000 }) });
   log.run(propose("p"));
   cast(log, "p", "a", "no");
@@ -90,7 +90,7 @@ test("VOTE-6: it is rejected as soon as yes can no longer get there", () => {
   expect(briefly(log.state.keyValues.get("key-of-p"))).toBe("404 key_unknown");
 });
 
-test("VOTE-7: past its deadline in log time it expires, by a lapse or by any later entry, and no vote saves it", () => {
+test("VOTE-7: any entry after the deadline expires a proposal, even a deciding vote", () => {
   const log = new Log();
   log.run(propose("p", { timeoutMs: 5_000 }));
   log.run(propose("q", { timeoutMs: 6_000 }));
@@ -111,7 +111,7 @@ test("VOTE-7: past its deadline in log time it expires, by a lapse or by any lat
   expect(log.state.nextLapse()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("VOTE-8: one vote for each voter of its electorate, its own, the first, before the decision", () => {
+test("VOTE-8: a voter votes once, for itself, and only while the proposal is pending", () => {
   const log = new Log();
   log.run(propose("p"));
   expect(briefly(cast(log, "nothing", "a", "yes"))).toBe("404 proposal_unknown");
@@ -132,7 +132,7 @@ test("VOTE-8: one vote for each voter of its electorate, its own, the first, bef
   expect(briefly(cast(log, "p", "stranger", "yes"))).toBe("403 not_a_voter");
 });
 
-test("VOTE-9: in whatever order and however often the same votes come, every replica comes to the same one end", () => {
+test("VOTE-9: the outcome does not depend on the order or duplication of votes", () => {
   const votes = fc.tuple(
     ...["a", "b", "c", "d", "e"].map((hub) =>
       fc.record({ hub: fc.constant(hub), what: fc.constantFrom("yes" as const, "no" as const) }),
@@ -162,7 +162,7 @@ test("VOTE-9: in whatever order and however often the same votes come, every rep
   );
 });
 
-test("VOTE-10: a hub says no at once, with the reason, and yes to a ballot after operators had their time", () => {
+test("VOTE-10: a hub votes no immediately with a reason, and yes on a ballot after the operators' grace period", () => {
   const log = new Log();
   log.run(put("k", 1));
   log.run(propose("good"));
@@ -212,7 +212,7 @@ test("VOTE-11: pending proposals have a bound in bytes as well", () => {
   expect(log.state.encode().length).toBeLessThan(1.2 * MAX_PENDING_BYTES);
 });
 
-test("VOTE-16: what is pending may be withdrawn, once; what is decided may not", () => {
+test("VOTE-16: a pending proposal can be withdrawn once, and a decided one cannot", () => {
   const log = new Log();
   for (const id of ["p", "q"]) log.run(propose(id, { maxPending: 2 }));
   cast(log, "p", "a", "yes");
@@ -225,7 +225,7 @@ test("VOTE-16: what is pending may be withdrawn, once; what is decided may not",
     index: 5,
     votes: [{ hub_id: "a" }],
   });
-  // Who had not voted had no time to.
+  // A withdrawal does not count as a missed vote.
   expect(log.state.proposals.statistics.answers("global").map(({ hub_id, missed }) => [hub_id, missed])).toEqual([
     ["a", 0],
   ]);
@@ -259,7 +259,7 @@ test("VOTE-12: the latest decided proposals are kept, within a bound in number a
   expect(log.state.usage().decided_proposals.used).toBe(Math.floor(MAX_DECIDED_BYTES / (VALUE_BYTES + 1)));
 });
 
-test("VOTE-13: what is kept as a reply has no value, and is given it back while the proposal is kept", () => {
+test("VOTE-13: a cached reply omits the value, which is added back while the proposal is retained", () => {
   const log = new Log();
   const reply = log.run(propose("p", { value: '{"large":true}' }));
   expect(inside(reply)).not.toHaveProperty("value");

@@ -21,7 +21,7 @@ const votes = fc
     ),
   );
 
-test("VOTE-5, VOTE-6: the tally is what counting each half by hand says", () => {
+test("VOTE-5, VOTE-6: the tally matches a naive count of each voter set", () => {
   fc.assert(
     fc.property(electorate, votes, (who, cast) => {
       const sets = who.outgoing ? [who.voters, who.outgoing] : [who.voters];

@@ -34,7 +34,7 @@ test("VOTE-15: of each voter: yes, no, missed, the median latency and the last v
   ]);
 });
 
-test("VOTE-15: the median is of the latest votes, and voters have a bound", () => {
+test("VOTE-15: the median uses the latest votes, and the number of voters is bounded", () => {
   const log = new Log({ configuration: configurationOf(["a"]) });
   for (let i = 0; i < LATENCIES_KEPT + 60; i++) {
     log.run(propose(`p${i}`));

@@ -30,7 +30,7 @@ test.each([
   expect(candidacyWith(votes).result(configuration)).toBe(result);
 });
 
-test("RAFT-4: the first answer of a replica stands, and another replica of that name is another", () => {
+test("RAFT-4: only a replica's first response counts, and replica ids are counted separately", () => {
   const candidacy = candidacyWith({ b: false });
   candidacy.answered("b", 1, true);
   expect(candidacy.result(votersOf(["a", "b"]))).toBe("lost");
@@ -44,7 +44,7 @@ test("RAFT-4: a candidate that is no voter has no vote of its own", () => {
   expect(candidacyWith({ a: true, b: true }, "z").result(votersOf(["a", "b", "c"]))).toBe("won");
 });
 
-test("RAFT-4: those that are gone are not waited for, but their votes count when they come", () => {
+test("RAFT-4: suspected voters are not waited for, but their votes count if they arrive", () => {
   const gone =
     (...ids: string[]) =>
     (hubId: string) =>

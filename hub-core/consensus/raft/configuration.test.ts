@@ -15,7 +15,7 @@ test("RAFT-21: with seven voters and five required, four elect a leader that can
   expect(quorumView(configuration, among(["a", "b", "c", "d"]))).toEqual({ have: 4, need: 5 });
 });
 
-test("RAFT-21: the highest index that a quorum has; of a joint configuration, the lower of both halves", () => {
+test("RAFT-21: the quorum index of a joint configuration is the lower one of its two voter sets", () => {
   const match: Record<string, number> = { a: 9, b: 7, c: 5, d: 3, e: 1 };
   const of = ({ hubId }: { readonly hubId: string }) => match[hubId] ?? 0;
   expect(storedByQuorum(votersOf(["a", "b", "c"]), of)).toBe(7);
@@ -24,12 +24,12 @@ test("RAFT-21: the highest index that a quorum has; of a joint configuration, th
   expect(storedByQuorum(votersOf([]), of)).toBe(0);
 });
 
-test("RAFT-21: the view of a joint configuration is of the half that is shorter of votes", () => {
+test("RAFT-21: a joint configuration reports the voter set with the smaller margin", () => {
   const configuration = votersOf(["a", "b", "c"], { outgoing: ["a", "d", "e"] });
   expect(quorumView(configuration, among(["a", "b", "c"]))).toEqual({ have: 1, need: 2 });
 });
 
-test("RAFT-21: any commit quorum meets any majority, and is counted alike both ways", () => {
+test("RAFT-21: every commit quorum intersects every majority, and both ways of counting agree", () => {
   const subset = fc.subarray(SEVEN);
   fc.assert(
     fc.property(subset, subset, fc.integer({ min: 0, max: 1_000_000 }), (stored, elected, threshold) => {
@@ -44,7 +44,7 @@ test("RAFT-21: any commit quorum meets any majority, and is counted alike both w
   );
 });
 
-test("RAFT-40: everyone of a joint configuration is sent the log, each once; both halves vote, learners do not", () => {
+test("RAFT-40: a joint configuration lists each replica once, and all but the learners vote", () => {
   const configuration = votersOf(["a", "b"], { outgoing: ["b", "c"], learners: ["d"] });
   expect(replicasOf(configuration).map(({ hubId }) => hubId)).toEqual(["a", "b", "c", "d"]);
   expect(["a", "b", "c", "d"].map((id) => isVoter(configuration, id, 1))).toEqual([true, true, true, false]);

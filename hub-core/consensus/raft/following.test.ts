@@ -18,7 +18,7 @@ function follower(terms: readonly number[], committed = 0): Actor {
 const append = (prevIndex: number, prevTerm: number, terms: readonly number[] = [], commit = 0) =>
   says("raft-append", 8, { prevIndex, prevTerm, commit, entries: terms.map((term) => emptyEntry(term)) });
 
-/** What the log of its leader of term 8 is in figure 7 of the paper. */
+/** The log of the leader of term 8 in figure 7 of the Raft paper. */
 const FIGURE_7 = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
 
 test.each([
@@ -29,7 +29,7 @@ test.each([
   ["e", [1, 1, 1, 4, 4, 4, 4]],
   ["f", [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
 ] as const)(
-  "RAFT-14, RAFT-16: figure 7 (%s): the leader's log takes the place of its own, in a round trip per term",
+  "RAFT-14, RAFT-16: figure 7 (%s): the leader's log replaces the follower's in one round trip per term",
   (_, terms) => {
     const leader = Actor.leading(LEADER, { ...THREE, terms: FIGURE_7, term: 7 }, ["c"]);
     const actor = follower(terms);
@@ -43,7 +43,7 @@ test.each([
     }
     expect(actor.terms).toEqual(wanted);
     expect(leader.leadership.matchOf("a")).toBe(11);
-    // One to know, one for each term that differs, one that brings it.
+    // One round trip to probe, one per differing term, and one to send the entries.
     expect(roundTrips).toBeLessThanOrEqual(4);
   },
 );
@@ -52,12 +52,15 @@ test.each([
   [0, 0, []],
   [1, 1, [2]],
   [2, 2, []],
-] as const)("RAFT-14: it takes what agrees at the entry before: %i of term %i", (prevIndex, prevTerm, terms) => {
-  const actor = follower([1, 2]);
-  const sent = only(actor.hears(LEADER, append(prevIndex, prevTerm, terms)), "raft-appended");
-  expect(sent).toMatchObject([{ match: prevIndex + terms.length }]);
-  expect(actor.terms).toEqual([1, 2]);
-});
+] as const)(
+  "RAFT-14: a follower accepts an append that matches at entry %i of term %i",
+  (prevIndex, prevTerm, terms) => {
+    const actor = follower([1, 2]);
+    const sent = only(actor.hears(LEADER, append(prevIndex, prevTerm, terms)), "raft-appended");
+    expect(sent).toMatchObject([{ match: prevIndex + terms.length }]);
+    expect(actor.terms).toEqual([1, 2]);
+  },
+);
 
 test.each([
   [1, 2, 1, 1],
@@ -66,7 +69,7 @@ test.each([
   [3, 3, 2, 2],
   [9, 1, 1, 1],
 ] as const)(
-  "RAFT-16: it refuses entry %i of term %i, and names the last that may agree",
+  "RAFT-16: a follower rejects an append after entry %i of term %i, with a conflict hint",
   (prevIndex, prevTerm, index, conflictTerm) => {
     const actor = follower([1, 2]);
     const sent = only(actor.hears(LEADER, append(prevIndex, prevTerm, [8])), "raft-append-refused");
@@ -80,7 +83,7 @@ test.each([
   [1, 1, [3, 4], [1, 3, 4]],
   [0, 0, [1], [1, 2]],
   [0, 0, [3], [3]],
-] as const)("RAFT-14: after entry %i of term %i come %j", (prevIndex, prevTerm, terms, wanted) => {
+] as const)("RAFT-14: an append after entry %i of term %i with entries %j", (prevIndex, prevTerm, terms, wanted) => {
   const actor = follower([1, 2]);
   actor.hears(LEADER, append(prevIndex, prevTerm, terms));
   expect(actor.terms).toEqual(wanted);
@@ -88,20 +91,20 @@ test.each([
   expect(actor.out.late).toEqual([]);
 });
 
-test("RAFT-15: what was acknowledged stays acknowledged when an older append comes again", () => {
+test("RAFT-15: a duplicate of an older append does not remove acknowledged entries", () => {
   const actor = follower([1]);
   actor.hears(LEADER, append(1, 1, [8, 8, 8]));
   const again = only(actor.hears(LEADER, append(1, 1, [8])), "raft-appended");
   expect([again, actor.terms]).toMatchObject([[{ match: 2 }], [1, 8, 8, 8]]);
 });
 
-test("RAFT-15: match is what both logs have, never what stands behind it", () => {
+test("RAFT-15: the match index covers only the common prefix of both logs", () => {
   const actor = follower([1, 1, 3, 3]);
   const sent = only(actor.hears(LEADER, append(2, 1, [], 4)), "raft-appended");
   expect([sent, actor.state.commit]).toMatchObject([[{ match: 2 }], 2]);
 });
 
-test("RAFT-15, RAFT-34: after compaction an old append is answered with what is committed", () => {
+test("RAFT-15, RAFT-34: after compaction, an old append is acknowledged with the commit index", () => {
   const actor = follower([1, 1, 1, 1], 4);
   actor.state.log.compact(3);
   const sent = only(actor.hears(LEADER, append(0, 0, [1, 1])), "raft-appended");
@@ -110,7 +113,7 @@ test("RAFT-15, RAFT-34: after compaction an old append is answered with what is 
   expect([across, actor.terms]).toMatchObject([[{ match: 5 }], [1, 8]]);
 });
 
-test("RAFT-15: in whatever order, and however often, appends and refusals come, match is truthful and the logs end equal", () => {
+test("RAFT-15: with reordered and duplicated messages, the match index is correct and the logs converge", () => {
   const step = fc.record({ which: fc.nat(), to: fc.constantFrom("follower", "leader", "time"), keep: fc.boolean() });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
@@ -150,7 +153,7 @@ test("RAFT-15: in whatever order, and however often, appends and refusals come, 
   );
 });
 
-test("RAFT-19: what it acknowledges is persisted before, and is there after a crash", () => {
+test("RAFT-19: entries are persisted before they are acknowledged, and survive a crash", () => {
   const actor = follower([1, 2, 2]);
   actor.hears(LEADER, append(1, 1, [8, 8]));
   expect(actor.out.written.map(({ table }) => table)).toEqual(["raft-truncate", "raft-entry", "raft-entry"]);
@@ -158,7 +161,7 @@ test("RAFT-19: what it acknowledges is persisted before, and is there after a cr
   expect(actor.restarts().terms).toEqual([1, 8, 8]);
 });
 
-test("RAFT-24: it commits what the leader has, as far as the logs agree, and never less than before", () => {
+test("RAFT-24: a follower's commit index follows the leader's up to the match, and never decreases", () => {
   const actor = follower([1]);
   actor.hears(LEADER, append(1, 1, [8, 8], 2));
   expect(actor.state.commit).toBe(2);
@@ -170,7 +173,7 @@ test("RAFT-24: it commits what the leader has, as far as the logs agree, and nev
   expect(actor.state.commit).toBe(3);
 });
 
-test("RAFT-25: it acknowledges to who proposed as well, and who proposed commits without the leader's word", () => {
+test("RAFT-25: followers acknowledge to the proposer, which commits without waiting for the leader", () => {
   const told = append(0, 0, [8]);
   const sent = follower([]).hears(LEADER, { ...told, proposers: ["c", "a", LEADER] });
   expect(sent.map(({ to, message }) => [to, message.kind])).toEqual([
@@ -182,13 +185,13 @@ test("RAFT-25: it acknowledges to who proposed as well, and who proposed commits
   expect(five.state.commit).toBe(0);
   five.hears("c", says("raft-appended", 8, { match: 1 }));
   expect(five.state.commit).toBe(1);
-  // The others are ahead of what has come here.
+  // The other followers acknowledge entries that this one has not received.
   for (const from of ["c", "d", "e"]) five.hears(from, says("raft-appended", 8, { match: 9 }));
   five.hears(LEADER, append(1, 8, [8]));
   expect(five.state.commit).toBe(2);
 });
 
-test("RAFT-25: an earlier term is not committed by acknowledgements, nor more than is here, nor by who does not vote", () => {
+test("RAFT-25: a follower commits neither older terms nor missing entries by counting, and ignores non-voters", () => {
   const five = follower([1]);
   five.hears(LEADER, append(1, 1));
   for (const from of ["c", "d", "e"]) five.hears(from, says("raft-appended", 8, { match: 1 }));
@@ -202,7 +205,7 @@ test("RAFT-25: an earlier term is not committed by acknowledgements, nor more th
   expect(five.state.commit).toBe(2);
 });
 
-test("RAFT-25: it counts by the configuration where its log agrees, not by what another leader left behind it", () => {
+test("RAFT-25: a follower counts with the configuration at its match index, not a stale later one", () => {
   const left = { term: 1, at: 0, body: { kind: "configuration", configuration: votersOf(["a"]) } } as const;
   const actor = follower([]);
   actor.hears(LEADER, append(0, 0, [1]));
@@ -217,21 +220,21 @@ test.each([
   ["terms that go back", [emptyEntry(7), emptyEntry(6)]],
   ["a term before that of the entry before", [emptyEntry(1)]],
   ["log time that goes back", [emptyEntry(8, 50), emptyEntry(8, 40)]],
-] as const)("RAFT-20: of %s nothing is stored or acknowledged", (_, entries) => {
+] as const)("RAFT-20: nothing is stored or acknowledged for %s", (_, entries) => {
   const actor = follower([2]);
   const sent = actor.hears(LEADER, says("raft-append", 8, { prevIndex: 1, prevTerm: 2, entries, commit: 5 }));
   expect([sent, actor.terms, actor.state.commit]).toEqual([[], [2], 0]);
   expect(actor.out.logged).toEqual(expect.arrayContaining(["consensus_entry_unreadable"]));
 });
 
-test("RAFT-20: what contradicts the committed changes nothing", () => {
+test("RAFT-20: an append that conflicts with committed entries is ignored", () => {
   const actor = follower([1, 1, 1], 2);
   expect(actor.hears(LEADER, append(0, 0, [1, 8, 8], 3))).toEqual([]);
   expect([actor.terms, actor.state.commit]).toEqual([[1, 1, 1], 2]);
   expect(actor.out.logged).toContain("consensus_committed_contradicted");
 });
 
-test("RAFT-20: whatever numbers a peer says, nothing throws, and what is committed stays", () => {
+test("RAFT-20: arbitrary numbers from a peer never throw or change committed entries", () => {
   const number = fc.oneof(fc.nat({ max: 12 }), fc.constant(Number.MAX_SAFE_INTEGER));
   const entries = fc.array(
     fc.oneof(
@@ -314,7 +317,7 @@ function install(actor: Actor, whole: Uint8Array, index: number, snapshotTerm: n
   );
 }
 
-test("RAFT-34: a snapshot that came whole is persisted, takes the place of the log and is acknowledged", () => {
+test("RAFT-34: a complete snapshot is persisted, replaces the log and is acknowledged", () => {
   const actor = follower([1, 1]);
   const sent = install(actor, snapshotOf(9, 4), 9, 4);
   expect(sent).toEqual([{ to: LEADER, message: says("raft-appended", 8, { match: 9, round: 3 }) }]);
@@ -323,7 +326,7 @@ test("RAFT-34: a snapshot that came whole is persisted, takes the place of the l
   expect([again.state.log.snapshotIndex, again.state.configuration]).toEqual([9, votersOf(["a", "b", "z"])]);
 });
 
-test("RAFT-34: entries after it stay when they agree with it, else they go", () => {
+test("RAFT-34: entries after a snapshot are kept only if the log matches it", () => {
   const agrees = follower([1, 4, 4]);
   install(agrees, snapshotOf(2, 4), 2, 4);
   expect([agrees.terms, agrees.restarts().terms]).toEqual([[4], [4]]);
@@ -332,7 +335,7 @@ test("RAFT-34: entries after it stay when they agree with it, else they go", () 
   expect([differs.terms, differs.restarts().terms]).toEqual([[], []]);
 });
 
-test("RAFT-35: torn between its writes, an installation leaves a log that is one", () => {
+test("RAFT-35: a crash between the writes of a snapshot installation leaves a valid log", () => {
   const actor = follower([1, 1, 1, 1]);
   const before = actor.disk.copy();
   install(actor, snapshotOf(2, 4), 2, 4);
@@ -350,7 +353,7 @@ test.each([
   ["of a term past the leader's", 9, 9, {}],
   ["of another version of the software", 9, 4, { readable: false }],
 ] as const)(
-  "RAFT-34: one that is %s changes nothing",
+  "RAFT-34: a snapshot that is %s changes nothing",
   (_, index, term, {
     committed = 0,
     garbage = false,
@@ -370,7 +373,7 @@ test.each([
   },
 );
 
-test("RAFT-47: it is silent with its leader when it has all; else the clock goes on", () => {
+test("RAFT-47: a follower quiesces only if it has the whole log", () => {
   const actor = follower([1, 8]);
   actor.hears(LEADER, { ...append(2, 8, [], 1), quiesce: true });
   expect(actor.raft.quiet).toBe(false);

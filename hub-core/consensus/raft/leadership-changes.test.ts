@@ -1,4 +1,4 @@
-/** What a leader does with its office: changes of the configuration, transfer, silence. */
+/** Tests the leader's configuration changes, leadership transfer and quiescence. */
 
 import { expect, test } from "vitest";
 import { contextAt } from "../../common/context.test-helper.ts";
@@ -26,7 +26,7 @@ const joint = (voters: readonly HubId[], of: Actor) => ({
   outgoing: of.state.configuration.voters,
 });
 
-test("RAFT-38: a configuration counts from when it is in the log, and no more when it is truncated", () => {
+test("RAFT-38: a configuration applies once it is appended, and is reverted when it is truncated", () => {
   const actor = leader();
   actor.change(votersOf(["a", "b", "c"], { learners: ["z"] }));
   expect(actor.leadership.matchOf("z")).toBe(0);
@@ -36,7 +36,7 @@ test("RAFT-38: a configuration counts from when it is in the log, and no more wh
   expect(actor.state.configuration).toEqual(THREE.configuration);
 });
 
-test("RAFT-39: one change at a time, and none before the term has begun", () => {
+test("RAFT-39: configurations change one at a time, and not before the term's first commit", () => {
   const fresh = Actor.leading("a", THREE, ["b"]);
   expect(fresh.change(votersOf(["a", "b", "c"], { learners: ["z"] }))).toBe(false);
   fresh.acknowledged(1, ["b"]);
@@ -45,7 +45,7 @@ test("RAFT-39: one change at a time, and none before the term has begun", () => 
   fresh.acknowledged(2, ["b"]);
   expect(fresh.change(joint(["a", "b"], fresh))).toBe(true);
   fresh.acknowledged(3, ["b"]);
-  // Joint no more, but that is not committed.
+  // The final configuration is appended but not committed.
   expect([fresh.state.configuration.outgoing, fresh.change(votersOf(["a"]))]).toEqual([null, false]);
 });
 
@@ -70,7 +70,7 @@ test("RAFT-40: a new leader ends the joint configuration that it finds", () => {
   expect(actor.state.configuration).toEqual(votersOf(["a", "b", "c"]));
 });
 
-test("RAFT-37: another replica of a name begins from nothing", () => {
+test("RAFT-37: progress is reset when a hub gets a new replica id", () => {
   const actor = leader(FIVE, ["b", "c", "d"]);
   const b = { hubId: "b", replica: 2 };
   const voters = FIVE.configuration.voters.filter(({ hubId }) => hubId !== "b");
@@ -82,7 +82,7 @@ test("RAFT-37: another replica of a name begins from nothing", () => {
   expect(actor.leadership.matchOf("b")).toBe(3);
 });
 
-test("RAFT-44: a leader that votes no more leads until that is committed, then tells the voter that is furthest", () => {
+test("RAFT-44: a removed leader leads until the removal commits, then hands over to the most up-to-date voter", () => {
   const actor = leader(FIVE, ["b", "c"]);
   actor.change(joint(["b", "c", "d"], actor));
   actor.acknowledged(2, ["b", "c"]);
@@ -101,14 +101,14 @@ function transfer(actor: Actor, to: HubId) {
   return { begun, told: actor.out.takeOf("raft-timeout-now").map(({ sentTo }) => sentTo) };
 }
 
-test("RAFT-45: a voter that has all is told at once; meanwhile nothing is proposed or changed", () => {
+test("RAFT-45: an up-to-date target gets TimeoutNow immediately, and proposals and changes are blocked", () => {
   const actor = leader();
   expect(transfer(actor, "b")).toEqual({ begun: true, told: ["b"] });
   expect([actor.leadership.mayPropose, actor.change(votersOf(["a"]))]).toEqual([false, false]);
   expect(transfer(actor, "c").begun).toBe(false);
 });
 
-test("RAFT-45: one that lacks something is told when it has it, once", () => {
+test("RAFT-45: a lagging target gets one TimeoutNow after it has caught up", () => {
   const actor = leader();
   actor.propose();
   expect(transfer(actor, "b")).toEqual({ begun: true, told: [] });
@@ -116,7 +116,7 @@ test("RAFT-45: one that lacks something is told when it has it, once", () => {
   expect(only(actor.acknowledged(2, ["b"]), "raft-timeout-now")).toHaveLength(0);
 });
 
-test("RAFT-45: after an election time-out it is off, and the leader goes on", () => {
+test("RAFT-45: a transfer is aborted after an election timeout", () => {
   const actor = leader();
   transfer(actor, "b");
   for (let i = 0; i < 10; i++) {
@@ -126,7 +126,7 @@ test("RAFT-45: after an election time-out it is off, and the leader goes on", ()
   expect([actor.role, actor.leadership.transferring, actor.leadership.mayPropose]).toEqual(["leader", null, true]);
 });
 
-test("RAFT-45: never to a learner, a stranger or in a joint configuration, nor before the term has begun", () => {
+test("RAFT-45: no transfer to a learner or non-member, in a joint configuration, or before the term's first commit", () => {
   const actor = leader({ configuration: votersOf(["a", "b", "c"], { learners: ["z"] }) });
   for (const to of ["z", "x", "a"]) expect(transfer(actor, to).begun).toBe(false);
   expect(transfer(Actor.leading("a", THREE, ["b"]), "b").begun).toBe(false);
@@ -136,7 +136,7 @@ test("RAFT-45: never to a learner, a stranger or in a joint configuration, nor b
 
 // ── Quiescence ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-/** Heartbeats that these answer, until it falls silent; at most five seconds. */
+/** Acknowledges heartbeats from the hubs in `by` until the leader quiesces, for at most five seconds. */
 function rest(actor: Actor, by: readonly HubId[]) {
   for (let i = 0; i < 50 && !actor.raft.quiet; i++) {
     const sent = actor.passes(100);
@@ -146,7 +146,7 @@ function rest(actor: Actor, by: readonly HubId[]) {
   return [];
 }
 
-test("RAFT-47: with nothing to do for a while it says that it will be silent, and is", () => {
+test("RAFT-47: an idle leader announces quiescence and stops its heartbeats", () => {
   const actor = leader();
   const last = rest(actor, ["b", "c"]);
   expect(only(last, "raft-append")).toMatchObject([{ quiesce: true }, { quiesce: true }]);
@@ -158,7 +158,7 @@ test("RAFT-47: with nothing to do for a while it says that it will be silent, an
   expect(actor.role).toBe("leader");
 });
 
-test("RAFT-47: not while a follower that is there lacks something; one that is doubted does not count", () => {
+test("RAFT-47: a lagging follower prevents quiescence unless it is suspected", () => {
   const actor = leader(FIVE, ["b", "c"]);
   expect([rest(actor, ["b", "c"]), actor.raft.quiet]).toEqual([[], false]);
   for (const away of ["d", "e"]) actor.suspects(away);
@@ -172,20 +172,20 @@ test.each([
   ["a follower that asks", (actor: Actor) => actor.hears("b", says("raft-vote", 9, { pre: true }))],
   ["a doubt", (actor: Actor) => actor.suspects("c")],
   ["a transfer", (actor: Actor) => transfer(actor, "b")],
-] as const)("RAFT-48: %s wakes it", (_, wake) => {
+] as const)("RAFT-48: %s wakes a quiesced leader", (_, wake) => {
   const actor = leader();
   rest(actor, ["b", "c"]);
   actor.passes(60_000);
   wake(actor);
   expect(actor.raft.quiet).toBe(false);
-  // It hears everyone from now on, and not from when it fell silent.
+  // The followers' silence counts from the wake-up, not from the start of quiescence.
   actor.passes(900);
   expect(actor.role).toBe("leader");
   actor.passes(1_200);
   expect(actor.role).toBe("follower");
 });
 
-test("RAFT-49: a quiet leader that doubts a majority leads no more", () => {
+test("RAFT-49: a quiesced leader steps down when it suspects a majority", () => {
   const actor = leader(FIVE, ["b", "c", "d", "e"]);
   rest(actor, ["b", "c", "d", "e"]);
   for (const away of ["b", "c"]) actor.suspects(away);
@@ -197,7 +197,7 @@ test("RAFT-49: a quiet leader that doubts a majority leads no more", () => {
 
 // ── Log time ───────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-test("RAFT-50: log time never goes back, and goes on at its pace under a clock that is behind", () => {
+test("RAFT-50: log time never decreases, and keeps advancing under a leader whose clock is behind", () => {
   const actor = Actor.leading("a", { ...THREE, terms: [1], at: 50_000 }, ["b"]);
   const at = (index: number) => actor.state.log.entry(index)?.entry.at;
   expect(at(2)).toBe(50_000);
@@ -208,7 +208,7 @@ test("RAFT-50: log time never goes back, and goes on at its pace under a clock t
 });
 
 test("RAFT-26: two leaders of different terms commit the same at the same index", () => {
-  // What a committed, every later candidate that can win has: the votes of any majority meet those who stored it.
+  // Any later winner has a's committed entries, because every majority includes a voter that stored them.
   const actor = leader(FIVE, ["b", "c"]);
   actor.propose();
   actor.acknowledged(2, ["b", "c"]);

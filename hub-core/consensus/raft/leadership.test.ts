@@ -19,7 +19,7 @@ const bodies = (entries: readonly Uint8Array[]) => entries.map((bytes) => (decod
 
 // ── Replication ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-test("RAFT-13: it begins its term with an empty entry, sent at once to all, with the entry before", () => {
+test("RAFT-13: a leader starts its term by sending a no-op entry to all followers", () => {
   const actor = Actor.with("a", { ...THREE, terms: [1, 1] });
   actor.timeOut();
   actor.hears("b", says("raft-voted", 2, { pre: true }));
@@ -30,7 +30,7 @@ test("RAFT-13: it begins its term with an empty entry, sent at once to all, with
   ]);
 });
 
-test("RAFT-13: what is proposed is persisted and sent to all; it is not committed yet", () => {
+test("RAFT-13: a proposed entry is persisted and sent to all followers, but not yet committed", () => {
   const actor = leader();
   const sent = only(actor.propose(), "raft-append");
   expect(sent).toMatchObject([
@@ -41,7 +41,7 @@ test("RAFT-13: what is proposed is persisted and sent to all; it is not committe
   expect(actor.out.late).toEqual([]);
 });
 
-test("RAFT-13: with nothing to say it says so to all, every heartbeat", () => {
+test("RAFT-13: an idle leader sends a heartbeat to all followers every interval", () => {
   const actor = leader();
   const sent = only(actor.passes(100), "raft-append");
   expect(sent).toMatchObject([
@@ -50,14 +50,14 @@ test("RAFT-13: with nothing to say it says so to all, every heartbeat", () => {
   ]);
 });
 
-test("RAFT-17: a follower that is not heard of is sent one append, and again with each heartbeat", () => {
+test("RAFT-17: an unresponsive follower gets one append per heartbeat", () => {
   const actor = Actor.leading("a", THREE, ["b"]);
   expect(only(actor.propose(3), "raft-append")).toEqual([]);
   const again = actor.passes(100).filter(({ to }) => to === "c");
   expect(only(again, "raft-append")).toMatchObject([{ prevIndex: 0, entries: { length: 4 } }]);
 });
 
-test("RAFT-17: at most 64 appends are unanswered; an answer lets more go", () => {
+test("RAFT-17: at most 64 appends are in flight, and an acknowledgement frees the window", () => {
   const actor = leader(THREE, ["b"]);
   const sent = actor.propose(100).filter(({ to }) => to === "b");
   expect(sent).toHaveLength(64);
@@ -65,14 +65,14 @@ test("RAFT-17: at most 64 appends are unanswered; an answer lets more go", () =>
   expect(only(more, "raft-append").flatMap(({ entries }) => entries)).toHaveLength(36);
 });
 
-test("RAFT-17: what was lost is sent again from what is acknowledged", () => {
+test("RAFT-17: lost entries are resent from the match index", () => {
   const actor = leader(THREE, ["b"]);
   actor.propose(5);
   const refused = actor.hears("b", says("raft-append-refused", 1, { prevIndex: 5, index: 1, conflictTerm: 1 }));
   expect(only(refused, "raft-append")).toMatchObject([{ prevIndex: 1, entries: { length: 5 } }]);
 });
 
-test("RAFT-17: a refusal of something that is settled, or of another probe, changes nothing", () => {
+test("RAFT-17: a stale rejection is ignored", () => {
   const actor = leader(THREE, ["b"]);
   actor.propose(5);
   actor.acknowledged(4, ["b"]);
@@ -80,7 +80,7 @@ test("RAFT-17: a refusal of something that is settled, or of another probe, chan
   expect(actor.hears("c", says("raft-append-refused", 1, { prevIndex: 4 }))).toEqual([]);
 });
 
-test("RAFT-17: a link that is not open loses nothing: with the next heartbeat all is sent again", () => {
+test("RAFT-17: entries for a closed link are resent with the next heartbeat", () => {
   const actor = leader();
   actor.out.cutOff.add("b");
   actor.propose(3);
@@ -98,7 +98,7 @@ test("RAFT-18: an append holds 64 KiB, or one entry", () => {
   expect(only(refused, "raft-append").map(({ entries }) => entries.length)).toEqual([1]);
 });
 
-test("RAFT-18: beyond 4 MiB that are not committed nothing is proposed", () => {
+test("RAFT-18: proposals are blocked while more than 4 MiB are uncommitted", () => {
   const actor = leader();
   for (let i = 0; i < 80 && actor.leadership.mayPropose; i++) actor.propose(1, "a", 60_000);
   expect(actor.state.log.length).toBeGreaterThan(60);
@@ -107,13 +107,13 @@ test("RAFT-18: beyond 4 MiB that are not committed nothing is proposed", () => {
   expect(actor.leadership.mayPropose).toBe(true);
 });
 
-test("RAFT-16: told where the logs may agree, it goes back to there at once", () => {
+test("RAFT-16: the leader jumps back to a follower's conflict hint", () => {
   const actor = Actor.leading("a", { ...THREE, terms: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6] }, ["b"]);
   const refused = says("raft-append-refused", 7, { prevIndex: 10, index: 10, conflictTerm: 3 });
   expect(only(actor.hears("c", refused), "raft-append")).toMatchObject([{ prevIndex: 3, prevTerm: 1 }]);
 });
 
-test("RAFT-20: acknowledgements of more than there is, or of nobody it feeds, change nothing", () => {
+test("RAFT-20: acknowledgements beyond the log or from non-members are ignored", () => {
   const actor = leader();
   actor.propose();
   actor.acknowledged(99, ["b", "c"]);
@@ -132,19 +132,25 @@ test.each([
   [["a", "b", "c", "d", "e"], 0, ["b", "c"], true],
   [["a", "b", "c", "d", "e"], 800_000, ["b", "c"], false],
   [["a", "b", "c", "d", "e"], 800_000, ["b", "c", "d"], true],
-] as const)("RAFT-21: of %j at %i millionths, %j have it: committed %s", (voters, threshold, by, committed) => {
-  const others = voters.slice(1);
-  const actor = leader({ configuration: votersOf(voters, { threshold }) }, others);
-  actor.propose();
-  actor.acknowledged(2, by);
-  expect(actor.state.commit).toBe(committed ? 2 : 1);
-});
+] as const)(
+  "RAFT-21: voters %j, threshold %i millionths, stored by %j: committed is %s",
+  (voters, threshold, by, committed) => {
+    const others = voters.slice(1);
+    const actor = leader({ configuration: votersOf(voters, { threshold }) }, others);
+    actor.propose();
+    actor.acknowledged(2, by);
+    expect(actor.state.commit).toBe(committed ? 2 : 1);
+  },
+);
 
-test.each([[[2]], [[1, 2]], [[1, 1, 2]]])("RAFT-21: with its own entry those before it are committed: %j", (terms) => {
-  const actor = Actor.leading("a", { ...THREE, terms }, ["b"]);
-  actor.acknowledged(terms.length + 1, ["b"]);
-  expect(actor.state.commit).toBe(terms.length + 1);
-});
+test.each([[[2]], [[1, 2]], [[1, 1, 2]]])(
+  "RAFT-21: committing the leader's own entry commits the earlier ones: %j",
+  (terms) => {
+    const actor = Actor.leading("a", { ...THREE, terms }, ["b"]);
+    actor.acknowledged(terms.length + 1, ["b"]);
+    expect(actor.state.commit).toBe(terms.length + 1);
+  },
+);
 
 test("RAFT-22: figure 8: an entry of an earlier term is not committed by counting", () => {
   const actor = Actor.leading("a", { ...FIVE, terms: [1, 2], term: 3 }, ["b", "c"]);
@@ -155,7 +161,7 @@ test("RAFT-22: figure 8: an entry of an earlier term is not committed by countin
   expect(actor.state.commit).toBe(3);
 });
 
-test("RAFT-23: a leader that is not of the configuration does not count itself", () => {
+test("RAFT-23: a leader outside the configuration does not count itself", () => {
   const actor = leader({ configuration: votersOf(["a", "b", "c"]) });
   expect(actor.change({ ...votersOf(["b", "c", "d"]), outgoing: THREE.configuration.voters })).toBe(true);
   actor.acknowledged(2, ["b", "c"]);
@@ -166,7 +172,7 @@ test("RAFT-23: a leader that is not of the configuration does not count itself",
   expect([actor.state.commit, actor.role]).toEqual([3, "follower"]);
 });
 
-test("RAFT-24: the next append carries the news, or one that is sent 10 ms later", () => {
+test("RAFT-24: the commit index is sent with the next append, or after 10 ms", () => {
   const actor = leader();
   actor.passes(10);
   actor.propose();
@@ -180,7 +186,7 @@ test("RAFT-24: the next append carries the news, or one that is sent 10 ms later
   expect(b).toBeUndefined();
 });
 
-test("RAFT-25: those who are here and proposed are to be acknowledged to, but not who leads or is addressed", () => {
+test("RAFT-25: an append lists the proposing followers, except the leader and the recipient", () => {
   const actor = leader();
   const sent = actor.propose(1, "b");
   expect(sent.map(({ to, message }) => [to, message.kind === "raft-append" && message.proposers])).toEqual([
@@ -199,7 +205,7 @@ const ask = (actor: Actor, ...ids: number[]) => {
 };
 const ready = (actor: Actor) => actor.raft.readsReady.splice(0).map(({ ids, index }) => [...ids, index]);
 
-test("RAFT-27: a read is good once a majority has answered its round, and later ones too", () => {
+test("RAFT-27: a read is confirmed once a majority acknowledges its round or a later one", () => {
   const actor = leader(FIVE, ["b", "c"]);
   const [first] = ask(actor, 1);
   const round = first?.round as number;
@@ -213,7 +219,7 @@ test("RAFT-27: a read is good once a majority has answered its round, and later 
   expect(ready(actor)).toEqual([[2, 1]]);
 });
 
-test("RAFT-27: a refusal proves as well that the leader was one; a round that never was proves nothing", () => {
+test("RAFT-27: a rejected append also confirms leadership, but a round that was never sent does not", () => {
   const actor = leader(FIVE, ["b", "c"]);
   actor.acknowledged(1, ["b", "c", "d"], 1_000);
   const [first] = ask(actor, 1);
@@ -240,7 +246,7 @@ test("RAFT-27: a group of one reads at once", () => {
   expect(ready(actor)).toEqual([[1, 1]]);
 });
 
-test("RAFT-31: beyond what may wait, it says that it cannot vouch", () => {
+test("RAFT-31: the leader abandons reads beyond its queue limit", () => {
   const actor = Actor.leading("a", THREE, ["b"]);
   for (let i = 0; i < 17; i++) ask(actor, ...Array.from({ length: 1_024 }, (_, id) => i * 1_024 + id));
   expect(actor.raft.readsAbandoned).toHaveLength(1);
@@ -272,7 +278,7 @@ test("RAFT-33: a follower that lacks what was compacted gets the snapshot, in pa
   expect(only(done, "raft-append")).toMatchObject([{ prevIndex: 5, entries: { length: 1 } }]);
 });
 
-test("RAFT-33: parts that were lost are sent again, also while the leader is never silent", () => {
+test("RAFT-33: lost snapshot parts are resent, even under constant traffic", () => {
   const { actor } = feedingSnapshot();
   expect(only(actor.passes(200), "raft-snapshot").map(({ part }) => part.length)).toEqual([0]);
   let parts = 0;
@@ -285,7 +291,7 @@ test("RAFT-33: parts that were lost are sent again, also while the leader is nev
   expect(snapshotParts(actor.hears("c", says("raft-snapshot-ack", 2, { index: 5, offset: 0 })))).toBe(3);
 });
 
-test("RAFT-33: an answer about another snapshot moves nothing", () => {
+test("RAFT-33: an acknowledgement for another snapshot is ignored", () => {
   const actor = Actor.leading("a", { ...THREE, terms: [1, 1] }, ["b"]);
   actor.acknowledged(3, ["b"]);
   actor.state.log.compact(3);

@@ -11,7 +11,7 @@ function logOf(...terms: number[]): RaftLog {
   return log;
 }
 
-test("RAFT-14: what is truncated is gone, with the configurations in it", () => {
+test("RAFT-14: truncation removes entries and their configurations", () => {
   const log = logOf(1, 1);
   const configuration = votersOf(["a"]);
   log.append(logEntry({ term: 2, at: 5, body: { kind: "configuration", configuration } }));
@@ -22,7 +22,7 @@ test("RAFT-14: what is truncated is gone, with the configurations in it", () => 
   expect(log.bytes).toBe(logOf(1, 1).bytes);
 });
 
-test("RAFT-38: each index has the configuration that was the last at it", () => {
+test("RAFT-38: each index uses the latest configuration at or before it", () => {
   const log = logOf(1);
   for (const voters of [["a"], ["a", "b"]]) {
     log.append(logEntry({ term: 1, at: 0, body: { kind: "configuration", configuration: votersOf(voters) } }));
@@ -36,7 +36,7 @@ test("RAFT-38: each index has the configuration that was the last at it", () => 
   ]);
 });
 
-test("RAFT-16: where two logs may still agree: the last entry of a term that is not past the other's", () => {
+test("RAFT-16: the conflict hint is the last entry whose term is not above the other log's", () => {
   const log = logOf(1, 1, 3, 3, 5);
   expect([0, 1, 2, 3, 4, 5].map((term) => log.lastOfTermUpTo(term, 5))).toEqual([0, 2, 2, 4, 4, 5]);
   expect(log.lastOfTermUpTo(3, 3)).toBe(3);
@@ -46,7 +46,7 @@ test("RAFT-16: where two logs may still agree: the last entry of a term that is 
   expect(log.lastOfTermUpTo(1, 2)).toBe(2);
 });
 
-test("RAFT-18: a slice ends by number or bytes, and holds one entry at least", () => {
+test("RAFT-18: a slice is limited by count and size, but has at least one entry", () => {
   const log = logOf(1, 1, 1, 1);
   const size = noop(1).bytes.length;
   expect(log.slice(2, 2, 1_000)).toHaveLength(2);
@@ -55,7 +55,7 @@ test("RAFT-18: a slice ends by number or bytes, and holds one entry at least", (
   expect(log.slice(5, 10, 1_000)).toEqual([]);
 });
 
-test("RAFT-34: entries after an installed snapshot stay when they agree with it, else nothing does", () => {
+test("RAFT-34: installing a snapshot keeps later entries only if the log matches it", () => {
   const snapshot = (term: number) => ({ index: 2, term, at: 4, configuration: votersOf(["z"]) });
   const agrees = logOf(1, 2, 2);
   agrees.install(snapshot(2));
@@ -68,7 +68,7 @@ test("RAFT-34: entries after an installed snapshot stay when they agree with it,
   expect(differs.configuration).toEqual(votersOf(["z"]));
 });
 
-test("RAFT-35: a stored log is its snapshot and the entries after it; those before are passed over, and a gap is not", () => {
+test("RAFT-35: loading a log skips entries covered by the snapshot, and rejects a gap", () => {
   const snapshot = encodeSnapshot({
     index: 2,
     term: 1,
@@ -92,7 +92,7 @@ test("replicas in one process hold one copy of an entry that they read", () => {
   expect(readLogEntry(noop(3, 78).bytes)).not.toBe(first);
 });
 
-test("of an entry that was applied the log holds the bytes, and no longer the commands", () => {
+test("the log keeps an applied entry's bytes but frees its commands", () => {
   const log = new RaftLog();
   const session = { hubId: "a", replica: 1, incarnation: 1, seq: 1, floor: 1 };
   const command = { session, idempotency: null, operation: { kind: "lapse" } } as const;

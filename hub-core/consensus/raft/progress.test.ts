@@ -5,7 +5,7 @@ import { SnapshotTransfer } from "./snapshot-transfer.ts";
 
 const progress = (next = 5) => new Progress(replicaOf("b"), next, 0);
 
-test("RAFT-17: a probe waits for its answer, which turns it into a stream", () => {
+test("RAFT-17: a probe waits for its acknowledgement, which starts pipelining", () => {
   const one = progress();
   expect([one.mayAppend, one.next]).toEqual([true, 5]);
   one.sent(1, 10);
@@ -14,7 +14,7 @@ test("RAFT-17: a probe waits for its answer, which turns it into a stream", () =
   expect([one.mayAppend, one.next, one.match, one.state.kind]).toEqual([true, 6, 5, "replicate"]);
 });
 
-test("RAFT-17: a stream goes on unanswered up to 64 appends, or a mebibyte", () => {
+test("RAFT-17: pipelining stops at 64 unacknowledged appends or 1 MiB", () => {
   const many = progress();
   many.acknowledged(4);
   for (let i = 0; i < 64; i++) {
@@ -41,7 +41,7 @@ test("RAFT-17: empty appends, and answers that come twice or late, change nothin
   expect([one.match, one.next, one.bytesInFlight]).toEqual([7, 8, 0]);
 });
 
-test("RAFT-17: it never goes back behind what is acknowledged", () => {
+test("RAFT-17: the next index never drops to or below the match index", () => {
   const one = progress();
   one.acknowledged(7);
   one.sent(5, 50);
@@ -49,7 +49,7 @@ test("RAFT-17: it never goes back behind what is acknowledged", () => {
   expect([one.next, one.state.kind, one.bytesInFlight]).toEqual([8, "probe", 0]);
 });
 
-test("RAFT-33: a snapshot ends when as much is acknowledged, not before", () => {
+test("RAFT-33: the snapshot state ends only when the snapshot's index is acknowledged", () => {
   const one = progress();
   one.state = { kind: "snapshot", transfer: new SnapshotTransfer(9, 2, new Uint8Array(5)) };
   one.acknowledged(8);
@@ -58,7 +58,7 @@ test("RAFT-33: a snapshot ends when as much is acknowledged, not before", () => 
   expect([one.next, one.state.kind]).toEqual([10, "replicate"]);
 });
 
-test("RAFT-17: what may be lost is sent again from what is acknowledged, and a probe from where it was", () => {
+test("RAFT-17: after a loss, pipelining resumes from the match index and a probe keeps its position", () => {
   const stream = progress();
   stream.acknowledged(7);
   stream.sent(3, 30);

@@ -21,7 +21,7 @@ function inRole(role: "follower" | "candidate" | "leader"): Actor {
   return actor;
 }
 
-test.each(["follower", "candidate", "leader"] as const)("RAFT-1: a later term is taken over, by a %s too", (role) => {
+test.each(["follower", "candidate", "leader"] as const)("RAFT-1: a %s adopts a higher term", (role) => {
   const actor = inRole(role);
   actor.hears("c", says("raft-append", 9));
   expect([actor.role, actor.state.term, actor.state.leader, actor.disk.vote.term]).toEqual(["follower", 9, "c", 9]);
@@ -38,7 +38,7 @@ test.each(["follower", "candidate", "leader"] as const)("RAFT-1: an earlier term
   expect([actor.role, actor.state.term, actor.state.leader, actor.terms.length]).toEqual(before);
 });
 
-test("RAFT-1: a leader that is told of a later term follows, and gives up its reads", () => {
+test("RAFT-1: a leader that sees a higher term steps down and abandons its reads", () => {
   const actor = inRole("leader");
   actor.raft.read({ from: null, ids: [1] }, contextAt(actor.now, actor.out));
   actor.hears("b", says("raft-voted", 7, { granted: false }));
@@ -49,7 +49,7 @@ test("RAFT-1: a leader that is told of a later term follows, and gives up its re
   ]);
 });
 
-test("RAFT-4: votes of hubs that are no voters, and of another replica of a voter, elect nobody", () => {
+test("RAFT-4: votes from non-voters or from another replica id do not count", () => {
   const actor = Actor.with("a", FIVE);
   actor.timeOut();
   for (const from of ["x", "y", "z"]) actor.hears(from, says("raft-voted", 1, { pre: true }));
@@ -59,7 +59,7 @@ test("RAFT-4: votes of hubs that are no voters, and of another replica of a vote
   expect(actor.state.term).toBe(1);
 });
 
-test("RAFT-4: answers to another question, or from another term, are no votes", () => {
+test("RAFT-4: responses from another election phase or term do not count", () => {
   const actor = Actor.with("a", THREE);
   actor.timeOut();
   actor.hears("b", says("raft-voted", 1, { pre: false }));
@@ -91,12 +91,12 @@ test.each([1, 2])("RAFT-5: a candidate follows the leader of its term, and of a 
   expect([actor.role, actor.state.term, actor.state.leader]).toEqual(["follower", term, "b"]);
 });
 
-test("RAFT-6: it starts as a follower", () => {
+test("RAFT-6: a replica starts as a follower", () => {
   expect(Actor.with("a", THREE).role).toBe("follower");
 });
 
 test.each(["follower", "candidate"] as const)(
-  "RAFT-6: a %s that hears nothing stands again, at times drawn anew",
+  "RAFT-6: a %s without a leader campaigns again after a new random timeout",
   (role) => {
     const times = new Set<number>();
     for (let seed = 1; seed <= 200; seed++) {
@@ -110,7 +110,7 @@ test.each(["follower", "candidate"] as const)(
   },
 );
 
-test("RAFT-6: of five that time out, one is mostly alone", () => {
+test("RAFT-6: random timeouts rarely make two of five voters campaign together", () => {
   let conflicts = 0;
   for (let round = 0; round < 300; round++) {
     const times = ["a", "b", "c", "d", "e"].map((id, i) => Actor.with(id, FIVE, 5 * round + i + 1).raft.nextDeadline());
@@ -121,7 +121,7 @@ test("RAFT-6: of five that time out, one is mostly alone", () => {
   expect(conflicts / 300).toBeLessThan(0.3);
 });
 
-test("RAFT-7: it asks first, which changes nothing; then it raises its term, votes for itself and asks everyone", () => {
+test("RAFT-7: a candidate wins a pre-vote before it raises its term and requests real votes", () => {
   const actor = Actor.with("a", { ...THREE, terms: [1, 1] });
   const asked = only(actor.timeOut(), "raft-vote");
   expect(asked).toMatchObject([
@@ -138,7 +138,7 @@ test("RAFT-7: it asks first, which changes nothing; then it raises its term, vot
   expect(actor.out.late).toEqual([]);
 });
 
-test("RAFT-7: a promise binds nobody", () => {
+test("RAFT-7: granting a pre-vote does not commit the vote", () => {
   const actor = Actor.with("a", { ...THREE, term: 1 });
   for (const from of ["b", "c", "b"]) {
     expect(only(actor.hears(from, says("raft-vote", 2, { pre: true })), "raft-voted")).toMatchObject([
@@ -148,7 +148,7 @@ test("RAFT-7: a promise binds nobody", () => {
   expect([actor.state.term, actor.disk.vote]).toEqual([1, { lineage: 7, term: 1, votedFor: null }]);
 });
 
-test("RAFT-7: refused by one of a later term, it takes that over and asks for the next", () => {
+test("RAFT-7: a candidate adopts the higher term of a denial and campaigns for the next", () => {
   const actor = Actor.with("a", THREE);
   actor.timeOut();
   actor.hears("b", says("raft-voted", 5, { pre: true, granted: false }));
@@ -156,7 +156,7 @@ test("RAFT-7: refused by one of a later term, it takes that over and asks for th
   expect(only(actor.timeOut(), "raft-vote")).toMatchObject([{ term: 6 }, { term: 6 }]);
 });
 
-test("RAFT-8: who hears its leader refuses, and keeps its term; later it does not", () => {
+test("RAFT-8: a follower denies votes and keeps its term only while its leader is live", () => {
   const actor = inRole("follower");
   actor.passes(500);
   for (const pre of [true, false]) {
@@ -169,7 +169,7 @@ test("RAFT-8: who hears its leader refuses, and keeps its term; later it does no
   ]);
 });
 
-test("RAFT-8: a leader that a majority hears refuses, and reminds who asked", () => {
+test("RAFT-8: a leader in contact with a majority denies the vote and sends the candidate an append", () => {
   const actor = inRole("leader");
   const sent = actor.hears("c", says("raft-vote", 9, { pre: true, lastTerm: 9 }));
   expect(only(sent, "raft-voted")).toMatchObject([{ granted: false, term: 2 }]);
@@ -180,7 +180,7 @@ test("RAFT-8: a leader that a majority hears refuses, and reminds who asked", ()
   ]);
 });
 
-test("RAFT-9: a leader that hears less than a majority for an election time-out leads no more", () => {
+test("RAFT-9: a leader steps down if no majority responds within an election timeout", () => {
   const actor = inRole("leader");
   for (let i = 0; i < 30; i++) {
     actor.passes(100);
@@ -191,7 +191,7 @@ test("RAFT-9: a leader that hears less than a majority for an election time-out 
   expect([actor.role, actor.state.leader, actor.state.term]).toEqual(["follower", null, 2]);
 });
 
-test("RAFT-9: one that was paused concludes nothing, and then listens again", () => {
+test("RAFT-9: a paused leader skips one quorum check", () => {
   const actor = inRole("leader");
   actor.now += 60_000;
   actor.raft.tick(contextAt(actor.now, actor.out));
@@ -200,7 +200,7 @@ test("RAFT-9: one that was paused concludes nothing, and then listens again", ()
   expect(actor.role).toBe("follower");
 });
 
-test("RAFT-10: voters that doubt their leader ask one after another, at once", () => {
+test("RAFT-10: voters that suspect the leader campaign immediately, one after another", () => {
   const times = ["b", "c", "d", "e"].map((id) => {
     const actor = Actor.with(id, FIVE);
     actor.hears("a", says("raft-append", 1));
@@ -213,7 +213,7 @@ test("RAFT-10: voters that doubt their leader ask one after another, at once", (
   });
 });
 
-test("RAFT-10: who doubts refuses nobody for that leader's sake; when it is heard again it is waited for again", () => {
+test("RAFT-10: suspecting the leader disables stickiness until the suspicion is cleared", () => {
   const actor = inRole("follower");
   actor.suspects("b");
   expect(only(actor.hears("c", says("raft-vote", 2, { pre: true, lastTerm: 9 })), "raft-voted")).toMatchObject([
@@ -230,7 +230,7 @@ test.each([
   ["a", "follower"],
   ["c", "candidate"],
   ["z", "candidate"],
-] as const)("RAFT-10: b, which only asks so far, is asked by %s: it is a %s then", (from, role) => {
+] as const)("RAFT-10: pre-candidate b gets a pre-vote request from %s and is then a %s", (from, role) => {
   const actor = Actor.with("b", FIVE);
   actor.timeOut();
   expect(only(actor.hears(from, says("raft-vote", 1, { pre: true })), "raft-voted")).toMatchObject([{ granted: true }]);
@@ -242,14 +242,14 @@ test.each([
   expect(earnest.role).toBe("leader");
 });
 
-test("RAFT-10: doubts of others than its leader are nothing to a follower", () => {
+test("RAFT-10: suspecting a hub other than the leader does not affect a follower", () => {
   const actor = inRole("follower");
   const before = actor.raft.nextDeadline();
   actor.suspects("c");
   expect(actor.raft.nextDeadline()).toBe(before);
 });
 
-test("RAFT-11: a learner asks for no election, whatever it doubts and is told, and answers one", () => {
+test("RAFT-11: a learner never campaigns, but responds to vote requests", () => {
   const actor = Actor.with("z", { configuration: votersOf(["a", "b"], { learners: ["z"] }) });
   actor.hears("a", says("raft-append", 1));
   actor.suspects("a");
@@ -258,7 +258,7 @@ test("RAFT-11: a learner asks for no election, whatever it doubts and is told, a
   expect(only(actor.hears("b", says("raft-vote", 2)), "raft-voted")).toMatchObject([{ granted: true }]);
 });
 
-test("RAFT-11: a voter that votes no more by the time of its time-out does not ask", () => {
+test("RAFT-11: a voter that is removed before its timeout does not campaign", () => {
   const actor = inRole("follower");
   const configuration = votersOf(["b", "c"]);
   actor.state.appendOwn({ kind: "configuration", configuration }, contextAt(0, actor.out));
@@ -266,20 +266,20 @@ test("RAFT-11: a voter that votes no more by the time of its time-out does not a
   expect(actor.raft.nextDeadline()).toBe(Number.POSITIVE_INFINITY);
 });
 
-test("RAFT-12: a leader that asks to be elected leads no more, however silent it said it would be", () => {
+test("RAFT-12: a follower forgets a quiesced leader that campaigns again", () => {
   const actor = Actor.with("a", { ...FIVE, terms: [1] });
   actor.hears("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1, commit: 1, quiesce: true }));
   expect([actor.raft.quiet, actor.raft.nextDeadline()]).toEqual([true, Number.POSITIVE_INFINITY]);
   const sent = actor.hears("b", says("raft-vote", 2, { pre: true, lastTerm: 1, lastIndex: 1 }));
   expect(only(sent, "raft-voted")).toMatchObject([{ granted: true }]);
   expect([actor.state.leader, actor.raft.quiet]).toEqual([null, false]);
-  // A question of before that leadership says nothing of it.
+  // A vote request from before the current term does not depose the leader.
   actor.hears("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1 }));
   actor.hears("b", says("raft-vote", 1, { pre: true, lastTerm: 1, lastIndex: 1 }));
   expect(actor.state.leader).toBe("b");
 });
 
-test("RAFT-49: a follower of a silent leader waits for it no longer than from the first voter that asks", () => {
+test("RAFT-49: a voter's vote request restarts a quiesced follower's election timer", () => {
   const silent = (from: HubId): Actor => {
     const actor = Actor.with("a", { ...FIVE, terms: [1] });
     actor.hears("b", says("raft-append", 1, { prevIndex: 1, prevTerm: 1, commit: 1, quiesce: true }));
@@ -296,7 +296,7 @@ test("RAFT-49: a follower of a silent leader waits for it no longer than from th
   expect(silent("stranger").raft.quiet).toBe(true);
 });
 
-test("RAFT-20: terms that no group lives to see are not taken over", () => {
+test("RAFT-20: absurdly high terms are ignored", () => {
   for (const role of ["follower", "candidate", "leader"] as const) {
     const actor = inRole(role);
     const { term } = actor.state;
@@ -308,7 +308,7 @@ test("RAFT-20: terms that no group lives to see are not taken over", () => {
   }
 });
 
-test("RAFT-37: a group that is founded begins with who founded it", () => {
+test("RAFT-37: the hub that bootstraps a group is its first leader", () => {
   const disk = diskWith({ configuration: votersOf([]) });
   disk.vote = { lineage: 0, term: 0, votedFor: null };
   const actor = new Actor("a", disk);
@@ -322,7 +322,7 @@ test("RAFT-37: a group that is founded begins with who founded it", () => {
   expect(actor.restarts().state.lineage).toBe(99);
 });
 
-test("RAFT-45: told to stand for election, it does not ask first; but only by its leader, in its term", () => {
+test("RAFT-45: TimeoutNow skips the pre-vote, but only if it comes from the current leader", () => {
   const actor = inRole("follower");
   actor.hears("c", says("raft-timeout-now", 1));
   expect(actor.role).toBe("follower");
@@ -335,7 +335,7 @@ test("RAFT-45: told to stand for election, it does not ask first; but only by it
   expect(leader.role).toBe("leader");
 });
 
-test("RAFT-45: an election that the leader asked for passes stickiness", () => {
+test("RAFT-45: a leadership transfer bypasses leader stickiness", () => {
   const actor = inRole("follower");
   const sent = actor.hears("c", says("raft-vote", 2, { transfer: true, lastTerm: 1, lastIndex: 1 }));
   expect(only(sent, "raft-voted")).toMatchObject([{ granted: true, term: 2 }]);

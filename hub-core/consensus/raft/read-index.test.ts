@@ -5,7 +5,7 @@ let round = 0;
 const next = () => ++round;
 const read = (...ids: number[]) => ({ from: null, ids });
 
-test("RAFT-27: reads share a round, and have the commit index of its beginning", () => {
+test("RAFT-27: reads share a round and get the index from its start", () => {
   round = 0;
   const reads = new ReadIndex();
   reads.ask(read(1));
@@ -38,7 +38,7 @@ test("RAFT-27: a later round confirms the earlier ones, at the index of each", (
   expect(reads.idle).toBe(true);
 });
 
-test("RAFT-27: at most eight rounds at once; the reads of meanwhile share the ninth", () => {
+test("RAFT-27: at most eight rounds are in flight, and further reads share the ninth", () => {
   round = 0;
   const reads = new ReadIndex();
   for (let i = 0; i < 20; i++) {
@@ -51,7 +51,7 @@ test("RAFT-27: at most eight rounds at once; the reads of meanwhile share the ni
   expect(reads.confirmed(9).at(-1)).toEqual({ ...read(19), index: 99 });
 });
 
-test("RAFT-29: what is abandoned is abandoned whole, and its indexes with it", () => {
+test("RAFT-29: abandoning drops all pending reads and their indexes", () => {
   round = 0;
   const reads = new ReadIndex();
   reads.ask(read(1));
@@ -61,7 +61,7 @@ test("RAFT-29: what is abandoned is abandoned whole, and its indexes with it", (
   expect([reads.idle, reads.confirmed(99)]).toEqual([true, []]);
 });
 
-test("RAFT-31: as many wait as may, and there is room again once they are on their way", () => {
+test("RAFT-31: the read queue is bounded, and has room again once a round starts", () => {
   const reads = new ReadIndex();
   const ids = Array.from({ length: 1_024 }, (_, i) => i);
   for (let i = 0; i < MAX_WAITING / ids.length; i++) expect(reads.ask(read(...ids))).toBe(true);

@@ -7,7 +7,7 @@ const SIZE = 10 * SNAPSHOT_PART_BYTES + 5;
 const bytes = Uint8Array.from({ length: SIZE }, (_, i) => (i * 7) % 251);
 const about = { index: 9, snapshotTerm: 2, size: SIZE };
 
-test("RAFT-33: four parts are on their way, then one for each that has come", () => {
+test("RAFT-33: the window starts at four parts and slides with each acknowledgement", () => {
   const transfer = new SnapshotTransfer(9, 2, bytes);
   expect(transfer.next().map(({ offset }) => offset / SNAPSHOT_PART_BYTES)).toEqual([0, 1, 2, 3]);
   expect(transfer.next()).toEqual([]);
@@ -40,7 +40,7 @@ test("RAFT-33: the window doubles up to 32 parts, so that 2 MiB take seven round
   expect(rounds).toEqual([4, 4, 8, 16, 32, 32, 32]);
 });
 
-test("RAFT-33: a follower that has started anew gets it from the beginning again", () => {
+test("RAFT-33: a restarted follower receives the snapshot from the beginning", () => {
   const transfer = new SnapshotTransfer(9, 2, bytes);
   transfer.next();
   transfer.acknowledged(3 * SNAPSHOT_PART_BYTES);
@@ -51,14 +51,14 @@ test("RAFT-33: a follower that has started anew gets it from the beginning again
   expect(transfer.next()[0]?.offset).toBe(0);
 });
 
-test("RAFT-20: an answer for more than there is changes nothing", () => {
+test("RAFT-20: an acknowledgement beyond the snapshot's size is ignored", () => {
   const transfer = new SnapshotTransfer(9, 2, bytes);
   transfer.next();
   transfer.acknowledged(SIZE + 1);
   expect(transfer.next()).toEqual([]);
 });
 
-test("RAFT-33: whatever is lost, doubled or late, and though the follower starts anew, it arrives whole", () => {
+test("RAFT-33: a snapshot arrives intact despite loss, duplication, reordering and restarts", () => {
   const event = fc.record({
     lose: fc.boolean(),
     twice: fc.boolean(),
@@ -90,7 +90,7 @@ test("RAFT-33: whatever is lost, doubled or late, and though the follower starts
   );
 });
 
-test("RAFT-33: a snapshot of another leader, or another one, begins again", () => {
+test("RAFT-33: a different leader or snapshot restarts the assembly", () => {
   const assembly = new SnapshotAssembly();
   const part = { offset: 0, part: bytes.slice(0, 100) };
   expect(assembly.take(5, { ...about, ...part }).offset).toBe(100);
@@ -99,7 +99,7 @@ test("RAFT-33: a snapshot of another leader, or another one, begins again", () =
   expect(assembly.take(6, { ...about, ...part, index: 10, offset: 100 }).offset).toBe(0);
 });
 
-test("RAFT-20: parts past its size, empty ones, or more than any snapshot are not kept", () => {
+test("RAFT-20: empty parts, parts beyond the declared size and oversized snapshots are dropped", () => {
   const assembly = new SnapshotAssembly();
   expect(assembly.take(5, { ...about, size: 10, offset: 0, part: bytes.slice(0, 11) })).toEqual({
     offset: 0,

@@ -1,4 +1,4 @@
-/** To whom a vote goes (Raft §5.2, §5.4.1). */
+/** Tests the rules for granting votes (Raft §5.2, §5.4.1). */
 import { expect, test } from "vitest";
 import { diskWith, LINEAGE, replicaOf, votersOf } from "../consensus.test-helper.ts";
 import { Actor, only, says } from "./actor.test-helper.ts";
@@ -12,7 +12,7 @@ test.each([
   ["c", "c", true],
   ["b", "c", false],
   ["c", "b", false],
-] as const)("RAFT-2: having voted for %s, it gives %s its vote: %s", (votedFor, from, granted) => {
+] as const)("RAFT-2: after a vote for %s, the request of %s is granted: %s", (votedFor, from, granted) => {
   const actor = Actor.with("a", { ...THREE, term: 1, votedFor });
   const sent = actor.hears(from, says("raft-vote", 1));
   expect(sent).toEqual([{ to: from, message: says("raft-voted", 1, { granted }) }]);
@@ -34,7 +34,7 @@ test.each([
   ["the storage that it had before", 2, 1, false],
   ["one whose vote was stored without its replica", 0, 1, false],
   ["one that says it is no replica, likewise", 0, 0, false],
-] as const)("RAFT-2, RAFT-37: asked again in a term by %s", (_, voted, asks, granted) => {
+] as const)("RAFT-2, RAFT-37: a second vote request in one term, from %s", (_, voted, asks, granted) => {
   const vote = { lineage: LINEAGE, term: 3, votedFor: replicaOf("b", voted) };
   const disk = diskWith(THREE);
   disk.vote = vote;

@@ -6,7 +6,7 @@ import { StateWorld } from "./world.test-helper.ts";
 const MINUTE = 60_000;
 const three = () => new StateWorld(["a", "b", "c"]);
 
-test("STATE-3: words in any order, repeated, through any hub, give the same keys everywhere", () => {
+test("STATE-3: reordered, repeated and relayed contributions give the same keys everywhere", () => {
   const ids = ["a", "b", "c"];
   const step = fc.record({
     hub: fc.constantFrom(...ids),
@@ -52,7 +52,7 @@ test("STATE-18: after a restart no stamp is used again, though the clock went ba
   expect(world.values("s")).toEqual([["q"], ["q"]]);
 });
 
-test("STATE-18: a hub that lost its storage counts nothing twice and nothing less, whatever it writes before its words come back", () => {
+test("STATE-18: counters stay exact if a hub loses its storage and writes before recovering its contributions", () => {
   const world = three();
   world.count("a", "n", 5);
   world.add("a", "s", "p");
@@ -86,7 +86,7 @@ test("STATE-18: a hub that lost its storage does not bring back what was removed
   expect(world.values("s")).toEqual([undefined, undefined, undefined]);
 });
 
-test("STATE-19: what a hub said before it lost its storage, and does not get back, is said by who has it", () => {
+test("STATE-19: another hub republishes contributions that a hub does not recover after losing its storage", () => {
   const world = three();
   world.count("a", "n", 5);
   world.spread();
@@ -98,7 +98,7 @@ test("STATE-19: what a hub said before it lost its storage, and does not get bac
   expect(world.words("n")).toEqual([{ origin: "b", onBehalf: true }]);
 });
 
-test("STATE-19: when a hub that lost its storage is told an older word of its own, what it had said since is not lost", () => {
+test("STATE-19: later writes survive when a hub recovers an outdated contribution of its own", () => {
   const world = three();
   world.count("a", "n", 5);
   world.spread();
@@ -114,7 +114,7 @@ test("STATE-19: when a hub that lost its storage is told an older word of its ow
   expect(world.values("n")).toEqual([7, 7, 7]);
 });
 
-test("STATE-19: what only a hub that is gone says is said by one of the others, once, and given back when it returns", () => {
+test("STATE-19: one hub republishes a departed hub's contribution, and retires the copy when that hub returns", () => {
   const world = three();
   world.count("a", "n", 5);
   world.count("b", "n", 1);
@@ -135,7 +135,7 @@ test("STATE-19: what only a hub that is gone says is said by one of the others, 
   expect(world.words("n").filter(({ onBehalf }) => onBehalf)).toEqual([]);
 });
 
-test("STATE-19: a copy is kept until the hub that is back has been here for a while: it may have lost what it said, and not have told", () => {
+test("STATE-19: a copy is kept for a while after its hub returns, in case that hub lost its storage", () => {
   const world = three();
   world.add("c", "s", "p");
   world.run(5_000);
@@ -154,7 +154,7 @@ test("STATE-19: a copy is kept until the hub that is back has been here for a wh
   expect(world.values("s")).toEqual([["p"], ["p"], ["p"]]);
 });
 
-test("STATE-19: a hub that has left is followed at once, and one that is only away for a moment not at all", () => {
+test("STATE-19: takeover is immediate after a hub leaves, and does not happen during a short outage", () => {
   const world = three();
   world.count("a", "n", 5);
   world.spread();
@@ -168,7 +168,7 @@ test("STATE-19: a hub that has left is followed at once, and one that is only aw
   expect(world.words("n").filter(({ onBehalf }) => onBehalf)).toHaveLength(1);
 });
 
-test("STATE-19: when the first in line is gone as well, the next takes over; none is lost with the last", () => {
+test("STATE-19: if the hub that took over also fails, the next one takes over without data loss", () => {
   const world = new StateWorld(["a", "b", "c", "d"]);
   world.count("a", "n", 5);
   world.spread();
@@ -188,7 +188,7 @@ test("STATE-19: when the first in line is gone as well, the next takes over; non
   expect(world.read(other, "n")?.value).toBe(5);
 });
 
-test("STATE-27: what nobody says any more is read on, and said again by one who remembers it", () => {
+test("STATE-27: a value whose origin is forgotten stays readable, and one remaining hub republishes it", () => {
   const world = three();
   world.add("c", "s", "p");
   world.spread();
@@ -201,7 +201,7 @@ test("STATE-27: what nobody says any more is read on, and said again by one who 
   expect(world.words("s").filter(({ origin }) => origin !== "c")).toHaveLength(1);
 });
 
-test("STATE-20: a removed key is forgotten by all once all tell of its death, and nothing is said of it any more", () => {
+test("STATE-20: a deleted key is collected everywhere once all hubs report its tombstone", () => {
   const world = three();
   world.add("a", "s", "p");
   world.add("b", "s", "q");
@@ -217,7 +217,7 @@ test("STATE-20: a removed key is forgotten by all once all tell of its death, an
   expect(world.values("s")).toEqual([["r"], ["r"], ["r"]]);
 });
 
-test("STATE-20: while one hub has not heard of the death it is not forgotten, and that hub brings nothing back", () => {
+test("STATE-20: a tombstone is kept while one hub lacks it, and that hub does not resurrect the key", () => {
   const world = three();
   world.add("c", "s", "p");
   world.spread();
@@ -264,7 +264,7 @@ test("STATE-20: a key that is written again while it is being forgotten stays", 
   }
 });
 
-test("STATE-21: a hub that comes back after everything has forgotten it discards its words and takes those of the others", () => {
+test("STATE-21: a hub that returns after the tombstone TTL discards its contributions and adopts the others'", () => {
   const world = three();
   world.add("c", "s", "p");
   world.count("c", "n", 5);
@@ -285,7 +285,7 @@ test("STATE-21: a hub that comes back after everything has forgotten it discards
   expect(world.values("n")).toEqual([5, 5, 5]);
 });
 
-test("STATE-21: a hub that was alone for that long while it ran does the same", () => {
+test("STATE-21: a running hub that was isolated for the tombstone TTL discards its contributions", () => {
   const world = three();
   world.add("c", "s", "p");
   world.run(1_000);

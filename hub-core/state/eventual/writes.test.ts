@@ -17,7 +17,7 @@ const mv = (value: string, context?: string): EventualOp => ({
   ...(context === undefined ? {} : { context }),
 });
 
-test("STATE-10: a write is applied where it is asked for, at once, and read there", () => {
+test("STATE-10: a write is immediately readable on the hub that received it", () => {
   const world = new StateWorld(["a"]);
   expect(outcome(world.put("a", "x", set("hello")))).toBe('201 "hello"');
   expect(outcome(world.put("a", "x", set("again")))).toBe('200 "again"');
@@ -36,7 +36,7 @@ test("STATE-10: a write is applied where it is asked for, at once, and read ther
   expect(outcome(world.count("a", "n", 1))).toBe("201 1");
 });
 
-test("STATE-10: hubs that have heard the same read the same value, version and revision; each write raises the revision", () => {
+test("STATE-10: hubs with the same writes return the same value, version and revision, and each write raises the revision", () => {
   const world = new StateWorld(["a", "b", "c"]);
   world.add("a", "s", "p");
   world.add("b", "s", "q");
@@ -52,7 +52,7 @@ test("STATE-10: hubs that have heard the same read the same value, version and r
   expect(a?.version).not.toBe(before?.version);
 });
 
-test("STATE-11: what a hub says covers what it said before, and is no longer than what it knows", () => {
+test("STATE-11: a contribution includes the previous one and is no larger than the full state", () => {
   const world = new StateWorld(["a", "b"]);
   const names = Array.from({ length: 200 }, (_, i) => `element-${i}`);
   world.add("a", "s", ...names);
@@ -104,7 +104,7 @@ test.each([
   { type: "map", op: "put", field: "", value: 1 },
   { type: "mv", op: "set", value: 1, context: "nonsense" },
   { type: "lww", op: "set", value: JSON.parse("[".repeat(100) + "]".repeat(100)) },
-])("STATE-12: %j is no operation, and changes nothing", (op) => {
+])("STATE-12: the invalid operation %j changes nothing", (op) => {
   const world = new StateWorld(["a"]);
   expect(outcome(world.put("a", "x", op as EventualOp))).toBe("400 invalid_op");
   expect(world.read("a", "x")).toBeUndefined();
@@ -123,7 +123,7 @@ test("STATE-26: a value is read as it was written, whatever the names in it", ()
   expect(JSON.stringify(world.read("b", "x")?.value)).toBe(read);
 });
 
-test("STATE-13: concurrent writes are settled as the prefix says, alike at every hub", () => {
+test("STATE-13: every hub resolves concurrent writes with the prefix's strategy", () => {
   const world = new StateWorld(["a", "b"], {
     strategies: [
       { prefix: "first/", strategy: "first_write_wins" },
@@ -151,7 +151,7 @@ test("STATE-13: concurrent writes are settled as the prefix says, alike at every
   expect(outcome(world.put("a", "first/x", set(1)))).toBe("409 already_written");
 });
 
-test("STATE-14: a write with a context takes the place of what its reader saw, and of nothing else", () => {
+test("STATE-14: a write with a context replaces only the versions that were read", () => {
   const world = new StateWorld(["a", "b"]);
   world.put("a", "x", mv("1"));
   world.put("b", "x", mv("2"));
@@ -171,7 +171,7 @@ test("STATE-14: a write with a context takes the place of what its reader saw, a
   expect(world.read("b", "x")?.siblings).toBeUndefined();
 });
 
-test("STATE-14: versions side by side have a limit, and a write with a context that settles some is taken at it", () => {
+test("STATE-14: concurrent versions are limited, but a write that replaces some is accepted at the limit", () => {
   const world = new StateWorld(["a"]);
   for (let i = 0; i < MAX_SIBLINGS; i++) expect(world.put("a", "x", mv(String(i), "")).ok).toBe(true);
   expect(outcome(world.put("a", "x", mv("more", "")))).toBe("409 too_many_siblings");
@@ -202,7 +202,7 @@ test("STATE-15: a conflict is recorded with all versions, their clocks and what 
   expect(world.node("a").state.status(world.now).conflicts_open).toBe(0);
 });
 
-test("STATE-15: conflicts are listed the latest first, in pages and by prefix, and the oldest give way", () => {
+test("STATE-15: conflicts are listed newest first, by prefix and in pages, and the oldest are evicted", () => {
   const world = new StateWorld(["a", "b"], { maxKeys: 2_000 });
   for (let i = 0; i < 1_010; i++) {
     world.put("a", `k/${i}`, set("one"));
@@ -223,7 +223,7 @@ test("STATE-15: conflicts are listed the latest first, in pages and by prefix, a
   expect(outcome(world.ask("a", { kind: "state-conflicts", cursor: "x" }))).toBe("400 cursor_invalid");
 });
 
-test("STATE-16: words whose clock runs ahead past the bound are refused, reported, and taken once our clock is near", () => {
+test("STATE-16: contributions from too far in the future are rejected, reported and accepted later", () => {
   const world = new StateWorld(["a", "b"], { maxClockSkewMs: 10_000 });
   world.node("b").skewMs = 15_000;
   world.put("b", "x", set("from the future"));
@@ -240,7 +240,7 @@ test("STATE-16: words whose clock runs ahead past the bound are refused, reporte
   expect(world.node("a").logs).toEqual(["state_clock_skew"]);
 });
 
-test("STATE-16: a hub whose clock went back does not write what others would refuse", () => {
+test("STATE-16: a hub whose clock went back rejects writes that other hubs would refuse", () => {
   const world = new StateWorld(["a"], { maxClockSkewMs: 10_000 });
   world.node("a").skewMs = 60_000;
   world.put("a", "x", set(1));
@@ -252,7 +252,7 @@ test("STATE-16: a hub whose clock went back does not write what others would ref
   expect(outcome(world.put("a", "x", set(2)))).toBe("200 2");
 });
 
-test("STATE-17: at each limit a write is refused with the limit, and what makes room is taken", () => {
+test("STATE-17: each limit rejects writes with its value, and writes that free space are accepted", () => {
   const world = new StateWorld(["a"], { maxKeys: 2 });
   world.count("a", "one", 1);
   world.add("a", "two", "p");
@@ -267,7 +267,7 @@ test("STATE-17: at each limit a write is refused with the limit, and what makes 
   expect(world.add("a", "two", "y".repeat(900)).ok).toBe(true);
 });
 
-test("STATE-17: a set has only so many elements", () => {
+test("STATE-17: the number of set elements is limited", () => {
   const world = new StateWorld(["a", "b", "c", "d"]);
   const names = Array.from({ length: MAX_ELEMENTS }, (_, i) => i.toString(36));
   for (const [i, id] of ["a", "b", "c", "d"].entries()) {

@@ -14,7 +14,7 @@ const bytesOf = (keys: StrongKeyValues): Uint8Array => {
   return writer.finish();
 };
 
-test("STRONG-1, STRONG-4: whatever is done, keys, versions, tokens and revision are those of the plain model", () => {
+test("STRONG-1, STRONG-4: keys, versions, tokens and revision match the reference model for any operations", () => {
   fc.assert(
     fc.property(steps, (all) => {
       const keys = new StrongKeyValues("global");
@@ -100,7 +100,7 @@ test("STRONG-5: pages go by key, and a cursor stays good while keys come and go"
   expect(page("nothing")).toEqual([[], null]);
 });
 
-test("STRONG-5: a page ends by size as well, and the pages together are all", () => {
+test("STRONG-5: pages are limited by size and together contain all keys", () => {
   const keys = new StrongKeyValues("global");
   const value = "x".repeat(VALUE_BYTES - 2);
   for (let i = 0; i < 40; i++) keys.apply(put(`k/${10 + i}`, value), START);
@@ -117,7 +117,7 @@ test("STRONG-5: a page ends by size as well, and the pages together are all", ()
   expect(seen).toEqual(Array.from({ length: 40 }, (_, i) => `k/${10 + i}`));
 });
 
-test("STRONG-12: at the limit of keys a new one is refused, and those that are there can still be written", () => {
+test("STRONG-12: at the key limit, new keys are rejected and existing keys stay writable", () => {
   const keys = new StrongKeyValues("global");
   for (let i = 0; i < MAX_KEYS; i++) keys.apply(put(`k${i}`, i), START);
   expect(keys.apply(put("one more", 1), START)).toMatchObject({
@@ -132,7 +132,7 @@ test("STRONG-12: at the limit of keys a new one is refused, and those that are t
   expect(briefly(keys.apply(put("one more", 1), START))).toBe("201");
 });
 
-test("STRONG-12: at the limit of bytes only what makes it no more is taken", () => {
+test("STRONG-12: at the size limit, only writes that do not grow the store are accepted", () => {
   const keys = new StrongKeyValues("global");
   const value = "é".repeat((VALUE_BYTES - 2) / 2);
   const replies = Array.from({ length: 150 }, (_, i) => briefly(keys.apply(put(`k${i}`, value), START)));
@@ -150,7 +150,7 @@ test("STRONG-12: what is not JSON is refused", () => {
   expect(keys.revision).toBe(0);
 });
 
-test("STRONG-13: a value that is the latest change as well is written once", () => {
+test("STRONG-13: a snapshot stores a value once if it is both current and in the history", () => {
   const keys = new StrongKeyValues("global");
   for (const key of ["a", "b"]) keys.apply(put(key, "x".repeat(60_000)), START);
   expect(bytesOf(keys).length).toBeLessThan(121_000);
@@ -158,7 +158,7 @@ test("STRONG-13: a value that is the latest change as well is written once", () 
   expect(bytesOf(keys).length).toBeGreaterThan(120_000);
 });
 
-test("STRONG-13: bytes that are cut, longer or otherwise wrong are no state, and what was there stays", () => {
+test("STRONG-13: a truncated, padded or corrupt snapshot is rejected and leaves the state unchanged", () => {
   const keys = new StrongKeyValues("global");
   keys.apply(grant("l", 2_000), START);
   keys.apply(put("k".repeat(KEY_BYTES), { a: "é" }, { lease: "l" }), START);

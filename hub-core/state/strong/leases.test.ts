@@ -34,7 +34,7 @@ test("STRONG-8: a lease that ends takes its keys with it, in one revision", () =
   ]);
 });
 
-test("STRONG-8: of leases that end together the one that was over first goes first", () => {
+test("STRONG-8: leases that expire in one entry end in order of their deadlines", () => {
   const keys = new StrongKeyValues("global");
   for (const [lease, ttlMs] of [
     ["a", 3_000],
@@ -53,7 +53,7 @@ test("STRONG-8: of leases that end together the one that was over first goes fir
   ]);
 });
 
-test("STRONG-8: renewed it lasts, revoked it ends, ended it cannot be renewed or written under", () => {
+test("STRONG-8: a lease can be renewed and revoked, and an ended lease can be neither renewed nor used", () => {
   const keys = new StrongKeyValues("global");
   keys.apply(grant("l", 2_000), START);
   keys.apply(put("k", 1, { lease: "l" }), START);
@@ -73,7 +73,7 @@ test("STRONG-8: renewed it lasts, revoked it ends, ended it cannot be renewed or
   expect(keys.revision).toBe(2);
 });
 
-test("STRONG-9: with a new leader every lease has its full time again, however far ahead its clock is", () => {
+test("STRONG-9: a new leader resets every lease to its full TTL, however far ahead its clock is", () => {
   const keys = new StrongKeyValues("global");
   keys.apply(grant("short", 2_000), START);
   keys.apply(grant("long", 60_000), START);
@@ -109,7 +109,7 @@ test("STRONG-10: each holder of a key has a higher fencing token than the one be
   expect(tokens).toEqual([1, 3, 4, 7]);
 });
 
-test("STRONG-10: tokens of a key never go back, and change with every other holder, whatever is done", () => {
+test("STRONG-10: a key's fencing token never decreases and changes with every new holder", () => {
   fc.assert(
     fc.property(fc.array(keyValueOperation, { maxLength: 80 }), (operations) => {
       const keys = new StrongKeyValues("global");
@@ -128,7 +128,7 @@ test("STRONG-10: tokens of a key never go back, and change with every other hold
   );
 });
 
-test("STRONG-11: who has lost a key writes nothing under it any more", () => {
+test("STRONG-11: a write with an outdated fencing token is rejected", () => {
   const keys = new StrongKeyValues("global");
   keys.apply(grant("l", 2_000), START);
   keys.apply(put("lock", "mine", { lease: "l" }), START);

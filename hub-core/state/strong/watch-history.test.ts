@@ -20,7 +20,7 @@ function follow(keys: StrongKeyValues, since: number, limit: number, prefix = ""
 
 const listOf = (keys: StrongKeyValues): unknown[] => inside(keys.list({ prefix: "", limit: 1_000 })).keys;
 
-test("STRONG-6: from any revision, in pages of any size, the changes lead from what was listed there to what is", () => {
+test("STRONG-6: replaying the changes after any revision, in pages of any size, gives the current state", () => {
   fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (all, limit) => {
       const keys = new StrongKeyValues("global");
@@ -52,7 +52,7 @@ test("STRONG-6: from any revision, in pages of any size, the changes lead from w
   );
 });
 
-test("STRONG-6: a revision is told whole, in however small a page, and one to come is waited for", () => {
+test("STRONG-6: a revision is never split across pages, and a future revision has no changes yet", () => {
   const keys = new StrongKeyValues("global");
   keys.apply(grant("l", 1_000), START);
   for (const key of ["x", "y", "z"]) keys.apply(put(key, 1, { lease: "l" }), START);
@@ -70,7 +70,7 @@ test("STRONG-6: a revision is told whole, in however small a page, and one to co
   expect(inside(keys.changes({ prefix: "", since: 9 }))).toMatchObject({ changes: [], revision: 9 });
 });
 
-test("STRONG-7: the oldest revision is forgotten whole, and who needs it is told", () => {
+test("STRONG-7: the oldest revision is evicted as a whole, and watching from it fails", () => {
   const keys = new StrongKeyValues("global");
   for (let i = 0; i < MAX_CHANGES + 10; i++) keys.apply(put(`k${i % 7}`, i), START);
   expect(keys.usage().changes).toEqual({ used: MAX_CHANGES, max: MAX_CHANGES });
@@ -80,7 +80,7 @@ test("STRONG-7: the oldest revision is forgotten whole, and who needs it is told
   expect(inside(keys.changes({ prefix: "", since: 10, limit: 1 })).changes[0].revision).toBe(11);
 });
 
-test("STRONG-7: large values are fewer changes", () => {
+test("STRONG-7: the history holds fewer changes if values are large", () => {
   const keys = new StrongKeyValues("global");
   const value = "x".repeat(VALUE_BYTES - 2);
   for (let i = 0; i < 200; i++) keys.apply(put("k", value), START);
@@ -91,7 +91,7 @@ test("STRONG-7: large values are fewer changes", () => {
   expect(briefly(keys.changes({ prefix: "", since: 199 - changes.used }))).toBe("410 compacted");
 });
 
-test("STRONG-7: a revision that is more than the history holds is a gap for all who were before it", () => {
+test("STRONG-7: a revision larger than the history fails all watches from before it", () => {
   const keys = new StrongKeyValues("global");
   keys.apply(grant("l", 1_000), START);
   for (let i = 0; i < MAX_CHANGES + 50; i++) keys.apply(put(`k${i}`, 1, { lease: "l" }), START);
@@ -106,7 +106,7 @@ test("STRONG-7: a revision that is more than the history holds is a gap for all 
   expect(keys.usage().changes.used).toBe(1);
 });
 
-test("a page of changes ends with the revision that passes its bytes", () => {
+test("a page of changes ends with the revision that exceeds maxBytes", () => {
   const keys = new StrongKeyValues("global");
   for (let i = 0; i < 10; i++) keys.apply(put(`k${i}`, JSON.stringify("x".repeat(100))), START);
   expect(inside(keys.changes({ prefix: "", since: 0, maxBytes: 250 }))).toMatchObject({ revision: 3 });

@@ -13,7 +13,7 @@ const TYPES: readonly (readonly [string, readonly Operation[]])[] = [
 ];
 const RUNS = { numRuns: 300 };
 
-test.each(TYPES)("STATE-1: joins commute, associate and repeat without effect: %s", (_, operations) => {
+test.each(TYPES)("STATE-1: join is commutative, associative and idempotent: %s", (_, operations) => {
   fc.assert(
     fc.property(steps(operations), steps(operations), (one, two) => {
       const [a, b, c] = play([...one, ...two]).states as [KeyState, KeyState, KeyState];
@@ -27,22 +27,19 @@ test.each(TYPES)("STATE-1: joins commute, associate and repeat without effect: %
   );
 });
 
-test.each(TYPES)(
-  "STATE-1: deltas obey the same laws, any of them, though none is a whole state: %s",
-  (_, operations) => {
-    fc.assert(
-      fc.property(steps(operations), fc.infiniteStream(fc.nat(2)), (script, dealt) => {
-        const hands: KeyState[][] = [[], [], []];
-        for (const delta of play(script).deltas) hands[dealt.next().value as number]?.push(delta);
-        const [a, b, c] = hands.map(joined) as [KeyState, KeyState, KeyState];
-        expect(portrait(join(a, b))).toEqual(portrait(join(b, a)));
-        expect(portrait(join(join(a, b), c))).toEqual(portrait(join(a, join(b, c))));
-        expect(portrait(join(a, a))).toEqual(portrait(a));
-      }),
-      RUNS,
-    );
-  },
-);
+test.each(TYPES)("STATE-1: the join laws also hold for deltas: %s", (_, operations) => {
+  fc.assert(
+    fc.property(steps(operations), fc.infiniteStream(fc.nat(2)), (script, dealt) => {
+      const hands: KeyState[][] = [[], [], []];
+      for (const delta of play(script).deltas) hands[dealt.next().value as number]?.push(delta);
+      const [a, b, c] = hands.map(joined) as [KeyState, KeyState, KeyState];
+      expect(portrait(join(a, b))).toEqual(portrait(join(b, a)));
+      expect(portrait(join(join(a, b), c))).toEqual(portrait(join(a, join(b, c))));
+      expect(portrait(join(a, a))).toEqual(portrait(a));
+    }),
+    RUNS,
+  );
+});
 
 test.each(TYPES)(
   "STATE-2: deltas in any order, some of them twice, give what whole states give: %s",
@@ -69,7 +66,7 @@ test.each(TYPES)(
 );
 
 test.each(TYPES)(
-  "STATE-2: part of the deltas and the rest later, mixed with whole states, changes nothing: %s",
+  "STATE-2: delaying deltas and mixing them with full states gives the same result: %s",
   (_, operations) => {
     fc.assert(
       fc.property(steps(operations), fc.infiniteStream(fc.boolean()), (script, coin) => {
@@ -84,25 +81,22 @@ test.each(TYPES)(
   },
 );
 
-test.each(TYPES)(
-  "STATE-3: the newest contribution of each writer is all there is to know of a key: %s",
-  (_, operations) => {
-    fc.assert(
-      fc.property(steps(operations), (script) => {
-        const { states, contributions } = play(script);
-        const newest = ACTORS.flatMap((__, replica) =>
-          contributions.filter((each) => each.replica === replica).slice(-1),
-        );
-        expect(content(joined(newest.map(({ state }) => state)))).toEqual(content(joined(states)));
-        for (const { replica, state } of contributions) {
-          const later = newest.find((each) => each.replica === replica)?.state ?? EMPTY;
-          expect(covers(later, state)).toBe(true);
-        }
-      }),
-      RUNS,
-    );
-  },
-);
+test.each(TYPES)("STATE-3: joining each writer's newest contribution gives the full state: %s", (_, operations) => {
+  fc.assert(
+    fc.property(steps(operations), (script) => {
+      const { states, contributions } = play(script);
+      const newest = ACTORS.flatMap((__, replica) =>
+        contributions.filter((each) => each.replica === replica).slice(-1),
+      );
+      expect(content(joined(newest.map(({ state }) => state)))).toEqual(content(joined(states)));
+      for (const { replica, state } of contributions) {
+        const later = newest.find((each) => each.replica === replica)?.state ?? EMPTY;
+        expect(covers(later, state)).toBe(true);
+      }
+    }),
+    RUNS,
+  );
+});
 
 test.each(TYPES)("STATE-1: one state covers another exactly when joining it changes nothing: %s", (_, operations) => {
   fc.assert(
@@ -117,7 +111,7 @@ test.each(TYPES)("STATE-1: one state covers another exactly when joining it chan
 });
 
 test.each(TYPES)(
-  "STATE-2: two peers that relay the same writes to a third, each in its own order, leave it as they are: %s",
+  "STATE-2: a replica converges with two peers that relay the same writes in different orders: %s",
   (_, operations) => {
     fc.assert(
       fc.property(

@@ -12,7 +12,7 @@ const dot = (actor: string, stamp: number): Dot => ({ actor, stamp });
 const after = (state: KeyState, delta: KeyState | null): KeyState => join(state, delta as KeyState);
 const values = (state: KeyState, slot: "lww" | "mv"): string[] => versions(state, slot).map(({ value }) => value);
 
-test("STATE-4: a write takes the place of what it saw, and stands beside what it did not see", () => {
+test("STATE-4: a write replaces observed versions and keeps concurrent ones", () => {
   const one = after(EMPTY, assign(EMPTY, "mv", "", "1", dot("a", 1)));
   const here = after(one, assign(one, "mv", "", "2", dot("a", 2)));
   const there = after(one, assign(one, "mv", "", "3", dot("b", 2)));
@@ -22,7 +22,7 @@ test("STATE-4: a write takes the place of what it saw, and stands beside what it
   expect(values(after(both, assign(both, "mv", "", "4", dot("c", 3))), "mv")).toEqual(["4"]);
 });
 
-test("STATE-4: the last of concurrent versions is that of the highest stamp, and of equal stamps that of the higher actor", () => {
+test("STATE-4: concurrent versions are ordered by timestamp and then by actor", () => {
   const writes = [dot("a", 5), dot("c", 4), dot("b", 5)].map((d) => assign(EMPTY, "lww", "", d.actor, d));
   const orders = [
     [0, 1, 2],
@@ -35,7 +35,7 @@ test("STATE-4: the last of concurrent versions is that of the highest stamp, and
   }
 });
 
-test("STATE-5: a counter is the sum of what every actor added and took, counted once however often it comes", () => {
+test("STATE-5: a counter sums all actors' changes and counts duplicates once", () => {
   const here = count(EMPTY, "", 5, dot("a", 1)) as KeyState;
   const there = count(EMPTY, "", -2, dot("b", 1)) as KeyState;
   const both = [here, there, here, there].reduce(join, EMPTY);
@@ -43,7 +43,7 @@ test("STATE-5: a counter is the sum of what every actor added and took, counted 
   expect(total(after(both, count(both, "", 4, dot("a", 2))))).toBe(7);
 });
 
-test("STATE-5: a counter that was removed has forgotten what the removal saw, and keeps what was counted meanwhile", () => {
+test("STATE-5: deleting a counter cancels observed changes and keeps concurrent ones", () => {
   const five = count(EMPTY, "", 5, dot("a", 1)) as KeyState;
   const gone = after(five, clear(five, "", dot("b", 2)));
   expect(total(gone)).toBeNull();
@@ -57,7 +57,7 @@ test("STATE-5: a sum that would not be exact any more is refused", () => {
   expect(count(most, "", 1, dot("a", 2))).toBeNull();
 });
 
-test("STATE-6: a removal takes the adds that it saw, and a concurrent add wins", () => {
+test("STATE-6: a removal deletes the observed adds, and a concurrent add wins", () => {
   const added = add(EMPTY, "set", "", ["1"], [dot("a", 1)]);
   const removed = after(added, remove(added, "set", "", ["1"], dot("b", 2)));
   expect(elements(join(added, removed), "set")).toEqual([]);
@@ -87,7 +87,7 @@ test("STATE-7: fields of a map are values, counters or sets; a removed field kee
   expect(total(join(removed, meanwhile), "visits")).toBe(1);
 });
 
-test("STATE-8: a key that hubs made of two types at once shows the same one everywhere, and the other when that is removed", () => {
+test("STATE-8: a key concurrently created with two types shows the same type everywhere, and the other once that is removed", () => {
   const set = add(EMPTY, "set", "", ["1"], [dot("a", 1)]);
   const counter = count(EMPTY, "", 1, dot("b", 1)) as KeyState;
   const both = join(set, counter);
