@@ -1,6 +1,6 @@
 /**
- * Every state of a machine, breadth first, so that the first broken promise comes with one of the shortest ways to it. States are told
- * apart by 128 bits of a hash of their key: two of ten million different ones are taken for equal with a chance below 10⁻²⁴.
+ * Visits every state of a model breadth-first, so that the first violation has a shortest trace. States are identified
+ * by a 128-bit hash. Among ten million states, the chance of a collision is below 10⁻²⁴.
  */
 import { hash } from "node:crypto";
 import type { Machine } from "./machine.ts";
@@ -18,7 +18,7 @@ export interface Exploration<State> {
   readonly states: number;
   /** Actions tried, also those that led where somebody had been. */
   readonly transitions: number;
-  /** Of the deepest state: the fewest actions that lead to it. */
+  /** Length of the shortest path to the deepest state. */
   readonly depth: number;
   readonly ms: number;
   readonly violation: Violation<State> | null;

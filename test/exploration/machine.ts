@@ -6,16 +6,16 @@ export interface Machine<State> {
   /** Canonical: equal for states from which the same can happen, and for no others. */
   key(state: State): string;
   /**
-   * The state under every renaming of what is interchangeable, itself included: states that one renaming makes equal are looked at once
-   * (Clarke et al. 1996, symmetry reduction). Left out: there is none. The promises must not tell renamed states apart.
+   * Optional symmetry reduction (Clarke et al. 1996). Returns the state under every permutation of interchangeable
+   * parts, including the identity. The invariants must not distinguish these states.
    */
   symmetric?(state: State): Iterable<State>;
-  /** Promises that this state breaks, in words; none when it is right. */
+  /** Describes the invariants that this state violates, if any. */
   violations(state: State): readonly string[];
 }
 
 export interface Successor<State> {
-  /** What happened, for people who read a trace. */
+  /** A readable description of the transition. */
   readonly action: string;
   readonly state: State;
 }

@@ -1,4 +1,4 @@
-/** What an exploration saw, in words. */
+/** Formats the result of an exploration. */
 import type { Exploration } from "./explore.ts";
 
 export function describeExploration<State>(

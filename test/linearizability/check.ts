@@ -1,4 +1,7 @@
-/** A recorded history against the promises of the strong store. Keys are independent objects, so each is searched alone (Herlihy & Wing 1990, locality). */
+/**
+ * Checks a recorded history of strong keys for linearizability. Each key is searched separately, because
+ * linearizability is local (Herlihy & Wing 1990).
+ */
 import { linearize, MOST_CONFIGURATIONS } from "./just-in-time.ts";
 import { type KeyCall, keyCalls } from "./key-call.ts";
 import { keyValueModel, STORE_VERSIONS, type VersionRules } from "./key-value-model.ts";

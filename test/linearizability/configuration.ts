@@ -40,7 +40,7 @@ export class ConfigurationSet<State> {
     this.#states = states;
   }
 
-  /** False when it was there, or a better one was. */
+  /** Returns false if the set already has this configuration or one that dominates it. */
   add(configuration: Configuration<State>): boolean {
     const key = `${configuration.done.join()}|${this.#states.bucket(configuration.state)}`;
     const rivals = this.#byKey.get(key);

@@ -11,15 +11,18 @@ export interface Plan {
   readonly processes: number;
   readonly keys: number;
   readonly operations: number;
-  /** Of all operations: the answer is lost. A third of these take effect in time, a third late, a third never. */
+  /**
+   * Fraction of operations whose response is lost. A third of these take effect in time, a third late and a third
+   * never.
+   */
   readonly unknown: number;
-  /** Of all operations: refused without effect. */
+  /** Fraction of operations that are rejected without effect. */
   readonly refused: number;
   /** Distinct values, or out of this many. */
   readonly values?: number;
 }
 
-/** What a wrong store does to the effect of this number. */
+/** A fault injected into one numbered effect of the store. */
 export interface StoreFault {
   readonly effect: number;
   /** Acknowledged and forgotten, or applied a second time. */
@@ -146,7 +149,7 @@ class Run {
     return outcome;
   }
 
-  /** As if the precondition held: that is what a doubled write does. */
+  /** Applies a write again without checking its precondition, to simulate a duplicate. */
   #again(operation: Operation, before: Entry): Entry {
     if (operation.kind !== "write" && operation.kind !== "cas") return before;
     this.#revision += 1;

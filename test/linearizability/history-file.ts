@@ -10,7 +10,7 @@ export function toLines(history: readonly Operation[]): string {
   return history.map((operation) => `${JSON.stringify(operation)}\n`).join("");
 }
 
-/** Empty lines are skipped; anything else that is no operation is told with its line, from 1. */
+/** Parses a history. Empty lines are skipped, and invalid ones are reported with their line number. */
 export function fromLines(text: string): LoadedHistory {
   const history: Operation[] = [];
   for (const [index, line] of text.split("\n").entries()) {

@@ -1,6 +1,6 @@
 /**
- * What an answer of `/api/state/{key}` says of the operation that was asked (docs/API.md). An answer that the API does not promise is an
- * error of the API, so it is thrown, not taken for an outcome.
+ * Maps a response of `/api/state/{key}` to an outcome (docs/API.md). An undocumented response is a bug in the API, so
+ * it throws.
  */
 import { z } from "zod";
 import type { Operation, OutcomeOf } from "./operation.ts";
@@ -14,7 +14,7 @@ export interface HttpAnswer {
 const entry = z.object({ value: z.json(), version: z.int(), revision: z.int() });
 const removal = z.object({ revision: z.int() });
 const problem = z.object({ code: z.string() });
-/** What stood there instead; null for an absent key. */
+/** The key's actual version, or null if it is absent. */
 const mismatch = z.object({ version: z.int().nullable().optional() });
 
 export const NO_ANSWER = { kind: "unknown" } as const;

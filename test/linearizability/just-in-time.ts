@@ -1,11 +1,12 @@
 /**
- * Whether calls that overlapped can have had their effects one after the other, each between its invocation and its return (Wing & Gong 1993).
- * Lowe's way ("Testing for linearizability", 2017): walk through the history in time, keep every configuration it can be in, and let calls
- * take effect only when one that returns needs them to. So the work is in the number of calls open at a time, not in the length.
+ * Searches for a sequential order in which each call takes effect between its invocation and its return (Wing & Gong
+ * 1993). Following Lowe ("Testing for linearizability", 2017), it walks through the history, keeps every possible
+ * configuration, and applies calls only when a returning call needs them. The cost depends on concurrency rather than
+ * on the history's length.
  *
- * Calls of unknown outcome stay open for ever, which is where naive searches explode. Here alike ones are counted instead of told apart,
- * a configuration that has used more of them than another that is equal otherwise is dropped, and the search is narrow at first: an order
- * that is found is an order, however many were not looked at. Only when none is found does it widen (Ginsberg & Harvey 1992).
+ * Calls with an unknown outcome never return, which makes a naive search explode. Equivalent calls are therefore only
+ * counted, and of two otherwise equal configurations, the one that used more of them is dropped. The search also starts
+ * narrow and widens only if it finds no order (Ginsberg & Harvey 1992).
  */
 import {
   type Configuration,
@@ -22,7 +23,7 @@ import type { Call, Model } from "./model.ts";
 export type Ordering<State> =
   | { readonly kind: "ordered"; readonly order: readonly number[]; readonly configurations: number }
   | ({ readonly kind: "stuck"; readonly configurations: number } & Stuck<State>)
-  /** Too many ways to look at: neither right nor wrong. */
+  /** The search exceeded its limit without a result. */
   | { readonly kind: "undecided"; readonly configurations: number };
 
 export interface Stuck<State> {
@@ -41,7 +42,9 @@ export interface Stuck<State> {
 export const MOST_CONFIGURATIONS = 5_000_000;
 /** Configurations kept from one return to the next, at each attempt. */
 const WIDTHS = [64, 640, 6_400];
-/** As many times the width may be looked at on the way to the next return: that bounds memory, at some 100 MB. */
+/**
+ * Limit on the configurations visited per return, as a multiple of the search width. It bounds memory at about 100 MB.
+ */
 const DETOURS = 16;
 
 /** `limit`: configurations explored, over all attempts. */

@@ -1,9 +1,10 @@
 /**
- * The recorded operations of one key as calls of the model, with what the rest of the history tells about those of unknown outcome:
+ * Converts one key's recorded operations into calls of the model, using the rest of the history to resolve unknown
+ * outcomes:
  *
- * - refused ones, unanswered reads and stale reads say nothing of the order;
- * - an unanswered write whose value only it wrote, and somebody read, did take effect: before that answer came, at the version it told;
- * - unanswered writes of values that nobody read are all alike.
+ * - Rejected operations, unanswered reads and stale reads do not constrain the order.
+ * - An unanswered write whose unique value was read took effect before that read returned, at the version read.
+ * - Unanswered writes whose values were never read are equivalent.
  */
 import { type Json, type Millis, unreachable } from "../../hub-core/common/types.ts";
 import type { KeyOp } from "./key-value-model.ts";
@@ -65,7 +66,7 @@ function mismatch(operation: Operation, seen: number | "absent" | null): KeyOp {
   const than = operation.kind === "cas" || operation.kind === "delete" ? operation.expect : null;
   if (than === null) throw new Error(`${operation.kind} of ${operation.key}: a mismatch without a precondition`);
   if (seen !== "absent") return { kind: "see-other", than, version: seen };
-  // It said that the key is absent, when that is what was asked: no state answers so.
+  // A failed "absent" precondition that also reports the key as absent is impossible in any state.
   return than === "absent" ? { kind: "see", value: null, version: 0 } : { kind: "see-absent" };
 }
 

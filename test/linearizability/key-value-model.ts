@@ -57,7 +57,7 @@ export function describeKeyState({ value, version, exact }: KeyState): string {
   return version === 0 ? "absent, never written" : `absent, last at ${at}`;
 }
 
-/** Of states with the same value. */
+/** Compares two states that have the same value. */
 function covers({ recreate }: VersionRules, state: KeyState, other: KeyState): boolean {
   if (state.version === other.version && state.exact === other.exact) return true;
   // While a key is absent its version only says what the next one must exceed.

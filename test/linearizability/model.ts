@@ -1,4 +1,4 @@
-/** What a correct object would do, one operation at a time. States are values: `step` makes a new one or gives the same back. */
+/** A sequential specification. States are immutable, so `step` returns a new state or the same one. */
 export interface Model<State, Op> {
   readonly initial: State;
   /**
@@ -8,7 +8,10 @@ export interface Model<State, Op> {
   step(state: State, op: Op): State | null;
   /** Only states of the same bucket are compared. */
   bucket(state: State): string;
-  /** Of two states of one bucket: whatever can follow `other` can follow `state`. True of equal ones at least. */
+  /**
+   * True if every continuation of `other` is also valid for `state`. Both are in the same bucket, and equal states must
+   * cover each other.
+   */
   covers(state: State, other: State): boolean;
   /** True when `op` cannot take effect in `state` nor in any state that can follow it. Prunes; `false` is always right. */
   never(state: State, op: Op): boolean;
@@ -21,6 +24,6 @@ export interface Model<State, Op> {
 export interface Call<Op> {
   readonly op: Op;
   readonly invokedAt: number;
-  /** It took effect before this. Infinity: at any later time, or never. */
+  /** The call took effect before this time. Infinity means at any later time, or never. */
   readonly returnedAt: number;
 }

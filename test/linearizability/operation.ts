@@ -14,7 +14,7 @@ const found = z.strictObject({ kind: z.literal("found"), value: json, version })
 const absent = z.strictObject({ kind: z.literal("absent") });
 const written = z.strictObject({ kind: z.literal("written"), version, revision, created: z.boolean() });
 const deleted = z.strictObject({ kind: z.literal("deleted"), revision });
-/** 412, with what stood there instead; null when the answer did not say. */
+/** A 412 response with the key's actual version, or null if the response omitted it. */
 const mismatch = z.strictObject({
   kind: z.literal("mismatch"),
   seen: z.union([version, z.literal("absent"), z.null()]),
@@ -67,7 +67,7 @@ export const operationSchema = z.discriminatedUnion("kind", [
 export type Operation = z.infer<typeof operationSchema>;
 export type Expectation = z.infer<typeof expectation>;
 
-/** What a client asks for, before anything is known of how it went. */
+/** An operation's request, without its outcome. */
 export type Action = Operation extends infer Each
   ? Each extends Operation
     ? Omit<Each, "process" | "invokedAt" | "returnedAt" | "outcome">

@@ -39,7 +39,7 @@ export function staleReadsBack(operations: readonly Operation[]): WentBack[] {
   return [...reads.values()].flatMap((session) => goesBack("stale-read", session, 0));
 }
 
-/** Those that began after one with a greater number returned; `gap` is by how much they must exceed it. */
+/** Finds operations that began after one with a greater number had returned. `gap` is the required minimum increase. */
 function goesBack(kind: WentBack["kind"], items: readonly Numbered[], gap: 0 | 1): WentBack[] {
   const returns = items.toSorted((a, b) => (a.operation.returnedAt ?? 0) - (b.operation.returnedAt ?? 0));
   const found: WentBack[] = [];

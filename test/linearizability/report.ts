@@ -1,11 +1,11 @@
-/** A verdict in words: what was promised, and which operations break it. */
+/** Formats a verdict, with the violated guarantee and the operations involved. */
 import { unreachable } from "../../hub-core/common/types.ts";
 import { findingOf, type Unordered, type Verdict } from "./check.ts";
 import { canonical } from "./key-call.ts";
 import type { Expectation, Operation } from "./operation.ts";
 import type { WentBack } from "./real-time-order.ts";
 
-/** Of the order that was found, and of pairs that went back. */
+/** Maximum number of operations or out-of-order pairs to print. */
 const SHOWN = 8;
 const LONGEST_VALUE = 40;
 

@@ -58,9 +58,9 @@ export function silentLinkBound(config: HubConfig): DurationMs {
 }
 
 /**
- * From the cut of a road that swallows what is sent on it to the next acknowledged write at its one end: one end notices the
- * silence, the other what comes round; what was handed to the leader is handed again, and goes there and back by way of others,
- * twice, as the log has to be matched anew.
+ * Time limit from a silent link failure to the next acknowledged write. One end must detect the silence, and the other
+ * the relayed messages. The command is then resent by relay, which takes two round trips because the logs must be
+ * matched again.
  */
 export function cutRoadBound(config: HubConfig, rttMs: DurationMs): DurationMs {
   const { electionMs, heartbeatMs } = timingOf(config.membership.probeIntervalMs);

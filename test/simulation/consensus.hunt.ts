@@ -3,7 +3,7 @@ import { parseCli } from "./cli-options.ts";
 import { CONSENSUS_MARKS } from "./expected-marks.ts";
 import { runSeed } from "./seed-worker.ts";
 
-/** Groups in which leaders fall, replicas are lost and frames go astray: what `npm run simulate` says with these options. */
+/** Options for `npm run simulate` that fail leaders, lose replicas and drop frames. */
 const STANDARD = [
   "--group 5 --minutes 3 --clusters 2 --state-writes 0 --exactly --every 4 --faults leader-isolation,freeze,loss,duplication",
   "--group 4 --minutes 4 --clusters 2 --state-writes 0 --exactly --every 8 --faults storage-loss,eviction,crash,leader-isolation",

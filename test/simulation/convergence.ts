@@ -1,4 +1,4 @@
-/** Whether the whole federation agrees: on who lives, and on every record. */
+/** Checks whether all hubs agree on membership and on every record. */
 import { type DurationMs, downGroupOf, type HubId, type Millis, upGroupOf } from "../../hub-core/common/types.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
@@ -20,7 +20,10 @@ export class Agreement {
     this.#world = world;
   }
 
-  /** The first disagreement, in words, or null. Call it every so often: it remembers what was written when. */
+  /**
+   * Describes the first disagreement, or returns null. Call it periodically, because it tracks when records were
+   * written.
+   */
   open(): string | null {
     const due = this.#due();
     return (

@@ -1,7 +1,7 @@
 /** The rare branches that runs of many seeds must have reached between them, or they have shown less than they seem to. */
 import { FAULTS } from "./faults/plan.ts";
 
-/** Of consensus: what its hubs log, what their storage shows, what clients are told. */
+/** Consensus marks, collected from logs, storage and client replies. */
 export const CONSENSUS_MARKS: readonly string[] = [
   "consensus_leader",
   "consensus_stepped_down",

@@ -1,4 +1,4 @@
-/** A run that broke a promise: which, when, and what led to it. */
+/** Describes a failed run: the violated invariant, the time and the preceding trace. */
 import type { Millis } from "../../hub-core/common/types.ts";
 import type { TraceEntry } from "./trace.ts";
 

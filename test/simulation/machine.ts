@@ -1,4 +1,4 @@
-/** What the world needs of a hub: the contract's `step`, and an observer's look inside for the invariants. */
+/** The simulator's interface to a hub: `step`, and read access for the invariants. */
 import type { CatalogView } from "../../hub-core/common/catalog-view.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
@@ -58,7 +58,7 @@ export interface ReplicaView {
   readonly lastIndex: number;
   readonly commit: number;
   readonly applied: number;
-  /** Of the state at `applied`. */
+  /** Hash of the state at index `applied`. */
   readonly hash: number;
   /** Silent until something happens. */
   readonly quiet: boolean;
@@ -85,10 +85,10 @@ export interface Insight {
 
 /** Eventual state as a hub has it. */
 export interface StateInsight {
-  /** Those with something to read. */
+  /** Returns the keys that have a value. */
   keys(): readonly string[];
   read(key: string): EventualValue | undefined;
-  /** Of its hybrid clock over its own wall clock at that time, and the most that may be. */
+  /** Returns how far the hybrid clock is ahead of the wall clock, and the allowed maximum. */
   clockAhead(now: Millis): { readonly ms: DurationMs; readonly max: DurationMs };
 }
 
@@ -97,7 +97,7 @@ export interface MachineKind<M extends Machine = Machine> {
   create(options: MachineOptions, now: Millis): M;
   /** Null when there is nothing to see. */
   inspect(machine: M): Insight | null;
-  /** What one hub takes another for; undefined when it does not know it. */
+  /** Returns one hub's view of another's state, or undefined if it does not know that hub. */
   opinion(machine: M, about: HubId): MemberState | undefined;
   /** Rumors received so far, and how many of them were known already. */
   gossip(machine: M): { readonly received: number; readonly duplicates: number };
@@ -108,6 +108,6 @@ export interface MachineKind<M extends Machine = Machine> {
   replicas(machine: M): readonly ReplicaView[];
   /** Messages of consensus that went by way of a third hub. */
   relayed(machine: M): number;
-  /** What the hub says of a proposal; undefined when it does not know it. */
+  /** Returns the hub's view of a proposal, or undefined if it is unknown. */
   proposal(machine: M, group: GroupId, proposalId: string): unknown;
 }

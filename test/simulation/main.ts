@@ -1,6 +1,6 @@
 /**
- * `npm run simulate`: one seed in detail, or many as a table. Exit code 1 when any promise was broken, 2 for bad options, 130
- * when it was interrupted: it says what it has by then.
+ * `npm run simulate` prints one seed in detail or many as a table. It exits with 1 for a violation, 2 for bad options,
+ * and 130 after an interrupt, which prints the results so far.
  */
 import { type CliOptions, parseCli, USAGE } from "./cli-options.ts";
 import { EXPECTED_MARKS } from "./expected-marks.ts";
@@ -57,7 +57,7 @@ function readOptions(): CliOptions {
     if (typeof parsed !== "string") return parsed;
     console.error(parsed);
   } catch (error) {
-    // What parseArgs throws is about the arguments and says so.
+    // The errors of parseArgs already describe the bad argument.
     console.error(error instanceof Error ? error.message : error);
   }
   console.error(USAGE);

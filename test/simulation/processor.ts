@@ -5,7 +5,7 @@ import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 const LONGEST_QUEUE_MS: DurationMs = 400;
 
 export class Processor {
-  /** What handling one event takes. 0: the machine has nothing else to do. */
+  /** Time to handle one event. It is 0 on an idle machine. */
   eventMs: DurationMs = 0;
   #freeAt: Millis = 0;
 

@@ -63,7 +63,7 @@ export class ProgressLine {
     return `${phase} ${Math.round(100 * fraction)} % (${minutes} virtual minutes)`;
   }
 
-  /** By the share of the trouble that is over: nothing else has a known length. */
+  /** Estimates the remaining time from the fault phase, the only phase of known length. */
   #eta(realMs: number): string {
     const fractions = [...this.#running.values()].reduce((sum, { fraction }) => sum + fraction, this.#done);
     if (fractions <= 0) return "ETA unknown";

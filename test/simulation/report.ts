@@ -1,4 +1,4 @@
-/** Outcomes in words. */
+/** Formats the outcomes of runs. */
 import type { DemandReport } from "./demand/demand.ts";
 import type { Outcome } from "./simulation.ts";
 import { formatEntry } from "./trace.ts";

@@ -1,4 +1,4 @@
-/** One thread of a run: gets a seed, tells how far it is, gives back its outcome. */
+/** A worker thread that runs a seed, reports progress and returns the outcome. */
 import { parentPort, workerData } from "node:worker_threads";
 import { type CliOptions, parseCli } from "./cli-options.ts";
 import { realHubs } from "./hub-kind.ts";
@@ -13,7 +13,7 @@ export type WorkerWord =
   | { readonly kind: "result"; readonly result: SeedResult }
   | { readonly kind: "progress"; readonly seed: number; readonly progress: Progress };
 
-/** Between two words on how far a seed is, in real time. */
+/** Real-time interval between progress reports. */
 const TELL_EVERY_MS = 250;
 
 export function runSeed(options: CliOptions, seed: number, progress?: (progress: Progress) => void): SeedResult {

@@ -36,7 +36,7 @@ export class SimHub {
   /** Events that arrived while frozen, in order. */
   readonly inbox: HubEvent[] = [];
   readonly timers = new Map<TimerName, { readonly token: number; readonly at: Millis; readonly order: number }>();
-  /** Of this run. */
+  /** The health check queue of the current process. */
   checks: CheckQueue | null = null;
   readonly ends = new Map<LinkId, End>();
   /** Extra time before each event is handled. */
@@ -44,7 +44,7 @@ export class SimHub {
   crashPoint: CrashPoint | null = null;
   death: { readonly at: Millis; readonly kind: DeathKind } | null = null;
   protocolVersion: number | null = null;
-  /** Faults beyond what the promises cover that trouble this hub at the moment. */
+  /** Number of active faults on this hub that exceed what the guarantees cover. */
   #troubles = 0;
   #calmSince: Millis = 0;
   /** The time of this hub's last step by its own clock: `now` never goes back within a run. */
@@ -65,7 +65,7 @@ export class SimHub {
     return this.machine !== null;
   }
 
-  /** Since when nothing beyond the promises has troubled this hub; Infinity while something does. */
+  /** When the last fault beyond the guarantees ended, or Infinity while one is active. */
   get calmSince(): Millis {
     return this.#troubles > 0 ? Number.POSITIVE_INFINITY : this.#calmSince;
   }

@@ -34,14 +34,14 @@ export interface SimulationOptions {
   /** Mean time between two strikes; null: drawn by the seed. */
   readonly every?: DurationMs | null;
   readonly clusters?: number;
-  /** Of eventual state, all users together. */
+  /** Total rate of writes to eventual keys. */
   readonly stateWritesPerMinute?: number;
   /** Clients of strong keys, in each group. */
   readonly clients?: number;
   /** Clients ask for so much of what the clusters of their region can carry, and regions are lost; absent: there are none. */
   readonly demand?: number;
   readonly print?: (line: string) => void;
-  /** Told every so often, in virtual time, how far the run is. */
+  /** Called with the run's progress at intervals of virtual time. */
   readonly progress?: (progress: Progress) => void;
 }
 
@@ -65,7 +65,7 @@ export interface Outcome {
   readonly convergedAfterMs: DurationMs | null;
   readonly marks: readonly (readonly [mark: string, count: number])[];
   readonly demand: DemandReport | null;
-  /** Of clients of strong keys. */
+  /** Response times seen by clients of strong keys. */
   readonly waits: readonly Waits[];
 }
 
@@ -94,7 +94,7 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
   };
 }
 
-/** What is told of a run even when it fails. */
+/** The results that are reported even if the run fails. */
 interface Stage {
   demand: Demand | null;
   consultation: Consultation | null;
@@ -183,7 +183,7 @@ export function awaitQuiet(
   return world.clock.now - start;
 }
 
-/** Whatever breaks while the world runs is the finding of this run: it comes back with what led to it. */
+/** Turns any exception during the run into a `Failure` with the preceding trace. */
 function guard(world: World, run: () => void): Failure | null {
   try {
     run();

@@ -1,4 +1,7 @@
-/** Nothing but links: dials its seeds and, at every beat, says something long to each peer, which tells what reached it whole. */
+/**
+ * A machine that only has links. It dials its seeds, periodically sends long messages, and reports those that arrive
+ * intact.
+ */
 import { contextAt } from "../../hub-core/common/context.test-helper.ts";
 import { Metrics } from "../../hub-core/common/metrics.ts";
 import { Random } from "../../hub-core/common/random.ts";
@@ -16,7 +19,7 @@ const LONGEST = 150_000;
 
 type Speech = MessageOf<"group-relay">;
 
-/** What `from` says as its number so and so: short, long, and anything between. */
+/** Returns the numbered message that `from` sends. Its length varies with the number. */
 export function speech(from: HubId, to: HubId, number: number): Speech {
   const random = new Random(number * 1_000 + from.charCodeAt(from.length - 1));
   const length = Math.floor(random.float() ** 3 * LONGEST);

@@ -1,4 +1,4 @@
-/** Who is in the federation and where, for a given number of hubs; and how each is configured. */
+/** Generates the identities, locations and configurations for a given number of hubs. */
 import type { Coordinates, HubIdentity } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
 import { configsOf, type Profile } from "./hub-settings.ts";
@@ -61,7 +61,7 @@ export function flatGroup(members: number, profile: Profile): Topology {
     const id = `local-hub-${where.region}-${String(child).padStart(3, "0")}`;
     identities.push(identity(id, "local", where, `regional-hub-${where.region}`, child));
   }
-  // A region of the product has 20 local hubs unless its file says more; these groups are to show where it ends.
+  // Raise the default limit of 20 local hubs, because these groups test how far a group scales.
   const hubs = configsOf(identities, profile, { limits: { max_child_hubs: 200 } });
   return { name: `group of ${members}`, hubs };
 }

@@ -1,4 +1,4 @@
-/** What happened, as a running hash of everything and the last lines in words. Equal hashes: equal runs, byte for byte. */
+/** A running hash of all events, and the last lines as text. Equal hashes mean identical runs. */
 import type { Millis } from "../../hub-core/common/types.ts";
 
 export interface TraceEntry {
@@ -6,7 +6,7 @@ export interface TraceEntry {
   readonly who: string;
   readonly what: string;
   readonly detail: string | number;
-  /** Of the frame, for frames. */
+  /** The frame's size, if the line describes a frame. */
   readonly bytes: number;
 }
 

@@ -6,7 +6,7 @@ import type { Groups } from "./consensus/groups.ts";
 import { Violation } from "./failure.ts";
 import type { World } from "./world.ts";
 
-/** The first thing that is not as it should be, in words, or null. */
+/** Describes the first reason why a group has not settled, or returns null. */
 export function restless(world: World, groups: Groups): string | null {
   for (const group of groups.all()) {
     const open = restlessIn(world, groups, group);
@@ -30,13 +30,14 @@ function restlessIn(world: World, groups: Groups, group: GroupRecord): string | 
     if (numbers.get(hub.id) !== here?.replica) return `${hub.id} is not the replica that its configuration names`;
     if (outgoing !== null || numbers.size !== members.length || voters.length !== Math.min(MAX_VOTERS, members.length))
       return `${hub.id} has ${voters.length} voters and ${learners.length} learners of ${members.length}`;
-    // A learner is silent anyway: the leader's word that it will be may overtake its last one, on another way.
+    // Skip learners, which have no timer. The quiesce message may overtake the leader's previous append on another
+    // path.
     if (!view.quiet && voters.some(({ hubId }) => hubId === hub.id)) return `${hub.id} is not silent`;
   }
   return null;
 }
 
-/** What every hub says of every proposal, against the count of its votes. */
+/** Compares every hub's view of every proposal with the recount. */
 export function countBallots(world: World, groups: Groups): void {
   for (const { id, members, ledger } of groups.all()) {
     for (const proposalId of ledger.ballots.ids) {

@@ -96,7 +96,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
     return hub.machine ? this.#kind.inspect(hub.machine as M) : null;
   }
 
-  /** What `observer` takes `subject` for. */
+  /** Returns the membership state of `subject` as `observer` sees it. */
   opinion(observer: SimHub, subject: SimHub): MemberState | undefined {
     return observer.machine ? this.#kind.opinion(observer.machine as M, subject.id) : undefined;
   }
@@ -213,7 +213,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
   jumpClock(hub: SimHub, ahead: DurationMs): void {
     this.note(hub.id, "clock jumps", ahead);
     hub.skewMs += ahead;
-    // What the clock has passed is due; the rest comes that much sooner.
+    // Reschedule the timers for the new clock. Those now in the past fire immediately.
     for (const [name, timer] of [...hub.timers]) this.#schedule(hub, name, timer.token, timer.at - ahead);
   }
 
@@ -246,7 +246,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
     this.#handle(hub, run, event);
   }
 
-  /** Asks a hub; `answered` hears the reply, unless the hub dies first. */
+  /** Sends a request to a hub. `answered` gets the reply unless the hub dies first. */
   ask(hub: SimHub, request: Request, answered: (reply: Reply) => void): void {
     this.#questions += 1;
     const id = `q${this.#questions}`;
@@ -289,7 +289,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
       case "reply": {
         const answered = this.#asked.get(effect.id);
         this.#asked.delete(effect.id);
-        // Not within the step: whoever hears it may ask again.
+        // Deliver the reply after this step, because the callback may send another request.
         if (answered) this.clock.after(0, () => answered(effect.reply));
         return;
       }

@@ -7,7 +7,7 @@ export const EPOCH_MS = 2 ** -10;
 export type Renaming = readonly number[];
 export const HUBS = ["A", "B", "C", "D"] as const;
 
-/** Of nobody's behaviour, said elsewhere in the text, or a function of other fields. */
+/** Fields that do not affect behaviour, are serialised elsewhere, or derive from other fields. */
 const OMITTED = new Set([
   "_s",
   "_keeper",
@@ -21,7 +21,7 @@ const OMITTED = new Set([
 ]);
 /** Lists of hubs whose order decides nothing where hubs are renamed. */
 const SETS = new Set(["voters", "outgoing", "learners", "proposers"]);
-/** Points in time of which only whether they come at all decides: it is the only deadline of whoever has it. */
+/** Deadlines for which it only matters whether they are set, because their owner has no other deadline. */
 const WHETHER = new Set(["_electionAt"]);
 /** Every other point in time, by how far it is: two epochs ago is long ago for every rule. */
 const WHEN = /At$|^until$/;
@@ -73,7 +73,7 @@ export class Canonical {
     if (value instanceof Map)
       return `<${[...value].map(([key, one]) => `${this.text(key)}:${this.text(one)}`).sort()}>`;
     if (value instanceof Uint8Array) throw new Error(`${field} holds bytes: what they mean is not said`);
-    // An entry as it is stored is a function of what it says.
+    // An entry's bytes derive from its content.
     if (Object.hasOwn(value, "entry") && Object.hasOwn(value, "bytes"))
       return this.text((value as { entry: unknown }).entry);
     let all = "{";

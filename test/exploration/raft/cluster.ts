@@ -158,7 +158,7 @@ export class RaftGroup implements Machine<Cluster> {
     return false;
   }
 
-  /** Asks others whether they would elect it, as few of them as it takes, who have not heard their leader for long; and stands. */
+  /** Runs a pre-vote with a minimal set of voters whose leader contact has expired, and then starts the election. */
   *#stand(cluster: Cluster, self: HubId): Iterable<Successor<Cluster>> {
     const asks = this.replicas.after(this.#of(cluster, self), { kind: "time-out" });
     if (asks.to.view.role !== "pre-candidate") {
@@ -202,7 +202,7 @@ export class RaftGroup implements Machine<Cluster> {
     return cluster.replicas.filter(({ self, view }) => self !== leader && view.isVoter).map(({ self }) => self);
   }
 
-  /** As `nextConfiguration` of the roster would have it. */
+  /** Mirrors `nextConfiguration` in consensus/roster.ts. */
   #nextConfiguration(present: Configuration): Configuration | null {
     const { voters, learners, threshold } = present;
     const joint = (next: readonly Replica[]): Configuration => ({
@@ -273,7 +273,7 @@ export class RaftGroup implements Machine<Cluster> {
     });
   }
 
-  /** What may be on its way, with `sent`. */
+  /** Returns the possible sets of in-flight messages after adding `sent`. */
   #networks(before: readonly number[], sent: readonly number[], replicas: readonly ReplicaState[]): number[][] {
     const { messages } = this.replicas;
     const live = (number: number): boolean => {
@@ -306,7 +306,7 @@ function inTwo(number: number): string {
 
 const inverses = new Map<Renaming, readonly number[]>();
 
-/** By new name, the old one. */
+/** Maps each new hub index to the old one. */
 function inverse(renaming: Renaming): readonly number[] {
   const known = inverses.get(renaming);
   if (known) return known;
@@ -323,7 +323,7 @@ function entryAt(place: number, term: number, configuration: Configuration): Ent
   return { term, at: 0, body: place === 0 ? { kind: "configuration", configuration } : { kind: "noop" } };
 }
 
-/** For people. */
+/** Formats a state for a readable trace. */
 export function describeCluster({ replicas, network }: Cluster, group: RaftGroup): string {
   const each = replicas.map(({ self, view }) => {
     const log = view.log.map((number) => {

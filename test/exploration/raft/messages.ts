@@ -1,4 +1,4 @@
-/** What is on its way, each message once by number. */
+/** Assigns a number to each distinct in-flight message. */
 import type { HubId } from "../../../hub-core/common/types.ts";
 import type { RaftMessage } from "../../../hub-core/consensus/raft/index.ts";
 import { Canonical, type Renaming, type Texts } from "./canonical.ts";
@@ -10,9 +10,9 @@ export interface Carried {
   readonly from: HubId;
   readonly to: HubId;
   readonly message: RaftMessage;
-  /** By renaming: the number of its text. */
+  /** The id of the canonical text under each permutation of the hubs. */
   readonly texts: readonly number[];
-  /** For people who read a trace. */
+  /** A readable description for traces. */
   readonly said: string;
 }
 
@@ -47,14 +47,14 @@ export class Messages {
   }
 }
 
-/** It changes nothing wherever it comes from now on, for terms only go up: it is as if it were lost. */
+/** True if the message can no longer have an effect, because terms only increase. It is then treated as lost. */
 export function isSpent({ message }: Carried, { term, role }: View): boolean {
   switch (message.kind) {
     case "raft-appended":
     case "raft-append-refused":
       return message.term < term;
     case "raft-voted":
-      // Who has stood in a term does not stand in it again.
+      // A replica campaigns at most once per term.
       return (
         message.granted && !message.pre && (message.term < term || (message.term === term && role !== "candidate"))
       );

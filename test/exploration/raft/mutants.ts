@@ -1,10 +1,10 @@
-/** The teeth of the exploration: what has gone wrong in Rafts, or nearly. */
+/** Typical Raft bugs that the exploration must find when they are injected. */
 import type { Planted } from "../../simulation/mutants/mutant.ts";
 import { AS_THEY_ARE, FIGURE_8, PLAIN, type Scenario } from "./scenarios.ts";
 
 export interface RaftMutant extends Planted {
   readonly scenario: Scenario;
-  /** The promise that it breaks first, as it is told. */
+  /** Text expected in the first reported violation. */
   readonly breaks: string;
   /** The fewest actions that it takes. */
   readonly actions: number;

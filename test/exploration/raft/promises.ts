@@ -1,4 +1,4 @@
-/** What Raft promises (Ongaro 2014, figure 3.2) of all replicas together, now and with what was ever so. */
+/** Raft's safety properties (Ongaro 2014, figure 3.2), checked over all replicas and their history. */
 import type { Configuration, Replica } from "../../../hub-core/wire/log.ts";
 import { Canonical, HUBS, type Renaming } from "./canonical.ts";
 import type { ReplicaState, Replicas, View } from "./replicas.ts";
@@ -10,9 +10,9 @@ interface Committed {
   readonly term: number;
 }
 
-/** What no replica may remember any more: who led, and what was committed. */
+/** Past leaders and committed entries, which the replicas themselves may have forgotten. */
 export class History {
-  /** By term; a hub's name, or empty. */
+  /** The leader of each term, or an empty string. */
   readonly leaders: readonly string[];
   readonly committed: readonly Committed[];
   readonly #keys: string[] = [];
@@ -122,7 +122,7 @@ function isStoredByMajorities({ voters, outgoing }: Configuration, has: (member:
   return [voters, ...(outgoing ? [outgoing] : [])].every((set) => 2 * set.filter(has).length > set.length);
 }
 
-/** Leader completeness: who leads in a later term has all that was committed. */
+/** Leader completeness: the leader of a later term has every committed entry. */
 function complete(replicas: readonly ReplicaState[], committed: readonly Committed[], broken: string[]): void {
   for (const { self, view } of replicas) {
     if (view.role !== "leader") continue;

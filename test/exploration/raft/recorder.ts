@@ -2,7 +2,7 @@ import type { StoredLog, StoredWrite } from "../../../hub-core/common/outbox.ts"
 import type { HubId } from "../../../hub-core/common/types.ts";
 import type { RaftMessage } from "../../../hub-core/consensus/raft/index.ts";
 
-/** What a step does to the world; what it stores is there at once. */
+/** Records the effects of a step. Its writes are durable immediately. */
 export class Recorder {
   #vote: StoredLog["vote"];
   #entries: (StoredLog["entries"][number] & { readonly commit: number })[];

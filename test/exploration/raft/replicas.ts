@@ -25,7 +25,7 @@ export type ReplicaEvent =
   /** All but what is stored is lost. */
   | { readonly kind: "restart" };
 
-/** What is promised about, of a replica. */
+/** The part of a replica's state that the invariants inspect. */
 export interface View {
   readonly term: number;
   /** Hub and replica. */
@@ -50,7 +50,7 @@ export interface ReplicaState {
   readonly self: HubId;
   readonly view: View;
   readonly text: string;
-  /** By renaming: the number of its text. */
+  /** The id of the canonical text under each permutation of the hubs. */
   readonly texts: readonly number[];
   /** How it was reached: first, and a few times more. Null: all begins with it. */
   readonly ways: (Way | null)[];
@@ -88,7 +88,7 @@ const KEEPER = {
 };
 
 const AS_NAMED: Renaming = [0, 1, 2, 3];
-/** So many ways to a state are compared. */
+/** Maximum number of histories that are compared for one state. */
 const MOST_WAYS = 4;
 
 export class Replicas {
@@ -141,7 +141,7 @@ export class Replicas {
     return outbox.sent.map(({ to, message }) => this.messages.carried(state.self, to, message));
   }
 
-  /** What is taken for one state is one: the same comes of it, whichever way it was reached. */
+  /** Verifies that an event has the same outcome for every history that leads to this state. */
   #compare(state: ReplicaState, way: Way | null, event: ReplicaEvent, outcome: Outcome): void {
     const running = this.#run(state, event, way);
     const same =
@@ -292,7 +292,10 @@ function perform(running: Running, event: ReplicaEvent): void {
   }
 }
 
-/** As `Consensus` hands messages to Raft: a replica without a log joins that of whoever has it in its configuration. */
+/**
+ * Delivers a message as `Consensus` does. A replica without a log joins the log of a sender that has it in its
+ * configuration.
+ */
 function receive({ raft, outbox, now }: Running, { from, message }: Carried): void {
   const invites = message.kind === "raft-append" || message.kind === "raft-snapshot" || message.kind === "raft-vote";
   if (invites && raft.state.lineage === 0) raft.state.join(message.lineage, outbox);

@@ -5,12 +5,12 @@ import type { Renaming } from "./canonical.ts";
 export interface Scenario {
   readonly name: string;
   readonly idea: string;
-  /** Those that are there at the beginning, as they start again; who has no log is no member yet. */
+  /** The replicas' initial stored states. A replica without a log is not a member yet. */
   readonly beginning: readonly Start[];
   /** A candidate for a later one does not start. */
   readonly lastTerm: number;
   readonly proposals: number;
-  /** Whose commands they are: acknowledgements go to a follower whose command it is, too. */
+  /** Which replica proposes the commands. A proposing follower also receives acknowledgements. */
   readonly proposer: "leader" | "follower";
   readonly change: Change;
   /** Starts from what is stored. */
@@ -19,9 +19,9 @@ export interface Scenario {
   /** Time-outs of leaders. */
   readonly heartbeats: number;
   readonly transfers: number;
-  /** `at-once`: who stands has asked whether it would be elected, and nothing happens meanwhile. */
+  /** With `at-once`, a whole pre-vote is a single atomic action. */
   readonly preVote: "at-once" | "step-by-step";
-  /** Time-outs of those who do not lead, while pre-votes go step by step; when they do not, terms are the bound. */
+  /** Maximum number of election timeouts with step-by-step pre-votes. Otherwise the term limit bounds them. */
   readonly timeouts: number;
   /** Messages on their way from one to another at a time; of more, any may be the one that is lost. */
   readonly perLink: number;
@@ -34,7 +34,7 @@ export interface Scenario {
 export interface Start {
   readonly term: number;
   readonly votedFor: HubId | null;
-  /** Terms of its entries; the first is the founder's, and says who votes. */
+  /** Terms of the replica's entries. The first entry is the initial configuration. */
   readonly log: readonly number[];
 }
 
@@ -43,8 +43,8 @@ export type Change = "none" | "add" | "remove" | "shrink";
 
 export const AS_THEY_ARE: readonly Renaming[] = [[0, 1, 2, 3]];
 /**
- * Voters are interchangeable while nobody is between asking and standing (who asks yields in the order of the configuration), and no
- * leader is removed (it passes on to the first of those that are furthest).
+ * Voters are interchangeable unless a pre-vote is in progress or a leader is removed. Both cases break ties by the
+ * order of the voters.
  */
 const ANY_VOTERS: readonly Renaming[] = [
   [0, 1, 2, 3],

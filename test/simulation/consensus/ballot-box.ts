@@ -1,4 +1,6 @@
-/** Proposals and votes counted a second time, from the log alone: who may vote and how many it takes is fixed when one is opened. */
+/**
+ * Recounts proposals and votes independently from the log. Voters and threshold are fixed when a proposal is created.
+ */
 import type { Reply } from "../../../hub-core/common/problem.ts";
 import type { GroupId, HubId, Millis } from "../../../hub-core/common/types.ts";
 import type { GroupState } from "../../../hub-core/consensus/index.ts";
@@ -78,7 +80,7 @@ export class BallotBox {
     if (ballot) this.#compare(proposalId);
   }
 
-  /** What a hub says of a proposal, against the count. Throws when it is another. */
+  /** Throws if a hub's view of a proposal differs from the recount. */
   compare(standing: Standing, who: string): void {
     const ballot = this.#ballots.get(standing.proposal_id);
     if (!ballot)

@@ -1,4 +1,4 @@
-/** All that is known of one group from outside its hubs: who is in it, every entry ever stored, every replica, what is committed. */
+/** The simulator's record of one group: its members, replicas, stored entries and committed log. */
 import type { GroupId, HubId } from "../../../hub-core/common/types.ts";
 import { DecodeError } from "../../../hub-core/wire/codec.ts";
 import type { Entry } from "../../../hub-core/wire/log.ts";

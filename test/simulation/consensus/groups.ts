@@ -16,7 +16,7 @@ type RaftWrite = Extract<StoredWrite, { readonly table: `raft-${string}` }>;
 export class Groups {
   readonly #byId = new Map<GroupId, GroupRecord>();
   readonly #marks: Marks;
-  /** Of each hub's present storage, and how often it was lost before. */
+  /** Each hub's current replica id and its number of storage losses. */
   readonly #numbers = new Map<SimHub, { readonly epoch: number; readonly replica: number }>();
   readonly #current = new Map<string, StoredReplica>();
 

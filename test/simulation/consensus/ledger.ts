@@ -1,6 +1,6 @@
 /**
- * What a group has committed, in order, replayed command by command into a state of its own. It is fed with the entries of storage,
- * by whichever hub first knew them committed, and judges each command against all that came before it.
+ * The reference log of a group. An entry is added from storage when any hub first considers it committed. Each command
+ * is replayed into a separate state and checked against the earlier ones.
  */
 
 import type { Reply } from "../../../hub-core/common/problem.ts";
@@ -38,7 +38,7 @@ export class Ledger {
   readonly #marks: Marks;
   readonly #entries: Entry[] = [];
   readonly #configurations: Configured[] = [];
-  /** What each named command asked for. */
+  /** The request behind each command id. */
   readonly #sessions = new Map<string, number>();
   /** Idempotency-Keys whose first outcome stands. */
   readonly #outcomes = new Map<string, string>();
@@ -53,7 +53,7 @@ export class Ledger {
     this.#locks = new LockBook(group, this.state);
   }
 
-  /** Of entries: the index of the last. */
+  /** The index of the last entry. */
   get length(): number {
     return this.#entries.length;
   }
@@ -83,7 +83,7 @@ export class Ledger {
     return this.#written.get(operation);
   }
 
-  /** Its client was told that nothing was written, and that must stay so. */
+  /** Records that an operation was reported as not written, so it must never commit. */
   refuse(operation: OperationNumber, code: string): void {
     this.#refused.set(operation, code);
     const written = this.#written.get(operation);
@@ -99,7 +99,7 @@ export class Ledger {
       throw new Violation("log-time", `entry ${index} of ${this.group} is of ${at}, the one before of ${before.at}`);
     if (body.kind === "configuration") this.#configurations.push({ index, configuration: body.configuration });
     const context = { index, term, at, configuration: this.configurationAt(index) };
-    // What time alone ends, ends before the first command.
+    // Leases and proposals expire before the entry's first command.
     this.state.apply(
       body.kind === "commands" ? { term, at, body: { kind: "commands", commands: [] } } : entry,
       context,
@@ -166,7 +166,7 @@ export class Ledger {
   }
 }
 
-/** Of a value that the workload wrote; null of any other. */
+/** Returns the operation that wrote a value, or null if the value is not from the workload. */
 export function operationIn(value: unknown): OperationNumber | null {
   const { op } = (typeof value === "object" && value !== null ? value : {}) as { readonly op?: unknown };
   return typeof op === "number" ? op : null;

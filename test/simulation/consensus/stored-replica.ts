@@ -3,7 +3,7 @@ import type { GroupId } from "../../../hub-core/common/types.ts";
 import type { Configuration, Replica } from "../../../hub-core/wire/log.ts";
 import type { SimHub } from "../sim-hub.ts";
 
-/** For people, and to compare. */
+/** Formats a vote for messages and comparisons. */
 export function nameOf(votedFor: Replica | null): string {
   return votedFor === null ? "nobody" : `replica ${votedFor.replica} of ${votedFor.hubId}`;
 }
@@ -23,9 +23,11 @@ export class StoredReplica {
   term = 0;
   votedFor: Replica | null = null;
   snapshotIndex = 0;
-  /** Whom it voted for, by term. */
+  /** The replica's vote in each term. */
   readonly votes = new Map<number, Replica>();
-  /** By index; undefined where only a snapshot is known. Those before a snapshot stay, to be compared. */
+  /**
+   * The term at each index, or undefined where only a snapshot is known. Compacted entries stay here for comparison.
+   */
   #terms: (number | undefined)[] = [0];
   #configurations: Placed[] = [];
 
@@ -36,7 +38,7 @@ export class StoredReplica {
     this.#epoch = hub.storage.epoch;
   }
 
-  /** What it had is gone, and what it had said still counts. */
+  /** True if the replica's storage is gone. Its earlier votes and acknowledgements still count. */
   get lost(): boolean {
     return this.hub.storage.epoch !== this.#epoch;
   }

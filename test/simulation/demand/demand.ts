@@ -13,9 +13,9 @@ import { Edge } from "./edge.ts";
 import { CAPACITY, SERVICE, Server } from "./server.ts";
 
 const MOMENT_MS: DurationMs = 500;
-/** Of each region in a moment: each stands for as many requests as it takes. */
+/** Sampled requests per region and tick. Each sample represents many requests. */
 const SAMPLES = 100;
-/** What is judged is the mean over so many moments, as chance alone fills a cluster for shorter. */
+/** Load is averaged over this many ticks, because chance alone can fill a cluster briefly. */
 const JUDGED = 40;
 /** Fuller than this on average, clusters have no room for others: `hub-core/common/fullness.ts`. */
 const ROOM = OVERFLOW_UP_TO;

@@ -1,4 +1,4 @@
-/** An edge of one region: it mirrors the catalog of a hub there, and sends clients where that says, another way when a cluster refuses. */
+/** A simulated edge. It mirrors a regional catalog, routes clients by it, and fails over when a cluster refuses. */
 import { Metrics } from "../../../hub-core/common/metrics.ts";
 import { Random } from "../../../hub-core/common/random.ts";
 import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
@@ -9,7 +9,7 @@ import { RetryBudget } from "../../../workers/proxy/retry-budget.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
-/** As `workers/routing/edge-router.ts` does: so often in a gossip interval. */
+/** Mirror refreshes per gossip interval, as in `workers/routing/edge-router.ts`. */
 const REFRESHES = 4;
 const RETRIES = { part: 0.1, reserve: 10 };
 
@@ -75,7 +75,7 @@ export class Edge {
 
   #heard(answer: MirrorAnswer, heardAt: DurationMs): void {
     if (this.#held && answer.whole === null) {
-      // An older answer that comes late tells of what is known.
+      // Ignore a late response that is older than the mirror.
       if (answer.version < this.#held.mirror.version) return;
       this.#held.mirror.follow(answer);
       this.#held = { ...this.#held, heardAt };

@@ -1,4 +1,4 @@
-/** A cluster that serves requests. It carries whatever comes, says from time to time how busy it was, and refuses all while it is down. */
+/** A simulated cluster. It accepts any load, reports it periodically, and refuses all requests while it is down. */
 import type { Coordinates, DurationMs, HubId } from "../../../hub-core/common/types.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import { converse } from "../workload/conversation.ts";
@@ -7,7 +7,7 @@ import type { World } from "../world.ts";
 export const SERVICE = "shop";
 /** Requests in flight. */
 export const CAPACITY = 100;
-/** As agents do. */
+/** The heartbeat interval of a real agent. */
 const BEAT_MS: DurationMs = 5_000;
 const CHECK = { intervalMs: 2_000, timeoutMs: 1_000 };
 
@@ -33,7 +33,7 @@ export class Server {
     return `https://${this.id}.example/health`;
   }
 
-  /** False: nobody listens. */
+  /** Returns false if the cluster is down. */
   take(inFlight: number): boolean {
     if (this.isUp) this.#carried += inFlight;
     return this.isUp;

@@ -9,16 +9,16 @@ import { World } from "../world.ts";
 import { SERVICE } from "./server.ts";
 
 const FORMED_WITHIN_MS: DurationMs = 60_000;
-/** What is heard of a cluster that has just come is another matter: `hub-core/registry/flap-damper.ts`. */
+/** Warm-up time, because new clusters are damped differently (`hub-core/registry/flap-damper.ts`). */
 const SETTLED_MS: DurationMs = 35_000;
 const LOOK_EVERY_MS: DurationMs = 100;
 
 export interface Toggled {
-  /** Of the cluster of which most was heard: changes in the whole time. */
+  /** The most state changes published for one cluster during the run. */
   readonly mostChanges: number;
-  /** Of any cluster, in any 30 s. */
+  /** The most state changes published for one cluster within 30 s. */
   readonly mostWithin30s: number;
-  /** From the moment that the stable cluster said it was ill until the farthest hub routed nobody there. */
+  /** Time from the stable cluster's failure report until the farthest hub stopped routing to it. */
   readonly stableToldMs: DurationMs;
 }
 
@@ -36,7 +36,7 @@ export function toggle(topology: Topology, count: number, span: DurationMs): Tog
   for (const [i, id] of [...ids, stable].entries()) register(world, ownerOf(i), id);
   world.run(SETTLED_MS);
 
-  /** When each change was heard: it was well before the first. */
+  /** The times at which each cluster's state changes arrived. Every cluster starts healthy. */
   const heard = new Map<string, Millis[]>(ids.map((id) => [id, []]));
   const look = (): void => {
     for (const [id, changes] of heard) {

@@ -1,4 +1,4 @@
-/** What an operator does to a hub before working on it: no fault, but as much of a change. */
+/** Drains a hub as an operator would before maintenance. */
 import type { Fault } from "./fault.ts";
 
 const LONGEST_MS = 90_000;
@@ -15,7 +15,7 @@ export const drain: Fault = {
     let answered = false;
     const undrain = (): void => {
       if (answered) return;
-      // Draining is stored: a hub that is dead, or dies before it has answered, has to be told again.
+      // Draining is persisted, so the request must be repeated if the hub is down or crashes before it replies.
       if (hub.alive)
         world.ask(hub, { kind: "undrain" }, () => {
           answered = true;

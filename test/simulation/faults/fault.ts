@@ -6,11 +6,11 @@ import type { World } from "../world.ts";
 
 export interface Fault {
   readonly name: string;
-  /** False when there was nothing for it to strike. */
+  /** Injects the fault. Returns false if there is no suitable target. */
   strike(theatre: Theatre): boolean;
 }
 
-/** What a fault may touch, and the ends that are still to come. */
+/** The environment in which faults act, and their pending recoveries. */
 export class Theatre {
   readonly world: World;
   readonly random: Random;

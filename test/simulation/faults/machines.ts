@@ -1,4 +1,4 @@
-/** What makes hubs slow without stopping them: a machine that is busy with other things, a slow disk, a coordinator that falters. */
+/** Faults that slow hubs down without stopping them: a busy machine, a slow disk or an unstable coordinator. */
 import { timingOf } from "../../../hub-core/hub/agreement.ts";
 import type { Fault } from "./fault.ts";
 

@@ -39,7 +39,7 @@ export const isolation: Fault = {
   },
 };
 
-/** Whoever leads a group is cut off, not for long, with what it was writing: another leads before it is back. */
+/** Briefly isolates a leader with writes in flight, so that another hub is elected before it returns. */
 export const leaderIsolation: Fault = {
   name: "leader-isolation",
   strike: (theatre) => {
@@ -50,7 +50,7 @@ export const leaderIsolation: Fault = {
   },
 };
 
-/** One road, between a leader and one who follows it: all others are open, and neither end is told. */
+/** Silently cuts the path between a leader and one follower. All other paths stay open. */
 export const leaderRoad: Fault = {
   name: "leader-road",
   strike: (theatre) => {
@@ -89,7 +89,7 @@ export const slowLinks: Fault = {
   },
 };
 
-/** By region as often as at random: real cuts follow the map. */
+/** Splits by region half of the time, because real partitions follow geography. */
 function split({ world, random }: Theatre): [SimHub[], SimHub[]] {
   const regions = [...new Set(world.hubs.map((hub) => hub.identity.region))];
   if (regions.length > 1 && random.below(2) === 0) {

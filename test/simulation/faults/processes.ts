@@ -1,4 +1,7 @@
-/** What befalls a single process: crashes at every point of a step, evictions, freezes, odd timers and clocks, old versions. */
+/**
+ * Faults of a single process: crashes at any point of a step, evictions, freezes, faulty timers and clocks, and old
+ * versions.
+ */
 import { OLDEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import { failoverBound } from "../bounds.ts";
 import type { CrashPoint, DeathKind, SimHub } from "../sim-hub.ts";
@@ -62,7 +65,7 @@ export const eviction: Fault = {
   },
 };
 
-/** Within what the configuration promises to bear, so nobody may draw conclusions from it. */
+/** A pause within the configured tolerance, which must not get the hub declared failed. */
 export const pause: Fault = {
   name: "pause",
   strike: (theatre) => {

@@ -8,7 +8,7 @@ import type { World } from "../world.ts";
  */
 export function belongs(world: World, observer: SimHub, hub: SimHub, group: GroupId, grace: DurationMs): boolean {
   if (group === upGroupOf(hub.identity) || group === downGroupOf(hub.identity)) return true;
-  // Since version 2 a hub says in whose place it comes. Who speaks an older one meets no stand-in, and fails those that it is told of.
+  // Acting coordinators need protocol version 2. An older hub cannot link to them and declares them failed.
   if ([observer, hub].some(({ protocolVersion }) => protocolVersion !== null)) return false;
   const insight = world.inspect(hub);
   const since = insight?.coordinates[0]?.since ?? Number.POSITIVE_INFINITY;

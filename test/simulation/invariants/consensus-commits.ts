@@ -1,6 +1,6 @@
 /**
- * What a hub takes for committed is durable at as many voters as the configuration in force asks for, it is the same everywhere and for
- * ever, and the states that it builds are the same at the same index. A hub acts on no vote and no entry that is not stored.
+ * Every committed entry is durable on a quorum, is identical everywhere and never changes. Replicas have the same state
+ * at the same index. No hub acts on a vote or entry before storing it.
  */
 
 import { type Configuration, type Entry, MAX_VOTERS, type Replica } from "../../../hub-core/wire/log.ts";
@@ -117,9 +117,9 @@ function founded({ body }: Entry, { id, members }: GroupRecord): void {
 }
 
 /**
- * Raft counts by the newest configuration of a log, and the end of a joint one is appended as soon as that is committed. So what comes
- * after a joint configuration that both halves have may be counted by the new half alone: whoever is elected from then on has the joint
- * configuration in its log, and needs the votes of that half, too (thesis §4.3).
+ * Raft uses the newest configuration in the log, and the final configuration is appended once the joint one commits.
+ * Entries after a committed joint configuration may therefore be committed by the new voters alone. Every later leader
+ * has the joint configuration and needs their votes too (thesis §4.3).
  */
 function durable(hub: SimHub, index: number, { id, ledger, replicas }: GroupRecord): void {
   const { index: since, configuration } = ledger.configuredAt(index);

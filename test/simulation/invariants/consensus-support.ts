@@ -1,6 +1,6 @@
 /**
- * A leader that has long been out of reach of a majority of its voters leads no more: who asks it is told so, instead of waiting. And what
- * shows how a group fares, as marks.
+ * A leader that has been cut off from a majority for long must have stepped down. This file also records marks about
+ * each group's condition.
  */
 import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
 import { detectionBound } from "../bounds.ts";
@@ -49,7 +49,7 @@ export function consensusSupport(): Invariant {
   };
 }
 
-/** By whatever way, this hub included. */
+/** Returns the hubs reachable directly or by relay, including this one. */
 function reachable(hub: SimHub, world: World): ReadonlySet<string> {
   const reached = new Set([hub.id]);
   const { paths } = world.network;

@@ -10,10 +10,9 @@ interface Learned {
 }
 
 /**
- * The time runs from when an observer learned of the dead hub's incarnation, if that is later than the death. One that started since, or
- * missed the last restart, knows nothing of it, and a claim that it failed does not say who it was. A hub that was frozen all the
- * while brings it along as alive when it thaws: only then has the newcomer someone to probe. It happens once per run and
- * incarnation: of what an observer has held for failed, no claim of the same incarnation makes it alive again (SWIM-4).
+ * The time limit starts at the failure, or when the observer learned of the failed incarnation if that is later. A
+ * newly started observer may first learn of it from a hub that was frozen and still lists it as alive. This happens at
+ * most once per run and incarnation, because `alive` never overrides `failed` at the same incarnation (SWIM-4).
  */
 export function deadIsDetected(): Invariant {
   const name = "dead-is-detected";

@@ -17,7 +17,7 @@ export function healthyNeverFailed(): Invariant {
         for (const member of others) {
           if (member.state !== "failed" && member.state !== "left") continue;
           const subject = world.hub(member.hubId);
-          // One that stands in for its parent comes and goes.
+          // An acting coordinator is only a temporary member of the group above.
           if (!subject?.alive || !belongs(world, observer, subject, group, grace)) continue;
           const calm = world.clock.now - Math.max(observer.calmSince, subject.calmSince);
           if (calm > grace) {

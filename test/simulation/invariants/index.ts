@@ -38,7 +38,7 @@ export function allInvariants(groups: Groups): Invariant[] {
     clockStaysNear(),
     oneCoordinator(),
     regionStaysJoined(),
-    // It keeps the record that the next one reads.
+    // This invariant must come first, because it maintains the record that the next one reads.
     consensusCommits(groups),
     consensusLeaders(groups),
     consensusSupport(),

@@ -1,4 +1,4 @@
-/** A promise of the system, watched while the world runs. A broken one throws a `Violation`. */
+/** An invariant that is checked during a run. It throws a `Violation` when it fails. */
 
 import type { StoredWrite } from "../../../hub-core/common/outbox.ts";
 import type { HubId } from "../../../hub-core/common/types.ts";
@@ -22,7 +22,7 @@ export interface Invariant {
   onLogs?(hub: SimHub, insight: Insight, world: World, changed: readonly HubId[]): void;
   /** After every step that changed a member in a hub's view. */
   onMembers?(hub: SimHub, insight: Insight, world: World): void;
-  /** Of one living hub, at sampled instants: what time alone can break. */
+  /** Called periodically for each live hub, to check conditions that can fail through time alone. */
   onSample?(hub: SimHub, insight: Insight, world: World): void;
 }
 

@@ -14,7 +14,7 @@ export function noAging(): Invariant {
       const key = `${observer.id}/${observer.run}`;
       const known = remembered.get(key) ?? new Map<GroupId, Map<HubId, MemberView>>();
       remembered.set(key, known);
-      // A stand-in that has left the group above forgets who was there.
+      // An acting coordinator forgets the members of the group above when it leaves.
       for (const group of known.keys()) if (!groups.has(group)) known.delete(group);
       for (const [group, { others }] of groups) {
         const last = known.get(group) ?? new Map<HubId, MemberView>();

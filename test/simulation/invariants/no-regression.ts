@@ -29,7 +29,7 @@ export function noRegression(): Invariant {
       }
       for (const origin of changed) {
         const upTo = insight.store.completeTo(origin);
-        // A hub that lost its storage does not vouch for its own log until its peers have told it what there was.
+        // A hub that lost its storage reports 0 for its own log until it has recovered the log from its peers.
         if (origin === hub.id && upTo === 0) continue;
         const before = seen.vector.get(origin) ?? 0;
         if (upTo < before) throw new Violation(name, `${hub.id} knew ${origin} up to ${before}, now up to ${upTo}`);

@@ -11,7 +11,7 @@ interface Grave {
 
 export function noResurrection(): Invariant {
   const name = "no-resurrection";
-  /** By `hub/run`, then cluster: the highest incarnation buried. */
+  /** The highest deleted incarnation, by `hub/run` and cluster. */
   const buried = new Map<string, Map<string, Grave>>();
   return {
     name,

@@ -1,6 +1,6 @@
 /**
- * When a coordinator has been dead for as long as a failover may take, and nothing else is amiss, everyone who lives has every
- * log of the living, takes the living for alive and the dead for failed, and no cluster is left with the dead.
+ * After a coordinator's failover time has passed without other faults, all live hubs have each other's records and
+ * agree on membership, and no failed hub owns a cluster.
  */
 import { type DurationMs, downGroupOf, type HubId, type Millis } from "../../../hub-core/common/types.ts";
 import { failoverBound } from "../bounds.ts";
@@ -33,8 +33,8 @@ export function regionStaysJoined(): Invariant {
         dead.some(({ identity }) => identity.tier !== "local") &&
         dead.every(({ death }) => death !== null && quiet(death.at)) &&
         living.every((hub) => quiet(hub.calmSince) && quiet(startedAt.get(hub.id) ?? now)) &&
-        // The oldest version carries neither who coordinates what nor eventual state: behind it a stand-in is not told of, and a log
-        // that has states stays open.
+        // The oldest protocol version carries neither coordinator claims nor eventual state, so logs cannot converge
+        // through such a hub.
         living.every((hub) => hub.protocolVersion === null) &&
         canElect(world);
       if (!atPeace) return;

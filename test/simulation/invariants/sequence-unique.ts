@@ -27,7 +27,7 @@ export function sequenceUnique(): Invariant {
         const stored = decode(rumor, write.bytes.subarray(1), write.bytes[0] ?? 0);
         if (stored instanceof DecodeError)
           throw new Violation(name, `${hub.id} stored what nobody can read: ${stored.message}`);
-        // Told to nobody yet.
+        // The record has not been published yet.
         if (stored.seq === 0) continue;
         const author = `${hub.id}/${hub.storage.epoch}`;
         claim(keys, author, stored.seq, stored.key);

@@ -30,7 +30,8 @@ export function soundDecisions(): Invariant {
       const insight = world.inspect(hub);
       if (!reply?.reply.ok || !insight) return;
       const answer = reply.reply.value as Answer;
-      // The promise is about the view it was made from. A timer that was overdue may change that view later in the same step.
+      // A decision is checked against the catalog that it used. An overdue timer may change the catalog later in the
+      // same step.
       const same = answer.catalog_version === insight.catalog.version;
       world.marks.reach(same ? "decision:judged" : "decision:view-moved-on");
       judgePath(answer);

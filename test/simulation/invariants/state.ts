@@ -1,4 +1,4 @@
-/** Of eventual state, at every hub and all the time: what was seen to go does not come back, and clocks stay together. */
+/** Invariants of eventual keys: removed data never reappears, and hybrid clocks stay within the skew limit. */
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";
 

@@ -1,4 +1,4 @@
-/** Bugs of consensus in what clients see: of reads, of what they are told, of the state that a log builds. */
+/** Consensus bugs that clients can observe in reads, replies and the state machine. */
 import { FRAMES, group, LEADERS, RAFT } from "./group-scenarios.ts";
 import type { Mutant } from "./mutant.ts";
 

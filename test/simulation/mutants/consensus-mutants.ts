@@ -1,4 +1,4 @@
-/** Bugs of consensus: of elections, of the log and of who is in it. */
+/** Consensus bugs in elections, replication and configuration changes. */
 import { CLIENT_MUTANTS } from "./client-mutants.ts";
 import { group, LEADERS, long, RAFT } from "./group-scenarios.ts";
 import type { Mutant } from "./mutant.ts";

@@ -1,4 +1,4 @@
-/** Bugs of coordinators that are gone, of those who stand in for them, and of their return. */
+/** Bugs in coordinator failover and in the coordinator's return. */
 import type { Mutant } from "./mutant.ts";
 
 const lost = (...more: string[]): string[] => [

@@ -1,4 +1,4 @@
-/** Bugs of those who share out clients: each hub and edge for itself, by the same figures. */
+/** Bugs in load balancing, which each hub and edge computes independently from the same data. */
 import type { Mutant } from "./mutant.ts";
 
 const SCENARIO = [

@@ -13,7 +13,7 @@ export interface Planted {
 export interface Mutant extends Planted {
   /** The command line of a run that should notice. */
   readonly scenario: readonly string[];
-  /** It must be caught by one of the seeds 1 to this. */
+  /** One of the seeds from 1 to this number must catch the bug. */
   readonly withinSeeds: number;
 }
 

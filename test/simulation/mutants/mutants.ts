@@ -1,4 +1,4 @@
-/** The teeth of the simulator: bugs that have been made, or nearly, in protocols of this kind. */
+/** Typical protocol bugs that the simulator must catch when they are injected. */
 import { CONSENSUS_MUTANTS } from "./consensus-mutants.ts";
 import { FAILOVER_MUTANTS } from "./failover-mutants.ts";
 import { LOAD_MUTANTS } from "./load-mutants.ts";

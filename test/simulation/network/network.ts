@@ -1,7 +1,7 @@
 /**
- * Links between simulated hubs: ordered byte streams with latency, on paths that lose, repeat, delay and cut.
- * A closed end tells its peer only if the path lets it; writing to a vanished process brings a reset back. Hubs that rest have
- * links without sockets: nobody hears of the end of a process before it says something.
+ * Simulated links: ordered streams with latency, over paths with loss, duplication, delay and partitions. A close
+ * reaches the peer only if the path is open, and writing to a dead process causes a reset. Hibernating hubs use links
+ * without sockets, on which a failure shows only at the next send.
  */
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
@@ -119,7 +119,7 @@ export class Network {
     this.#tellPeer(end);
   }
 
-  /** A process died: `told` sockets send their FIN, the others just fall silent. */
+  /** Drops a dead process's sockets. They send a FIN if `told` is true, and otherwise go silent. */
   abandon(hub: SimHub, told: boolean): void {
     for (const end of [...hub.ends.values()]) {
       this.#drop(end);
@@ -212,7 +212,7 @@ export class Network {
     this.#clock.at(at, () => this.#hangUp(end.peer));
   }
 
-  /** The runtime sees the end of a socket and says so, once. */
+  /** Reports a closed socket to its hub, once. */
   #hangUp(end: End): void {
     if (!end.open) return;
     this.#drop(end);

@@ -9,13 +9,13 @@ const MAX_REDIRECTS = 4;
 /** After this the edge stops waiting for the hub. */
 const PATIENCE_MS: DurationMs = 5_000;
 
-/** `hub` is the one that gave the last word; null when nobody answered. */
+/** `hub` sent the final reply. It is null if no hub answered. */
 export interface Answer {
   readonly hub: HubId | null;
   readonly reply: Reply | null;
 }
 
-/** `request` is built anew for each hub asked: one that was redirected to is told so. */
+/** `request` is called for each attempt, so that a redirected request can be marked as such. */
 export function converse(
   world: World,
   first: SimHub,

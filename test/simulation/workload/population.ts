@@ -15,14 +15,14 @@ const BEAT_MS: DurationMs = 8_000;
 const QUESTION_MS: DurationMs = 500;
 
 export interface Population {
-  /** Nothing changes any more: everyone who is up answers and keeps beating. */
+  /** Stops making changes. Running clusters keep answering checks and sending heartbeats. */
   rest(): void;
-  /** What a tenant was promised and does not have, at any hub; null when all is well. */
+  /** Describes an acknowledged change that some hub lacks, or returns null. */
   complaint(): string | null;
 }
 
 export interface PopulationOptions {
-  /** Of all tenants together. */
+  /** Total rate of changes across all tenants. */
   readonly changesPerMinute: number;
   /** Whether clients ask for routes. */
   readonly questions: boolean;
@@ -106,11 +106,11 @@ function answerCheck(
   }
 }
 
-/** What tenants were promised and do not have, as seen from every hub; null when all is well. */
+/** Describes an acknowledged change that some hub lacks, or returns null. */
 function complaint(world: World, tenants: readonly Tenant[]): string | null {
   // Promises survive crashes, but not the loss of the storage of the hub that gave them.
   const storageWasLost = world.hubs.some((hub) => hub.storage.epoch > 0);
-  // The latest word is that of the latest clock, and a hub of the version before passes no such times on.
+  // The request with the latest timestamp wins, but hubs on the previous protocol version drop these timestamps.
   const wordsLast = world.marks.count("fault:clock-jump") + world.marks.count("fault:old-version") === 0;
   for (const hub of world.hubs) {
     const catalog = world.inspect(hub)?.catalog;

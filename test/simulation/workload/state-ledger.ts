@@ -1,4 +1,4 @@
-/** What writers of eventual state were promised: kept beside the hubs, and held against every one of them in the end. */
+/** Records the acknowledged writes to eventual keys, and checks every hub against them at the end. */
 import type { Json } from "../../../hub-core/common/types.ts";
 import type { EventualValue } from "../../../hub-core/state/index.ts";
 import type { SimHub } from "../sim-hub.ts";
@@ -13,7 +13,7 @@ export interface Place {
 
 interface Counted {
   readonly by: number;
-  /** Null while nobody knows how it ended. */
+  /** Null while the outcome is unknown. */
   answered: Place | null;
   attempts: number;
 }
@@ -25,7 +25,10 @@ interface Element {
   removals: number;
   /** Where a removal that saw it was done. */
   removed: Place | null;
-  /** Where it was added again at the very instant of a removal, by somebody who could not know of it, and the removals until then. */
+  /**
+   * Set if the element was re-added concurrently with a removal: where that happened, and the number of removals until
+   * then.
+   */
   contest: { readonly place: Place; readonly removals: number } | null;
   contested: boolean;
 }
@@ -94,12 +97,12 @@ export class StateLedger {
       ]),
       ...[...(this.#registers.get(key)?.answered.values() ?? [])].map(({ place }) => place),
     ];
-    // A hub that is down was not asked, and may hold what nobody else has heard.
+    // A hub that is down was not queried, and may hold writes that no other hub has received.
     for (const place of places)
       if (place?.hub.alive && place.hub.storage.epoch === place.epoch) place.isEverywhere = true;
   }
 
-  /** What was promised and is not so, as the hub reads its keys; null when all is well. */
+  /** Describes an acknowledged write that the hub's keys do not reflect, or returns null. */
   complaint(read: (key: string) => EventualValue | undefined): string | null {
     for (const [key, counted] of this.#counters) {
       const wrong = miscounted(key, counted, read(key)?.value ?? 0);

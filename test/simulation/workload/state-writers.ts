@@ -17,13 +17,13 @@ const TRIES = 4;
 const AT_ONCE_MS: DurationMs = 1;
 const LOOK_MS: DurationMs = 3_000;
 const KEYS_OF_A_KIND = 3;
-/** So many that one that is removed stays so for a while. */
+/** Enough keys that a deleted key stays deleted for a while. */
 const MANY_KEYS = 40;
 
 export interface StateWriters {
-  /** Nobody writes any more. */
+  /** Stops all writers. */
   rest(): void;
-  /** What is not as it was promised, or not the same at every hub; null when all is well. */
+  /** Describes a lost write or a difference between hubs, or returns null. */
   complaint(): string | null;
 }
 
@@ -37,7 +37,7 @@ export function writeState(world: World, perMinute: number): StateWriters {
     });
   };
   if (perMinute > 0) again();
-  // A hub that has just come back is asked at once, before it has heard much.
+  // Write to a restarted hub immediately, before it has synced.
   world.watchers.push((hub, event) => {
     if (event.kind !== "start" || hub.run === 1 || perMinute === 0) return;
     const { run } = hub;
@@ -101,7 +101,7 @@ class Writers {
     }
   }
 
-  /** What is written before the hub knows what it, or anyone, wrote before. */
+  /** Writes to a hub before it has recovered its own or other hubs' earlier writes. */
   hasten(hub: SimHub): void {
     this.#written += 1;
     const number = this.#random.below(KEYS_OF_A_KIND);
@@ -109,12 +109,12 @@ class Writers {
     this.#add(hub, `gone/${number}`, [`element-${this.#written}`]);
   }
 
-  /** Which promises have reached everyone who lives. */
+  /** Records which acknowledged writes have reached all live hubs. */
   look(): void {
     const states = this.#world.hubs.flatMap((hub) => this.#world.inspect(hub)?.state ?? []);
     for (const key of this.#ledger.keys) {
       const versions = new Set(states.map((state) => state.read(key)?.version));
-      // Who reads nothing may have heard of a removal, or of nothing.
+      // A missing key is ambiguous, because the hub may have received a deletion or nothing at all.
       if (versions.size === 1 && !versions.has(undefined)) this.#ledger.isEverywhere(key);
     }
   }
@@ -221,7 +221,7 @@ class Writers {
     });
   }
 
-  /** Stamps of one instant are equal, so that only the tie-break tells who is last. */
+  /** Writes at the same instant have equal timestamps, which tests the tie-break. */
   #writeAtOnce(key: string): void {
     for (const hub of this.#random.sample(this.#world.hubs, 3)) if (hub.alive) this.#write(hub, key);
   }
@@ -245,7 +245,7 @@ class Writers {
     this.#ask(hub, { kind: "state-eventual-put", key, op }, ended);
   }
 
-  /** `ended` hears null when nobody answered in time; what comes later is not heard. */
+  /** `ended` gets null on a timeout. A later reply is ignored. */
   #ask(hub: SimHub, request: EventualWrite, ended: (reply: Reply | null) => void): void {
     const before = this.#read(hub, request.key)?.revision ?? 0;
     const { run } = hub;
@@ -280,7 +280,7 @@ class Writers {
     return this.#world.inspect(hub)?.state.read(key);
   }
 
-  /** It does what it is asked within the instant. */
+  /** True if the hub handles requests without delay. */
   #isPrompt(hub: SimHub): boolean {
     return hub.alive && hub.slowMs === 0 && hub.frozenUntil <= this.#world.clock.now && hub.inbox.length === 0;
   }

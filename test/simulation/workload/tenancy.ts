@@ -1,4 +1,4 @@
-/** What one tenant does: registers, says that it is there, falls ill, drains, leaves, comes back. */
+/** A tenant's actions: register, send heartbeats, fail, drain, deregister and return. */
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import type { SimHub } from "../sim-hub.ts";
@@ -7,7 +7,7 @@ import { type Answer, converse } from "./conversation.ts";
 import { drain, heartbeat, register, remove, undrain } from "./requests.ts";
 import type { Tenant, Vitality } from "./tenant.ts";
 
-/** Registers when it must; else says that it is there. */
+/** Registers the cluster if necessary, and otherwise sends a heartbeat. */
 export function beat(world: World, random: Random, each: Tenant): void {
   const contact = contactOf(world, random, each);
   if (!contact || each.busy) return;
@@ -65,7 +65,7 @@ function join(world: World, contact: SimHub, each: Tenant): void {
       world.marks.reach("workload:registered");
       each.hub = hub;
       each.removed = false;
-      // A hub that had not heard of it cannot know that it drains.
+      // A hub that did not know the cluster cannot know that it was draining.
       each.draining = null;
     },
   );
@@ -83,7 +83,7 @@ function leave(world: World, contact: SimHub, each: Tenant): void {
       world.marks.reach(unknown ? "workload:nothing-to-remove" : "workload:removed");
       each.removed = true;
       each.hub = null;
-      // A hub that had not heard of it could not remove it for good.
+      // A hub that did not know the cluster cannot have deleted it permanently.
       if (unknown) each.doubtful = true;
     },
   );

@@ -1,4 +1,4 @@
-/** A cluster's owner as the world plays it: what it runs, whether it answers, and what it has been told. */
+/** A simulated cluster operator: its services, its health and the replies that it has received. */
 import type { Coordinates, HubId } from "../../../hub-core/common/types.ts";
 
 /** How the health endpoint behaves. */
@@ -21,7 +21,7 @@ export interface Tenant {
   hub: HubId | null;
   /** The removal was confirmed. */
   removed: boolean;
-  /** What it was last told of its draining; null: it may be either. */
+  /** The last acknowledged draining state, or null if it is unknown. */
   draining: boolean | null;
   /** A question of its is being answered. */
   busy: boolean;

@@ -70,7 +70,7 @@ export class Ballots {
     });
   }
 
-  /** What a hub tells of a proposal is what the log says of it, once it has got that far. */
+  /** Checks that a hub's view of a proposal matches the log, once the hub has applied that far. */
   #look(proposalId: string): void {
     const client = this.#client;
     const hub = client.hub();

@@ -29,7 +29,7 @@ export interface ClientParts {
   readonly idle: () => boolean;
 }
 
-/** Of requests with an Idempotency-Key, the latest: to be sent again much later. */
+/** Number of recent requests with an Idempotency-Key that are kept for a much later retry. */
 const REMEMBERED = 32;
 
 interface Answered {
@@ -109,8 +109,8 @@ export class Client {
   }
 
   /**
-   * Asks, and again elsewhere while the outcome is unknown and the request carries an Idempotency-Key.
-   * @param answered hears the last word, and whether an attempt before it may have been applied.
+   * Sends a request, and retries at other hubs while its outcome is unknown and it has an Idempotency-Key. `answered`
+   * gets the final reply, and whether an earlier attempt may have been applied.
    */
   insist(
     hub: SimHub,
@@ -134,7 +134,7 @@ export class Client {
     attempt(hub, 0);
   }
 
-  /** Asks again what was answered long ago: it has no effect, and gets the same answer from whatever hub. */
+  /** Repeats an old request, which must have no effect and get the same reply from any hub. */
   repeat(done: () => void): void {
     const hub = this.hub();
     const before = this.random.pick(this.#answered);
@@ -152,7 +152,7 @@ export class Client {
   }
 
   #remember(answered: Answered): void {
-    // A proposal is told as it stands, which changes.
+    // The reply for a proposal reflects its current state, which can change.
     if (answered.request.kind === "proposal-create") return;
     this.#answered.push(answered);
     if (this.#answered.length > REMEMBERED) this.#answered.splice(this.random.below(REMEMBERED), 1);

@@ -1,4 +1,4 @@
-/** All clients of all groups, and what they must be able to say at the end. */
+/** Runs the clients of all groups and checks their results at the end. */
 import type { Random } from "../../../../hub-core/common/random.ts";
 import type { DurationMs } from "../../../../hub-core/common/types.ts";
 import { check, findingOf } from "../../../linearizability/check.ts";
@@ -26,7 +26,7 @@ export interface Consultation {
   rest(): void;
   /** Once healed: a write at every hub of every group, then a read of every key. Null when all were answered well. */
   complaint(): string | null;
-  /** Every recorded history, against the promises of strong keys. Throws. */
+  /** Checks every recorded history for linearizability. Throws on a violation. */
   check(): void;
   waits(): Waits[];
 }

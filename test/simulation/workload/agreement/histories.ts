@@ -1,4 +1,4 @@
-/** What clients saw, for the checker of test/linearizability: one history a group. And what can be judged of an answer at once. */
+/** Records one history per group for test/linearizability, and checks each reply immediately where possible. */
 import type { Reply } from "../../../../hub-core/common/problem.ts";
 import { type GroupId, type Json, unreachable } from "../../../../hub-core/common/types.ts";
 import type { Action, Expectation, Operation, OutcomeOf } from "../../../linearizability/operation.ts";
@@ -22,7 +22,7 @@ export class Histories {
   readonly #groups: Groups;
   readonly #world: World;
   readonly #byGroup = new Map<GroupId, Recorder>();
-  /** The highest revision that anyone was told of, by group. */
+  /** The highest revision returned to any client, by group. */
   readonly #acknowledged = new Map<GroupId, number>();
   #operations: OperationNumber = 0;
 
@@ -61,8 +61,8 @@ export class Histories {
   }
 
   /**
-   * Of a write: the outcome of one attempt, held against what is committed. A refusal must stay without effect for ever;
-   * `mayHaveBefore`: an earlier attempt with the same Idempotency-Key may have had one.
+   * Checks one write attempt against the committed log. A rejected write must never take effect, unless `mayHaveBefore`
+   * says that an earlier attempt with the same Idempotency-Key may have.
    */
   wrote(
     group: GroupId,
@@ -103,7 +103,7 @@ export class Histories {
     }
   }
 
-  /** Of a linearizable read: it may not be behind what was acknowledged before it began. */
+  /** Checks that a linearizable read includes every write acknowledged before it began. */
   read(group: GroupId, key: string, reply: Reply | null, atLeast: number | "stale"): OutcomeOf<"read"> {
     if (reply?.ok) {
       const { value, version = 0, revision = 0 } = reply.value as Told;
@@ -112,7 +112,7 @@ export class Histories {
           "reads-see-what-was-acknowledged",
           `a read of ${key} in ${group} saw revision ${revision}, and ${atLeast} was acknowledged before`,
         );
-      // A stale read may see what nobody was told of yet.
+      // A stale read may see a write that has not been acknowledged yet.
       if (atLeast !== "stale") this.#acknowledge(group, revision);
       return { kind: "found", value: operationIn(value), version };
     }

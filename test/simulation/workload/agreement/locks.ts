@@ -48,7 +48,7 @@ export class Locks {
     });
   }
 
-  /** Whoever sleeps here may wake when it holds nothing any more, and must be told so. */
+  /** A client that sleeps here may lose its lock, and its next write must then be rejected. */
   #hold(lease: string, token: number, writes: number): void {
     const { random } = this.#client;
     this.#client.later(random.below(4) === 0 ? 8_000 : 600, () => {

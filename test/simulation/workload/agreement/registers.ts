@@ -42,7 +42,7 @@ export class Registers {
     next();
   }
 
-  /** One write of each key's last word, for the end: `done` hears whether it was written. */
+  /** Writes a key's final value. `done` is called with whether the write succeeded. */
   write(hub: SimHub, key: string, done: (written: boolean) => void): void {
     this.#put(hub, `${this.#client.name} at the end`, key, null, null, done);
   }
@@ -153,7 +153,7 @@ export class Registers {
     const client = this.#client;
     const { histories, groupId } = client;
     const atLeast = consistency === "stale" ? consistency : histories.acknowledged(groupId);
-    // What a hub has in memory does not outlive its run, so neither does the order of stale reads.
+    // Stale reads are monotonic only within one run of a hub.
     const askedAt = client.world.clock.now;
     const session = consistency === "stale" ? `${process} at ${hub.id}/${hub.run}` : process;
     const started = histories.start(groupId, session, { kind: "read", key, consistency });
