@@ -26,7 +26,7 @@ export interface NamedVariable {
 
 interface Reference {
   readonly name: string;
-  /** `:-`, `-`, `:?`, `?`, or nothing. */
+  /** The shell operator after the name (`:-`, `-`, `:?` or `?`), or an empty string. */
   readonly operator: string;
   readonly word: string;
 }

@@ -198,8 +198,6 @@ export class Agreement {
     return { groups: Object.fromEntries(this.all().map((consensus) => [consensus.group, consensus.status(now)])) };
   }
 
-  // ── Inside ─────────────────────────────────────────────────────────────────────────────────────────────────────────
-
   #open(group: Group, stored: StoredState): Consensus {
     const { config, identity, random, metrics } = this.#o;
     const { hub, seeds, consensus, limits, membership } = config;

@@ -393,8 +393,6 @@ export class Hub {
     this.links.tick(this.#linkEvents, ctx);
   }
 
-  // ── Links, identity, timers ────────────────────────────────────────────────────────────────────────────────────────
-
   #arm(ctx: StepContext): void {
     let next = Math.min(
       this.links.nextDeadline(),

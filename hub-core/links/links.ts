@@ -246,7 +246,7 @@ export class Links {
     for (const link of [...this.#links.values()]) this.#dismiss(link, "leaving", events, ctx);
   }
 
-  // ── Greeting ───────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Handshake ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
   #take(link: Link, message: Message, events: LinkEvent[], ctx: LinkContext): void {
     if (message.kind === "goodbye") {
@@ -389,7 +389,7 @@ export class Links {
     return true;
   }
 
-  // ── Parting ────────────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Closing ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   #parted(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
     const { now } = ctx;

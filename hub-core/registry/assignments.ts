@@ -62,7 +62,7 @@ export class Assignments {
     return (this.#avoided.get(hub) ?? 0) > now;
   }
 
-  /** When the hub may be tried again. */
+  /** Returns when `hub` may receive offers again. */
   avoidsUntil(hub: HubId): Millis {
     return this.#avoided.get(hub) ?? 0;
   }

@@ -34,7 +34,7 @@ const LEAST_MS = 0.3;
 export const MAX_OBSERVATIONS = 384;
 
 export interface PairObservation {
-  /** Indices into the places. */
+  /** Indices of the two endpoints in `places`. */
   readonly a: number;
   readonly b: number;
   readonly rttMs: number;

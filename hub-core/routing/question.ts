@@ -57,7 +57,7 @@ export interface LatencyObservation {
   readonly from: string;
   /** Location of `from`, or null if unknown. */
   readonly coordinates: Coordinates | null;
-  /** A hub or a cluster. */
+  /** Id of the destination hub or cluster. */
   readonly to: string;
   readonly rttMs: DurationMs;
 }

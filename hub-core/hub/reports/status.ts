@@ -69,8 +69,6 @@ export function statusOf(hub: StatusParts, now: Millis): HubStatus {
   };
 }
 
-// ── Parts of the status ──────────────────────────────────────────────────────────────────────────────────────────────
-
 function memberCounts(hub: Pick<Hub, "groups">): Record<MemberState, number> {
   const total = Object.fromEntries(MEMBER_STATES.map((state) => [state, 0])) as Record<MemberState, number>;
   for (const { membership } of hub.groups) {
