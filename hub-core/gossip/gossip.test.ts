@@ -1,10 +1,10 @@
 /** What one hub does, seen from its neighbours. */
 import { expect, test } from "vitest";
 import type { GossipMode } from "../config/hub-config.ts";
+import { ACK_DELAY_MS } from "./pacing.ts";
 import { MAX_REPAIRS } from "./repair.ts";
 import { digestsEqual, everyoneCovers, Meter } from "./testing/census.ts";
 import { type GroupOptions, type Traffic, VirtualGroup } from "./testing/virtual-group.ts";
-import { ACK_DELAY_MS } from "./transmitter.ts";
 
 interface Scene {
   readonly group: VirtualGroup;
@@ -363,4 +363,19 @@ test("GOSSIP-24: numbers that a restart skipped leave no hole behind", () => {
   group.run(1_000);
   expect(digestsEqual(group)).toBe(true);
   expect(traffic.some(({ message }) => message.kind === "gossip-range")).toBe(false);
+});
+
+test("GOSSIP-34: a steady stream of rumors is batched, and a rumor after a pause leaves immediately", () => {
+  const { group, traffic } = scene(2, [[0, 1]]);
+  for (let i = 0; i < 300; i++) {
+    group.hub(0).publish(`k${i}`);
+    group.run(10);
+  }
+  group.run(3_000);
+  expect(pushes(traffic).flatMap(({ keys }) => keys)).toHaveLength(300);
+  expect(traffic.length).toBeLessThan(100);
+  const began = group.now;
+  group.hub(0).publish("later");
+  group.run(50);
+  expect(pushes(traffic).at(-1)).toMatchObject({ at: began, keys: ["later"] });
 });

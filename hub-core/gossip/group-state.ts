@@ -1,4 +1,5 @@
 /** State shared by the parts of one group's gossip. */
+
 import type { Beat } from "../common/beat.ts";
 import type { Metrics } from "../common/metrics.ts";
 import type { Random } from "../common/random.ts";
@@ -8,6 +9,7 @@ import type { RumorStore } from "../wire/catalog.ts";
 import { GossipCounters } from "./counters.ts";
 import { LogOrder } from "./log-order.ts";
 import { MissingRumors } from "./missing-rumors.ts";
+import { Pacing } from "./pacing.ts";
 import type { Peer } from "./peer.ts";
 import { RecentRumors } from "./recent-rumors.ts";
 import { SpanningTrees } from "./spanning-trees.ts";
@@ -28,6 +30,7 @@ export interface GossipOptions {
 export interface GroupState extends GossipOptions {
   readonly peers: Map<HubId, Peer>;
   readonly trees: SpanningTrees;
+  readonly pacing: Pacing;
   readonly recent: RecentRumors;
   readonly missing: MissingRumors;
   readonly order: LogOrder;
@@ -45,6 +48,7 @@ export function createGroupState(options: GossipOptions): GroupState {
     ...options,
     peers: new Map(),
     trees: new SpanningTrees(options.self.hubId),
+    pacing: new Pacing(options.config, options.beat),
     recent: new RecentRumors(quarter),
     missing: new MissingRumors(quarter),
     order: new LogOrder(),

@@ -18,12 +18,6 @@ import type { Transmitter } from "./transmitter.ts";
  */
 export type Acceptance = "applied" | "duplicate" | "stale" | "rejected";
 
-/**
- * Announcements are delayed by this multiple of `coalesceMs`. By then the tree has delivered most rumors, so fewer are
- * needed.
- */
-const ANNOUNCE_DELAY_FACTOR = 8;
-const MIN_ANNOUNCE_DELAY_MS: DurationMs = 10;
 const MIN_GRAFT_WAIT_MS: DurationMs = 20;
 const MAX_GRAFT_WAIT_MS: DurationMs = 2_000;
 /** Sequence numbers start at 1, so a graft for 0 makes the link eager without requesting a rumor. */
@@ -97,6 +91,7 @@ export class Plumtree {
       counters.add("oversized");
       return ctx.log("warn", "gossip_rumor_oversized", { origin: rumor.origin, key: rumor.key, bytes });
     }
+    this.#state.pacing.countRumor(now);
     const holders = recent.get(rumor)?.holders;
     for (const peer of peers.values()) {
       if (holders?.includes(peer.hubId)) continue;
@@ -107,12 +102,13 @@ export class Plumtree {
 
   #queue(peer: Peer, queued: Parameters<Peer["queue"]["push"]>[0], now: Millis): void {
     if (peer.queue.push(queued)) this.#state.counters.add("dropped");
-    this.#flushAt = Math.min(this.#flushAt, Math.max(now, this.#flushedAt + this.#state.config.coalesceMs));
+    const spacingMs = this.#state.pacing.pushSpacingMs(queued.rumor.priority);
+    this.#flushAt = Math.min(this.#flushAt, Math.max(now, this.#flushedAt + spacingMs));
   }
 
   #announceLater(peer: Peer, { origin, seq }: RumorId, now: Millis): void {
     peer.announceLater(keyOf({ origin, seq }), { origin, seq });
-    const delay = Math.max(MIN_ANNOUNCE_DELAY_MS, ANNOUNCE_DELAY_FACTOR * this.#state.config.coalesceMs);
+    const delay = this.#state.pacing.announceDelayMs;
     // Jitter the delay. If two hubs are about to announce a rumor to each other, the later one can then skip it.
     if (this.#announceAt === Number.POSITIVE_INFINITY)
       this.#announceAt = now + delay * (1 + this.#state.random.float());
@@ -231,7 +227,7 @@ export class Plumtree {
     for (const peer of this.#state.peers.values()) {
       if (this.#state.trees.isEager(origin, peer.hubId)) slowest = Math.max(slowest, peer.roundTripMs);
     }
-    const wait = 2 * this.#state.config.coalesceMs + 2 * slowest;
+    const wait = 2 * this.#state.pacing.pushSpacingMs("bulk") + 2 * slowest;
     return Math.min(MAX_GRAFT_WAIT_MS, Math.max(MIN_GRAFT_WAIT_MS, wait)) * (1 + this.#state.random.float());
   }
 

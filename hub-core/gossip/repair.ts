@@ -3,13 +3,13 @@
  * vector entries, so that the peer can request what it lacks. Nothing is sent while all recent rumors are confirmed.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
-import type { DurationMs, HubId, Millis } from "../common/types.ts";
+import type { HubId, Millis } from "../common/types.ts";
 import type { GroupState } from "./group-state.ts";
 import { pages } from "./pages.ts";
 import type { Peer } from "./peer.ts";
 import { selectPeers } from "./peer-selection.ts";
 import type { RecentRumor } from "./recent-rumors.ts";
-import { ACK_DELAY_MS, type Transmitter } from "./transmitter.ts";
+import type { Transmitter } from "./transmitter.ts";
 
 /** Maximum repair attempts for one rumor, averaged per peer. After that, anti-entropy has to deliver it. */
 export const MAX_REPAIRS = 8;
@@ -63,7 +63,7 @@ export class Repair {
       for (const peer of this.#state.peers.values()) {
         if (rumor.holders.includes(peer.hubId)) continue;
         pending = true;
-        if (rumor.at + settlingTime(peer) > now) continue;
+        if (rumor.at + this.#state.pacing.confirmDelayMs + 2 * peer.roundTripMs > now) continue;
         const rumors = lacking.get(peer);
         if (rumors) rumors.push(rumor);
         else lacking.set(peer, [rumor]);
@@ -79,9 +79,4 @@ export class Repair {
     const all = [...origins].map((origin) => ({ origin, upTo: vector.get(origin) ?? 0 }));
     for (const entries of pages(all)) this.#transmitter.send(peer, { kind: "gossip-advance", entries }, out);
   }
-}
-
-/** Time within which a peer normally confirms a rumor. */
-function settlingTime(peer: Peer): DurationMs {
-  return 2 * ACK_DELAY_MS + 2 * peer.roundTripMs;
 }

@@ -3,7 +3,7 @@
  * are sent by priority, followed by anti-entropy ranges.
  */
 import type { Context, Outbox } from "../common/outbox.ts";
-import type { DurationMs, Millis } from "../common/types.ts";
+import type { Millis } from "../common/types.ts";
 import { PRIORITIES, type Rumor, type RumorStore } from "../wire/catalog.ts";
 import { MAX_RUMORS } from "../wire/gossip-messages.ts";
 import type { GroupState } from "./group-state.ts";
@@ -19,8 +19,6 @@ const MESSAGE_OVERHEAD = 256;
 /** Estimated sizes of a message header and an announced id, for flow control. */
 const HEADER_BYTES = 32;
 const ID_BYTES = 12;
-/** How long an acknowledgement waits to be piggybacked on another message. */
-export const ACK_DELAY_MS: DurationMs = 100;
 /** An acknowledgement is sent immediately once this many messages are unacknowledged. */
 const ACK_MESSAGES = 16;
 
@@ -78,7 +76,7 @@ export class Transmitter {
     // Hibernating hubs use HTTP requests as links. An immediate ack travels in the response, but a delayed one costs
     // another request.
     if (isMuch || this.#state.beat.rests) this.acknowledge(peer, ctx);
-    else peer.ackAt = Math.min(peer.ackAt, ctx.now + ACK_DELAY_MS);
+    else peer.ackAt = Math.min(peer.ackAt, ctx.now + this.#state.pacing.ackDelayMs);
   }
 
   acknowledge(peer: Peer, out: Outbox): void {
@@ -119,7 +117,7 @@ export class Transmitter {
   }
 
   #askAt(peer: Peer): Millis {
-    const timeout = Math.max(this.#state.config.intervalMs, ACK_DELAY_MS + 4 * peer.roundTripMs);
+    const timeout = Math.max(this.#state.config.intervalMs, this.#state.pacing.ackDelayMs + 4 * peer.roundTripMs);
     return Math.max(peer.sending.oldestSentAt, peer.askedAt) + timeout;
   }
 
