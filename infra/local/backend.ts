@@ -4,7 +4,7 @@ import type { FederationCluster } from "../../hub-core/config/index.ts";
 import { runAsChild } from "./child-process.ts";
 import { clusterServer } from "./cluster-server.ts";
 import { listen } from "./listen.ts";
-import { arrivalMs, keepRegistered } from "./registration.ts";
+import { arrivalMs, awaitCatalog, keepRegistered } from "./registration.ts";
 import { ownToken, type Signing } from "./tokens.ts";
 
 export interface BackendConfig {
@@ -22,16 +22,19 @@ export interface BackendReady {
 runAsChild<BackendConfig, BackendReady>(async ({ region, port, edgeUrl, signing, clusters }) => {
   const { server, inFlight } = clusterServer(region, clusters);
   const url = `http://127.0.0.1:${await listen(server, port)}`;
+  const token = (): Promise<string> => ownToken(signing, "operator");
+  const catalog = awaitCatalog({ edgeUrl, token });
   for (const [index, cluster] of clusters.entries()) {
     const agent = {
       cluster,
       edgeUrl,
-      token: () => ownToken(signing, "operator"),
+      token,
       url: `${url}/c/${cluster.id}`,
       inFlight: () => inFlight(cluster.id),
     };
     // Only log a rejected registration, so that the other clusters keep running.
-    void sleep(arrivalMs(index, clusters.length))
+    void catalog
+      .then(() => sleep(arrivalMs(index, clusters.length)))
       .then(() => keepRegistered(agent))
       .catch((error: unknown) => {
         console.error(`${cluster.id}: ${error instanceof Error ? error.message : String(error)}`);

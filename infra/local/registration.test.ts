@@ -1,5 +1,7 @@
+import { createServer } from "node:http";
 import { expect, test, vi } from "vitest";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
+import { listen } from "./listen.ts";
 import { arrivalMs, keepRegistered, loadOf, registration } from "./registration.ts";
 
 const service = { name: "checkout", version: "1.0.0", tags: [], weight: 100, capacity: 200 };
@@ -41,16 +43,17 @@ test("load is requests in flight divided by capacity, capped at 1", () => {
 
 test("every call of a cluster carries a token of its own: it may register again long after its start", async () => {
   const sent: unknown[] = [];
-  vi.stubGlobal("fetch", async (_: string, { headers }: { headers: Record<string, string> }) => {
+  const edge = createServer(({ headers }, response) => {
     sent.push(headers.authorization);
-    return new Response("", { status: sent.length === 1 ? 503 : 403 });
+    response.writeHead(sent.length === 1 ? 503 : 403, { connection: "close" }).end();
   });
+  const edgeUrl = `http://127.0.0.1:${await listen(edge, 0)}`;
   vi.spyOn(console, "error").mockReturnValue();
   let issued = 0;
   const token = async (): Promise<string> => `token-${++issued}`;
-  const agent = { cluster, edgeUrl: "http://edge", token, url: "http://cluster", inFlight: () => 0 };
+  const agent = { cluster, edgeUrl, token, url: "http://cluster", inFlight: () => 0 };
   await expect(keepRegistered(agent)).rejects.toThrow("refused with 403");
   expect(sent).toEqual(["Bearer token-1", "Bearer token-2"]);
-  vi.unstubAllGlobals();
+  edge.close();
   vi.restoreAllMocks();
 });

@@ -1,4 +1,6 @@
 /** A minimal agent for emulated clusters. It registers, reports load changes, and registers again if necessary. */
+import { type IncomingMessage, type RequestOptions, request } from "node:http";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
 
@@ -20,6 +22,7 @@ const CHECK_INTERVAL_MS = 2_000;
 const CHECK_TIMEOUT_MS = 2_000;
 /** Registrations are spread over this period, which also staggers their later health checks. */
 const ARRIVE_WITHIN_MS = 1_000;
+const CATALOG_WITHIN_MS = 15_000;
 const CALL_TIMEOUT_MS = 10_000;
 /** Smallest load change that triggers a heartbeat. */
 const LOAD_STEP = 0.05;
@@ -27,6 +30,22 @@ const LOAD_STEP = 0.05;
 /** How long the cluster at `index` of `count` waits before it registers. */
 export function arrivalMs(index: number, count: number): number {
   return Math.floor((ARRIVE_WITHIN_MS * index) / count);
+}
+
+/**
+ * Waits until a hub of the region has the catalog. Earlier registrations would be forwarded to regions that are starting
+ * too, and slow down the start of the whole planet.
+ */
+export async function awaitCatalog({ edgeUrl, token }: Pick<ClusterAgent, "edgeUrl" | "token">): Promise<void> {
+  const headers = { authorization: `Bearer ${await token()}` };
+  const deadline = Date.now() + CATALOG_WITHIN_MS;
+  while (Date.now() < deadline) {
+    const isSynced = await send(`${edgeUrl}/health`, { headers })
+      .then(({ answer }) => (JSON.parse(answer) as { readonly synced?: boolean }).synced)
+      .catch(() => false);
+    if (isSynced) return;
+    await sleep(FIRST_RETRY_MS);
+  }
 }
 
 /** Runs forever. Throws only if the edge rejects the registration as invalid. */
@@ -94,18 +113,22 @@ export function registration(cluster: FederationCluster, url: string): Record<st
 /** Returns the HTTP status, or null if there was no response. */
 async function call(agent: ClusterAgent, method: string, path: string, body?: unknown): Promise<number | null> {
   try {
-    const response = await fetch(`${agent.edgeUrl}${path}`, {
-      method,
-      headers: { authorization: `Bearer ${await agent.token()}`, "content-type": "application/json" },
-      ...(body === undefined ? {} : { body: JSON.stringify(body) }),
-      signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
-    });
-    const text = await response.text();
-    if (!response.ok && response.status !== 404)
-      console.error(`${agent.cluster.id}: ${method} ${path} gave ${response.status} ${text.slice(0, 500)}`);
-    return response.status;
+    const headers = { authorization: `Bearer ${await agent.token()}`, "content-type": "application/json" };
+    const { status, answer } = await send(`${agent.edgeUrl}${path}`, { method, headers }, JSON.stringify(body));
+    if (status >= 300 && status !== 404)
+      console.error(`${agent.cluster.id}: ${method} ${path} gave ${status} ${answer.slice(0, 500)}`);
+    return status;
   } catch (error) {
     console.error(`${agent.cluster.id}: ${method} ${path}: ${error instanceof Error ? error.message : String(error)}`);
     return null;
   }
+}
+
+/** Uses `node:http`, because loading `fetch` would double the CPU time that this process takes to start. */
+async function send(url: string, options: RequestOptions, body?: string): Promise<{ status: number; answer: string }> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const sending = request(url, { ...options, signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }, resolve);
+    sending.setHeader("user-agent", "mpreg-emulated-cluster").on("error", reject).end(body);
+  });
+  return { status: response.statusCode ?? 0, answer: await text(response) };
 }

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
 import { compileWorker } from "../local/bundle.ts";
-import { BUILT, DEVELOPMENT_ENTRY, DIST, PROGRAMS, ROOT, WORKER_ENTRY } from "./layout.ts";
+import { BUILT, DEVELOPMENT_ENTRY, DIST, PROGRAMS, type Program, ROOT, WORKER_ENTRY } from "./layout.ts";
 
 /** The entry `program:FILE` runs FILE after the polyfills. The imports are dynamic because esbuild reorders static ones across chunks. */
 const programEntries: Plugin = {
@@ -54,9 +54,15 @@ export async function compileAgent(): Promise<void> {
   });
 }
 
+/** A planet starts many of these, and they use nothing that Node 20 lacks. */
+const WITHOUT_POLYFILLS: readonly string[] = ["backend", "front-door", "wan"] satisfies Program[];
+
 /** Split into chunks, so that a command loads only its own code. */
 export async function compilePrograms(): Promise<void> {
-  const programs = Object.entries(PROGRAMS).map(([name, source]) => ({ in: `program:${source}`, out: name }));
+  const programs = Object.entries(PROGRAMS).map(([name, source]) => ({
+    in: WITHOUT_POLYFILLS.includes(name) ? source : `program:${source}`,
+    out: name,
+  }));
   await build({
     ...FOR_NODE,
     // `mpreg/testing` gets no polyfills, because it runs in the user's process and must not change its globals.
