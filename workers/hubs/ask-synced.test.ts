@@ -144,3 +144,12 @@ test("ROUTE-70: a strong write goes past a hub that has just started and has no 
   world.says = (hub) => (EU.includes(hub) ? written : noQuorum);
   expect(await answerOf("/api/state/k", { method: "PUT", json: 1 })).toMatchObject({ status: 201, by: "regional-eu" });
 });
+
+test("after another region timed out, a hub here that has caught up meanwhile answers", async () => {
+  world.says = (hub) => {
+    if (EU.includes(hub)) return "silent";
+    return askedIn(EU) > 0 ? answered({ ttl_ms: null }) : starting;
+  };
+  const heartbeat = { method: "PUT", json: { load: 0.5 } };
+  expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 200, by: "local-us" });
+});

@@ -53,7 +53,10 @@ async function askOnce<K extends RequestKind>(
     addressed === null ? await askOwner(c, question, mayRepeat, options) : await askNearest(c, question, options);
   const isRefused = isIncomplete(here.reply);
   if (!isRefused && !((whenSilent ?? mayRepeat) && isSilent(here))) return answeredBy(c, here);
-  const there = addressed === null ? await otherRegions.ask(c, question, { ...options, mayRepeat }) : UNASKED;
+  const there =
+    addressed === null
+      ? await otherRegions.ask(c, question, { ...options, mayRepeat, isStartingHere: isRefused })
+      : UNASKED;
   if (there.answer) return answeredBy(c, there.answer);
   // Accept an unsynced hub if no other region will know more. A registration is self-contained, so it never waits.
   const isUpToUs = !there.isStarting || question.kind === "cluster-register";

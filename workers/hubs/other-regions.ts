@@ -7,7 +7,7 @@ import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import type { RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { type AskOptions, askHub } from "./ask.ts";
+import { type AskOptions, askHub, askNearest } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import { membersElsewhere } from "./members.ts";
 
@@ -42,6 +42,8 @@ export interface Elsewhere<K extends RequestKind> {
 export interface ElsewhereOptions extends AskOptions {
   /** Whether to try another hub after one may have received the request without replying. */
   readonly mayRepeat: boolean;
+  /** True if this region's hubs are starting. They are asked again after each remote timeout. */
+  readonly isStartingHere: boolean;
 }
 
 /** One instance per isolate. */
@@ -67,16 +69,21 @@ export class OtherRegions {
   async #inTurn<K extends RequestKind>(
     c: Context<EdgeEnv>,
     question: RequestOf<K>,
-    { mayRepeat, ...options }: ElsewhereOptions,
+    { mayRepeat, isStartingHere, ...options }: ElsewhereOptions,
   ): Promise<Elsewhere<K>> {
     let isStarting = false;
     let asked = 0;
     for await (const hub of this.#order(c)) {
+      const askedAt = Date.now();
       const answer = await askHub(c, hub, question, { withinMs: WITHIN_MS, ...options });
       const failure = failureIn(answer.reply);
       if (failure === null || (failure === "silent" && !mayRepeat && mayHaveActed(answer.reply)))
         return { answer, isStarting };
       this.#passOver(hub, failure);
+      if (isStartingHere && mayRepeat && Date.now() - askedAt >= WITHIN_MS) {
+        const here = await askNearest(c, question, options);
+        if (failureIn(here.reply) === null) return { answer: here, isStarting };
+      }
       isStarting ||= failure === "starting";
       asked += 1;
       if (asked === MAX_ASKED) break;
