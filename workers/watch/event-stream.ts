@@ -1,6 +1,6 @@
 /** Formats resumable Server-Sent Events (HTML standard §9.2). */
 import type { ProblemBody } from "../http/index.ts";
-import type { News } from "./source.ts";
+import type { EventBatch } from "./source.ts";
 
 export const EVENT_STREAM_TYPE = "text/event-stream";
 const RETRY_MS = 1_000;
@@ -11,7 +11,7 @@ export function opening(position: string): string {
 }
 
 /** Formats a batch, or a keep-alive if it is empty. `idAt` maps the source's position to the stream's event id. */
-export function written({ told, position }: News, idAt: (position: string) => string): string {
+export function written({ told, position }: EventBatch, idAt: (position: string) => string): string {
   const events = told.map((one) => {
     const id = one.position === null ? "" : `id: ${idAt(one.position)}\n`;
     return `${id}event: ${one.event}\ndata: ${one.data}\n\n`;
@@ -19,6 +19,6 @@ export function written({ told, position }: News, idAt: (position: string) => st
   return events.length > 0 ? events.join("") : `: nothing new\nid: ${idAt(position)}\n\n`;
 }
 
-export function parting(problem: ProblemBody): string {
+export function problemEvent(problem: ProblemBody): string {
   return `event: problem\ndata: ${JSON.stringify(problem)}\n\n`;
 }

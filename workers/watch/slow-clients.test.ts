@@ -3,12 +3,12 @@ import { answered, refused } from "../../hub-core/common/problem.ts";
 import { MirrorSource } from "../../hub-core/mirror/index.ts";
 import { clusterView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
 import { edgeWorld } from "../edge-world.test-helper.ts";
-import { MAX_NEWS_BYTES } from "./source.ts";
+import { MAX_BATCH_BYTES } from "./source.ts";
 
 const world = edgeWorld();
 const CLUSTERS = 600;
 /** The event that passes the limit, and what is written round each event. */
-const MOST_BYTES = 1.5 * MAX_NEWS_BYTES;
+const MOST_BYTES = 1.5 * MAX_BATCH_BYTES;
 
 /** A hub whose catalog the test changes. */
 function hubWith(catalog: MemoryCatalog): void {

@@ -5,9 +5,9 @@ import type { Reply } from "../../hub-core/common/problem.ts";
  * A batch ends with the event that exceeds this size. The next batch is built only after the client has read the
  * previous one, which bounds the memory per slow client. A client that falls behind the history gets 410 `compacted`.
  */
-export const MAX_NEWS_BYTES = 32_768;
+export const MAX_BATCH_BYTES = 32_768;
 
-export interface Told {
+export interface WatchEvent {
   readonly event: string;
   /** The payload as JSON text. */
   readonly data: string;
@@ -15,9 +15,9 @@ export interface Told {
   readonly position: string | null;
 }
 
-export interface News {
+export interface EventBatch {
   /** The events, oldest first. */
-  readonly told: readonly Told[];
+  readonly told: readonly WatchEvent[];
   /** The position up to which all events have been delivered. */
   readonly position: string;
 }
@@ -26,7 +26,7 @@ export interface Source {
   /** The client's position before the first batch. */
   readonly from: string;
   /** The events that were available when the watch started. */
-  readonly first: News;
+  readonly first: EventBatch;
   /** Waits for the next batch, which is empty after a timeout. Null ends the stream, and the client reconnects. */
-  next(): Promise<Reply<News> | null>;
+  next(): Promise<Reply<EventBatch> | null>;
 }

@@ -3,22 +3,22 @@ import type { Context } from "hono";
 import { refusalFor } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type ProblemBody, problemBody } from "../http/index.ts";
-import { EVENT_STREAM_TYPE, opening, parting, written } from "./event-stream.ts";
-import type { News, Source } from "./source.ts";
+import { EVENT_STREAM_TYPE, opening, problemEvent, written } from "./event-stream.ts";
+import type { EventBatch, Source } from "./source.ts";
 
-interface Heard {
+interface SourceResult {
   readonly of: number;
-  readonly news: Awaited<ReturnType<Source["next"]>>;
+  readonly batch: Awaited<ReturnType<Source["next"]>>;
 }
 
 export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Response {
   const text = new TextEncoder();
   const positions = sources.map(({ from }) => from);
-  const waiting = new Map<number, Promise<Heard>>();
-  const tell = (of: number, news: News): string => {
+  const waiting = new Map<number, Promise<SourceResult>>();
+  const tell = (of: number, batch: EventBatch): string => {
     const idAt = (position: string) => positions.with(of, position).join();
-    const lines = written(news, idAt);
-    positions[of] = news.position;
+    const lines = written(batch, idAt);
+    positions[of] = batch.position;
     return lines;
   };
   const pull = async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
@@ -26,24 +26,24 @@ export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Respo
       if (!waiting.has(of))
         waiting.set(
           of,
-          source.next().then((news) => ({ of, news })),
+          source.next().then((batch) => ({ of, batch })),
         );
-    const { of, news } = await Promise.race(waiting.values());
+    const { of, batch } = await Promise.race(waiting.values());
     waiting.delete(of);
     // Check the token again, because it may have expired during the stream.
     const refusal = await refusalFor(c, "viewer");
     const problem = refusal
       ? ((await refusal.json()) as ProblemBody)
-      : news && !news.ok
-        ? problemBody(news.problem)
+      : batch && !batch.ok
+        ? problemBody(batch.problem)
         : null;
     // Close without an error if the hub left or the subrequest limit is near, so that the client resumes.
-    if (!refusal && (news === null || problem?.code === "hub_left")) return controller.close();
+    if (!refusal && (batch === null || problem?.code === "hub_left")) return controller.close();
     if (problem) {
-      controller.enqueue(text.encode(parting(problem)));
+      controller.enqueue(text.encode(problemEvent(problem)));
       return controller.close();
     }
-    if (news?.ok) controller.enqueue(text.encode(tell(of, news.value)));
+    if (batch?.ok) controller.enqueue(text.encode(tell(of, batch.value)));
   };
   const start = (controller: ReadableStreamDefaultController<Uint8Array>): void => {
     const begun = opening(positions.join());

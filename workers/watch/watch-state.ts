@@ -5,7 +5,7 @@ import type { DurationMs, GroupId, HubId } from "../../hub-core/common/types.ts"
 import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { groupUnknown, handOn, hostedMembers, membersOf, redirectOf } from "../hubs/index.ts";
-import { MAX_NEWS_BYTES, type News, type Source } from "./source.ts";
+import { type EventBatch, MAX_BATCH_BYTES, type Source } from "./source.ts";
 
 /** Duration of a long poll, and thus the interval between keep-alives. */
 export const WAIT_MS: DurationMs = 15_000;
@@ -59,19 +59,19 @@ async function begin(polls: Polls): Promise<Reply<Source>> {
   let since = first.value.revision;
   return answered({
     from: String(from),
-    first: newsOf(first.value),
+    first: batchOf(first.value),
     next: async () => {
       if (polls.asked > MAX_POLLS) return null;
       const reply = await polls.poll(since, WAIT_MS);
       if (!reply.ok) return reply;
       since = reply.value.revision;
-      return answered(newsOf(reply.value));
+      return answered(batchOf(reply.value));
     },
   });
 }
 
 /** Only the last change of a revision gets a position, so that a resuming client cannot skip the others. */
-function newsOf({ changes, revision }: AnswerTo<"state-watch">): News {
+function batchOf({ changes, revision }: AnswerTo<"state-watch">): EventBatch {
   const told = changes.map((change, i) => ({
     event: "state",
     data: JSON.stringify(change),
@@ -105,7 +105,7 @@ class Polls {
     this.asked += 1;
     const { group, prefix } = this.#watched;
     const question = { kind: "state-watch", group, prefix, since, waitMs, limit: CHANGES_AT_ONCE } as const;
-    return this.#ask({ ...question, maxBytes: MAX_NEWS_BYTES }, waitMs);
+    return this.#ask({ ...question, maxBytes: MAX_BATCH_BYTES }, waitMs);
   }
 
   /** Returns the reply of the first hub that is reachable and has not left. */

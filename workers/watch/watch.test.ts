@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
 import { edgeWorld } from "../edge-world.test-helper.ts";
-import { MAX_NEWS_BYTES } from "./source.ts";
+import { MAX_BATCH_BYTES } from "./source.ts";
 
 const world = edgeWorld();
 const hubs = () => world.asked.map(({ hub }) => hub);
@@ -41,7 +41,7 @@ test("changes come as events whose id is the revision, and each question goes on
       'id: 9\nevent: state\ndata: {"type":"put","key":"c","value":{"revision":9},"version":1,"revision":9}\n\n',
   );
   expect(world.asked.map(({ question }) => question)).toEqual([
-    { kind: "state-watch", group: "global", prefix: "x/", since: 5, waitMs: 0, limit: 100, maxBytes: MAX_NEWS_BYTES },
+    { kind: "state-watch", group: "global", prefix: "x/", since: 5, waitMs: 0, limit: 100, maxBytes: MAX_BATCH_BYTES },
     {
       kind: "state-watch",
       group: "global",
@@ -49,7 +49,7 @@ test("changes come as events whose id is the revision, and each question goes on
       since: 7,
       waitMs: 15_000,
       limit: 100,
-      maxBytes: MAX_NEWS_BYTES,
+      maxBytes: MAX_BATCH_BYTES,
     },
   ]);
 });

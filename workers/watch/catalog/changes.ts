@@ -1,6 +1,6 @@
 /** A bounded history of catalog changes in one isolate, which continues across failovers between hubs. */
 import type { HubId } from "../../../hub-core/common/types.ts";
-import type { Thing } from "./shown.ts";
+import type { CatalogEntry } from "./shown.ts";
 
 /** A position in one hub's catalog. */
 export interface Standing {
@@ -9,10 +9,10 @@ export interface Standing {
 }
 
 export interface Change {
-  readonly kind: Thing["kind"];
+  readonly kind: CatalogEntry["kind"];
   readonly name: string;
-  readonly before: Thing | null | "unknown";
-  readonly after: Thing | null;
+  readonly before: CatalogEntry | null | "unknown";
+  readonly after: CatalogEntry | null;
   readonly standing: Standing;
 }
 

@@ -10,7 +10,7 @@ import { DecodeError } from "../../../hub-core/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import { isolateLog } from "../../telemetry/index.ts";
 import { type Change, Changes, type Standing } from "./changes.ts";
-import { put, type Thing } from "./shown.ts";
+import { type CatalogEntry, put } from "./shown.ts";
 
 /** Hub access of the current request. Workers cannot share stubs between requests. */
 export interface Hubs {
@@ -37,8 +37,8 @@ export class CatalogFeed {
   #mirror: Mirror | null = null;
   #changes: Changes | null = null;
   /** The last emitted state, for diffing. Views are immutable, so they need no copying. */
-  readonly #hubs = new Map<HubId, Thing>();
-  readonly #clusters = new Map<ClusterId, Thing>();
+  readonly #hubs = new Map<HubId, CatalogEntry>();
+  readonly #clusters = new Map<ClusterId, CatalogEntry>();
   #asking: Promise<Reply<null>> | null = null;
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
   #isBehind = false;
@@ -59,7 +59,7 @@ export class CatalogFeed {
   }
 
   /** A snapshot of all hubs and clusters. */
-  things(): readonly Thing[] {
+  things(): readonly CatalogEntry[] {
     return [...this.#hubs.values(), ...this.#clusters.values()];
   }
 
@@ -144,22 +144,22 @@ export class CatalogFeed {
   }
 }
 
-function hubIn(mirror: Mirror, id: HubId): Thing | null {
+function hubIn(mirror: Mirror, id: HubId): CatalogEntry | null {
   const view = mirror.hub(id);
   return view ? { kind: "hubs", view, since: mirror.hubSince(id) } : null;
 }
 
-function clusterIn(mirror: Mirror, id: ClusterId): Thing | null {
+function clusterIn(mirror: Mirror, id: ClusterId): CatalogEntry | null {
   const view = mirror.cluster(id);
   return view ? { kind: "clusters", view } : null;
 }
 
 /** Returns the entries that differ from `known`, and updates `known`. */
 function differencesOf(
-  kind: Thing["kind"],
+  kind: CatalogEntry["kind"],
   names: Iterable<string>,
-  known: Map<string, Thing>,
-  look: (name: string) => Thing | null,
+  known: Map<string, CatalogEntry>,
+  look: (name: string) => CatalogEntry | null,
 ): Differences {
   const found: Differences = [];
   for (const name of names) {
@@ -171,7 +171,7 @@ function differencesOf(
   return found;
 }
 
-function isSame(before: Thing | null, after: Thing | null): boolean {
+function isSame(before: CatalogEntry | null, after: CatalogEntry | null): boolean {
   if (before === null || after === null) return before === after;
   return JSON.stringify(put(before)) === JSON.stringify(put(after));
 }

@@ -4,7 +4,7 @@ import { isoTime } from "../../../hub-core/common/iso-time.ts";
 import { covers, type Namespaces } from "../../../hub-core/common/namespaces.ts";
 import type { Coordinates, Millis } from "../../../hub-core/common/types.ts";
 
-export type Thing =
+export type CatalogEntry =
   /** `since` is the time at which the hub entered its current state. */
   | { readonly kind: "hubs"; readonly view: HubView; readonly since: Millis }
   | { readonly kind: "clusters"; readonly view: ClusterView };
@@ -14,22 +14,22 @@ export type CatalogEvent =
   | { readonly type: "delete"; readonly hub_id: string }
   | { readonly type: "delete"; readonly cluster_id: string };
 
-export function isVisible(thing: Thing, namespaces: Namespaces): boolean {
+export function isVisible(thing: CatalogEntry, namespaces: Namespaces): boolean {
   return thing.kind === "hubs" || covers(namespaces, thing.view.record.namespace);
 }
 
-export const put = (thing: Thing): CatalogEvent => ({
+export const put = (thing: CatalogEntry): CatalogEvent => ({
   type: "put",
   ...(thing.kind === "hubs" ? hub(thing) : cluster(thing)),
 });
 
-export function deleted(kind: Thing["kind"], name: string): CatalogEvent {
+export function deleted(kind: CatalogEntry["kind"], name: string): CatalogEvent {
   return kind === "hubs" ? { type: "delete", hub_id: name } : { type: "delete", cluster_id: name };
 }
 
 const at = ({ latitude, longitude }: Coordinates): Coordinates => ({ latitude, longitude });
 
-function hub({ view, since }: Extract<Thing, { kind: "hubs" }>) {
+function hub({ view, since }: Extract<CatalogEntry, { kind: "hubs" }>) {
   const { hubId, tier, region, coordinates, parent, state, incarnation, record } = view;
   return {
     hub_id: hubId,
@@ -45,7 +45,7 @@ function hub({ view, since }: Extract<Thing, { kind: "hubs" }>) {
   };
 }
 
-function cluster({ view }: Extract<Thing, { kind: "clusters" }>) {
+function cluster({ view }: Extract<CatalogEntry, { kind: "clusters" }>) {
   const { owner, vouched, record } = view;
   const { maintenance } = record;
   return {

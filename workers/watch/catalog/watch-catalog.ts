@@ -6,11 +6,11 @@ import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
 import { revocationOf } from "../../auth/index.ts";
 import type { EdgeEnv } from "../../edge-env.ts";
 import type { CatalogPosition, Kind } from "../position.ts";
-import { MAX_NEWS_BYTES, type News, type Source, type Told } from "../source.ts";
+import { type EventBatch, MAX_BATCH_BYTES, type Source, type WatchEvent } from "../source.ts";
 import type { Change, Standing } from "./changes.ts";
 import { type CatalogFeed, type Hubs, WAIT_MS } from "./feed.ts";
 import { missedSince } from "./missed.ts";
-import { deleted, isVisible, put, type Thing } from "./shown.ts";
+import { type CatalogEntry, deleted, isVisible, put } from "./shown.ts";
 
 /** Interval between keep-alives. */
 const QUIET_MS: DurationMs = 15_000;
@@ -67,11 +67,11 @@ interface Beginning {
   readonly from: string;
   readonly standing: Standing;
   /** The initial snapshot, if the client requested one. */
-  readonly whole: readonly Thing[] | null;
+  readonly whole: readonly CatalogEntry[] | null;
 }
 
 class CatalogWatch implements Source {
-  readonly first: News;
+  readonly first: EventBatch;
   readonly #c: Context<EdgeEnv>;
   readonly #kinds: readonly Kind[];
   readonly #o: Beginning;
@@ -100,7 +100,7 @@ class CatalogWatch implements Source {
     return this.#o.from;
   }
 
-  async next(): Promise<Reply<News> | null> {
+  async next(): Promise<Reply<EventBatch> | null> {
     if (this.#sentOfWhole !== null) return answered(this.#nextOfWhole(this.#sentOfWhole));
     const { feed, hubs } = this.#o;
     const until = Date.now() + QUIET_MS;
@@ -111,8 +111,8 @@ class CatalogWatch implements Source {
         this.#changes = changes;
         this.#standing = feed.standing ?? this.#standing;
       }
-      const news = this.#nextChanges();
-      if (news.told.length > 0 || Date.now() >= until) return answered(news);
+      const batch = this.#nextChanges();
+      if (batch.told.length > 0 || Date.now() >= until) return answered(batch);
       if (hubs.asked > MAX_QUESTIONS) return null;
       const revoked = await hubs.revocation();
       if (revoked) return revoked;
@@ -122,15 +122,15 @@ class CatalogWatch implements Source {
   }
 
   /** Returns the next chunk of the snapshot, which can have 100,000 entries. A `complete` event ends the last chunk. */
-  #nextOfWhole(from: number): News {
+  #nextOfWhole(from: number): EventBatch {
     const { whole, standing } = this.#o;
     const things = whole ?? [];
     const namespaces = this.#c.env.caller.namespaces ?? null;
-    const told: Told[] = [];
+    const told: WatchEvent[] = [];
     let bytes = 0;
     let end = from;
-    for (; end < things.length && bytes < MAX_NEWS_BYTES; end++) {
-      const thing = things[end] as Thing;
+    for (; end < things.length && bytes < MAX_BATCH_BYTES; end++) {
+      const thing = things[end] as CatalogEntry;
       if (!this.#kinds.includes(thing.kind) || !isVisible(thing, namespaces)) continue;
       const data = JSON.stringify(put(thing));
       bytes += data.length;
@@ -151,12 +151,12 @@ class CatalogWatch implements Source {
    * Returns the next batch of changes. Only the last change of a catalog version gets an event id, so that a resuming
    * client cannot skip part of that version.
    */
-  #nextChanges(): News {
+  #nextChanges(): EventBatch {
     const changes = this.#changes;
     const found: { readonly event: string; readonly data: string; readonly standing: Standing }[] = [];
     let bytes = 0;
     let end = 0;
-    for (; end < changes.length && bytes < MAX_NEWS_BYTES; end++) {
+    for (; end < changes.length && bytes < MAX_BATCH_BYTES; end++) {
       const change = changes[end] as Change;
       const data = this.#dataOf(change);
       if (data === null) continue;
