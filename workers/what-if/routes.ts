@@ -9,7 +9,7 @@ import { body, invalid, jsonOf, problems, refuseInvalid, sendProblem } from "../
 import { ask } from "../hubs/index.ts";
 import { didYouMean } from "../position/index.ts";
 import { consequencesSchema, suppositionSchema } from "./schemas.ts";
-import { inTurn, unhurried } from "./turns.ts";
+import { inTurn, runInSlices } from "./turns.ts";
 
 const postSimulate = createRoute({
   operationId: "simulate",
@@ -48,7 +48,7 @@ export const whatIfRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const streams = demands ? streamsOf(demands, requestMs) : null;
     const consequences = await inTurn(async () => {
       const reply = await ask(c, { kind: "mirror", standing: null, protocolVersion: NEWEST_VERSION });
-      return reply.ok ? unhurried(whatIf(reply.value, supposition, streams, Date.now())) : reply;
+      return reply.ok ? runInSlices(whatIf(reply.value, supposition, streams, Date.now())) : reply;
     });
     if (!consequences.ok) return sendProblem(c, consequences.problem);
     return c.json(consequences.value, 200);

@@ -1,9 +1,9 @@
 /** Runs long computations one at a time and in slices, so that the isolate keeps serving other requests. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
-const LOOK_EVERY_MS: DurationMs = 20;
+const POLL_MS: DurationMs = 20;
 /** The lock expires unless it is renewed, because the platform may cancel the request that holds it. */
-const FORGOTTEN_MS: DurationMs = 2_000;
+const LOCK_TTL_MS: DurationMs = 2_000;
 const RENEW_EVERY_MS: DurationMs = 200;
 
 interface Turn {
@@ -14,11 +14,11 @@ let taken: Turn | null = null;
 
 /** Runs `work` under an isolate-wide lock, so that only one computation holds memory at a time. */
 export async function inTurn<T>(work: () => Promise<T>): Promise<T> {
-  while (taken && Date.now() < taken.until) await pause(LOOK_EVERY_MS);
-  const turn: Turn = { until: Date.now() + FORGOTTEN_MS };
+  while (taken && Date.now() < taken.until) await pause(POLL_MS);
+  const turn: Turn = { until: Date.now() + LOCK_TTL_MS };
   taken = turn;
   const renewal = setInterval(() => {
-    turn.until = Date.now() + FORGOTTEN_MS;
+    turn.until = Date.now() + LOCK_TTL_MS;
   }, RENEW_EVERY_MS);
   try {
     return await work();
@@ -30,7 +30,7 @@ export async function inTurn<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Runs the generator to completion, yielding to the event loop after each step. */
-export async function unhurried<T>(steps: Generator<void, T>): Promise<T> {
+export async function runInSlices<T>(steps: Generator<void, T>): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done) return step.value;
