@@ -13,7 +13,7 @@ const RESERVE_BYTES = 8 * MIB;
 const LEAST_FREE = 4 * MIB;
 /** Free space needed, in addition to the reserve, before the disk no longer counts as full. */
 const ENOUGH_FREE = 16 * MIB;
-const LOOK_AGAIN_MS = 250;
+const POLL_MS = 250;
 /** Database preallocation runs once per this many disk checks. */
 const CHECKS_PER_ROUND = 4;
 const ZEROS = Buffer.alloc(MIB);
@@ -50,7 +50,7 @@ export class DiskReserve {
     this.#bytes = Math.min(this.#bytes, Math.floor(free / 2));
     if (free >= 2 * LEAST_FREE) await this.#fill();
     await this.check();
-    this.#timer = setInterval(() => void this.#inTurn(() => this.check()), LOOK_AGAIN_MS);
+    this.#timer = setInterval(() => void this.#inTurn(() => this.check()), POLL_MS);
     this.#timer.unref();
   }
 

@@ -3,7 +3,7 @@ import type { ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Withdrawal, WithdrawalAnswer } from "./front-door.ts";
 
-const LOOK_AGAIN_MS = 20;
+const POLL_MS = 20;
 let asked = 0;
 
 export class FrontDoor {
@@ -32,7 +32,7 @@ export class FrontDoor {
     const deadline = Date.now() + withinMs;
     while ((await this.#tell(region)) > 0) {
       if (Date.now() >= deadline) return false;
-      await sleep(LOOK_AGAIN_MS);
+      await sleep(POLL_MS);
     }
     return true;
   }

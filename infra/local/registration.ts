@@ -16,7 +16,7 @@ export interface ClusterAgent {
 
 const FIRST_RETRY_MS = 250;
 const LAST_RETRY_MS = 2_000;
-const LOOK_AGAIN_MS = 5_000;
+const POLL_MS = 5_000;
 const CHECK_INTERVAL_MS = 2_000;
 /** Generous, because responses are slow while all regions start on one machine. */
 const CHECK_TIMEOUT_MS = 2_000;
@@ -75,7 +75,7 @@ async function stayRegistered(agent: ClusterAgent): Promise<void> {
   const path = `/api/clusters/${encodeURIComponent(agent.cluster.id)}`;
   let told = 0;
   for (;;) {
-    await sleep(LOOK_AGAIN_MS * (0.9 + 0.2 * Math.random()));
+    await sleep(POLL_MS * (0.9 + 0.2 * Math.random()));
     const load = loadOf(agent.cluster, agent.inFlight());
     const changed = Math.abs(load - told) >= LOAD_STEP;
     const status = changed

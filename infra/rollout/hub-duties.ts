@@ -42,7 +42,7 @@ export class HubRefused extends Error {
 }
 
 const CALL_TIMEOUT_MS = 10_000;
-const LOOK_AGAIN_MS = 200;
+const POLL_MS = 200;
 
 export function drain(access: Access, hub: string): Promise<Drain> {
   return post(access, hub, "drain");
@@ -134,7 +134,7 @@ async function follow<T>(ask: () => Promise<T>, isDone: (answer: T) => boolean, 
     if (text !== told) progress?.(answer);
     told = text;
     if (once || isDone(answer) || Date.now() >= deadline) return answer;
-    await sleep(LOOK_AGAIN_MS, undefined, signal && { signal });
+    await sleep(POLL_MS, undefined, signal && { signal });
   }
 }
 

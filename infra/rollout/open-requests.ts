@@ -11,7 +11,7 @@ export interface Patience {
 }
 
 const CALL_TIMEOUT_MS = 5_000;
-const LOOK_AGAIN_MS = 100;
+const POLL_MS = 100;
 /** Consecutive failed polls after which the edge counts as broken and is no longer waited for. */
 const CALLS_UNHEARD = 3;
 /** The default for older builds, which do not report open requests. */
@@ -36,7 +36,7 @@ export async function answered(access: Access, hub: string, { withinMs, progress
       if (requests - 1 !== others) progress?.(requests - 1);
       others = requests - 1;
     } else if (isOver || unheard === CALLS_UNHEARD) return others === 0;
-    await sleep(LOOK_AGAIN_MS);
+    await sleep(POLL_MS);
   }
 }
 

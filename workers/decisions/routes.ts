@@ -13,7 +13,7 @@ import type { Decided } from "./schemas.ts";
 
 /** How long to wait for a ballot. Hubs vote one second after it opens, so that operators can vote first. */
 const DECIDED_WITHIN_MS: DurationMs = 6_000;
-const LOOK_AGAIN_MS: DurationMs = 200;
+const POLL_MS: DurationMs = 200;
 
 interface Decision {
   readonly key: string;
@@ -56,7 +56,7 @@ export async function decide(
     if (state === "committed") return { ok: true, status: 200, value: { ...proposal, state } };
     if (state !== "pending") return refusedBy(proposal);
     if (Date.now() >= until) return { ok: true, status: 202, value: { ...proposal, state } };
-    await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
 }
 

@@ -11,7 +11,7 @@ import type { Elsewhere } from "./other-regions.ts";
 const HARMLESS: ReadonlySet<RequestKind> = new Set(["cluster-heartbeat", "cluster-check", "cluster-register"]);
 
 const DEATH_NOTICED_WITHIN_MS: DurationMs = 5_000;
-const LOOK_AGAIN_MS: DurationMs = 250;
+const POLL_MS: DurationMs = 250;
 /** How long a request waits for starting hubs: longer than a typical startup, shorter than client timeouts. */
 const STARTED_WITHIN_MS: DurationMs = 8_000;
 const LONGEST_PAUSE_MS: DurationMs = 1_000;
@@ -34,7 +34,7 @@ export async function askSynced<K extends RequestKind>(
   // Do not wait on a forwarded or explicitly addressed request. Its sender decides how to retry.
   const mayWait = addressed === null && handover.passed.length === 0;
   const deadline = Date.now() + STARTED_WITHIN_MS;
-  for (let pauseMs = LOOK_AGAIN_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
+  for (let pauseMs = POLL_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
     const reply = await askOnce(c, question, options);
     const isRefused = !reply.ok && isIncomplete(reply);
     if (!isRefused || !mayWait || Date.now() + pauseMs > deadline) return reply;
@@ -92,8 +92,8 @@ async function askOwner<K extends RequestKind>(
   const deadline = Date.now() + DEATH_NOTICED_WITHIN_MS;
   for (;;) {
     const asked = await askNearest(c, question, options);
-    if (!isOwnerAway(asked, mayRepeat) || Date.now() + LOOK_AGAIN_MS > deadline) return asked;
-    await sleep(LOOK_AGAIN_MS);
+    if (!isOwnerAway(asked, mayRepeat) || Date.now() + POLL_MS > deadline) return asked;
+    await sleep(POLL_MS);
   }
 }
 

@@ -21,7 +21,7 @@ interface AuditOptions extends TargetOptions {
   readonly follow?: boolean;
 }
 
-const LOOK_AGAIN_MS = 2_000;
+const POLL_MS = 2_000;
 /** Polls overlap by this much, because the count of an already printed entry can still grow. */
 const OVERLAP_MS = 120_000;
 const MAX_PAGE = "1000";
@@ -69,7 +69,7 @@ async function follow(target: Target, options: AuditOptions, first: AuditPage): 
     for (const entry of page.entries.toReversed())
       if (told.get(entry.audit_id) !== now.get(entry.audit_id)) printLine(options.json, entry, () => lineOf(entry));
     told = new Map([...told, ...now].slice(-Number(MAX_PAGE) * 2));
-    await sleep(LOOK_AGAIN_MS);
+    await sleep(POLL_MS);
     const since = new Date(Date.now() - OVERLAP_MS).toISOString();
     page = await read(target, options, since, MAX_PAGE);
   }

@@ -8,7 +8,7 @@ import { Refusal } from "./refusal.ts";
 
 const MAX_CONNECTIONS = 2_000;
 const CHECK_EVERY_MS = 1_000;
-const LOOK_AGAIN_MS = 20;
+const POLL_MS = 20;
 
 export class HttpProxy {
   readonly #server: Server;
@@ -49,7 +49,7 @@ export class HttpProxy {
     for (const connection of this.#connections) connection.close();
     const deadline = performance.now() + withinMs;
     const left = (): number => [...this.#connections].filter(({ isAnswering }) => isAnswering).length;
-    while (left() > 0 && performance.now() < deadline) await sleep(LOOK_AGAIN_MS);
+    while (left() > 0 && performance.now() < deadline) await sleep(POLL_MS);
     return left();
   }
 }
