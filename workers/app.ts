@@ -109,13 +109,13 @@ export function apiDocument() {
       version: SOFTWARE_VERSION,
       license: { name: "MIT", url: "https://opensource.org/license/mit" },
       description:
-        "A planet-scale service federation. Every path also exists under /hubs/{hub_id}: that hub then answers.",
+        "A planet-scale service federation. Prefix any path with /hubs/{hub_id} to send the request to a specific hub.",
     },
     servers: [
-      { url: "/", description: "The nearest hub of this region that can answer" },
+      { url: "/", description: "The nearest available hub of this region" },
       {
         url: "/hubs/{hub_id}",
-        description: "This hub, wherever it lives",
+        description: "A specific hub in any region",
         variables: { hub_id: { default: "local-hub-nyc-01" } },
       },
     ],

@@ -14,16 +14,21 @@ const getAgent = createRoute({
   method: "get",
   path: "/api/agent",
   tags: ["Registry"],
-  summary: "WebSocket for a cluster's agent: register, heartbeats, load and drain",
+  summary: "Open an agent's WebSocket for registration, heartbeats and draining",
   description:
-    "Messages are JSON, `{type: register|heartbeat|drain|undrain|leave, seq?, …}`, and are answered as the HTTP calls of the same name: `{seq, status, body}`. " +
-    "The text `ping` is answered `pong`, which wakes nobody. When the socket closes, the cluster is checked at once.",
+    "Send JSON messages of the form `{type: register|heartbeat|drain|undrain|leave, seq?, …}`. Each reply is `{seq, status, body}`, with the result of the equivalent HTTP call. " +
+    "The text `ping` gets the reply `pong` without waking the hub. When the socket closes, the hub checks the cluster's health at once.",
   middleware: requires("operator", "namespace"),
   request: {
     query: z.object({
-      lat: z.string().optional().openapi({ description: "Where the cluster is: the nearest hub is taken" }),
+      lat: z.string().optional().openapi({ description: "The cluster's latitude, used to choose the nearest hub" }),
       lon: z.string().optional(),
-      from: z.string().optional().openapi({ description: "The same, as a city, an IATA code or a cloud region" }),
+      from: z
+        .string()
+        .optional()
+        .openapi({
+          description: "The cluster's location as a city, IATA code or cloud region, instead of `lat` and `lon`",
+        }),
     }),
   },
   responses: { 101: { description: "Upgraded" }, ...problems },

@@ -12,10 +12,10 @@ const getAudit = createRoute({
   method: "get",
   path: "/admin/audit",
   tags: ["Administration"],
-  summary: "Who changed what, newest first: the latest changes of every hub",
+  summary: "List the audit log of all hubs, newest first",
   middleware: requires("admin"),
   request: { query: auditQuerySchema },
-  responses: { 200: jsonOf<AnswerTo<"audit-list">>()(auditPageSchema, "A page of changes"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"audit-list">>()(auditPageSchema, "One page of audit entries"), ...problems },
 });
 
 export const auditRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getAudit, async (c) => {

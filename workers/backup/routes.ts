@@ -35,9 +35,12 @@ const postBackup = createRoute({
   operationId: "createBackup",
   method: "post",
   path: "/admin/backup",
-  summary: "All strong keys and decisions of the federation, each group as it was at one revision. Not encrypted",
+  summary: "Back up all strong keys and federation decisions",
   request: { body: { required: false, content: { "application/json": { schema: askedSchema } } } },
-  responses: { 200: json(backupSchema, "The backup: keep it as a secret"), ...problems },
+  responses: {
+    200: json(backupSchema, "A consistent snapshot of each group. It is not encrypted, so treat it as a secret"),
+    ...problems,
+  },
 });
 
 const postRestore = createRoute({
@@ -45,12 +48,12 @@ const postRestore = createRoute({
   operationId: "restoreBackup",
   method: "post",
   path: "/admin/restore",
-  summary: "Put a backup into an empty federation; again, when it broke off",
+  summary: "Restore a backup into an empty federation, or resume an interrupted restore",
   request: {
     query: restoreQuerySchema,
     body: { required: true, content: { "application/json": { schema: backupSchema } } },
   },
-  responses: { 200: json(restoredSchema, "All of it is there"), ...problems },
+  responses: { 200: json(restoredSchema, "The result for each group"), ...problems },
 });
 
 export const backupRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })

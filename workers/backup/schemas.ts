@@ -15,10 +15,12 @@ const value = z
 export const groupBackupSchema = z
   .object({
     group: groupName,
-    revision: z.int().min(0).openapi({ description: "The one revision of the group at which all keys are as told" }),
+    revision: z.int().min(0).openapi({ description: "The group's revision at the time of the snapshot" }),
     taken_at: z.iso.datetime(),
     keys: z.array(z.object({ key: z.string().min(1), value })),
-    leased_keys: z.int().openapi({ description: "Keys that go with a lease, which are left out: locks, presence" }),
+    leased_keys: z
+      .int()
+      .openapi({ description: "Number of keys omitted because they are attached to a lease, such as locks" }),
   })
   .openapi("GroupBackup");
 export type GroupBackup = z.output<typeof groupBackupSchema>;
@@ -28,7 +30,9 @@ export const backupSchema = z
     format: z.literal(FORMAT),
     version: z.literal(VERSION),
     federation: z.string(),
-    federation_groups: z.array(groupName).openapi({ description: "All that there are; `groups` may be some of them" }),
+    federation_groups: z
+      .array(groupName)
+      .openapi({ description: "All groups of the federation. `groups` may contain a subset" }),
     created_at: z.iso.datetime(),
     groups: z.array(groupBackupSchema),
     checksum: z.string().openapi({ description: "SHA-256 of `groups` as JSON without spaces" }),
@@ -37,13 +41,16 @@ export const backupSchema = z
 export type Backup = z.output<typeof backupSchema>;
 
 export const askedSchema = z.strictObject({
-  groups: z.array(groupName).max(512).optional().openapi({ description: "Only these; default: all" }),
+  groups: z.array(groupName).max(512).optional().openapi({ description: "The groups to back up. Default: all" }),
 });
 
 export const restoreQuerySchema = z.object({
-  check: z.literal("only").optional().openapi({ description: "Say what would be done, or why not, and write nothing" }),
+  check: z
+    .literal("only")
+    .optional()
+    .openapi({ description: "Validate the restore and report its effect without writing" }),
   replace: z.literal("everything").optional().openapi({
-    description: "Also where there are other keys: they are replaced, and what the backup does not have is deleted",
+    description: "Restore even if other keys exist. Keys that are not in the backup are deleted",
   }),
 });
 
@@ -51,7 +58,7 @@ const restoredGroupSchema = z.object({
   group: z.string(),
   revision: z.int(),
   keys: z.int(),
-  written: z.int().openapi({ description: "The others were there already, from a restore that broke off" }),
+  written: z.int().openapi({ description: "Number of keys written. The others already had the right value" }),
   deleted: z.int(),
 });
 export type RestoredGroup = z.output<typeof restoredGroupSchema>;

@@ -23,7 +23,7 @@ export const getConsensusStatus = createRoute({
   operationId: "getConsensusStatus",
   method: "get",
   path: "/api/consensus/status",
-  summary: "The groups of this hub: who leads, who votes, how far they are",
+  summary: "Get the leader, voters and log position of a hub's groups",
   request: { query: votesQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"consensus-status">>()(consensusStatusSchema, "By group"), ...problems },
 });
@@ -33,7 +33,7 @@ export const postProposal = createRoute({
   operationId: "createProposal",
   method: "post",
   path: "/api/consensus/proposals",
-  summary: "Propose a value for a key: agreed by the hubs at once, or put to their vote",
+  summary: "Propose a value for a key, as a direct write or as a ballot",
   request: { headers: idempotencyHeader, body: body(createProposalSchema) },
   responses: {
     201: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Decided"),
@@ -47,7 +47,7 @@ export const listProposals = createRoute({
   operationId: "listProposals",
   method: "get",
   path: "/api/consensus/proposals",
-  summary: "Proposals of this hub's groups, the newest first, page by page",
+  summary: "List proposals, newest first",
   request: { query: proposalsQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"proposal-list">>()(proposalPageSchema, "One page"), ...problems },
 });
@@ -57,7 +57,7 @@ export const getProposal = createRoute({
   operationId: "getProposal",
   method: "get",
   path: "/api/consensus/proposals/{id}",
-  summary: "One proposal, of whichever group",
+  summary: "Get a proposal of any group",
   request: { params },
   responses: { 200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "The proposal"), ...problems },
 });
@@ -67,10 +67,10 @@ export const deleteProposal = createRoute({
   operationId: "withdrawProposal",
   method: "delete",
   path: "/api/consensus/proposals/{id}",
-  summary: "Withdraw a proposal that is still pending; one under mpreg/ takes the role admin",
+  summary: "Withdraw a pending proposal. Keys under mpreg/ require the admin role",
   request: { params, headers: idempotencyHeader },
   responses: {
-    200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Rejected, with the reason withdrawn"),
+    200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "The proposal, now rejected with the reason `withdrawn`"),
     ...problems,
   },
 });
@@ -80,7 +80,7 @@ export const postVote = createRoute({
   operationId: "castVote",
   method: "post",
   path: "/api/consensus/proposals/{id}/votes",
-  summary: "Vote for the hub that the path names, else for the nearest that has a vote",
+  summary: "Vote on behalf of the addressed hub, or of the nearest voter",
   request: { params, headers: idempotencyHeader, body: body(voteSchema) },
   responses: { 200: jsonOf<AnswerTo<"proposal-get">>()(proposalSchema, "Counted"), ...problems },
 });
@@ -90,7 +90,7 @@ export const getVoteStatistics = createRoute({
   operationId: "getVoteStats",
   method: "get",
   path: "/api/consensus/votes",
-  summary: "How each voter has voted so far",
+  summary: "Get voting statistics per hub",
   request: { query: votesQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"vote-statistics">>()(voteStatisticsSchema, "By voter"), ...problems },
 });

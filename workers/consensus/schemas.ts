@@ -31,23 +31,25 @@ export const createProposalSchema = z
   .strictObject({
     group: idSchema.optional().openapi({
       description:
-        "global, or a region. When not given: global; under /hubs/{hub_id} the region, where that hub is no member of global",
+        "`global` or a region id. Default: `global`, or the hub's region if the path addresses a hub outside the global group",
     }),
     kind: choice(PROPOSAL_KINDS).openapi({
-      description: "write: decided by the acknowledgements of the hubs. ballot: by their votes",
+      description: "A `write` commits once a quorum has stored it. A `ballot` needs yes votes",
     }),
     key: keySchema,
     value: anyJson,
     expect: z
-      .strictObject({ version: z.int().min(0).openapi({ description: "0: the key is absent" }) })
+      .strictObject({ version: z.int().min(0).openapi({ description: "0 requires that the key does not exist" }) })
       .optional()
-      .openapi({ description: "Committed only where the key has this version" }),
+      .openapi({ description: "Commit only if the key has this version" }),
     threshold: z
       .number()
       .gt(0)
       .max(1)
       .optional()
-      .openapi({ description: "Of the voters; never less than a majority, nor than the group's own" }),
+      .openapi({
+        description: "Required share of the voters. A majority and the group's own threshold always apply too",
+      }),
     timeout_ms: z.int().min(100).max(MAX_PROPOSAL_MS).optional(),
   })
   .refine(({ value }) => value !== undefined, { path: ["value"], message: "is missing: any JSON, also null" })
@@ -81,7 +83,7 @@ export const proposalSchema = z
 
 export const proposalsQuerySchema = z.object({
   state: choice(["active", "decided"]).optional(),
-  group: idSchema.optional().openapi({ description: "Of this group only, whichever hubs it takes to ask" }),
+  group: idSchema.optional().openapi({ description: "Only this group. The request is sent to one of its members" }),
   limit: limitSchema,
   cursor: cursorSchema,
 });
@@ -95,7 +97,7 @@ export const voteSchema = z
   .openapi("Vote");
 
 export const votesQuerySchema = z.object({
-  group: idSchema.optional().openapi({ description: "Of this group only, whichever hubs it takes to ask" }),
+  group: idSchema.optional().openapi({ description: "Only this group. The request is sent to one of its members" }),
 });
 
 export const voteStatisticsSchema = z

@@ -12,7 +12,7 @@ export const getConfig = createRoute({
   operationId: "getConfig",
   method: "get",
   path: "/admin/config",
-  summary: "The configuration of a hub as it is in force, and what of it is agreed",
+  summary: "Get a hub's effective configuration and the runtime overrides",
   responses: { 200: jsonOf<AnswerTo<"config">>()(configSchema, "The configuration, without secrets"), ...problems },
 });
 
@@ -22,12 +22,11 @@ export const putConfig = createRoute({
   operationId: "putConfig",
   method: "put",
   path: "/admin/config",
-  summary:
-    "Change what may change while hubs run: put to the vote of the global group, in force on every hub once agreed",
+  summary: "Replace the runtime overrides on all hubs, by a ballot of the global group",
   request: { headers: idempotencyHeader, body: body(agreedSchema) },
   responses: {
-    200: jsonOf<Decided>()(decidedSchema, "Agreed, and in force"),
-    202: jsonOf<Decided>()(decidedSchema, "Open still: look at the proposal"),
+    200: jsonOf<Decided>()(decidedSchema, "The change is committed"),
+    202: jsonOf<Decided>()(decidedSchema, "The ballot is still pending. Poll the proposal for its result"),
     ...problems,
   },
 });

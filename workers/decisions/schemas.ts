@@ -6,16 +6,16 @@ import type { AnswerTo } from "../../hub-core/hub/index.ts";
 // Rebuilt from its shape, because the bundle creates the core's schemas before zod gains `.openapi()`.
 export const agreedSchema = z.strictObject(hotSettings.shape).openapi("AgreedConfig", {
   description:
-    "The part that may change while hubs run, in the words of the configuration file. What is left out is as in the file.",
+    "Settings that can change at run time, in the format of the configuration file. Omitted settings take their value from the file.",
 });
 
 export const configSchema = z
   .looseObject({
     hub_id: z.string(),
-    effective: z.looseObject({}).openapi({ description: "As the hub uses it now; no secret is among it" }),
+    effective: z.looseObject({}).openapi({ description: "The settings in effect, without secrets" }),
     agreed: z
       .looseObject({})
-      .openapi({ description: "What the federation has agreed on, over what the hub's file says" }),
+      .openapi({ description: "The runtime overrides, which take precedence over the configuration file" }),
   })
   .openapi("Config");
 

@@ -18,8 +18,8 @@ const getTargets = createRoute({
   method: "get",
   path: "/sd/prometheus",
   tags: ["Health"],
-  summary: "Edges, hubs and clusters, for Prometheus' HTTP service discovery",
-  description: "An edge has the metrics of all hubs of its region: scrape `kind=edge`, or `kind=hub`, and not both.",
+  summary: "List edges, hubs and clusters for Prometheus HTTP service discovery",
+  description: "An edge serves the metrics of all its hubs, so scrape either `kind=edge` or `kind=hub`, not both.",
   middleware: requires("viewer"),
   request: { query: z.object({ kind: choice(TARGET_KINDS).optional() }) },
   responses: {

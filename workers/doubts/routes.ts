@@ -24,13 +24,13 @@ const postDoubts = createRoute({
   method: "post",
   path: "/peer/{hub_id}/doubts",
   tags: ["Peering"],
-  summary: "Clusters that an edge could not reach: their hub checks them at once",
+  summary: "Report unreachable clusters to their hub, which checks them at once",
   middleware: [forPeers, proven] as const,
   request: {
     params: z.object({ hub_id: idSchema }),
     body: body(z.object({ clusters: z.array(idSchema).min(1).max(MAX_DOUBTS_AT_ONCE) })),
   },
-  responses: { 202: { description: "They are being checked" }, ...problems },
+  responses: { 202: { description: "The health checks were requested" }, ...problems },
 });
 
 export const doubtRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postDoubts, async (c) => {

@@ -10,14 +10,12 @@ const drainSchema = z
   .looseObject({
     hub_id: z.string(),
     draining: z.boolean(),
-    clusters: z
-      .int()
-      .openapi({ description: "Clusters that it still answers for; other hubs take them over one by one" }),
-    coordinates: z.array(z.string()).openapi({ description: "Groups that it still coordinates" }),
-    groups: z.array(z.string()).openapi({ description: "Groups that still need its lead or its vote" }),
+    clusters: z.int().openapi({ description: "Number of clusters that the hub has not handed over yet" }),
+    coordinates: z.array(z.string()).openapi({ description: "Groups that the hub still coordinates" }),
+    groups: z.array(z.string()).openapi({ description: "Groups that still need the hub as leader or voter" }),
     handed_over: z
       .boolean()
-      .openapi({ description: "It drains, and nothing is left that others could take over: it may go" }),
+      .openapi({ description: "True once the draining hub has handed over everything that it can" }),
   })
   .openapi("Drain");
 
@@ -26,11 +24,11 @@ const postDrain = createRoute({
   method: "post",
   path: "/admin/drain",
   tags: ["Administration"],
-  summary: "The hub hands over its leadership and its clusters, and takes no more, until it is undrained",
+  summary: "Drain a hub, which hands over its clusters and leadership",
   middleware: requires("admin"),
   request: { headers: idempotencyHeader },
   responses: {
-    200: jsonOf<AnswerTo<"drain">>()(drainSchema, "It drains; asked again, how far it has come"),
+    200: jsonOf<AnswerTo<"drain">>()(drainSchema, "The progress of the drain. Repeat the request to poll it"),
     ...problems,
   },
 });
@@ -40,10 +38,13 @@ const postUndrain = createRoute({
   method: "post",
   path: "/admin/undrain",
   tags: ["Administration"],
-  summary: "The hub takes part again, also one that was shut down; its clusters come home",
+  summary: "Return a drained or shut down hub to service",
   middleware: requires("admin"),
   request: { headers: idempotencyHeader },
-  responses: { 200: jsonOf<AnswerTo<"drain">>()(drainSchema, "It takes part again"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"drain">>()(drainSchema, "The hub is in service, and its clusters will be handed back"),
+    ...problems,
+  },
 });
 
 export const drainRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })

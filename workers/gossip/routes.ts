@@ -21,7 +21,7 @@ const getStats = createRoute({
   method: "get",
   path: "/api/gossip/stats",
   tags: ["Gossip"],
-  summary: "What gossip has sent, received and repaired, by group",
+  summary: "Get gossip statistics per group",
   middleware: requires("viewer"),
   responses: { 200: jsonOf<AnswerTo<"gossip-stats">>()(gossipStatsSchema, "Counters by group"), ...problems },
 });
@@ -31,13 +31,16 @@ const postTestMessage = createRoute({
   method: "post",
   path: "/api/gossip/test-message",
   tags: ["Gossip"],
-  summary: "Send a message that every hub acknowledges",
+  summary: "Send a test message that every hub acknowledges",
   middleware: [requires("operator"), mayBeEmpty] as const,
   request: {
     headers: idempotencyHeader,
     body: { required: false, content: { "application/json": { schema: testMessageSchema } } },
   },
-  responses: { 202: jsonOf<AnswerTo<"test-message-start">>()(testMessageStartedSchema, "On its way"), ...problems },
+  responses: {
+    202: jsonOf<AnswerTo<"test-message-start">>()(testMessageStartedSchema, "The message was sent"),
+    ...problems,
+  },
 });
 
 const getTestMessage = createRoute({
@@ -45,7 +48,7 @@ const getTestMessage = createRoute({
   method: "get",
   path: "/api/gossip/test-message/{id}",
   tags: ["Gossip"],
-  summary: "Which hubs have acknowledged the message",
+  summary: "Get the delivery report of a test message",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
   responses: {

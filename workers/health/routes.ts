@@ -22,12 +22,12 @@ const getHealth = createRoute({
   method: "get",
   path: "/health",
   tags: ["Health"],
-  summary: "Whether the hub is well",
+  summary: "Get a hub's health",
   middleware: opens("/health"),
   responses: {
     200: jsonOf<AnswerTo<"health">>()(healthSchema, "Healthy or degraded"),
     503: {
-      description: "Unhealthy or draining; or no hub answers",
+      description: "The hub is unhealthy, draining or unreachable",
       content: { "application/json": { schema: healthSchema }, "application/problem+json": { schema: problemSchema } },
     },
     ...problems,
@@ -39,7 +39,7 @@ const getStatus = createRoute({
   method: "get",
   path: "/api/status",
   tags: ["Health"],
-  summary: "What the hub is doing, its limits and what it costs",
+  summary: "Get a hub's detailed status, limits and cost",
   middleware: requires("viewer"),
   responses: { 200: jsonOf<Status>()(statusSchema, "The hub's status"), ...problems },
 });

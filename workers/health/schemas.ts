@@ -15,7 +15,7 @@ export const healthSchema = z
     region: idSchema,
     hub_tier: z.enum(TIERS),
     version: z.string(),
-    build: z.string().nullable().openapi({ description: "`MPREG_BUILD` of the deployment; null when it has none" }),
+    build: z.string().nullable().openapi({ description: "The deployment's `MPREG_BUILD`, or null if it is not set" }),
     uptime_ms: z.number(),
     draining: z.boolean(),
     checks: z.looseObject({ gossip_protocol: check, membership_protocol: check, consensus_manager: check }),
@@ -24,7 +24,7 @@ export const healthSchema = z
 
 const coordination = z.looseObject({
   coordinator: z.string().nullable(),
-  acting: z.boolean().openapi({ description: "It stands in for the parent that the configuration names" }),
+  acting: z.boolean().openapi({ description: "True if the coordinator was elected in place of the configured parent" }),
   term: z.int().nullable(),
   since_at: z.iso.datetime().nullable(),
   parent: z.string().nullable(),
@@ -38,7 +38,9 @@ export const statusSchema = healthSchema
     parent: z.string().nullable(),
     children: z.array(z.string()),
     members: z.record(z.string(), z.unknown()),
-    coordination: z.record(z.string(), coordination).openapi({ description: "Who acts for each group of the hub" }),
+    coordination: z
+      .record(z.string(), coordination)
+      .openapi({ description: "The coordinator of each of the hub's groups" }),
     consensus: z.record(z.string(), z.unknown()),
     catalog: z.looseObject({ hubs: z.int(), clusters: z.int(), services: z.int(), version: z.int() }),
     links: z.unknown(),
@@ -46,10 +48,10 @@ export const statusSchema = healthSchema
     cost: z.unknown(),
     region_memory: usage.extend({ hubs: z.int() }).nullable().openapi({
       description:
-        "Estimated bytes of all hubs of the region, which the platform may run in one isolate of 128 MiB. Null when a hub was named",
+        "Estimated memory of all hubs of the region in bytes. They may share one 128 MiB isolate. Null if the path addresses one hub",
     }),
     edge: z.object({ requests: z.int(), oldest_at: z.iso.datetime().nullable() }).openapi({
-      description: "Requests whose answer has not begun, this one among them, at the isolate that answers",
+      description: "Requests in this edge isolate that have no response yet, including this one",
     }),
   })
   .openapi("Status");

@@ -23,8 +23,14 @@ const BEARER = "bearer";
 
 export function registerSecurity({ openAPIRegistry: registry }: Pick<OpenAPIHono, "openAPIRegistry">): void {
   const jwt = { type: "http", scheme: "bearer", bearerFormat: "JWT" } as const;
-  registry.registerComponent("securitySchemes", BEARER, { ...jwt, description: "A user's token with the role named" });
-  registry.registerComponent("securitySchemes", "peer", { ...jwt, description: "A hub's short-lived proof of itself" });
+  registry.registerComponent("securitySchemes", BEARER, {
+    ...jwt,
+    description: "A user token with at least the listed role",
+  });
+  registry.registerComponent("securitySchemes", "peer", {
+    ...jwt,
+    description: "A short-lived token that authenticates a hub",
+  });
 }
 
 export const idempotencyHeader = z.object({
@@ -35,7 +41,7 @@ export const idempotencyHeader = z.object({
     .optional()
     .openapi({
       description:
-        "A retry with the same key returns the first outcome and applies nothing twice, also after a crash of the hub that acted; " +
-        "writes to clusters and to eventual keys for 24 hours and the newest 1000 keys of a hub, what a group agrees on for 24 hours and its newest 8192, test messages while the hub runs",
+        "A retry with the same key returns the first result and is not applied again, even after a hub crash. " +
+        "Keys are kept for 24 hours, up to 1000 per hub for clusters and eventual keys, and up to 8192 per group for consensus writes. For test messages they are kept until the hub restarts",
     }),
 });

@@ -14,4 +14,4 @@ export const cursorSchema = z
   .min(1)
   .max(2_048)
   .optional()
-  .openapi({ description: "next_cursor of the page before" });
+  .openapi({ description: "The `next_cursor` of the previous page" });

@@ -38,10 +38,10 @@ const postIntroduce = createRoute({
   method: "post",
   path: "/admin/introduce",
   tags: ["Administration"],
-  summary: "Tell the hubs of this edge where other hubs are",
+  summary: "Give this edge's hubs the addresses of other hubs",
   middleware: requires("admin"),
   request: { body: body(z.array(identitySchema).min(1).max(MAX_INTRODUCED)) },
-  responses: { 202: json(introduced, "They will be looked for"), ...problems },
+  responses: { 202: json(introduced, "The hubs have received the addresses"), ...problems },
 });
 
 export const introduceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(

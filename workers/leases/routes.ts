@@ -18,7 +18,7 @@ const postLease = createRoute({
   operationId: "grantLease",
   method: "post",
   path: "/api/leases",
-  summary: "Grant a lease: keys written with it go when it ends",
+  summary: "Create a lease. Keys attached to it are deleted when it ends",
   request: { headers: idempotencyHeader, body: body(grantSchema) },
   responses: { 201: jsonOf<AnswerTo<"lease-grant">>()(leaseSchema, "Granted"), ...problems },
 });
@@ -29,7 +29,7 @@ const listLeases = createRoute({
   operationId: "listLeases",
   method: "get",
   path: "/api/leases",
-  summary: "The leases of one scope with their keys, page by page",
+  summary: "List the leases of a scope, with their keys",
   request: { query: leaseListQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"lease-list">>()(leasePageSchema, "One page"), ...problems },
 });
@@ -51,7 +51,7 @@ const putLease = createRoute({
   operationId: "renewLease",
   method: "put",
   path: "/api/leases/{id}",
-  summary: "Renew a lease for its whole time again",
+  summary: "Renew a lease for its full TTL",
   request: { params, query: leaseQuerySchema, headers: idempotencyHeader },
   responses: { 200: jsonOf<AnswerTo<"lease-grant">>()(leaseSchema, "Renewed"), ...problems },
 });
@@ -62,9 +62,9 @@ const deleteLease = createRoute({
   operationId: "revokeLease",
   method: "delete",
   path: "/api/leases/{id}",
-  summary: "End a lease, and its keys",
+  summary: "Revoke a lease and delete its keys",
   request: { params, query: leaseQuerySchema, headers: idempotencyHeader },
-  responses: { 204: { description: "It has ended, and its keys are gone" }, ...problems },
+  responses: { 204: { description: "The lease and its keys were deleted" }, ...problems },
 });
 
 export const leaseRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })

@@ -9,7 +9,7 @@ export const grantSchema = z
       .int()
       .min(MIN_LEASE_MS)
       .max(MAX_LEASE_MS)
-      .openapi({ description: "Without a renewal for this long it ends, and its keys go" }),
+      .openapi({ description: "The lease expires if it is not renewed within this time" }),
     scope: scopeSchema,
   })
   .openapi("LeaseGrant");

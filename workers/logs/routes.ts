@@ -12,7 +12,7 @@ const getLogs = createRoute({
   method: "get",
   path: "/admin/logs",
   tags: ["Administration"],
-  summary: "The recent log lines of one hub, oldest first",
+  summary: "Get a hub's recent log lines, oldest first",
   middleware: requires("admin"),
   request: { query: logQuerySchema },
   responses: {

@@ -10,7 +10,7 @@ const getMetrics = createRoute({
   method: "get",
   path: "/metrics",
   tags: ["Health"],
-  summary: "Metrics in the Prometheus text format",
+  summary: "Get metrics in the Prometheus text format",
   middleware: requires("viewer"),
   responses: {
     200: { description: "Text exposition format 0.0.4", content: { "text/plain": { schema: z.string() } } },

@@ -15,10 +15,10 @@ const getPeer = createRoute({
   method: "get",
   path: "/peer/{hub_id}",
   tags: ["Peering"],
-  summary: "WebSocket between two hubs; both prove who they are with short-lived signed tokens",
+  summary: "Open a mutually authenticated WebSocket link between two hubs",
   middleware: forPeers,
   request: { params },
-  responses: { 101: { description: "Upgraded; x-mpreg-peer-token holds this hub's proof" }, ...problems },
+  responses: { 101: { description: "Upgraded. The x-mpreg-peer-token header authenticates this hub" }, ...problems },
 });
 
 const postPeer = createRoute({
@@ -26,14 +26,14 @@ const postPeer = createRoute({
   method: "post",
   path: "/peer/{hub_id}",
   tags: ["Peering"],
-  summary: "Frames between two hubs that rest between their duties, and hold no socket open",
+  summary: "Exchange frames over HTTP, for hubs that hibernate instead of keeping a socket open",
   description:
-    "With `x-mpreg-link: open` and a signed token a link begins, and `x-mpreg-session` of the answer names it: the bearer of all that is posted on it.",
+    "Open a link with `x-mpreg-link: open` and a peer token. The response's `x-mpreg-session` is the bearer token for later requests on that link.",
   middleware: forPeers,
   request: { params },
   responses: {
     200: {
-      description: "What the hub says in answer, as a batch of frames",
+      description: "The hub's reply, as a batch of frames",
       content: { "application/octet-stream": { schema: z.string().openapi({ format: "binary" }) } },
     },
     ...problems,

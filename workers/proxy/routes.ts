@@ -52,7 +52,7 @@ for (const method of METHODS) {
     method,
     path: "/proxy/{service}/{path}",
     tags: ["Routing"],
-    summary: "Carried to the best healthy cluster, and to the next when that fails",
+    summary: "Proxy a request to the best healthy cluster, with failover",
     security: [],
     request: {
       params: z.object({ service: idSchema, path: z.string() }),
@@ -64,7 +64,7 @@ for (const method of METHODS) {
     responses: {
       200: {
         content: ANY_CONTENT,
-        description: "Whatever the cluster answers; x-mpreg-cluster, x-mpreg-attempts and x-mpreg-decision say who",
+        description: "The cluster's response, with the headers x-mpreg-cluster, x-mpreg-attempts and x-mpreg-decision",
       },
       ...problems,
     },

@@ -23,8 +23,11 @@ export const getRegistryStatus = createRoute({
   operationId: "getRegistryStatus",
   method: "get",
   path: "/api/registry/status",
-  summary: "Every hub of the federation, and the clusters in numbers",
-  responses: { 200: jsonOf<AnswerTo<"registry-status">>()(registryStatusSchema, "As this hub sees it"), ...problems },
+  summary: "List all hubs, with cluster counts",
+  responses: {
+    200: jsonOf<AnswerTo<"registry-status">>()(registryStatusSchema, "The answering hub's view of the federation"),
+    ...problems,
+  },
 });
 
 export const postCluster = createRoute({
@@ -32,7 +35,7 @@ export const postCluster = createRoute({
   operationId: "registerCluster",
   method: "post",
   path: "/api/clusters",
-  summary: "Register a cluster with the nearest hub that has room; the same id again replaces",
+  summary: "Register or replace a cluster, at the nearest hub with free capacity",
   request: { headers: idempotencyHeader, body: body(registrationSchema) },
   responses: {
     200: jsonOf<AnswerTo<"cluster-register">>()(registeredSchema, "Replaced"),
@@ -46,7 +49,7 @@ export const listClusters = createRoute({
   operationId: "listClusters",
   method: "get",
   path: "/api/clusters",
-  summary: "Clusters, filtered, page by page",
+  summary: "List clusters",
   request: { query: clusterFiltersSchema },
   responses: { 200: jsonOf<AnswerTo<"cluster-list">>()(clusterPageSchema, "One page"), ...problems },
 });
@@ -66,7 +69,7 @@ export const deleteCluster = createRoute({
   operationId: "removeCluster",
   method: "delete",
   path: "/api/clusters/{id}",
-  summary: "Graceful leave: gone from every hub's routes, and does not come back",
+  summary: "Deregister a cluster",
   request: { params, headers: idempotencyHeader },
   responses: { 204: { description: "Gone" }, ...problems },
 });
@@ -77,7 +80,7 @@ export const putHeartbeat = createRoute({
   operationId: "sendHeartbeat",
   method: "put",
   path: "/api/clusters/{id}/heartbeat",
-  summary: "Still here, and how loaded",
+  summary: "Send a cluster's heartbeat, optionally with its load",
   request: {
     params,
     headers: idempotencyHeader,
@@ -91,11 +94,11 @@ export const postCheck = createRoute({
   operationId: "checkCluster",
   method: "post",
   path: "/api/clusters/{id}/check",
-  summary: "Somebody could not reach it: its hub checks it at once",
+  summary: "Request an immediate health check of a cluster",
   description:
-    "A hint, which changes nothing by itself. For one cluster it brings a check forward once a second at most.",
+    "Only the result of the check can change the cluster's state. At most one extra check runs per cluster and second.",
   request: { params, headers: idempotencyHeader },
-  responses: { 202: { description: "It is being checked" }, ...problems },
+  responses: { 202: { description: "The health check was requested" }, ...problems },
 });
 
 export const postDrain = createRoute({
@@ -103,7 +106,7 @@ export const postDrain = createRoute({
   operationId: "drainCluster",
   method: "post",
   path: "/api/clusters/{id}/drain",
-  summary: "No new traffic",
+  summary: "Drain a cluster, so that it gets no new traffic",
   request: { params, headers: idempotencyHeader },
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "Draining"), ...problems },
 });
@@ -113,9 +116,9 @@ export const postUndrain = createRoute({
   operationId: "undrainCluster",
   method: "post",
   path: "/api/clusters/{id}/undrain",
-  summary: "Traffic again, ramped up",
+  summary: "Undrain a cluster, whose traffic then ramps up",
   request: { params, headers: idempotencyHeader },
-  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "On its way back"), ...problems },
+  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The undrained cluster"), ...problems },
 });
 
 export const postMaintenance = createRoute({
@@ -123,7 +126,7 @@ export const postMaintenance = createRoute({
   operationId: "scheduleMaintenance",
   method: "post",
   path: "/api/clusters/{id}/maintenance",
-  summary: "No traffic in a window; refused when the rest could not carry the load",
+  summary: "Schedule a maintenance window, if the other clusters can carry the load",
   request: { params, headers: idempotencyHeader, body: body(maintenanceSchema) },
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "Announced"), ...problems },
 });

@@ -23,13 +23,13 @@ export const clusterSchema = z
     hub_id: z.string(),
     region: z.string(),
     state: z.enum(CLUSTER_STATES),
-    reason: z.string().optional().openapi({ description: "Why it is in this state" }),
+    reason: z.string().optional().openapi({ description: "The reason for the cluster's state" }),
     state_since_at: z.iso.datetime().optional(),
     services: z.array(
       z.looseObject({
         name: z.string(),
         version: z.string().nullable(),
-        capacity: z.int().nullable().openapi({ description: "Null: it states no limit" }),
+        capacity: z.int().nullable().openapi({ description: "Null means unlimited" }),
         load: z.number(),
         healthy: z.boolean(),
       }),
@@ -52,7 +52,7 @@ export const clusterFiltersSchema = z.object({
     .pipe(z.int().min(1).max(1_000))
     .default(100)
     .openapi({ type: "integer" }),
-  cursor: idSchema.optional().openapi({ description: "next_cursor of the page before" }),
+  cursor: idSchema.optional().openapi({ description: "The `next_cursor` of the previous page" }),
 });
 
 export const clusterPageSchema = z
@@ -71,11 +71,11 @@ const regionSummary = z
           name: z.string(),
           clusters: z.int(),
           healthy: z.int(),
-          capacity: z.int().nullable().openapi({ description: "Null: a healthy cluster states no limit" }),
+          capacity: z.int().nullable().openapi({ description: "Null if any healthy cluster has unlimited capacity" }),
           load: z.number(),
         }),
       )
-      .openapi({ description: "Those with the most clusters, when there are more than 128" }),
+      .openapi({ description: "At most 128 services, preferring those with the most clusters" }),
     updated_at: z.iso.datetime(),
   })
   .openapi("RegionSummary");
@@ -103,7 +103,7 @@ export const registryStatusSchema = z
     services: z.int(),
     summaries: z
       .array(regionSummary)
-      .openapi({ description: "What each region's regional hub last said of it, at most every 5 s" }),
+      .openapi({ description: "The latest summary from each regional hub, updated at most every 5 s" }),
     groups: z
       .array(
         z.looseObject({
@@ -116,7 +116,7 @@ export const registryStatusSchema = z
         }),
       )
       .openapi({
-        description: "Who acts for each group: its parent, or, `acting`, the child that was elected in its place",
+        description: "The coordinator of each group. `acting` is true if a child was elected in place of the parent",
       }),
     catalog_version: z.int(),
   })

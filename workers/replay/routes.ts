@@ -14,7 +14,7 @@ const madeSchema = z
     made_at: z.iso.datetime(),
     catalog_version: z.int(),
     question: z.looseObject({ service: z.string() }),
-    replayable: z.boolean().openapi({ description: "Its catalog is still kept" }),
+    replayable: z.boolean().openapi({ description: "True while the decision's catalog version is retained" }),
   })
   .openapi("MadeDecision");
 
@@ -23,11 +23,11 @@ const getDecision = createRoute({
   method: "get",
   path: "/api/decisions/{id}",
   tags: ["Routing"],
-  summary: "A decision, with what it was made from",
+  summary: "Get the inputs of a past routing decision",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
   responses: {
-    200: jsonOf<AnswerTo<"decision-get">>()(madeSchema, "The question, the moment, and the version of the catalog"),
+    200: jsonOf<AnswerTo<"decision-get">>()(madeSchema, "The decision's query, time and catalog version"),
     ...problems,
   },
 });
@@ -37,11 +37,14 @@ const postReplay = createRoute({
   method: "post",
   path: "/api/decisions/{id}/replay",
   tags: ["Routing"],
-  summary: "The same question asked again of the catalog of then: the answer that it gave, byte for byte",
+  summary: "Replay a routing decision against its original catalog",
   middleware: requires("viewer"),
   request: { params: z.object({ id: idSchema }) },
   responses: {
-    200: jsonOf<Decision>()(decisionSchema, "As it was; 410 compacted when the catalog of then is gone"),
+    200: jsonOf<Decision>()(
+      decisionSchema,
+      "The original response, byte for byte. Fails with 410 `compacted` if the catalog version is no longer retained",
+    ),
     ...problems,
   },
 });

@@ -26,10 +26,10 @@ const postRevocation = createRoute({
   operationId: "createRevocation",
   method: "post",
   path: "/admin/revocations",
-  summary: "Revoke a token, or all of a subject: every hub refuses them as soon as it has heard",
+  summary: "Revoke one token, or all tokens of a subject",
   request: { headers: idempotencyHeader, body: body(revokeSchema) },
   responses: {
-    200: jsonOf<RevocationAnswer>()(revocationSchema, "Revoked; it was before"),
+    200: jsonOf<RevocationAnswer>()(revocationSchema, "An existing revocation was replaced"),
     201: jsonOf<RevocationAnswer>()(revocationSchema, "Revoked"),
     ...problems,
   },
@@ -40,7 +40,7 @@ const listRevocations = createRoute({
   operationId: "listRevocations",
   method: "get",
   path: "/admin/revocations",
-  summary: "What is revoked, as the hub that answers knows it",
+  summary: "List revocations",
   request: { query: revocationsQuerySchema },
   responses: { 200: jsonOf<RevocationPage>()(revocationPageSchema, "One page"), ...problems },
 });
@@ -50,9 +50,9 @@ const deleteRevocation = createRoute({
   operationId: "deleteRevocation",
   method: "delete",
   path: "/admin/revocations/{kind}/{id}",
-  summary: "Take a revocation back",
+  summary: "Undo a revocation",
   request: { params: takenBackSchema, headers: idempotencyHeader },
-  responses: { 204: { description: "The tokens count again, until they expire" }, ...problems },
+  responses: { 204: { description: "The tokens are valid again until they expire" }, ...problems },
 });
 
 export const revocationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })

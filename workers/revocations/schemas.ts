@@ -13,11 +13,13 @@ const time = z.iso.datetime({ offset: true });
 
 export const revokeSchema = z
   .strictObject({
-    token_id: name.optional().openapi({ description: "jti of one token" }),
-    subject: name.optional().openapi({ description: "sub: all tokens issued to them until issued_before_at" }),
-    issued_before_at: time.optional().openapi({ description: "Of a subject; without it, now" }),
+    token_id: name.optional().openapi({ description: "The `jti` claim of the token to revoke" }),
+    subject: name
+      .optional()
+      .openapi({ description: "Revoke all tokens with this `sub` claim that were issued until `issued_before_at`" }),
+    issued_before_at: time.optional().openapi({ description: "Only with `subject`. Default: now" }),
     expires_at: time.optional().openapi({
-      description: "When the last of the tokens has expired; without it, as long from now as any token may hold",
+      description: "When the last affected token expires. Default: now plus the maximum token lifetime",
     }),
     reason: z.string().max(256).optional(),
   })
@@ -45,7 +47,7 @@ export const revocationSchema = z
     revoked_at: z.iso.datetime(),
     expires_at: z.iso
       .datetime()
-      .openapi({ description: "It is forgotten then: the tokens have expired by themselves" }),
+      .openapi({ description: "When the revocation is deleted, because all affected tokens have expired" }),
     issued_before_at: z.iso.datetime().optional(),
     reason: z.string().optional(),
   })

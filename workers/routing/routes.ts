@@ -24,7 +24,7 @@ const getRoute = createRoute({
   method: "get",
   path: "/api/route",
   tags: ["Routing"],
-  summary: "The best healthy cluster for a client, with the reason",
+  summary: "Find the best healthy cluster for a client",
   middleware: opens("/api/route"),
   request: { query: routeQuerySchema },
   responses: { 200: jsonOf<Decision>()(decisionSchema, "The decision"), ...problems },
@@ -35,7 +35,7 @@ const getPaths = createRoute({
   method: "get",
   path: "/api/paths",
   tags: ["Routing"],
-  summary: "The k shortest loop-free paths between two hubs",
+  summary: "Find the k shortest loop-free paths between two hubs",
   middleware: requires("viewer"),
   request: { query: pathsQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"paths">>()(pathsSchema, "Paths, shortest first"), ...problems },
@@ -46,7 +46,7 @@ const getTopology = createRoute({
   method: "get",
   path: "/api/topology",
   tags: ["Routing"],
-  summary: "Hubs, clusters and the measured links between them",
+  summary: "Get the graph of hubs, clusters and measured links",
   middleware: requires("viewer"),
   responses: { 200: jsonOf<AnswerTo<"topology">>()(topologySchema, "The graph"), ...problems },
 });
@@ -56,11 +56,14 @@ const postLatency = createRoute({
   method: "post",
   path: "/api/latency",
   tags: ["Routing"],
-  summary: "Report round trips that were measured elsewhere",
+  summary: "Report externally measured round-trip times",
   middleware: requires("operator"),
   request: { headers: idempotencyHeader, body: body(observationsSchema) },
   responses: {
-    202: jsonOf<AnswerTo<"latency-report">>()(reportedSchema, "How many were taken into account, and which were not"),
+    202: jsonOf<AnswerTo<"latency-report">>()(
+      reportedSchema,
+      "The number of accepted measurements, and the ignored ones",
+    ),
     ...problems,
   },
 });

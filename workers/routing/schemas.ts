@@ -46,7 +46,7 @@ export const routeQuerySchema = z
       .openapi({ description: "A city, an IATA code, a cloud region or a hub id" }),
     tags: list(tagSchema, 32)
       .optional()
-      .openapi({ type: "string", description: "Comma-separated; every one must be carried" }),
+      .openapi({ type: "string", description: "Comma-separated tags. The service must have all of them" }),
     version: z
       .string()
       .max(128)
@@ -57,12 +57,12 @@ export const routeQuerySchema = z
         "a version or a range: 1.2.3, 1.2, 1.x, ^1.2, ~1.2.3, >=1.2 <2, 1.x || 3.x",
       )
       .optional()
-      .openapi({ description: "Exact, or a range as npm writes them: ^1.2, ~1.2.3, 1.x, >=1.2 <2, 1.x || 3.x, *" }),
+      .openapi({ description: "An exact version or an npm-style range: ^1.2, ~1.2.3, 1.x, >=1.2 <2, 1.x || 3.x, *" }),
     namespace: idSchema.optional().openapi({ description: `Default: ${DEFAULT_NAMESPACE}` }),
     jurisdiction: idSchema.optional(),
     exclude: list(idSchema, MAX_EXCLUDED)
       .optional()
-      .openapi({ type: "string", description: "Cluster ids, comma-separated" }),
+      .openapi({ type: "string", description: "Comma-separated ids of clusters to avoid" }),
     sticky: z.string().min(1).max(256).optional(),
     limit: wholeNumber.pipe(z.int().min(1).max(MAX_LIMIT)).default(3).openapi({ type: "integer" }),
     max_age_ms: wholeNumber.pipe(z.int().min(0)).optional().openapi({ type: "integer" }),
@@ -109,11 +109,12 @@ const explanationSchema = z
         score: z.number().optional(),
         terms: terms.optional(),
         equal: z.literal(true).optional().openapi({
-          description: "Counted as equal to the best: its score is within the margin that `selection` states",
+          description: "Set if the score is within `selection.equals.margin_ms` of the best",
         }),
         load: z.number().optional(),
         demand: z.number().optional().openapi({
-          description: "What clients ask of it, in parts of its capacity: past 0.92 it passes some on; 0: not known",
+          description:
+            "Client demand as a fraction of capacity, or 0 if unknown. Above 0.92, some clients spill to other clusters",
         }),
       }),
     ),
@@ -125,19 +126,21 @@ const selectionSchema = z
   .looseObject({
     by: z.enum(SELECTED_BY).openapi({
       description:
-        "score: no other was as good. spread: several counted as equal, and the id of the decision picked one. sticky: the sticky key picked one. room: the client's own cluster could not take it, and this one has room. overflow: no other has room",
+        "`score`: it had the best score. `spread`: the decision id picked it among equals. `sticky`: the sticky key picked it. `room`: the preferred cluster could not take the client, and this one has free capacity. `overflow`: no other cluster has free capacity",
     }),
-    reason: z.string().openapi({ description: "The same in a sentence" }),
+    reason: z.string().openapi({ description: "A human-readable explanation" }),
     equals: z
       .object({
         count: z.int(),
-        clusters: z.array(z.string()).openapi({ description: "The first ten; `explain` marks all" }),
-        margin_ms: z.number().openapi({ description: "Scores that exceed the best by no more count as equal" }),
+        clusters: z
+          .array(z.string())
+          .openapi({ description: "The first ten cluster ids. `explain` marks all of them" }),
+        margin_ms: z.number().openapi({ description: "Scores within this margin of the best count as equal" }),
       })
       .optional()
       .openapi({ description: "The clusters that counted as equal, the chosen one included" }),
   })
-  .openapi("Selection", { description: "Why this one of the clusters that may be used" });
+  .openapi("Selection", { description: "Why this cluster was chosen among the eligible ones" });
 
 /** A registration needs an endpoint. Only the hypothetical clusters of a simulation have no URL. */
 type Reachable = RouteTarget & { readonly url: string };
@@ -159,12 +162,12 @@ export const decisionSchema = z
     catalog_version: z.int(),
     data_age_ms: z.number(),
     synced: z.boolean().openapi({
-      description: "false: every hub of this region has just started and may not have caught up with the others",
+      description: "False if this region's hubs have just started and their catalog may be incomplete",
     }),
     position: coordinatesSchema.extend({
       source: z.enum(POSITION_SOURCES),
       place: z.string().optional().openapi({
-        description: "The place that was taken for `from`, with its country",
+        description: "The place that `from` resolved to, with its country",
         example: "Portland, OR, US",
       }),
       other_places: z
@@ -178,7 +181,7 @@ export const decisionSchema = z
     selection: selectionSchema.optional(),
     spilled: z.object({ from: z.string(), because: z.string() }).optional().openapi({
       description:
-        "The cluster whose client this is, and why another takes it: nearly_full, returning, owner_away, or the rule that removed it",
+        "The cluster that would normally serve this client, and why it does not: nearly_full, returning, owner_away, or the rule that removed it",
     }),
     split: z
       .object({
@@ -190,7 +193,7 @@ export const decisionSchema = z
       .optional()
       .openapi({
         description:
-          "The part of the clients that this one belongs to, where the service is split; kept: false when none of its clusters may be used",
+          "The traffic split that the client was assigned to. `kept` is false if none of the split's clusters is eligible",
       }),
     explain: explanationSchema.optional(),
   })
@@ -218,9 +221,9 @@ export const topologySchema = z
         region: z.string(),
         position: coordinatesSchema,
         state: z.string(),
-        parent: z.string().nullable().optional().openapi({ description: "Of a hub" }),
-        hub_id: z.string().optional().openapi({ description: "Of a cluster: whose it is" }),
-        services: z.array(z.string()).optional().openapi({ description: "Of a cluster" }),
+        parent: z.string().nullable().optional().openapi({ description: "A hub's parent" }),
+        hub_id: z.string().optional().openapi({ description: "The hub that owns a cluster" }),
+        services: z.array(z.string()).optional().openapi({ description: "The services that a cluster offers" }),
       }),
     ),
     edges: z.array(
@@ -261,7 +264,7 @@ export const reportedSchema = z
     accepted: z.int(),
     ignored: z
       .array(z.object({ path: z.string(), message: z.string() }))
-      .openapi({ description: "Round trips faster than light between the two places" }),
+      .openapi({ description: "Measurements ignored because they would exceed the speed of light" }),
     catalog_version: z.int(),
   })
   .openapi("LatencyReported");

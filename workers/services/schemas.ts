@@ -6,7 +6,10 @@ const serviceShape = z.looseObject({
   clusters: z.int(),
   healthy: z.int(),
   regions: z.array(z.string()),
-  capacity: z.number().nullable().openapi({ description: "Requests in flight; null when a cluster states no limit" }),
+  capacity: z
+    .number()
+    .nullable()
+    .openapi({ description: "Total capacity in concurrent requests. Null if any cluster is unlimited" }),
   load: z.number(),
 });
 
@@ -18,7 +21,7 @@ export const servicesQuerySchema = z.object({
     .pipe(z.int().min(1).max(1_000))
     .optional()
     .openapi({ type: "integer" }),
-  cursor: idSchema.optional().openapi({ description: "next_cursor of the page before" }),
+  cursor: idSchema.optional().openapi({ description: "The `next_cursor` of the previous page" }),
 });
 
 export const servicesSchema = z

@@ -7,14 +7,14 @@ import { json, problems, refuseInvalid } from "../http/index.ts";
 
 const sessionSchema = z
   .looseObject({
-    subject: z.string().openapi({ description: "Empty where authentication is off" }),
+    subject: z.string().openapi({ description: "Empty if authentication is off" }),
     role: z.enum(["viewer", "operator", "admin"]),
     namespaces: z
       .array(z.string())
       .nullable()
-      .openapi({ description: "Whose clusters and keys the token may change; null: all" }),
+      .openapi({ description: "The namespaces that the token is limited to. Null means all" }),
     federation: z.string(),
-    region: z.string().openapi({ description: "Of the edge that answered" }),
+    region: z.string().openapi({ description: "The region of the answering edge" }),
     version: z.string(),
   })
   .openapi("Session");
@@ -24,9 +24,9 @@ const getSession = createRoute({
   method: "get",
   path: "/api/session",
   tags: ["Health"],
-  summary: "Whose token this is, and what it may do",
+  summary: "Get the caller's identity and permissions",
   middleware: requires("viewer"),
-  responses: { 200: json(sessionSchema, "The token's subject and role, and which federation this is"), ...problems },
+  responses: { 200: json(sessionSchema, "The token's subject and role, and the federation's name"), ...problems },
 });
 
 export const sessionRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getSession, async (c) => {

@@ -13,7 +13,7 @@ const shutdownSchema = z
       .min(0)
       .max(600_000)
       .default(30_000)
-      .openapi({ description: "How long the hub may take to finish what is in flight; 0: it goes at once" }),
+      .openapi({ description: "Grace period for work in flight. 0 stops the hub immediately" }),
   })
   .openapi("Shutdown");
 
@@ -28,13 +28,13 @@ const departureSchema = z
   .looseObject({
     hub_id: z.string(),
     state: z.enum(["finishing", "left"]),
-    requests: z.int().openapi({ description: "Clients that wait for a group to agree" }),
-    clusters: z.int().openapi({ description: "Clusters without another owner yet" }),
-    groups: z.array(z.string()).openapi({ description: "Groups that still need its lead or its vote" }),
-    leaves_by: z.iso.datetime().optional().openapi({ description: "While it finishes: when it goes in any case" }),
+    requests: z.int().openapi({ description: "Number of pending consensus requests" }),
+    clusters: z.int().openapi({ description: "Number of clusters not handed over yet" }),
+    groups: z.array(z.string()).openapi({ description: "Groups that still need the hub as leader or voter" }),
+    leaves_by: z.iso.datetime().optional().openapi({ description: "The deadline of a shutdown in progress" }),
     left_at: z.iso.datetime().optional(),
     incarnation: z.int().optional(),
-    told: z.array(z.string()).optional().openapi({ description: "Linked hubs, which tell the others" }),
+    told: z.array(z.string()).optional().openapi({ description: "The linked hubs that were notified directly" }),
   })
   .openapi("Departure");
 
@@ -43,8 +43,7 @@ const postShutdown = createRoute({
   method: "post",
   path: "/admin/shutdown",
   tags: ["Administration"],
-  summary:
-    "The hub takes no new work, finishes what is in flight, announces its departure and stops, until it is started again",
+  summary: "Shut a hub down gracefully",
   middleware: [requires("admin"), mayBeEmpty] as const,
   request: {
     headers: idempotencyHeader,
@@ -52,7 +51,7 @@ const postShutdown = createRoute({
     body: { required: false, content: { "application/json": { schema: shutdownSchema } } },
   },
   responses: {
-    202: jsonOf<AnswerTo<"shutdown">>()(departureSchema, "It is going, or has left; asked again, how far it has come"),
+    202: jsonOf<AnswerTo<"shutdown">>()(departureSchema, "The progress of the shutdown. Repeat the request to poll it"),
     ...problems,
   },
 });

@@ -31,7 +31,7 @@ export const listKeys = createRoute({
   operationId: "listKeys",
   method: "get",
   path: "/api/state",
-  summary: "Keys under a prefix, page by page",
+  summary: "List keys by prefix",
   request: { query: listQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"state-list" | "state-eventual-list">>()(keyPageSchema, "One page"), ...problems },
 });
@@ -41,7 +41,7 @@ export const listConflicts = createRoute({
   operationId: "listConflicts",
   method: "get",
   path: "/api/state/conflicts",
-  summary: "Concurrent writes of eventual keys that were seen, and the strategy that settled them",
+  summary: "List conflicts between concurrent writes to eventual keys, and their resolution",
   request: { query: conflictsQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"state-conflicts">>()(conflictsSchema, "One page"), ...problems },
 });
@@ -66,7 +66,7 @@ export const putKey = createRoute({
   operationId: "putKey",
   method: "put",
   path: KEY_PATH,
-  summary: "Write a key, if its version is what you think it is",
+  summary: "Write a key, optionally with compare-and-set",
   request: { params, query: putQuerySchema, headers: writeHeadersSchema, body: body(putBodySchema) },
   responses: {
     200: { ...jsonOf<AnswerTo<"state-put" | "state-eventual-put">>()(putAnswerSchema, "Replaced"), ...etag },
@@ -81,7 +81,7 @@ export const deleteKey = createRoute({
   operationId: "deleteKey",
   method: "delete",
   path: KEY_PATH,
-  summary: "Delete a key, if its version is what you think it is",
+  summary: "Delete a key, optionally with compare-and-set",
   request: { params, query: deleteQuerySchema, headers: writeHeadersSchema },
   responses: {
     200: jsonOf<AnswerTo<"state-delete" | "state-eventual-delete">>()(deletedSchema, "Deleted"),

@@ -25,7 +25,7 @@ export const keySchema = wellFormed
 
 export const prefixSchema = wellFormed
   .default("")
-  .openapi({ description: "Of the keys; all of them when it is empty" });
+  .openapi({ description: "Only keys with this prefix. Default: all keys" });
 
 /** Parses a scope into the id of the group that stores its keys. */
 export const scopeSchema = z
@@ -34,7 +34,7 @@ export const scopeSchema = z
   .refine((scope) => scope !== `region:${GLOBAL_GROUP}`, "no region has this name")
   .transform((scope): GroupId => (scope === "global" ? GLOBAL_GROUP : scope.slice("region:".length)))
   .optional()
-  .openapi({ type: "string", description: "global (the default), or region:{id}: which hubs agree on it" });
+  .openapi({ type: "string", description: "The group that stores the key: `global` (default) or `region:{id}`" });
 
 /** Rejects invalid percent-encoding. Hono would keep it verbatim and thus address a different key. */
 export const decodable: MiddlewareHandler<EdgeEnv> = async (c, next) => {

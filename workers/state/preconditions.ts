@@ -16,13 +16,13 @@ const ifMatch = z
     'one version in quotes, as the ETag of the key says it: "3"',
   )
   .optional()
-  .openapi({ description: "Only where the key has this version, as its ETag says it", example: '"3"' });
+  .openapi({ description: "Apply the request only if the key has this version (its ETag)", example: '"3"' });
 
 const ifAbsent = z
   .string()
   .refine((tag) => tag === "*", "only * is served: write where the key is absent. For a version there is If-Match")
   .optional()
-  .openapi({ description: "*: only where the key is absent" });
+  .openapi({ description: "`*` applies the request only if the key does not exist" });
 
 export const writeHeadersSchema = idempotencyHeader
   .extend({ "if-match": ifMatch, "if-none-match": ifAbsent })
@@ -54,7 +54,7 @@ export const fenceSchema = z
   .optional()
   .openapi({
     type: "string",
-    description: "{key}@{fencing_token}: written only while that key is held with that token",
+    description: "`{key}@{fencing_token}`. Apply the request only while that lock is held with that token",
     example: "locks/a@17",
   });
 

@@ -4,31 +4,35 @@ import { anyJson, choice, cursorSchema, idSchema, limitSchema } from "../http/in
 import { prefixSchema, scopeSchema } from "./keys.ts";
 import { fenceSchema } from "./preconditions.ts";
 
-const version = z.int().min(1).openapi({ description: "Of the key: goes up with each write" });
-const revision = z.int().min(0).openapi({ description: "Of the group: goes up with each change of any key" });
+const version = z.int().min(1).openapi({ description: "The key's version, which increases with each write" });
+const revision = z
+  .int()
+  .min(0)
+  .openapi({ description: "The group's revision, which increases with each change of any key" });
 
 const strength = choice(["strong", "eventual"]).default("strong").openapi({
-  description: "strong: agreed by the group of the scope. eventual: applied here at once, merged everywhere",
+  description:
+    "A `strong` write is committed by the scope's group. An `eventual` write is applied locally and merged by the other hubs",
 });
 
 export const putQuerySchema = z.object({
   consistency: strength,
   scope: scopeSchema,
   fence: fenceSchema,
-  lease: idSchema.optional().openapi({ description: "The key goes when this lease does" }),
+  lease: idSchema.optional().openapi({ description: "Delete the key when this lease ends" }),
 });
 
 export const deleteQuerySchema = putQuerySchema.omit({ lease: true });
 
 /** The body is the value for a strong key, and an operation for an eventual key. */
 export const putBodySchema = anyJson.meta({
-  description: `A strong key's value: any JSON, up to ${VALUE_BYTES} bytes. With consistency=eventual what to do: {type: lww, op: set, value}, {type: mv, op: set, value, context?}, {type: counter, op: increment|decrement, by?}, {type: set, op: add|remove, value|values}, {type: map, op: put|remove, field, value?} or {type: map, op: update, field, update: a counter or set operation}`,
+  description: `For a strong key, any JSON value of up to ${VALUE_BYTES} bytes. With consistency=eventual, an operation: {type: lww, op: set, value}, {type: mv, op: set, value, context?}, {type: counter, op: increment|decrement, by?}, {type: set, op: add|remove, value|values}, {type: map, op: put|remove, field, value?} or {type: map, op: update, field, update: a counter or set operation}`,
 });
 
 export const getQuerySchema = z.object({
   consistency: choice(["linearizable", "stale", "eventual"]).optional().openapi({
     description:
-      "linearizable: sees every write that was answered before. stale: what this hub has heard. eventual: the eventual key. When not given: linearizable. Where there is no strong key by that name the eventual one is the answer, unless linearizable is asked for",
+      "`linearizable` (default) sees every acknowledged write. `stale` reads one hub's replica. `eventual` reads the eventual key. If no strong key exists, the eventual key is returned, unless `linearizable` was requested explicitly",
   }),
   scope: scopeSchema,
 });
@@ -37,7 +41,7 @@ export const listQuerySchema = z.object({
   prefix: prefixSchema,
   consistency: choice(["linearizable", "stale", "eventual"])
     .default("linearizable")
-    .openapi({ description: "Of which keys, and how fresh" }),
+    .openapi({ description: "`linearizable` and `stale` list strong keys. `eventual` lists eventual keys" }),
   scope: scopeSchema,
   limit: limitSchema,
   cursor: cursorSchema,
@@ -58,11 +62,14 @@ export const eventualKeySchema = z
     key: z.string(),
     type: z.string(),
     value: anyJson,
-    version: z.string().openapi({ description: "Equal for equal states, wherever they are read" }),
+    version: z.string().openapi({ description: "A fingerprint that is the same on all hubs with the same state" }),
     revision: z.number(),
     consistency: z.literal("eventual"),
-    siblings: z.array(z.unknown()).optional().openapi({ description: "When nothing settles between several values" }),
-    context: z.string().optional().openapi({ description: "Of an mv: to be given back with a write" }),
+    siblings: z.array(z.unknown()).optional().openapi({ description: "Concurrent values that have not been resolved" }),
+    context: z
+      .string()
+      .optional()
+      .openapi({ description: "The causal context of an `mv` key. Send it with the next write" }),
   })
   .openapi("EventualKey");
 
@@ -77,7 +84,7 @@ export const keyPageSchema = z
   .looseObject({
     keys: z.array(z.looseObject({ key: z.string(), value: anyJson })),
     next_cursor: z.string().nullable(),
-    revision: revision.optional().openapi({ description: "Of the group; of eventual keys there is none" }),
+    revision: revision.optional().openapi({ description: "The group's revision. Absent for eventual keys" }),
   })
   .openapi("KeyPage");
 

@@ -17,14 +17,13 @@ const getWatch = createRoute({
   method: "get",
   path: "/api/watch",
   tags: ["Watch"],
-  summary:
-    "Changes of hubs, clusters and strong keys as Server-Sent Events, to be taken up again after the last that was seen",
+  summary: "Stream changes of hubs, clusters and strong keys as resumable Server-Sent Events",
   middleware: requires("viewer"),
   request: { query: watchQuerySchema, headers: watchHeadersSchema },
   responses: {
     200: {
       description:
-        "Events named as their kind, with {type: put|delete} and what there is now: of state {key, value, version, revision}, of hubs and clusters what of their records is no load. The id is a revision, a version and whose it is, or both",
+        "Each event is named after its kind and has `type` put or delete. State events contain key, value, version and revision. Hub and cluster events contain the record without its load. The event id is the position to resume from",
       content: { [EVENT_STREAM_TYPE]: { schema: z.string() } },
     },
     ...problems,

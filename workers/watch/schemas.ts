@@ -13,18 +13,18 @@ const kinds = z
   .transform((text) => [...new Set(text.split(","))].filter(isKind))
   .openapi({
     type: "string",
-    description: "Of hubs, clusters and state, with commas between",
+    description: "A comma-separated list of `hubs`, `clusters` and `state`",
     example: "hubs,clusters",
   });
 
 export const watchQuerySchema = z
   .object({
     kinds,
-    prefix: prefixSchema.openapi({ description: "Of strong keys" }),
+    prefix: prefixSchema.openapi({ description: "Only strong keys with this prefix" }),
     scope: scopeSchema,
     since: z.string().max(200).optional().openapi({
       description:
-        "Changes after it: the id of an event, or a revision or version that an answer told; from now on when not given. Of hubs and clusters, 0 begins with all there is",
+        "Start after this event id, revision or catalog version. Default: now. For hubs and clusters, 0 starts with a full snapshot",
       example: "0",
     }),
   })
@@ -35,7 +35,7 @@ export const watchQuerySchema = z
 
 export const watchHeadersSchema = z.object({
   "last-event-id": z.string().max(200).optional().openapi({
-    description: "The id of the last event that was seen: wins over since",
+    description: "The id of the last received event. It overrides `since`",
   }),
 });
 

@@ -16,11 +16,13 @@ const postSimulate = createRoute({
   method: "post",
   path: "/api/simulate",
   tags: ["Routing"],
-  summary:
-    "What if this failed, that drained, another were there: who moves, who fills up, how far clients go. Touches nothing",
+  summary: "Simulate a failure, drain or new cluster, and show where traffic would move",
   middleware: requires("viewer"),
   request: { body: body(suppositionSchema) },
-  responses: { 200: jsonOf<Consequences>()(consequencesSchema, "Before and after"), ...problems },
+  responses: {
+    200: jsonOf<Consequences>()(consequencesSchema, "Traffic, load and latency before and after the simulated change"),
+    ...problems,
+  },
 });
 
 /** Limits spelling suggestions, because each takes milliseconds and a request can name 1,000 places. */

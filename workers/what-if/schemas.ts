@@ -20,24 +20,24 @@ export const suppositionSchema = z
     fail: ids.openapi({ description: "Hubs, clusters or regions" }),
     drain: ids,
     add: z.array(added).max(100).default([]).openapi({
-      description: "Clusters as POST /api/clusters takes them. Without coordinates they are where their region is",
+      description: "Clusters in the format of POST /api/clusters. Coordinates default to those of the region",
     }),
     demand: z.array(demand).min(1).max(1_000).optional().openapi({
-      description: "Without it the traffic of the moment, as the clusters' loads tell it",
+      description: "The traffic to assume. Default: the current traffic, estimated from the clusters' load",
     }),
     request_ms: z
       .number()
       .min(1)
       .max(600_000)
       .default(100)
-      .openapi({ description: "How long a cluster works on one request: capacities are requests in flight" }),
+      .openapi({ description: "Duration of one request, used to convert request rates to concurrent requests" }),
   })
   .openapi("Supposition");
 
 const dividedBy = z.enum(["score", "spread", "room"]).nullable();
 
 const parts = z.record(z.string(), z.number()).openapi({
-  description: "By cluster, 0 to 1. Of many clusters the largest parts: what they leave of 1 goes to others",
+  description: "Traffic share per cluster, from 0 to 1. Small shares may be omitted",
 });
 const latency = z.object({ mean: z.number().nullable(), p95: z.number().nullable() });
 
@@ -54,7 +54,7 @@ export const consequencesSchema = z
         after: parts,
         by: z.object({ before: dividedBy, after: dividedBy }).optional().openapi({
           description:
-            "What divides the clients. score: one cluster is best. spread: several count as equal, and share them by weight and free capacity. room: a cluster that is full or lost passes clients on. null: they go nowhere",
+            "How clients are distributed. `score`: one cluster is best. `spread`: equal clusters share them by weight and free capacity. `room`: they spill from a full or failed cluster. Null: no cluster serves them",
         }),
       }),
     ),
