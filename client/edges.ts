@@ -44,7 +44,7 @@ export class Edges {
   constructor(options: EdgesOptions) {
     if (options.edges.length === 0) throw new TypeError("name at least one edge");
     for (const url of options.edges)
-      if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is no http or https URL`);
+      if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
     this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
     this.#o = options;
   }

@@ -48,7 +48,7 @@ export async function problemOf(response: Response): Promise<Problem> {
   } catch {
     // The body is not JSON, so it does not come from an edge.
   }
-  return { status, code: "no_edge", detail: "something that is no edge answered" };
+  return { status, code: "no_edge", detail: "the response did not come from an MPREG edge" };
 }
 
 /** Extracts the underlying reason from a `fetch` error, whose own message is only "fetch failed". */

@@ -76,7 +76,10 @@ async function* heard(stream: ReadableStream<Uint8Array>, silenceMs: number): As
   try {
     for (;;) {
       const silence = new Promise<never>((_, reject) => {
-        clock = setTimeout(() => reject(new DOMException("nothing was heard for long", "TimeoutError")), silenceMs);
+        clock = setTimeout(
+          () => reject(new DOMException("the stream was idle for too long", "TimeoutError")),
+          silenceMs,
+        );
       });
       const { done, value } = await Promise.race([reader.read(), silence]);
       clearTimeout(clock);

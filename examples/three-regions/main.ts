@@ -22,7 +22,7 @@ const processes: ChildProcess[] = [];
 process.once("SIGINT", () => void end().then(() => process.exit(130)));
 
 try {
-  console.log("Three regions start, on this machine …");
+  console.log("Starting three regions on this machine …");
   const topology = join(import.meta.dirname, "federation.yaml");
   const planet = JSON.parse(
     await mpreg("start", "--detach", "--json", "--topology", topology, "--port", await freePort()),
@@ -36,7 +36,7 @@ try {
   console.log("\nA client in Frankfurt asks for the service, not for a place:");
   const nearest = await greeting(client);
 
-  console.log(`\nThe service in Frankfurt and its agent are killed, while the client goes on asking:`);
+  console.log(`\nThe service in Frankfurt and its agent are killed while the client keeps sending requests:`);
   for (const each of pairs.get("eu-central") ?? []) each.kill("SIGKILL");
   let asked = 0;
   let failed = 0;

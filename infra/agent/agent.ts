@@ -67,7 +67,7 @@ export class Agent implements AgentPart {
       });
       if (stop.aborted) break;
       if (closed?.code === REPLACED) {
-        log("replaced", `another agent has registered ${file.clusterId} and speaks for it now: this one stands by`);
+        log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
         this.#wasRegistered = false;
         await this.#untilGone();
         await this.#untilHealthy();
@@ -269,7 +269,7 @@ async function whyNot(edge: string, path: string, token: string | null): Promise
     const response = await new Edges({ edges: [edge], token, attempts: 1 }).send(path);
     const { status, code, detail } = await problemOf(response);
     return code === "upgrade_required"
-      ? "no WebSocket comes through: is a proxy in the way?"
+      ? "the WebSocket upgrade failed: does a proxy block it?"
       : `${status} ${code}: ${detail}${status === 401 ? "; the agent needs a new token" : ""}`;
   } catch (error) {
     return `does not answer (${error instanceof UnreachableError ? reasonOf(error.cause) : reasonOf(error)})`;

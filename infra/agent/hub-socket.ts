@@ -88,7 +88,7 @@ export class HubSocket {
     if (said) return said;
     // The reply timed out. A half-open connection never fires a close event, so close it here.
     this.#socket.close();
-    this.#over({ code: 1006, reason: "the hub does not answer any more" });
+    this.#over({ code: 1006, reason: "the hub stopped responding" });
     throw new SocketClosed(this.closing as unknown as Closing);
   }
 

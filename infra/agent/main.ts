@@ -11,11 +11,9 @@ const program = new Command("mpreg-agent")
   .showHelpAfterError()
   .exitOverride();
 agentCommand(
-  program
-    .command("agent", { isDefault: true })
-    .description("register a cluster, say how it is, and drain it before it stops"),
+  program.command("agent", { isDefault: true }).description("keep a cluster registered while its services run"),
 );
-validateConfigCommand(program.command("validate-config").description("check files before anything runs"));
+validateConfigCommand(program.command("validate-config").description("check configuration files"));
 for (const command of program.commands) command.showHelpAfterError().exitOverride();
 
 program.parseAsync().catch((error: unknown) => {

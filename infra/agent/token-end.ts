@@ -8,7 +8,7 @@ export function endsSoon(token: string, now: number): string | null {
   const end = endOf(token);
   if (end === null || end - now > SOON_MS) return null;
   const when = new Date(end).toISOString();
-  return `the token ends at ${when}, and the cluster is out of traffic soon after: give a token_file that is renewed, or a token that lasts (npx --no-install mpreg token --namespace default --expires 90d)`;
+  return `the token expires at ${when}, and the cluster will lose its traffic soon after. Use a token_file that is renewed, or a long-lived token (npx --no-install mpreg token --namespace default --expires 90d)`;
 }
 
 function endOf(token: string): number | null {

@@ -46,14 +46,14 @@ test.each([
 });
 
 test.each<[string, string, (lines: string[]) => string[]]>([
-  ["cut off after a line", "cut off", (lines) => lines.slice(0, -1)],
-  ["cut off after its header", "cut off", (lines) => lines.slice(0, 1)],
-  ["cut off within its header", "cut off", ([first = ""]) => [first.slice(0, 60)]],
-  ["two lines changed places", "changed", ([first, a, b]) => [first, b, a] as string[]],
-  ["a line twice", "changed", ([first, a, b]) => [first, a, a, b] as string[]],
+  ["cut off after a line", "truncated", (lines) => lines.slice(0, -1)],
+  ["cut off after its header", "truncated", (lines) => lines.slice(0, 1)],
+  ["cut off within its header", "truncated", ([first = ""]) => [first.slice(0, 60)]],
+  ["two lines changed places", "modified", ([first, a, b]) => [first, b, a] as string[]],
+  ["a line twice", "modified", ([first, a, b]) => [first, a, a, b] as string[]],
   [
     "one character changed",
-    "changed",
+    "modified",
     ([first, a, b]) => [first, `A${a?.slice(1)}`.replace(/^AA/, "BA"), b] as string[],
   ],
 ])("an encrypted file is refused: %s", async (name, why, change) => {
@@ -64,18 +64,18 @@ test.each<[string, string, (lines: string[]) => string[]]>([
 });
 
 test("a plain file is refused when a group is missing, a value was changed, or it ends in the middle", async () => {
-  await expect(inspect(await written("part", null, ["global"]), null)).rejects.toThrow("eu of f is not in it");
+  await expect(inspect(await written("part", null, ["global"]), null)).rejects.toThrow("eu of f is missing");
   const path = await written("plain", null);
   const text = await readFile(path, "utf8");
   await writeFile(path, text.replace(VALUE, "another"));
   await expect(inspect(path, null)).rejects.toThrow("checksum");
   await writeFile(path, text.slice(0, -10));
-  await expect(inspect(path, null)).rejects.toThrow("cut off");
+  await expect(inspect(path, null)).rejects.toThrow("truncated");
 });
 
 test("a wrong key is rejected, and a missing key error names the kind of key", async () => {
   const path = await written("locked", PASSPHRASE);
-  await expect(inspect(path, { passphrase: "wrong horse battery" })).rejects.toThrow("another key");
+  await expect(inspect(path, { passphrase: "wrong horse battery" })).rejects.toThrow("wrong key");
   await expect(inspect(path, null)).rejects.toThrow("--passphrase-env");
   await expect(inspect(path, KEY)).rejects.toThrow("--passphrase-env");
 });

@@ -59,12 +59,13 @@ export async function* readBackup(path: string, secret: Secret | null): AsyncGen
   for await (const { line, isLast } of linesOf(path)) {
     if (number === 0 && seal === null && line.startsWith('{"format":"mpreg-backup-sealed"')) {
       seal = sealOf(line, secret, path);
-      if (isLast) throw new BadBackup(`${path} is cut off: it has a header and nothing else`);
+      if (isLast) throw new BadBackup(`${path} is truncated: it contains only a header`);
       continue;
     }
     number += 1;
     const text = seal === null ? line : seal.open(line, number, isLast);
-    if (text === null) throw new BadBackup(`${path}: another key, or the file was changed or cut off (line ${number})`);
+    if (text === null)
+      throw new BadBackup(`${path}: wrong key, or the file was modified or truncated (line ${number})`);
     const document = readDocument(text);
     if (typeof document === "string") throw new BadBackup(`${path}, line ${number}: ${document}`);
     yield document;
@@ -81,14 +82,14 @@ export async function inspect(path: string, secret: Secret | null): Promise<Summ
   }
   const summary = contents.summary() as Summary;
   if (summary.missing.length === 0) return summary;
-  throw new BadBackup(`${path} is not whole: ${summary.missing.join(", ")} of ${summary.federation} is not in it`);
+  throw new BadBackup(`${path} is incomplete: ${summary.missing.join(", ")} of ${summary.federation} is missing`);
 }
 
 function sealOf(line: string, secret: Secret | null, path: string): Seal {
   const header = sealedHeader.safeParse(jsonOf(line));
   if (!header.success)
     throw new BadBackup(
-      `${path}: its first line was changed or cut off, or is of another mpreg: use the one that wrote it`,
+      `${path}: the header is modified, truncated, or from another version of mpreg. Use the version that wrote it`,
     );
   const { seal } = header.data;
   const fits = secret !== null && "passphrase" in secret === (seal.key.from === "passphrase");

@@ -14,7 +14,7 @@ const groupSchema = z.looseObject({
 
 const documentSchema = z.looseObject({
   format: z.literal("mpreg-backup"),
-  version: z.literal(1, { error: "another version of the format: use the mpreg that wrote it" }),
+  version: z.literal(1, { error: "unsupported format version: use the version of mpreg that wrote it" }),
   federation: z.string(),
   federation_groups: z.array(z.string()),
   created_at: z.iso.datetime(),
@@ -29,7 +29,7 @@ export function readDocument(text: string): BackupDocument | string {
   try {
     value = parseExactly(text);
   } catch {
-    return "is cut off, or no backup";
+    return "is truncated, or not a backup";
   }
   const parsed = documentSchema.safeParse(value);
   if (!parsed.success)
@@ -38,7 +38,7 @@ export function readDocument(text: string): BackupDocument | string {
   const { groups } = value as { groups: unknown };
   return checksumOf(groups) === parsed.data.checksum
     ? (value as BackupDocument)
-    : "was changed: its checksum is another";
+    : "was modified: its checksum does not match";
 }
 
 /** Removes the named groups and updates the checksum. Returns null if no group remains. */
@@ -73,7 +73,7 @@ export class Contents {
   /** Returns an error message if the document does not belong to this backup, otherwise null. */
   add(document: BackupDocument): string | null {
     this.#first ??= { ...document, groups: [] };
-    if (document.federation !== this.#first.federation) return "is of another federation than the first line";
+    if (document.federation !== this.#first.federation) return "belongs to a different federation than the first line";
     for (const { group, revision, taken_at, keys, leased_keys } of document.groups) {
       if (this.#groups.some((known) => known.group === group)) return `has group ${group} a second time`;
       this.#groups.push({ group, revision, taken_at, keys: keys.length, leased_keys });

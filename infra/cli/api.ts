@@ -123,15 +123,17 @@ export function problemError({ status, body }: Refused): CommandError {
   const code = problem.code === undefined ? "" : ` ${problem.code}`;
   const reason = problem.detail ?? problem.title ?? "no reason was given";
   const lines = [`${status}${code}: ${reason}`];
-  if (problem.code === undefined) lines.push("  every refusal of an edge has a code: is that an edge?");
+  if (problem.code === undefined) lines.push("  the response has no error code: is that an edge?");
   for (const { path = "", message = "" } of problem.errors ?? [])
     if (!reason.endsWith(message)) lines.push(`  ${path}: ${message}`);
   // Explain how to safely retry a write whose outcome is unknown.
   if (problem.code === "outcome_unknown" && problem.idempotency_key !== undefined)
-    lines.push(`  the same again, applied once in any case: --idempotency-key ${problem.idempotency_key}`);
+    lines.push(`  to retry safely, add --idempotency-key ${problem.idempotency_key}`);
   if (status === 401 || problem.code === "forbidden") {
     const [, role = "operator"] = /\bthe role (\w+)/.exec(reason) ?? [];
-    lines.push(`  give a token that may: --token, MPREG_TOKEN, or npx --no-install mpreg token --role ${role}`);
+    lines.push(
+      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${role}`,
+    );
   }
   return new CommandError(lines.join("\n"), undefined, body);
 }

@@ -33,6 +33,6 @@ export async function passBallot(target: Target, ballot: Ballot, subject: string
   }
   const against = proposal.votes.filter(({ vote }) => vote === "no");
   const reasons = against.map(({ hub_id, reason }) => `  ${hub_id}: ${reason ?? "no"}`);
-  const head = `the hubs did not agree (${proposal.state}); ${subject} is as it was`;
+  const head = `the hubs did not agree (${proposal.state}); ${subject} is unchanged`;
   throw new CommandError([head, ...reasons].join("\n"), EXIT.failed, proposal);
 }

@@ -11,7 +11,7 @@ export async function* followed(target: Target, path: string): AsyncGenerator<To
   const unread = new AbortController();
   // Stop when the reader of the output, such as `head`, exits.
   process.stdout.once("error", () => unread.abort());
-  const interrupted = (reason: string): void => progress(`the stream broke off (${reason}): trying again`);
+  const interrupted = (reason: string): void => progress(`the stream was interrupted (${reason}): reconnecting`);
   try {
     yield* follow(edgesOf(target), path, { signal: unread.signal, interrupted, exactNumber: JSON.rawJSON });
   } catch (error) {

@@ -59,7 +59,7 @@ function supervisorInstalls(state: FederationState, { file, hash }: { file: stri
 
 /** The regions must already exist. `mpreg deploy` creates them and sets their secrets. */
 export async function deployedFleet(topology: string, stateDir: string, token: string | undefined): Promise<Fleet> {
-  if (token === undefined) throw usageError("hubs drain for an admin only: give --token, or set MPREG_TOKEN");
+  if (token === undefined) throw usageError("draining hubs requires an admin token: give --token, or set MPREG_TOKEN");
   const deployable = await topologyToDeploy(topology);
   if (deployable.obstacles.length > 0)
     throw usageError(`this cannot be deployed yet:\n  ${deployable.obstacles.join("\n  ")}`);
@@ -71,7 +71,7 @@ export async function deployedFleet(topology: string, stateDir: string, token: s
     const tiers = byTier(federation.hubs.filter(({ region }) => region === id));
     return { id, url: url ?? "", hubs: hubsOf(federation, id), token: () => token, tiers };
   });
-  const message = `mpreg rolling-update: build ${build} did not get well`;
+  const message = `mpreg rolling-update: build ${build} did not become healthy`;
   const before = new Map<string, string>();
   const installer = {
     build,

@@ -29,7 +29,7 @@ export async function hubsNamed(
   const here = found.filter(({ state }) => states.includes(state));
   if (here.length === 0) {
     const line = mpregLine(`undrain ${name}`, stateDir);
-    const back = found.some(({ state }) => state === "left") ? `; ${line} brings back who left` : "";
+    const back = found.some(({ state }) => state === "left") ? `; ${line} brings back hubs that have left` : "";
     throw usageError(`${name} is gone: ${found.map((hub) => `${hub.hub_id} ${hub.state}`).join(", ")}${back}`);
   }
   const rank = ["local", "regional", "global"];

@@ -52,7 +52,7 @@ test.each([
   ["a public key", pair.publicKey.export({ type: "spki", format: "pem" }), "is a public key"],
   ["a certificate", "-----BEGIN CERTIFICATE-----\nMIIC\n-----END CERTIFICATE-----\n", "is a certificate"],
   ["a key of ssh-keygen", "-----BEGIN OPENSSH PRIVATE KEY-----\nb3Blbn\n-----END", "is in the format of ssh-keygen"],
-  ["a public JWK", JSON.stringify(PUBLIC), "has public keys alone"],
+  ["a public JWK", JSON.stringify(PUBLIC), "has only public keys"],
   ["two private keys", JSON.stringify({ keys: [JWK, JWK] }), "has 2 private keys"],
   ["a damaged JWK", JSON.stringify({ ...JWK, crv: "none" }), "has no private key"],
   ["another text", "hello", "has no private key"],

@@ -24,7 +24,7 @@ export async function readKeyFile(file: string, command: string): Promise<KeyFil
   const { key, kid: named } = text.trimStart().startsWith("{") ? fromJwk(text, file) : fromPem(text, file, command);
   const alg = algorithmOf(key);
   if (alg === null)
-    throw refused(file, "is another key than tokens are signed with: Ed25519, RSA of 2048 bits or more, or EC P-256");
+    throw refused(file, "has an unsupported key type. Use Ed25519, RSA of 2048 bits or more, or EC P-256");
   const jwk = await exportJWK(createPublicKey(key));
   const kid = named ?? (await calculateJwkThumbprint(jwk));
   return { signer: { key, alg, kid }, published: { ...jwk, kid, alg, use: "sig" } };
@@ -35,9 +35,9 @@ function fromJwk(text: string, file: string): PrivateKey {
   const read = jsonIn(text);
   const keys = Array.isArray(read?.keys) ? (read.keys as JWK[]) : read === null ? [] : [read as JWK];
   const [jwk, ...others] = keys.filter((each) => typeof each?.d === "string");
-  if (others.length > 0) throw refused(file, `has ${others.length + 1} private keys: leave the one that signs`);
+  if (others.length > 0) throw refused(file, `has ${others.length + 1} private keys: keep only the signing key`);
   if (!jwk && keys.some((each) => each?.kty !== undefined))
-    throw refused(file, "has public keys alone: give the file with the private one");
+    throw refused(file, "has only public keys: give the file with the private key");
   const key = jwk && keyOrNull(() => createPrivateKey({ key: jwk, format: "jwk" } as never));
   if (!key) throw noKey(file);
   return { key, kid: jwk?.kid };
@@ -96,7 +96,7 @@ function noKey(file: string): Error {
 function newKey(): string {
   for (let i = 1; ; i++) {
     const name = i === 1 ? "signing-key.pem" : `signing-key-${i}.pem`;
-    if (!existsSync(name)) return `A new one is made by: openssl genpkey -algorithm ed25519 -out ${name}`;
+    if (!existsSync(name)) return `Generate one with: openssl genpkey -algorithm ed25519 -out ${name}`;
   }
 }
 

@@ -49,8 +49,8 @@ test.each([
 });
 
 test("an invalid object or list is rejected with its position and a hint", () => {
-  expect(() => parseValue('{"a":1,}')).toThrow(/begins like JSON and is none: .*column 8.*--as-text/);
-  for (const broken of ['{"a":', "[1,", "[urgent] call"]) expect(() => parseValue(broken)).toThrow("is none");
+  expect(() => parseValue('{"a":1,}')).toThrow(/is not valid JSON: .*column 8.*--as-text/);
+  for (const broken of ['{"a":', "[1,", "[urgent] call"]) expect(() => parseValue(broken)).toThrow("is not valid JSON");
   expect(() => parseValue('{"a":1,"a":2}')).toThrow("there twice in one object");
 });
 
@@ -58,7 +58,7 @@ test("a flag decides where the value alone does not", () => {
   expect(parseValue("100", { asText: true })).toBe("100");
   expect(parseValue("{broken", { asText: true })).toBe("{broken");
   expect(JSON.stringify(parseValue("2.10", { asJson: true }))).toBe("2.10");
-  expect(() => parseValue("4e91234x", { asJson: true })).toThrow("4e91234x is no JSON");
+  expect(() => parseValue("4e91234x", { asJson: true })).toThrow("4e91234x is not valid JSON");
   expect(() => parseValue("1", { asJson: true, asText: true })).toThrow("exclude each other");
 });
 

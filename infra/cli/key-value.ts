@@ -53,7 +53,7 @@ export function parseValue(
   if (!asJson && !isContainer) return typed;
   const reason = "reason" in json ? json.reason : "";
   const other = asJson ? "" : ". --as-text stores it as text";
-  throw usageError(`${shortened(typed)} ${asJson ? "is no JSON" : "begins like JSON and is none"}: ${reason}${other}`);
+  throw usageError(`${shortened(typed)} is not valid JSON: ${reason}${other}`);
 }
 
 function jsonOf(text: string): { readonly value: unknown } | { readonly reason: string } {

@@ -14,7 +14,7 @@ export async function control<T>(url: string, key: string, method: string, body?
     });
   } catch (error) {
     throw new CommandError(
-      `the planet's supervisor does not answer (${reasonOf(error)}): npx --no-install mpreg stop cleans up, npx --no-install mpreg start begins anew`,
+      `the planet's supervisor does not answer (${reasonOf(error)}): clean up with npx --no-install mpreg stop, then run npx --no-install mpreg start`,
     );
   }
   const answer = (await response.json()) as T & { error?: string };

@@ -23,10 +23,10 @@ test.each([
 test.each([
   ["", "--url is empty"],
   ["http://127.0.0.1:8080 --json", "a space (U+0020)"],
-  ["http://127.0.0.1:808O", "is no address"],
-  ["../edge", "is no address"],
-  ["edge", "is no address"],
-  ["🦄", "is no address"],
+  ["http://127.0.0.1:808O", "is not a valid address"],
+  ["../edge", "is not a valid address"],
+  ["edge", "is not a valid address"],
+  ["🦄", "is not a valid address"],
   ["ftp://127.0.0.1", "begins with ftp://"],
   ["http://me:secret@127.0.0.1", "give a token with --token"],
 ])("%j is refused, and the message names the cause", (text, reason) => {

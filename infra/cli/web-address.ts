@@ -14,7 +14,7 @@ export function webAddress(text: string, name: string): string {
   const hasScheme = /^[a-z][a-z\d+.-]*:\/\//i.test(typed);
   const address = hasScheme ? typed : `${schemeFor(typed)}://${typed}`;
   const url = hasScheme || BARE_ADDRESS.test(typed) ? URL.parse(address) : null;
-  if (url === null) throw usageError(`${name} ${typed} is no address: write it as in http://127.0.0.1:8080`);
+  if (url === null) throw usageError(`${name} ${typed} is not a valid address: write it as in http://127.0.0.1:8080`);
   if (/^https?:$/.test(url.protocol)) return address;
   throw usageError(`${name} ${typed} begins with ${url.protocol}//, and not with http:// or https://`);
 }
@@ -34,6 +34,8 @@ const PAGE =
 export function edgeUrl(text: string, name: string): string {
   const { origin, pathname, username, password } = new URL(webAddress(text, name));
   if (username !== "" || password !== "")
-    throw usageError(`${name} has a user or a password in it, which edges do not know: give a token with --token`);
+    throw usageError(
+      `${name} contains a user name or a password, which edges do not support: give a token with --token`,
+    );
   return `${origin}${pathname.replace(/\/+$/, "").replace(PAGE, "")}`;
 }

@@ -26,6 +26,6 @@ export async function deployRegion(region: RegionStep, options: DeployOptions): 
   }
   await awaitRegion(region, wanted, {
     withinMs,
-    progress: (well, hubs) => progress(`${well} of ${hubs} hubs are well`),
+    progress: (well, hubs) => progress(`${well} of ${hubs} hubs are healthy`),
   });
 }

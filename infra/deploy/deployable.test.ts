@@ -25,11 +25,11 @@ test("a region's own URL is kept; one without is where the platform puts it, onc
 });
 
 test.each([
-  ["https://a.acme.test/edge", /has a host name of its own/],
+  ["https://a.acme.test/edge", /needs its own host name/],
   ["https://a.example.com", /is a placeholder/],
   ["https://mpreg-a.example.workers.dev", /is a placeholder/],
-  ["http://a.acme.test", /has a host name of its own/],
-  ["https://other.acme.workers.dev", /the platform calls it https:\/\/mpreg-a\./],
+  ["http://a.acme.test", /needs its own host name/],
+  ["https://other.acme.workers.dev", /Cloudflare serves it at https:\/\/mpreg-a\./],
 ])("the address %s cannot be deployed", (url, why) => {
   expect(read(TWO.replace("https://a.acme.test", url)).obstacles.at(-1)).toMatch(why);
 });

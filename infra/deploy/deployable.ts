@@ -113,13 +113,13 @@ const SCRIPT_NAME = /^[a-z0-9-]{1,63}$/;
 function obstaclesOf({ id, url }: FederationRegion): string[] {
   const script = scriptOf(id);
   if (!SCRIPT_NAME.test(script))
-    return [`region ${id}: ${script} is no name for a script: use lower-case letters, digits and '-', 57 at most`];
+    return [`region ${id}: ${script} is not a valid script name: use lower-case letters, digits and '-', 57 at most`];
   if (url === null) return [];
   const { protocol, hostname, port, pathname } = new URL(url);
   if (protocol !== "https:" || port !== "" || pathname !== "/")
-    return [`region ${id}: an edge has a host name of its own, as https://${id}.example.com, not ${url}`];
+    return [`region ${id}: an edge needs its own host name, such as https://${id}.example.com, not ${url}`];
   if (hostname.endsWith(".workers.dev") && !hostname.startsWith(`${script}.`))
-    return [`region ${id}: the platform calls it https://${script}.….workers.dev, not ${url}`];
+    return [`region ${id}: Cloudflare serves it at https://${script}.….workers.dev, not ${url}`];
   if (PLACEHOLDER.test(hostname))
     return [`the address of ${id}: ${url} is a placeholder, so use your own workers_subdomain or url`];
   return [];
@@ -131,7 +131,7 @@ const OPEN_TO_ALL: ConfigError = {
   path: "security.authentication.method",
   value: "none",
   expected: "jwt",
-  message: "security.authentication.method none would let anyone on the internet write: what is deployed needs jwt",
+  message: "security.authentication.method none would let anyone on the internet write: a deployment needs jwt",
 };
 
 const KEY_IN_FILE: ConfigError = {

@@ -82,7 +82,7 @@ export async function liveVersion(options: Wrangler, region: string): Promise<st
     readonly versions: readonly { readonly version_id: string; readonly percentage: number }[];
   };
   const [live] = said.versions.toSorted((a, b) => b.percentage - a.percentage);
-  if (!live) throw new WranglerFailed(`${region} has no version that could be put back`);
+  if (!live) throw new WranglerFailed(`${region} has no version to roll back to`);
   return live.version_id;
 }
 

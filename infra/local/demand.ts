@@ -10,7 +10,7 @@ export interface Machine {
 }
 
 /**
- * Measured on two cores of a cloud machine, over all processes of a planet, for 20 s after the start. Nobody asked anything. For 211 hubs only
+ * Measured on two cores of a cloud machine, over all processes of a planet, for 20 s after the start. There was no traffic. For 211 hubs only
  * the memory was measured, at the end of the start:
  *
  * | hubs | regions | profile      | cores | resident memory |
@@ -55,7 +55,7 @@ export function shortageOf(federation: Federation, machine: Machine): string | n
   const isCured = lacksCores && economy.cores <= machine.cores * USABLE;
   return [
     `warning: this planet is too large for this machine. Its ${federation.hubs.length} hubs need about ${textOf(needed)}, and there are ${textOf(machine)}.`,
-    "Expect hubs that take each other for dead, and groups without a leader.",
+    "Expect false failure detections, and groups without a leader.",
     isCured ? `With \`profile: economy\` it needs about ${coresOf(economy.cores)}.` : "Start fewer regions or hubs.",
   ].join(" ");
 }

@@ -79,7 +79,7 @@ export class DiskReserve {
     const needed = Math.ceil((this.#bytes + ENOUGH_FREE) / MIB);
     this.#log(
       this.#isFull
-        ? `the disk of ${this.#directory} is full. Hubs refuse writes until ${needed} MiB are free, and answer all else`
+        ? `the disk of ${this.#directory} is full. Hubs refuse writes until ${needed} MiB are free, but serve all other requests`
         : `the disk of ${this.#directory} has room again, and hubs accept writes`,
     );
   }

@@ -35,7 +35,7 @@ test("a file in the way is named", async () => {
 test.runIf(process.platform === "linux")(
   "where a file system takes no directories, that is said, at once",
   async () => {
-    expect(await refusal(useStateDirectory("/proc/nope/state"))).toContain("takes no directories");
+    expect(await refusal(useStateDirectory("/proc/nope/state"))).toContain("does not allow new directories");
     expect(await refusal(useStateDirectory("/sys/nope"))).toContain("cannot be made");
   },
 );

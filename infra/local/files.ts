@@ -11,9 +11,9 @@ const REASONS: Readonly<Record<string, string>> = {
   EPERM: "not permitted",
   EROFS: "the file system is read-only",
   ENOSPC: "no space is left",
-  ENOENT: "the file system there takes no directories",
+  ENOENT: "the file system does not allow new directories there",
   ENOTDIR: "a part of its path is a file",
-  ELOOP: "its links go in circles",
+  ELOOP: "its symbolic links form a loop",
   ENAMETOOLONG: "its name is too long",
 };
 

@@ -75,7 +75,7 @@ test("of two voters the one that is left goes on, and of several the one with th
   expect([...(await recover()).keys()]).toEqual(["eu"]);
   const said = lines.length;
   expect(lines.filter((line) => line.startsWith("group"))).toEqual([
-    expect.stringContaining("group global goes on with the data of t"),
+    expect.stringContaining("group global continues with the data of t"),
   ]);
   expect([logAt("s"), logAt("t")]).toEqual([
     { entries: 3, term: 1 },

@@ -38,7 +38,7 @@ export async function recoverGroups(
     if (recovery.kind === "safe") {
       const { file } = found.find(({ hubId }) => hubId === recovery.survivor) as Found;
       writeLogs(file, recovery.writes);
-      log(`group ${id} goes on with the data of ${recovery.survivor}, which has all that was acknowledged`);
+      log(`group ${id} continues with the data of ${recovery.survivor}, which has every acknowledged write`);
     } else if (isForgotten || recovery.kind === "unsafe") {
       const left = recovery.kind === "unsafe" ? `${recovery.left} of ${recovery.voters}` : "none";
       ended.set(id, `of its hubs' databases ${left} can be read. See "A damaged database" in docs/RUNBOOKS.md`);

@@ -10,7 +10,7 @@ export async function oneAtATime<T>(stateDir: string, command: string, work: () 
   const lock = join(stateDir, `${command}.pid`);
   const owner = await lockedBy(lock, new RegExp(`\\b${command}\\b`));
   if (owner !== null)
-    throw new UnusablePath(`${command} is at work here already, as process ${owner}: wait for its end`);
+    throw new UnusablePath(`${command} is already running here as process ${owner}: wait until it has finished`);
   try {
     return await work();
   } finally {

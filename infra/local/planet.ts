@@ -354,7 +354,7 @@ class Launch {
     const port = Number(new URL(region.url).port);
     if (!region.running && !(await portIsFree(port)))
       throw new Error(
-        `another program has taken port ${port}, at which the others know ${region.id}: end it, or stop and start the planet`,
+        `another program has taken port ${port}, which ${region.id} needs: stop that program, or stop and start the planet`,
       );
     await region.start();
     await wakeHubs([region], () => undefined);
@@ -431,7 +431,7 @@ async function startTokens(signing: Signing): Promise<FederationState["tokens"]>
 
 /** A region that cannot shut down gracefully is restarted anyway, because the update may be its fix. */
 function notInOrder(error: unknown): false {
-  console.error(`restarted without having left: ${error instanceof Error ? error.message : String(error)}`);
+  console.error(`restarted without a graceful shutdown: ${error instanceof Error ? error.message : String(error)}`);
   return false;
 }
 

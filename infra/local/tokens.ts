@@ -8,7 +8,7 @@ export type Role = (typeof ROLES)[number];
 
 /** Printed at every start while authentication is off. */
 export const AUTHENTICATION_OFF =
-  "WARNING: authentication is off (security.authentication.method none): whoever reaches these ports may do all that an admin may";
+  "WARNING: authentication is off (security.authentication.method none): anyone who can reach these ports has admin access";
 
 export interface TokenRequest {
   readonly role: Role;

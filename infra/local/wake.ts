@@ -56,7 +56,7 @@ export async function awaitClusters(
     known = seen;
     if (known >= clusters) return;
     if (Date.now() > deadline) {
-      progress(`going on with ${known} of ${clusters} clusters: mpreg status shows which are missing`);
+      progress(`continuing with ${known} of ${clusters} clusters: mpreg status shows which are missing`);
       return;
     }
     await sleep(PAUSE_MS);

@@ -44,7 +44,7 @@ function answerOf(status: number, body: string, base: string, path: string): unk
   try {
     return JSON.parse(body);
   } catch {
-    throw new Error(`${base} does not answer with JSON, so it is no hub`);
+    throw new Error(`${base} does not answer with JSON, so it is not a hub`);
   }
 }
 

@@ -106,7 +106,8 @@ async function runOnce(
     const read = (): Promise<Certificates> => readCertificates(node.tls, file);
     const renewed = await renewal(certificates, { read, everyMs: CHECK_CERTIFICATES_MS, log, signal });
     if (ended.signal.aborted && !stop.aborted) return { ending: "crashed", renewed: null };
-    if (renewed) log("info", "the certificate files have changed. The hub leaves in order and restarts with them");
+    if (renewed)
+      log("info", "the certificate files have changed. The hub shuts down gracefully and restarts with them");
     renewing.abort();
     const inOrder = !kill.aborted && (await runtime.stop()) && !kill.aborted;
     return { ending: inOrder ? "in-order" : "cut-off", renewed };
@@ -166,7 +167,7 @@ async function refuseUnusablePorts(node: NodeFile): Promise<void> {
       const { code = "" } = error as NodeJS.ErrnoException;
       const fault = LISTEN_FAULTS[code];
       if (fault === undefined)
-        throw new CannotStart(`network.listen_host ${host} is no name or address of this machine (${code})`);
+        throw new CannotStart(`network.listen_host ${host} is not a name or address of this machine (${code})`);
       const flag = name === "listen" ? " or with --listen-port" : "";
       faults.push(`${name}_port ${port} on ${host} ${fault}: choose another in the node file${flag}`);
     }

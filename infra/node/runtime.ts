@@ -152,7 +152,7 @@ async function leave(access: Access, hubId: string, log: TopicLog): Promise<bool
         if (answer.state === "finishing") log("info", `takes no new work; still to finish: ${unfinishedText(answer)}`);
       },
     });
-    log("info", `left; told ${told?.join(", ") || "nobody, as none was linked"}`);
+    log("info", `left; told ${told?.join(", ") || "no hub, because none was linked"}`);
     const text = unfinishedText(rest);
     if (text !== "nothing") log("warn", `unfinished: ${text}`);
     return (rest.requests ?? 0) === 0;

@@ -119,7 +119,7 @@ export function unfinishedText({
   const parts = [
     ...count(requests, "request"),
     ...count(clusters, "cluster"),
-    ...groups.map((id) => `its part in ${id}`),
+    ...groups.map((id) => `its role in group ${id}`),
   ];
   return parts.join(", ") || "nothing";
 }

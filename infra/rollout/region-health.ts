@@ -58,7 +58,7 @@ export async function awaitRegion(region: RegionAddress, wanted: Wanted, patienc
     const verdict = hopeless?.() ?? null;
     if (verdict !== null) throw new RegionNotWell(region.id, reasons, verdict);
     if (Date.now() > deadline) {
-      const head = `${reasons.size} of ${region.hubs.length} hubs of ${region.id} are not well after ${Math.round(withinMs / 1_000)} s:`;
+      const head = `${reasons.size} of ${region.hubs.length} hubs of ${region.id} are not healthy after ${Math.round(withinMs / 1_000)} s:`;
       throw new RegionNotWell(region.id, reasons, head);
     }
     await sleep(PAUSE_MS, undefined, signal && { signal });

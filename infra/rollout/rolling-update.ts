@@ -121,14 +121,14 @@ class RegionUpdate {
     const deadline = Date.now() + Math.min(SPARED_WITHIN_MS, withinMs);
     while (await isNeeded(this.#region.id, others, token)) {
       if (Date.now() > deadline) return false;
-      this.#say("the global group needs its votes still");
+      this.#say("the global group still needs its votes");
       await sleep(500);
     }
     return true;
   }
 
   #well(build: string | null): Promise<void> {
-    const progress = (well: number, hubs: number): void => this.#say(`${well} of ${hubs} hubs are well`);
+    const progress = (well: number, hubs: number): void => this.#say(`${well} of ${hubs} hubs are healthy`);
     return awaitRegion(this.#region, { build, least: "healthy" }, { withinMs: this.#o.withinMs, progress });
   }
 
@@ -153,24 +153,24 @@ class RegionUpdate {
     for (;;) {
       const there = await clustersAt(this.#access, this.#region);
       if (there >= wanted || Date.now() > deadline) return;
-      this.#say(`back in service, ${there} of ${wanted} clusters came home`);
+      this.#say(`back in service, ${there} of ${wanted} clusters handed back`);
       await sleep(500);
     }
   }
 
   async #watch(): Promise<void> {
-    this.#say("in service, watched");
+    this.#say("in service, running smoke tests");
     const failure = await probe(this.#access, this.#o.watchMs);
-    if (failure !== null) throw new Error(`back in service it failed: ${failure}`);
+    if (failure !== null) throw new Error(`smoke test failed: ${failure}`);
   }
 
   async #restore(reason: string, build: string | null): Promise<Outcome> {
-    this.#say(`failed, putting ${build ?? "the build before"} back`);
+    this.#say(`failed, rolling back to ${build ?? "the previous build"}`);
     try {
       await this.#o.installer.restore(this.#region.id);
       await this.#well(build);
     } catch (error) {
-      return outcomeOf(this.#region, "broken", `${reason}\nand could not be put back: ${messageOf(error)}`);
+      return outcomeOf(this.#region, "broken", `${reason}\nand could not be rolled back: ${messageOf(error)}`);
     }
     return outcomeOf(this.#region, "restored", await this.#backInService(reason));
   }

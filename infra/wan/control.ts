@@ -54,7 +54,7 @@ export function wanControl(proxies: readonly PairProxy[], key: string): Server {
 async function answer(request: IncomingMessage, proxies: readonly PairProxy[], key: string): Promise<Answer> {
   if (request.headers[CONTROL_HEADER] !== key)
     return { status: 401, body: { error: `${CONTROL_HEADER} is missing or wrong` } };
-  if (request.url !== "/pairs") return { status: 404, body: { error: "only /pairs is here" } };
+  if (request.url !== "/pairs") return { status: 404, body: { error: "the only path is /pairs" } };
   if (request.method === "GET") return { status: 200, body: { pairs: proxies.map(stateOf) } };
   if (request.method !== "POST") return { status: 405, body: { error: "GET or POST" } };
   const text = await readBody(request);
@@ -65,7 +65,10 @@ async function answer(request: IncomingMessage, proxies: readonly PairProxy[], k
   const concerned = proxies.filter(({ pair: { from, to } }) => isRoad(from, to) || (!oneWay && isRoad(to, from)));
   if (concerned.length === 0) {
     const known = [...new Set(proxies.map(({ pair }) => pair.from))];
-    return { status: 404, body: { error: `no road from ${a} to ${b ?? "anywhere"}; regions: ${known.join(", ")}` } };
+    return {
+      status: 404,
+      body: { error: `no connection from ${a} to ${b ?? "anywhere"}; regions: ${known.join(", ")}` },
+    };
   }
   for (const proxy of concerned) proxy.apply(toAction(action));
   return { status: 200, body: { pairs: concerned.map(stateOf) } };

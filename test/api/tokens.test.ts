@@ -24,7 +24,7 @@ test.each([
   ["expired", { exp: now - 1 }, "has expired"],
   ["for another audience", { aud: "bank" }, "another audience"],
   ["for no audience", { aud: undefined }, "another audience"],
-  ["of another issuer", { iss: "https://elsewhere.example" }, "another issuer"],
+  ["from another issuer", { iss: "https://elsewhere.example" }, "another issuer"],
   ["not valid yet", { nbf: now + 300 }, "not valid yet"],
   ["without an end", { exp: undefined }, "needs an exp"],
   ["for longer than any may be", { exp: now + 86_400 }, "token_expiry allows 3600 s"],

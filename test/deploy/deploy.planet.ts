@@ -178,7 +178,7 @@ test("a rolling update of one region alone leaves the others to the next job", a
 test("a region that is not well after a rolling update is rolled back, undrained, and the last that was touched", async () => {
   const { code, told, calls } = await update({ regions: ALL_OLD, ill: ["large"] }, "--timeout", "1");
   expect(code).toBe(1);
-  expect(told).toContain("large: did not get well, and was put back");
+  expect(told).toContain("large: failed, and was rolled back");
   expect(did(calls)).toEqual(["deploy small", "deploy large", "rollback version-old large"]);
   const { regions } = await state();
   expect(regions.large).toMatchObject({ build: "old", draining: false });
@@ -195,7 +195,7 @@ test("a region whose new build is not taken by the platform keeps the one that i
 test("a hub that does not answer leaves its region in service, and the end is told with what went before", async () => {
   const { code, told, calls } = await update({ regions: ALL_OLD, silent: ["/hubs/regional-large/admin"] });
   expect([code, did(calls)]).toEqual([1, ["deploy small"]]);
-  expect(told).toContain("large: left as it was");
+  expect(told).toContain("large: not changed");
   expect(told).toContain("regional-large may still drain");
   expect(told).toMatch(/small run build \w{12}/);
   expect((await state()).regions.large).toMatchObject({ build: "old", draining: false });

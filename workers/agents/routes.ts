@@ -23,12 +23,9 @@ const getAgent = createRoute({
     query: z.object({
       lat: z.string().optional().openapi({ description: "The cluster's latitude, used to choose the nearest hub" }),
       lon: z.string().optional(),
-      from: z
-        .string()
-        .optional()
-        .openapi({
-          description: "The cluster's location as a city, IATA code or cloud region, instead of `lat` and `lon`",
-        }),
+      from: z.string().optional().openapi({
+        description: "The cluster's location as a city, IATA code or cloud region, instead of `lat` and `lon`",
+      }),
     }),
   },
   responses: { 101: { description: "Upgraded" }, ...problems },
@@ -36,7 +33,7 @@ const getAgent = createRoute({
 
 export const agentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getAgent, async (c) => {
   if (c.req.header("upgrade")?.toLowerCase() !== "websocket") {
-    const problem = { status: 426, code: "upgrade_required", detail: "agents speak over a WebSocket: ask for one" };
+    const problem = { status: 426, code: "upgrade_required", detail: "This endpoint requires a WebSocket upgrade." };
     return sendProblem(c, problem, { upgrade: "websocket" });
   }
   // The health request selects a hub, skipping those that have left, are draining or have just started.
@@ -45,7 +42,7 @@ export const agentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
   const socket = await socketOf(c, hubId);
   const headers = { [REQUEST_ID_HEADER]: c.env.caller.requestId };
   if (socket) return new Response(null, { status: 101, webSocket: socket, headers });
-  const detail = `${hubId} takes no agents yet, as it runs an older build or is just being moved: try again`;
+  const detail = `Hub ${hubId} cannot accept agent connections right now (older build, or restarting). Retry.`;
   return sendProblem(
     c,
     { status: 503, code: "hub_outdated", detail, extra: { hub_id: hubId } },

@@ -53,7 +53,7 @@ function missingPermission({ role: held, verbs, namespaces }: User, needed: Role
   if (held === null || !includes(held, needed)) return `this needs the role ${needed}; the token has ${held ?? "none"}`;
   const verb = verbOf(needed);
   if (verbs?.includes(verb) === false)
-    return `this takes the verb ${verb}; the token is limited to ${verbs.join(", ") || "none"}`;
+    return `this needs the verb ${verb}; the token is limited to ${verbs.join(", ") || "none"}`;
   if (namespaces === null || needed === "viewer" || reach === "namespace") return null;
   return `this concerns the whole federation; the token is limited to the namespaces ${namespaces.join(", ") || "none"}`;
 }

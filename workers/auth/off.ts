@@ -26,12 +26,12 @@ export function refuseRemoteWhenAuthIsOff(
 ): Problem | null {
   const { hostname, origin: own } = new URL(url);
   if (!isLoopback(hostname)) {
-    const detail = `authentication is off here (security.authentication.method none), so only this machine is served, as 127.0.0.1 or localhost, and not as ${hostname}`;
+    const detail = `Authentication is off (security.authentication.method none), so the host must be 127.0.0.1 or localhost, not ${hostname}.`;
     return { status: 403, code: "loopback_only", detail };
   }
   const origin = headers.get("origin");
   const allowed = cors?.allowedOrigins ?? [];
   if (!isWrite || origin === null || [own, ...allowed].includes(origin) || allowed.includes("*")) return null;
-  const detail = `authentication is off here, so pages of ${origin} change nothing unless security.cors.allowed_origins names it`;
+  const detail = `Authentication is off, so writes from pages of ${origin} are rejected. Add the origin to security.cors.allowed_origins to allow them.`;
   return { status: 403, code: "origin_not_allowed", detail };
 }

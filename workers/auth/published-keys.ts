@@ -52,6 +52,6 @@ export function publishedKeys(url: URL): JWTVerifyGetKey {
 async function fetchBounded(url: string, options: RequestInit): Promise<Response> {
   const response = await fetch(url, options);
   const bytes = await response.arrayBuffer();
-  if (bytes.byteLength > MAX_BYTES) throw new Error(`the issuer's keys have ${bytes.byteLength} bytes`);
+  if (bytes.byteLength > MAX_BYTES) throw new Error(`the issuer's key set is too large (${bytes.byteLength} bytes)`);
   return new Response(bytes, { status: response.status });
 }

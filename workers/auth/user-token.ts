@@ -96,7 +96,7 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
 
 function faultOf(claims: JWTPayload, rules: TokenRules, now: Millis): string | null {
   const { iss, aud, exp, nbf } = claims;
-  if (iss !== rules.issuer) return "the token is of another issuer (iss)";
+  if (iss !== rules.issuer) return "the token is from another issuer (iss)";
   if (rules.audience !== null && ![aud].flat().includes(rules.audience))
     return "the token is for another audience (aud)";
   if (typeof exp !== "number") return "the token never expires: it needs an exp";
@@ -117,7 +117,7 @@ function lifetimeFault(claims: JWTPayload, rules: TokenRules, now: Millis): stri
   if (lifetimeMs <= longestMs + (iat === undefined ? clockToleranceMs : 0)) return null;
   const [lifetime, most] = [lifetimeMs, longestMs].map((ms) => Math.ceil(ms / 1_000));
   const setting = longestMs > rules.tokenExpiryMs ? "service_token_expiry" : "token_expiry";
-  return `the token holds for ${lifetime} s; ${setting} allows ${most} s at most`;
+  return `the token is valid for ${lifetime} s; ${setting} allows ${most} s at most`;
 }
 
 /** Whether the token may have the longer service lifetime: it must be read-only or limited to namespaces. */
@@ -133,7 +133,7 @@ function isServiceToken({ roles, namespaces, verbs }: JWTPayload, rules: TokenRu
 function limitFault({ namespaces, verbs }: JWTPayload): string | null {
   const spaces = listClaim(namespaces);
   if (spaces && (spaces.length > MAX_NAMESPACES || !spaces.every((name) => /^[A-Za-z0-9._:@-]{0,128}\*?$/.test(name))))
-    return `the token's namespaces are not ${MAX_NAMESPACES} names at most, each with or without a * at its end`;
+    return `the token's namespaces must be at most ${MAX_NAMESPACES} names, each optionally ending in *`;
   const known: readonly unknown[] = VERBS;
   if (listClaim(verbs)?.every((verb) => known.includes(verb)) === false)
     return `the token's verbs are not among ${VERBS.join(", ")}`;

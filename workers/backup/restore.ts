@@ -96,7 +96,7 @@ async function applyPlan(c: Context<EdgeEnv>, { group, revision, missing, surplu
 }
 
 function undecided(key: string): Reply<never> {
-  const detail = `the hubs are still voting on ${key}; all other keys are restored: restore again to go on`;
+  const detail = `The hubs are still voting on ${key}. All other keys are restored. Repeat the restore to finish it.`;
   return refused(503, "decision_pending", detail);
 }
 
@@ -142,6 +142,6 @@ function* inParts<T extends readonly [string, string]>(all: readonly T[]): Gener
 function notEmpty(group: GroupId, differing: readonly string[], { leased }: Snapshot): Reply<never> {
   const keys = [...differing, ...leased];
   const more = keys.length > EXAMPLES ? ` and ${keys.length - EXAMPLES} more` : "";
-  const detail = `Group ${group} has keys that are not as in the backup (${keys.slice(0, EXAMPLES).join(", ")}${more}), and nothing was written. A restore is for an empty federation; ?replace=everything makes this one what the backup is.`;
+  const detail = `Group ${group} has keys that differ from the backup (${keys.slice(0, EXAMPLES).join(", ")}${more}), so nothing was written. Restore into an empty federation, or overwrite this one with ?replace=everything.`;
   return refused(409, "not_empty", detail, { group, keys: keys.length });
 }

@@ -147,16 +147,16 @@ async function documentOf(c: Context<EdgeEnv>, known: readonly GroupId[], groups
 
 async function faultOf({ federation, groups, checksum }: Backup, name: string): Promise<Problem | null> {
   if (federation !== name) {
-    const detail = `this is a backup of the federation ${federation}, and here is ${name}: nothing was written`;
+    const detail = `This backup belongs to the federation ${federation}, not ${name}. Nothing was written.`;
     return { status: 409, code: "wrong_federation", detail };
   }
   if ((await checksumOf(groups)) === checksum) return null;
-  const detail = "the backup is not what was taken: its checksum is another. Nothing was written";
+  const detail = "The backup's checksum does not match its contents. Nothing was written.";
   return { status: 422, code: "backup_damaged", detail };
 }
 
 function tooLarge(groups: readonly GroupId[]): Problem {
   const limit = MAX_BACKUP_BYTES;
-  const detail = `all groups together are more than ${limit} bytes: ask for some at a time with {"groups": […]}, as mpreg backup does`;
+  const detail = `The backup exceeds the limit of ${limit} bytes. Request fewer groups at a time with {"groups": […]}, or use mpreg backup.`;
   return { status: 413, code: "backup_too_large", detail, extra: { groups, limit } };
 }

@@ -46,9 +46,9 @@ async function lookFor(
   // A hub in this region is still starting and may have the proposal, so do not answer 404.
   if (here.problem.code === STARTING) return here;
   const silent = heard.flatMap(({ hubId, reply }) => (!reply.ok && reply.problem.code !== UNKNOWN ? [hubId] : []));
-  const detail = `no hub knows a proposal ${proposalId}, or all have forgotten it`;
+  const detail = `proposal ${proposalId} does not exist or is no longer retained`;
   if (silent.length === 0) return refused(404, UNKNOWN, detail);
-  return refused(404, UNKNOWN, `${detail}; ${silent.join(", ")} did not say`, { silent });
+  return refused(404, UNKNOWN, `${detail}; ${silent.join(", ")} did not answer`, { silent });
 }
 
 /** This region's voters on the proposal, nearest first. Falls back to all its hubs, so that one returns the error. */
@@ -71,7 +71,7 @@ export async function ofAnotherGroup(c: Context<EdgeEnv>, proposalId: string): P
   const voters = electorateOf(known.value);
   // A hub here is a voter but has not received the proposal yet.
   if (candidates.some((hub) => voters.includes(hub))) return null;
-  const detail = `${candidates.join(", ")}: no vote in "${proposalId}"; its voters are ${voters.join(", ")}.`;
+  const detail = `${candidates.join(", ")} cannot vote on "${proposalId}". Its voters are ${voters.join(", ")}.`;
   return refused(403, "not_a_voter", detail, { voters });
 }
 

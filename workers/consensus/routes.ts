@@ -106,7 +106,7 @@ function only(group: GroupId, groups: Groups): Groups | null {
 /** The error for an addressed hub that is not a member of `group`. */
 function notOf(group: GroupId, groups: Groups): Problem {
   const known = Object.keys(groups);
-  const detail = `this hub is no member of a group named ${group}; its groups: ${known.join(", ")}`;
+  const detail = `This hub is not a member of group ${group}. Its groups are ${known.join(", ")}.`;
   return { status: 404, code: "group_unknown", detail, extra: { groups: known } };
 }
 
@@ -141,7 +141,7 @@ async function propose(
   if (tooDeep !== null) return { ok: false, problem: invalid([{ path: "value", message: tooDeep }]) };
   const bytes = jsonBytes(value);
   if (bytes > VALUE_BYTES) {
-    const detail = `the value has ${bytes} bytes of JSON, and ${VALUE_BYTES} fit`;
+    const detail = `The value has ${bytes} bytes of JSON, which exceeds the limit of ${VALUE_BYTES} bytes.`;
     return refused(413, "value_too_large", detail, { limit: VALUE_BYTES, bytes });
   }
   const { addressed, deployment } = c.env;

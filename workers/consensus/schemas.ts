@@ -42,14 +42,9 @@ export const createProposalSchema = z
       .strictObject({ version: z.int().min(0).openapi({ description: "0 requires that the key does not exist" }) })
       .optional()
       .openapi({ description: "Commit only if the key has this version" }),
-    threshold: z
-      .number()
-      .gt(0)
-      .max(1)
-      .optional()
-      .openapi({
-        description: "Required share of the voters. A majority and the group's own threshold always apply too",
-      }),
+    threshold: z.number().gt(0).max(1).optional().openapi({
+      description: "Required share of the voters. A majority and the group's own threshold always apply too",
+    }),
     timeout_ms: z.int().min(100).max(MAX_PROPOSAL_MS).optional(),
   })
   .refine(({ value }) => value !== undefined, { path: ["value"], message: "is missing: any JSON, also null" })

@@ -15,7 +15,7 @@ const proven: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const token = bearerToken(c.req.header("authorization"));
   const gate = { federation: deployment.federation.name, region: deployment.region.id, keys: peerKeys };
   if (token !== null && (await isPeer(token, c.req.param("hub_id") ?? "", gate))) return next();
-  const detail = "edges prove who they are with a short-lived token signed by the federation's key";
+  const detail = "This endpoint requires a token signed with the federation's peer key.";
   return sendProblem(c, { status: 401, code: "unauthenticated", detail });
 };
 
@@ -36,7 +36,7 @@ const postDoubts = createRoute({
 export const doubtRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(postDoubts, async (c) => {
   const { hub_id } = c.req.valid("param");
   if (!c.env.deployment.hosted.includes(hub_id)) {
-    return sendProblem(c, { status: 404, code: "hub_unknown", detail: `hub ${hub_id} does not live in this region` });
+    return sendProblem(c, { status: 404, code: "hub_unknown", detail: `Hub ${hub_id} is not hosted in this region.` });
   }
   await checkAt(hub_id, c.req.valid("json").clusters, c.env.hubs);
   return c.body(null, 202);

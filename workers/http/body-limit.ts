@@ -35,7 +35,7 @@ export async function refuseLarge(
   rest: ReadableStreamDefaultReader<Uint8Array> | null,
 ): Promise<Response> {
   if (rest) await discard(rest, c.env.telemetry);
-  const detail = `a body may have ${maxBytes} bytes`;
+  const detail = `The request body exceeds the limit of ${maxBytes} bytes.`;
   return sendProblem(c, { status: 413, code: "body_too_large", detail, extra: { limit: maxBytes } });
 }
 

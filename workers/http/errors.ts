@@ -8,7 +8,7 @@ import { sendProblem } from "./problem.ts";
 export const DEFECT: Problem = {
   status: 500,
   code: "internal",
-  detail: "a defect at this edge; the request id leads to its log",
+  detail: "Internal error. Search the edge's logs for this request id.",
 };
 
 /** A route as Hono keeps it: `/api/clusters/:id`. */
@@ -22,7 +22,7 @@ export function notFound(routes: () => readonly KnownRoute[]): (c: Context) => R
   return (c) => {
     const allowed = methodsAt(routes(), c.req.path);
     if (allowed.length === 0) {
-      return sendProblem(c, { status: 404, code: "not_found", detail: `nothing is at ${c.req.path}` });
+      return sendProblem(c, { status: 404, code: "not_found", detail: `No route matches ${c.req.path}.` });
     }
     const detail = `${c.req.path} answers ${allowed.join(", ")}, not ${c.req.method}`;
     return sendProblem(c, { status: 405, code: "method_not_allowed", detail }, { allow: allowed.join(", ") });

@@ -9,17 +9,17 @@ export const MAX_QUERY_PARAMETERS = 64;
 export const requestLimits: MiddlewareHandler = async (c, next) => {
   const { url, headers } = c.req.raw;
   if (url.length > MAX_URL_BYTES) {
-    const detail = `an address may have ${MAX_URL_BYTES} bytes, with its query`;
+    const detail = `The URL exceeds the limit of ${MAX_URL_BYTES} bytes.`;
     return sendProblem(c, { status: 414, code: "uri_too_long", detail, extra: { limit: MAX_URL_BYTES } });
   }
   if (url.split("&", MAX_QUERY_PARAMETERS + 1).length > MAX_QUERY_PARAMETERS) {
-    const detail = `a query may have ${MAX_QUERY_PARAMETERS} parameters`;
+    const detail = `The query exceeds the limit of ${MAX_QUERY_PARAMETERS} parameters.`;
     return sendProblem(c, { status: 400, code: "too_many_parameters", detail, extra: { limit: MAX_QUERY_PARAMETERS } });
   }
   let bytes = 0;
   for (const [name, value] of headers) bytes += name.length + value.length;
   if (bytes > MAX_HEADER_BYTES) {
-    const detail = `all headers together may have ${MAX_HEADER_BYTES} bytes`;
+    const detail = `The request headers exceed the limit of ${MAX_HEADER_BYTES} bytes.`;
     return sendProblem(c, { status: 431, code: "headers_too_large", detail, extra: { limit: MAX_HEADER_BYTES } });
   }
   return next();

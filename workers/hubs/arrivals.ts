@@ -48,7 +48,7 @@ export class Arrivals {
 }
 
 function notThere(hub: HubId): Reply {
-  const detail = `hub ${hub} is still being started, and nothing was asked of it: try again in a moment`;
+  const detail = `Hub ${hub} is still starting and did not receive the request. Retry in a moment.`;
   return refused(503, "hub_starting", detail, { hub_id: hub, synced: false });
 }
 

@@ -128,7 +128,7 @@ class Turn<K extends RequestKind> {
     const telling = found("no-quorum") ?? found("pass") ?? unknown;
     if (this.#o.effect !== "read" && unknown) return this.#outcomeUnknown(unknown.reply);
     if (telling) return answeredBy(this.#c, telling);
-    return refused(503, "hub_unreachable", "no hub is known that could answer", { hubs: [] });
+    return refused(503, "hub_unreachable", "No hub is available for this request.", { hubs: [] });
   }
 
   async #listen(patienceMs: DurationMs): Promise<Asked<K> | null> {
@@ -173,10 +173,10 @@ class Turn<K extends RequestKind> {
     const key = effect === "write" && idempotencyKey !== undefined ? { idempotency_key: idempotencyKey } : null;
     const own = saysUnknown(reply) ? reply.problem : null;
     const said = this.#heard.flatMap(({ reply: heard }) => (heard.ok ? [] : [heard.problem.detail]));
-    const silence = `Nobody said how it ended (${[...new Set(said)].join("; ")}): it may have been applied, or may yet be.`;
+    const silence = `No hub reported the outcome (${[...new Set(said)].join("; ")}). The write may have been applied, or may still be.`;
     const advice = key
-      ? "Look, or repeat it with the Idempotency-Key given here: it is applied once."
-      : "Look before you repeat it.";
+      ? "Check the result, or retry with the Idempotency-Key in this response, which applies the write only once."
+      : "Check the result before you retry.";
     // A hub's own message already ends with advice.
     const detail = own?.detail ?? `${silence} ${advice}`;
     return refused(504, "outcome_unknown", detail, { ...own?.extra, hubs: this.#asked, ...key });

@@ -184,7 +184,7 @@ function describeBody(headers: Headers, body: string | null): void {
 
 /** The error for a redirect loop, which occurs briefly after concurrent writes to a cluster or a hub failure. */
 function unsettled(hubId: HubId): { readonly hubId: HubId; readonly reply: Refusal } {
-  const detail = `the hubs do not agree yet which of them it is that answers; ${hubId} was named: try again`;
+  const detail = `Cluster ownership is still settling (last redirect: ${hubId}). Retry.`;
   return { hubId, reply: refused(503, "owner_unsettled", detail, { hub_id: hubId }) };
 }
 

@@ -44,7 +44,7 @@ export async function forward(
 ): Promise<Response | Refusal> {
   const { passed } = said;
   if (passed.includes(from.edge) || passed.length >= MAX_FORWARDS) {
-    const detail = `hub ${to.hub} was looked for at ${[...passed, from.edge].join(" → ")} and is at none of them`;
+    const detail = `hub ${to.hub} was not found at any of these edges: ${[...passed, from.edge].join(" → ")}`;
     return refused(404, "hub_unknown", detail);
   }
   const headers = new Headers(request.headers);
@@ -76,8 +76,8 @@ export function regionUnreachable(
 ): Refusal {
   metrics.count("edge_regions_unreachable_total", 1, { to: region ?? "unknown" });
   log("warn", "region_unreachable", { hub_id: hub, to: region, error: String(error) });
-  const where = region === null ? "the edge" : `the edge of region ${region},`;
-  return refused(503, "region_unreachable", `${where} where hub ${hub} lives, does not answer`, {
+  const where = region === null ? "the edge" : `the edge of region ${region}`;
+  return refused(503, "region_unreachable", `${where}, which hosts hub ${hub}, does not answer`, {
     hub_id: hub,
     region,
     ...(/refused/i.test(String(error)) && { reached: false }),
@@ -89,7 +89,7 @@ export async function replyOf<T>(response: Response): Promise<Reply<T>> {
   const text = await response.text();
   const value: unknown = text === "" ? null : parse(text);
   if (value === undefined) {
-    const detail = "the other region's edge answered something else";
+    const detail = "the other region's edge returned a response that is not JSON";
     return refused(503, "region_unreachable", detail, NOT_REACHED.includes(response.status) ? { reached: false } : {});
   }
   if (response.ok) return { ok: true, status: response.status, value: value as T };

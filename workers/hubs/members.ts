@@ -87,10 +87,10 @@ export async function groupUnknown(group: GroupId, { federation }: Deployment, h
   if (failure) return failure;
   const groups = groupsOf([...federation.hubs, ...known]);
   if (!isComplete) {
-    const detail = `the hubs of this region have just started, and do not know yet whether there is a group named ${group}: try again in a moment`;
+    const detail = `This region's hubs have just started and do not know yet whether group ${group} exists. Retry in a moment.`;
     return refused(503, "hub_starting", detail, { groups, synced: false });
   }
-  return refused(404, "group_unknown", `no hub is known in a group named ${group}; groups: ${groups.join(", ")}`, {
+  return refused(404, "group_unknown", `there is no group named ${group}; groups: ${groups.join(", ")}`, {
     groups,
   });
 }

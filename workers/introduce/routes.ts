@@ -28,7 +28,7 @@ const identitySchema = z
   })
   .refine(({ tier, parent }) => (tier === "global") === (parent === null), {
     path: ["parent"],
-    message: "every hub but a global one has a parent",
+    message: "must be null for a global hub, and a hub id for any other",
   });
 
 const introduced = z.object({ introduced: z.int(), hubs: z.array(z.string()) }).openapi("Introduced");

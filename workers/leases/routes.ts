@@ -40,7 +40,7 @@ const getLease = createRoute({
   operationId: "getLease",
   method: "get",
   path: "/api/leases/{id}",
-  summary: "One lease",
+  summary: "Get a lease",
   request: { params, query: leaseQuerySchema },
   responses: { 200: jsonOf<AnswerTo<"lease-get">>()(leaseSchema, "The lease"), ...problems },
 });

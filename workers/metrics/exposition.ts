@@ -44,7 +44,7 @@ function namesOf(name: string): string[] {
 function helpOf(name: string): string {
   const full = PLAIN_NAMES.get(name);
   if (full !== undefined) return `The same as ${full}`;
-  return definitionOf(name)?.help ?? "Of a hub of another version";
+  return definitionOf(name)?.help ?? "Reported by a hub of another version";
 }
 
 /** promtool allows the `_total` suffix only on counters, so a gauge with that suffix is exported as untyped. */

@@ -44,11 +44,11 @@ type Refusal = readonly [code: string, detail: string, headers?: Record<string, 
 
 /** Problem details by status. Hubs reject peers with only a status code. */
 const REFUSALS: Readonly<Record<number, Refusal>> = {
-  400: ["invalid_frames", "the body is no batch of frames"],
-  410: ["link_unknown", "the hub knows no such link any more: open another"],
-  426: ["upgrade_required", "ask for a WebSocket", { upgrade: "websocket" }],
+  400: ["invalid_frames", "The body is not a valid batch of frames."],
+  410: ["link_unknown", "The link no longer exists. Open a new one."],
+  426: ["upgrade_required", "This endpoint requires a WebSocket upgrade.", { upgrade: "websocket" }],
 };
-const NO_ROOM: Refusal = ["too_many_links", "the hub takes no more links now", { "retry-after": "5" }];
+const NO_ROOM: Refusal = ["too_many_links", "The hub cannot accept more links right now.", { "retry-after": "5" }];
 
 export const peerRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getPeer, (c) => meet(c, c.req.valid("param").hub_id))
@@ -62,7 +62,7 @@ async function meet(c: Context<EdgeEnv>, hubId: string) {
     const { federation, region } = c.env.deployment;
     const gate = { federation: federation.name, region: region.id, keys: c.env.peerKeys };
     if (!(await isPeer(token, hubId, gate))) return unauthenticated(c);
-    return sendProblem(c, { status: 404, code: "hub_unknown", detail: `hub ${hubId} does not live in this region` });
+    return sendProblem(c, { status: 404, code: "hub_unknown", detail: `Hub ${hubId} is not hosted in this region.` });
   }
   const answer = await c.env.hubs.stub(hubId).fetch(c.req.raw);
   if (answer.webSocket) return answer;
@@ -76,7 +76,7 @@ async function meet(c: Context<EdgeEnv>, hubId: string) {
 }
 
 function unauthenticated(c: Parameters<typeof sendProblem>[0]): ReturnType<typeof sendProblem> {
-  const detail = "peers prove who they are with a short-lived token signed by the federation's key";
+  const detail = "This endpoint requires a token signed with the federation's peer key.";
   return sendProblem(
     c,
     { status: 401, code: "unauthenticated", detail },

@@ -94,7 +94,7 @@ function counted(body: ReadableStream<Uint8Array>, maxBytes: number): Streamed {
     const part = await reader.read();
     movedAt = Date.now();
     left -= part.value?.byteLength ?? 0;
-    if (left < 0) throw new Error(`a body may have ${maxBytes} bytes`);
+    if (left < 0) throw new Error(`The request body exceeds the limit of ${maxBytes} bytes.`);
     return part;
   };
   const stream = new ReadableStream<Uint8Array>({

@@ -167,10 +167,10 @@ function tellWays({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs
 }
 
 function refused(c: Context<EdgeEnv>, { result, ending }: Outcome, of: Provenance): Response {
-  const asked = of.attempts === 1 ? "1 cluster was asked" : `${of.attempts} clusters were asked`;
+  const asked = of.attempts === 1 ? "1 cluster was tried" : `${of.attempts} clusters were tried`;
   const timedOut = !(result instanceof Response) && result.timedOut;
   const mayHaveActed = ending !== "unsent" && !mayRepeat(c.req.method, ending);
-  const warning = mayHaveActed ? "; it may have carried out the request all the same" : "";
+  const warning = mayHaveActed ? "; it may still have processed the request" : "";
   const problem = timedOut
     ? {
         status: 504,
@@ -187,7 +187,7 @@ function refused(c: Context<EdgeEnv>, { result, ending }: Outcome, of: Provenanc
 
 async function notHttp(c: Context<EdgeEnv>, { status, body }: Response, of: Provenance): Promise<Response> {
   await body?.cancel();
-  const detail = `${of.cluster} answered with the status ${status}, which ends no answer in HTTP: it has to be between 200 and 599`;
+  const detail = `${of.cluster} returned the invalid status ${status}. Expected a status between 200 and 599.`;
   const problem = { status: 502, code: "cluster_answer_invalid", detail, extra: { decision_id: of.decision } };
   return sendProblem(c, problem, provenanceHeaders(of));
 }
@@ -197,27 +197,27 @@ function unaddressed({ service, decision_id, chosen: { url } }: RouteAnswer): Pr
     const detail = `${service} is reached by ${new URL(url).protocol}//, and the proxy carries only HTTP. Get its address from /api/route or DNS, and connect directly`;
     return { status: 502, code: "endpoint_not_http", detail, extra: { decision_id } };
   }
-  const detail = `the clusters that offer ${service} have no address that the edge may ask: private ones take proxy.private_endpoints, and the platform fetches names alone, no bare IP addresses`;
+  const detail = `No cluster of ${service} has an address that the edge may fetch. Private addresses require proxy.private_endpoints, and Cloudflare requires host names instead of IP addresses.`;
   return { status: 502, code: "cluster_unreachable", detail, extra: { decision_id } };
 }
 
 function unexpectedBody(method: string): Problem {
-  const detail = `a ${method} is carried without a body: leave it out, or send it with POST`;
+  const detail = `A ${method} request cannot have a body. Remove the body, or use POST.`;
   return { status: 400, code: "body_unexpected", detail };
 }
 
 const INCOMPLETE_BODY: Problem = {
   status: 400,
   code: "body_incomplete",
-  detail: "the body ended before all of it had arrived",
+  detail: "The request body is incomplete.",
 };
 
 function astray(service: string): Problem {
-  const detail = `the path leads out of the service ${service}: resolve .. before you send it`;
+  const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
   return { status: 400, code: "path_invalid", detail };
 }
 
 function loop(service: string): Problem {
-  const detail = `a cluster of ${service} is registered under an address that leads back here: register its own`;
+  const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
   return { status: 508, code: "proxy_loop", detail };
 }

@@ -59,7 +59,7 @@ export const getCluster = createRoute({
   operationId: "getCluster",
   method: "get",
   path: "/api/clusters/{id}",
-  summary: "One cluster",
+  summary: "Get a cluster",
   request: { params },
   responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster"), ...problems },
 });
@@ -86,7 +86,10 @@ export const putHeartbeat = createRoute({
     headers: idempotencyHeader,
     body: { required: false, content: { "application/json": { schema: heartbeatSchema } } },
   },
-  responses: { 200: jsonOf<AnswerTo<"cluster-heartbeat">>()(heartbeatAnswerSchema, "Heard"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"cluster-heartbeat">>()(heartbeatAnswerSchema, "The heartbeat was recorded"),
+    ...problems,
+  },
 });
 
 export const postCheck = createRoute({
@@ -128,7 +131,10 @@ export const postMaintenance = createRoute({
   path: "/api/clusters/{id}/maintenance",
   summary: "Schedule a maintenance window, if the other clusters can carry the load",
   request: { params, headers: idempotencyHeader, body: body(maintenanceSchema) },
-  responses: { 200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "Announced"), ...problems },
+  responses: {
+    200: jsonOf<AnswerTo<"cluster-get">>()(clusterSchema, "The cluster, with its maintenance window"),
+    ...problems,
+  },
 });
 
 export const deleteMaintenance = createRoute({

@@ -61,10 +61,7 @@ export const revocationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseIn
     const { tokenExpiryMs, serviceTokenExpiryMs } = c.env.deployment.federation.settings.security;
     const value = revocationOf(asked, serviceTokenExpiryMs ?? tokenExpiryMs);
     if (Date.parse(value.expires_at) <= Date.now())
-      return sendProblem(
-        c,
-        invalid([{ path: "expires_at", message: "is past: the tokens have expired by themselves" }]),
-      );
+      return sendProblem(c, invalid([{ path: "expires_at", message: "must be in the future" }]));
     const key =
       asked.subject === undefined ? `${REVOKED_TOKENS}${asked.token_id}` : `${REVOKED_SUBJECTS}${asked.subject}`;
     const reply = await write(c, { kind: "state-put", key, value: value as unknown as Json });
@@ -87,7 +84,7 @@ export const revocationRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseIn
     const { kind, id } = c.req.valid("param");
     const reply = await write(c, { kind: "state-delete", key: `${REVOKED}${kind}/${id}` });
     if (!reply.ok && reply.problem.code === "key_unknown") {
-      const detail = `nothing is revoked by the name ${id} among the ${kind}`;
+      const detail = `${id} is not among the revoked ${kind}`;
       return sendProblem(c, { status: 404, code: "revocation_unknown", detail });
     }
     return reply.ok ? c.body(null, 204) : sendProblem(c, reply.problem);

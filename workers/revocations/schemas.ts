@@ -25,11 +25,11 @@ export const revokeSchema = z
   })
   .refine(({ token_id, subject }) => (token_id === undefined) !== (subject === undefined), {
     path: ["token_id"],
-    message: "say either token_id or subject",
+    message: "give either token_id or subject",
   })
   .refine(({ token_id, issued_before_at }) => token_id === undefined || issued_before_at === undefined, {
     path: ["issued_before_at"],
-    message: "is for a subject: one token is revoked whenever it was issued",
+    message: "is only allowed with subject",
   })
   .openapi("Revoke");
 

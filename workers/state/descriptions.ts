@@ -52,7 +52,7 @@ export const getKey = createRoute({
   operationId: "getKey",
   method: "get",
   path: KEY_PATH,
-  summary: "One key",
+  summary: "Get a key",
   request: { params, query: getQuerySchema },
   responses: {
     200: { ...jsonOf<AnswerTo<"state-get" | "state-eventual-get">>()(getAnswerSchema, "The key"), ...etag },

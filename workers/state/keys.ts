@@ -19,8 +19,11 @@ const wellFormed = z
 
 export const keySchema = wellFormed
   .refine((key) => key !== "", "must not be empty")
-  .refine((key) => key !== "." && key !== "..", "no path can hold it: take another key")
-  .refine((key) => key !== RESERVED, `${RESERVED} is the name of a report: take another key, ${RESERVED}/… is free`)
+  .refine((key) => key !== "." && key !== "..", "cannot be used in a URL path: choose another key")
+  .refine(
+    (key) => key !== RESERVED,
+    `${RESERVED} is reserved for the conflict report: choose another key, such as ${RESERVED}/…`,
+  )
   .openapi({ description: `At most ${KEY_BYTES} bytes of UTF-8; may contain /, encoded or not` });
 
 export const prefixSchema = wellFormed
@@ -41,7 +44,7 @@ export const decodable: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   try {
     decodeURIComponent(new URL(c.req.url).pathname);
   } catch {
-    return sendProblem(c, invalid([{ path: "param.key", message: "a broken percent escape" }]));
+    return sendProblem(c, invalid([{ path: "param.key", message: "has invalid percent-encoding" }]));
   }
   return next();
 };

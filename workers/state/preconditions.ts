@@ -8,19 +8,22 @@ const ifMatch = z
   .string()
   .refine(
     (tag) => !tag.startsWith("W/"),
-    "a weak tag never matches a write (RFC 9110 §13.1.1): send the ETag as it came",
+    "a weak tag never matches a write (RFC 9110 §13.1.1): send the ETag unchanged",
   )
-  .refine((tag) => tag !== "*", '* is not served: read the key, and name the version that you saw, as in "3"')
+  .refine((tag) => tag !== "*", '* is not supported: read the key and send its version, as in "3"')
   .refine(
     (tag) => tag.startsWith("W/") || tag === "*" || /^"[1-9]\d{0,14}"$/.test(tag),
-    'one version in quotes, as the ETag of the key says it: "3"',
+    'expected one version in quotes, as in the key\'s ETag: "3"',
   )
   .optional()
   .openapi({ description: "Apply the request only if the key has this version (its ETag)", example: '"3"' });
 
 const ifAbsent = z
   .string()
-  .refine((tag) => tag === "*", "only * is served: write where the key is absent. For a version there is If-Match")
+  .refine(
+    (tag) => tag === "*",
+    "only * is supported, which requires that the key is absent. Use If-Match for a version",
+  )
   .optional()
   .openapi({ description: "`*` applies the request only if the key does not exist" });
 
@@ -28,7 +31,7 @@ export const writeHeadersSchema = idempotencyHeader
   .extend({ "if-match": ifMatch, "if-none-match": ifAbsent })
   .refine((headers) => headers["if-match"] === undefined || headers["if-none-match"] === undefined, {
     path: ["if-none-match"],
-    message: "and If-Match exclude each other: the key is absent, or has a version",
+    message: "cannot be combined with If-Match",
   });
 
 /** Returns undefined for an unconditional write. */
@@ -48,7 +51,7 @@ export const fenceSchema = z
     const [, key = "", token = ""] = /^(.*)@(\d{1,15})$/s.exec(text) ?? [];
     const valid = keySchema.safeParse(key);
     if (valid.success && token !== "") return { key, token: Number(token) };
-    context.addIssue("a key, an @ and the fencing token with which the key is held: locks/a@17");
+    context.addIssue("expected KEY@FENCING_TOKEN, as in locks/a@17");
     return z.NEVER;
   })
   .optional()

@@ -129,7 +129,7 @@ function keysOf(fence: Fence | undefined): readonly string[] {
 function onlyStrong(given: Readonly<Record<string, unknown>>) {
   const misplaced = Object.entries(given).filter(([, value]) => value !== undefined && value !== GLOBAL_GROUP);
   if (misplaced.length === 0) return null;
-  const message = "is for strong keys, and this one is eventual: leave it out, or leave out consistency=eventual";
+  const message = "applies only to strong keys: remove it, or remove consistency=eventual";
   return invalid(misplaced.map(([path]) => ({ path, message })));
 }
 

@@ -120,10 +120,10 @@ test.each([
   ["PUT", { "if-match": "3" }, "header.if-match", /quotes/],
   ["PUT", { "if-match": '"3", "4"' }, "header.if-match", /one version/],
   ["PUT", { "if-match": '"0"' }, "header.if-match", /one version/],
-  ["PUT", { "if-match": "*" }, "header.if-match", /not served/],
+  ["PUT", { "if-match": "*" }, "header.if-match", /not supported/],
   ["PUT", { "if-none-match": '"3"' }, "header.if-none-match", /only \*/],
-  ["PUT", { "if-match": '"3"', "if-none-match": "*" }, "header.if-none-match", /exclude/],
-  ["DELETE", { "if-match": "*" }, "header.if-match", /not served/],
+  ["PUT", { "if-match": '"3"', "if-none-match": "*" }, "header.if-none-match", /cannot be combined/],
+  ["DELETE", { "if-match": "*" }, "header.if-match", /not supported/],
 ] as const)("%s with %j is refused in words", async (method, headers, path, message) => {
   const response = world.send("/api/state/k", { method, headers, ...(method === "PUT" ? { json: 1 } : {}) });
   expect(await refusal(response)).toMatchObject({ status: 400, path, message: expect.stringMatching(message) });

@@ -30,7 +30,7 @@ export function putStrong(
 ): Promise<ReplyTo<"state-put">> | Refusal {
   const bytes = jsonBytes(value);
   if (bytes > VALUE_BYTES) {
-    const detail = `the value has ${bytes} bytes of JSON, and ${VALUE_BYTES} fit`;
+    const detail = `The value has ${bytes} bytes of JSON, which exceeds the limit of ${VALUE_BYTES} bytes.`;
     return refused(413, "value_too_large", detail, { limit: VALUE_BYTES, bytes });
   }
   const group = scope ?? GLOBAL_GROUP;

@@ -33,7 +33,7 @@ export function fileAt(path: string): string {
 async function send(c: Context<EdgeEnv>, file: string): Promise<Response> {
   const { assets } = c.env;
   if (!assets) {
-    const detail = "this edge was deployed without the console's files: npm run build:console makes them";
+    const detail = "This edge was deployed without the console's files. Build them with npm run build:console.";
     return sendProblem(c, { status: 404, code: "console_missing", detail });
   }
   const known = c.req.header("if-none-match");

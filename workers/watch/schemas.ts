@@ -7,7 +7,7 @@ const isKind = (word: string): word is Kind => KINDS.some((kind) => kind === wor
 const kinds = z
   .string()
   .refine((text) => text.split(",").every(isKind), {
-    error: `of ${KINDS.join(", ")}, with commas between`,
+    error: `expected a comma-separated list of ${KINDS.join(", ")}`,
     abort: true,
   })
   .transform((text) => [...new Set(text.split(","))].filter(isKind))
@@ -45,5 +45,5 @@ export function expectedPosition(kinds: readonly Kind[]): string {
     ...(kinds.includes("state") ? ["a revision"] : []),
     ...(kinds.some((kind) => kind !== "state") ? ["a catalog's version"] : []),
   ];
-  return `${parts.join(", a comma and ")}, as the id of an event of ${kinds.join(",")} says it`;
+  return `expected ${parts.join(", a comma and ")}, as in the event ids of kinds=${kinds.join(",")}`;
 }

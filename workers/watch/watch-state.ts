@@ -120,6 +120,6 @@ class Polls {
         return reply;
       }
     }
-    return refusal ?? refused(503, "hub_unreachable", "no hub here could answer");
+    return refusal ?? refused(503, "hub_unreachable", "No hub is available for this request.");
   }
 }

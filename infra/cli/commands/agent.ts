@@ -110,7 +110,10 @@ async function run(options: AgentCommandOptions): Promise<void> {
     await runParts(parts, stop);
   } catch (error) {
     if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem });
-    if (error instanceof UnreachableError) throw new CommandError(`${error.message}: its hub will notice by itself`);
+    if (error instanceof UnreachableError)
+      throw new CommandError(
+        `${error.message}: the cluster was not deregistered, so its hub has to detect that it is gone`,
+      );
     throw error;
   }
 }
@@ -193,8 +196,8 @@ async function preview({ registration, services, place }: ClusterFile, { json }:
       place === null ? "would register" : `would register in ${place.label}${others}`,
       JSON.stringify(registration, null, 2),
       ...probes.map(({ name, isChecked, healthy, reason, load }) => {
-        const busy = load === null ? "does not say how busy it is" : `load ${load.toFixed(2)}`;
-        const how = isChecked ? "healthy" : "taken for healthy, as no `health` address is given";
+        const busy = load === null ? "does not report its load" : `load ${load.toFixed(2)}`;
+        const how = isChecked ? "healthy" : "assumed healthy, because it has no `health` address";
         return `${name}: ${healthy ? `${how}; ${busy}` : `not healthy (${reason})`}`;
       }),
     ].join("\n"),

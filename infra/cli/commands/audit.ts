@@ -53,7 +53,7 @@ async function run(options: AuditOptions): Promise<void> {
 function nothing({ target }: AuditOptions): string {
   if (target === undefined) return "no changes are recorded";
   return wrapped(
-    `no record names ${target}. Of many changes alike in a minute the last names its target alone: the log has them all, as change_made`,
+    `no record names ${target}. Similar changes within a minute share one record, which names only the last target. The log has them all, as change_made`,
     terminalWidth(),
     "  ",
   );

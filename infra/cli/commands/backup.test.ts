@@ -7,7 +7,7 @@ const run = async (...args: readonly string[]) =>
   (await programFor(args)).parseAsync([...args, "--url", "http://127.0.0.1:1"], { from: "user" });
 
 test("an unencrypted backup requires --plain", async () => {
-  await expect(run("backup", "/nowhere/file")).rejects.toThrow("say --plain");
+  await expect(run("backup", "/nowhere/file")).rejects.toThrow("pass --plain");
   await expect(run("backup", join(import.meta.dirname, "none"), "--plain")).rejects.toThrow("does not answer");
 });
 

@@ -66,7 +66,9 @@ async function run(file: string, options: BackupOptions): Promise<void> {
   const secret = await secretOf(options);
   if (!options.inspect) {
     if (secret === null && !options.plain)
-      throw usageError("a backup holds every value: encrypt it with --key-file or --passphrase-env, or say --plain");
+      throw usageError(
+        "a backup contains every value: encrypt it with --key-file or --passphrase-env, or pass --plain",
+      );
     await backupTo(file, secret, await resolveTarget(options, "admin"));
   }
   const summary = await checked(file, secret);
@@ -123,7 +125,7 @@ export async function restoreFrom(
     }
     return answered;
   };
-  await send({ check: "only" }, "looking at group");
+  await send({ check: "only" }, "checking group");
   return { groups: await send({}, "restoring group") };
 }
 
@@ -142,7 +144,9 @@ export async function secretOf({ keyFile, passphraseEnv, plain }: SecretOptions)
   if (passphraseEnv !== undefined) {
     const passphrase = process.env[passphraseEnv] ?? "";
     if (passphrase.length >= LEAST_PASSPHRASE) return { passphrase };
-    throw usageError(`${passphraseEnv} in the environment: a passphrase of at least ${LEAST_PASSPHRASE} characters`);
+    throw usageError(
+      `the environment variable ${passphraseEnv} must contain a passphrase of at least ${LEAST_PASSPHRASE} characters`,
+    );
   }
   if (keyFile === undefined) return null;
   const text = (await readText(keyFile)).trim();
@@ -157,7 +161,7 @@ function summaryText(file: string, { federation, created_at, groups }: Summary):
       { title: "keys", value: (one) => one.keys, align: "right" },
       { title: "leased, left out", value: (one) => one.leased_keys, align: "right", spare: 2 },
       { title: "revision", value: (one) => one.revision, align: "right", spare: 1 },
-      { title: "as it was at", value: (one) => one.taken_at },
+      { title: "taken at", value: (one) => one.taken_at },
     ],
     groups,
     terminalWidth(),

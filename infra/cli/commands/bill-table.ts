@@ -15,10 +15,12 @@ export function billTable({ bills, rps, scrape_interval: scrapeInterval }: Plan)
   const columns = told.flatMap(([profile, bill]) => columnsOf(profile, bill));
   const width = terminalWidth();
   const clients =
-    rps === 0 ? "no client asks (--rps adds them, and heartbeats)" : `clients ask ${rps} questions a second`;
+    rps === 0 ? "there is no client traffic (set it with --rps)" : `clients send ${rps} requests a second`;
   const metrics =
-    scrapeInterval === 0 ? "no Prometheus looks (--scrape-interval)" : `Prometheus looks every ${scrapeInterval} s`;
-  const traffic = `${clients}, ${metrics}, and clusters are checked as often as the profile says`;
+    scrapeInterval === 0
+      ? "metrics are not scraped (see --scrape-interval)"
+      : `Prometheus scrapes every ${scrapeInterval} s`;
+  const traffic = `${clients}, ${metrics}, and clusters are checked at the profile's interval`;
   const head = `A month's bill in USD, at the platform's prices of ${first[1].prices_as_of}, when ${traffic}:`;
   const item: Column<(typeof rows)[number]> = {
     title: "item",

@@ -61,7 +61,7 @@ async function changePair(change: PairChange, options: ChaosOptions): Promise<vo
   const state = await localPlanet(options.stateDir);
   const a = regionOf(state, change.a).region;
   const b = change.b === undefined ? undefined : regionOf(state, change.b).region;
-  if (a === b) throw usageError("two different regions, please: there is no road within one");
+  if (a === b) throw usageError("name two different regions: faults apply only between regions");
   const body = { ...change, a, b, one_way: options.oneWay ?? false };
   const answer = await control<{ pairs: PairState[] }>(`${state.wan.url}/pairs`, state.control_key, "POST", body);
   print(options.json, answer, () => pairs(answer.pairs));

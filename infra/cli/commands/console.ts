@@ -39,7 +39,11 @@ async function openInBrowser(link: string): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     child.once("spawn", resolve);
     child.once("error", () =>
-      reject(new CommandError(`${opener} is not here to open a browser with; open this yourself:\n${link}`)),
+      reject(
+        new CommandError(
+          `cannot open a browser, because ${opener} is not installed. Open this link yourself:\n${link}`,
+        ),
+      ),
     );
   });
   child.unref();

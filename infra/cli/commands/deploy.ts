@@ -95,9 +95,7 @@ function tokenFor(deployable: Deployable, { token }: DeployOptions): RegionAddre
   const found = token === undefined ? healthToken(deployable, process.env) : () => token;
   if (found || deployable.federation.settings.security.open.includes("/health")) return found;
   const { userKey } = deployable;
-  throw usageError(
-    `/health is closed to who has no token: give --token${userKey === null ? "" : `, or export ${userKey}=…`}`,
-  );
+  throw usageError(`/health requires a token: give --token${userKey === null ? "" : `, or export ${userKey}=…`}`);
 }
 
 async function dryRun(
@@ -144,7 +142,7 @@ async function lookAround(
   asking: Pick<SurveyOptions, "wrangler" | "wanted" | "token">,
   { region, canary, renewSecrets }: DeployOptions,
 ): Promise<RegionStep[]> {
-  step("looking at what is deployed");
+  step("checking what is deployed");
   const steps = await platformSays(() =>
     survey(federation, { ...asking, secrets, only: region ?? null, canary: canary ?? null }),
   );
@@ -189,7 +187,7 @@ function stepTable(steps: readonly RegionStep[]): string {
 
 async function confirm(steps: readonly RegionStep[], { build }: Workspace, { yes }: DeployOptions): Promise<void> {
   if (yes) return;
-  if (!process.stdin.isTTY) throw usageError("nobody is here to confirm it: give --yes");
+  if (!process.stdin.isTTY) throw usageError("cannot ask for confirmation without a terminal: give --yes");
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const regions = steps.length === 1 ? "1 region" : `${steps.length} regions, one at a time`;
   const answer = await terminal.question(`Deploy build ${build} to ${regions}? [y/N] `);
@@ -216,10 +214,10 @@ function tell(
   const changed = error instanceof RegionNotWell ? [...deployed, region] : deployed;
   const before = steps.filter(({ id, change }) => change === "update" && changed.includes(id));
   const lines = [
-    `${region} failed, and nothing was done after it`,
+    `${region} failed, so the deployment was stopped`,
     error.message,
     `deployed: ${deployed.join(", ") || "none"}; not touched: ${untouched.join(", ") || "none"}`,
-    "On: the same command again; regions that run this build are left alone.",
+    "To continue, run the same command again. It skips regions that already run this build.",
     ...(before.length === 0 ? [] : ["Back:"]),
     ...before.map(({ id }) => `  npx wrangler rollback --name ${scriptOf(id)} ${AT_ONCE.join(" ")}`),
   ];

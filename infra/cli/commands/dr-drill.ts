@@ -63,7 +63,7 @@ async function run(file: string | undefined, options: DrillOptions): Promise<voi
   const stopping = new AbortController();
   onStopSignal(
     () => {
-      progress("ending the fresh planet; once more leaves it running");
+      progress("stopping the drill's planet; a second signal leaves it running");
       stopping.abort();
     },
     () => {
@@ -173,8 +173,8 @@ const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 
 function told({ ok, federation, groups, keys, rto_ms, rpo_ms, phases, differences }: Drill): string {
   const outcome = ok
-    ? `${federation} came back whole: ${keys} keys in ${groups} groups are as they were`
-    : `${federation} did not come back as it was:`;
+    ? `${federation} was restored completely: ${keys} keys in ${groups} groups match the backup`
+    : `${federation} differs from the backup after the restore:`;
   const lines = [outcome, ...differences.map(({ group, key, what }) => `  ${what}: ${key} of ${group}`), ""];
   const rows = table(
     [
@@ -184,9 +184,6 @@ function told({ ok, federation, groups, keys, rto_ms, rpo_ms, phases, difference
     phases,
     terminalWidth(),
   );
-  const times = [
-    `recovery time (RTO): ${seconds(rto_ms)}`,
-    `age of the state that came back (RPO): ${seconds(rpo_ms)}`,
-  ];
+  const times = [`recovery time (RTO): ${seconds(rto_ms)}`, `age of the restored state (RPO): ${seconds(rpo_ms)}`];
   return [...lines, rows, "", ...times].join("\n");
 }

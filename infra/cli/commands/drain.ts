@@ -62,7 +62,11 @@ async function undrainAll(name: string, options: TargetOptions): Promise<void> {
   const access = accessOf(target);
   const hubs = await hubsNamed(target, name, options.stateDir, ["alive", "suspect", "left"]);
   const answers = await Promise.all(hubs.map(({ hub_id }) => undrain(access, hub_id)));
-  print(options.json, { hubs: answers }, () => `${name} takes part again; its clusters come home within seconds`);
+  print(
+    options.json,
+    { hubs: answers },
+    () => `${name} is back in service; its clusters are handed back within seconds`,
+  );
 }
 
 function drainTable(answers: readonly Drain[]): string {

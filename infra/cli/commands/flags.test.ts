@@ -58,7 +58,7 @@ test("a token is issued for no longer than edges accept", () => {
   expect(lifetime("30m", hour, all)).toBe(1_800_000);
   expect(() => lifetime("365d", hour, all)).toThrow("at most 3600s");
   for (const role of ["viewer", "operator"] as const)
-    expect(() => lifetime("365d", hour, { ...all, role })).toThrow(/token_expiry says; .* has a service_token_expiry/);
+    expect(() => lifetime("365d", hour, { ...all, role })).toThrow(/token_expiry; .* set service_token_expiry/);
 });
 
 test("only limited tokens may be long-lived, and the error explains what is missing", () => {
@@ -133,7 +133,7 @@ test("a token is revoked by its id, and nothing else of it is sent", () => {
   });
   expect(named(" t1\n", undefined)).toEqual({ token_id: "t1" });
   expect(named(`Bearer ${jwt({ jti: "t2" })}`, undefined)).toEqual({ token_id: "t2" });
-  expect(() => named("eyJ.cut-off.c2ln", undefined)).toThrow("copy the whole of it");
+  expect(() => named("eyJ.cut-off.c2ln", undefined)).toThrow("copy the whole token");
   expect(named(undefined, "ada")).toEqual({ subject: "ada" });
   expect(() => named(jwt({ sub: "ada" }), undefined)).toThrow("--subject ada");
   for (const [token, subject] of [

@@ -156,7 +156,7 @@ function dialTime(url: URL): Promise<number> {
       resolve(performance.now() - began);
     });
     socket.once("timeout", () =>
-      socket.destroy(new Error(`no connection within ${TIMEOUT_MS} ms: a firewall, or a cut`)),
+      socket.destroy(new Error(`no connection within ${TIMEOUT_MS} ms: check for a firewall or a network partition`)),
     );
     socket.once("error", reject);
   });
@@ -208,7 +208,7 @@ function webSocket(url: URL): Promise<string> {
       response.resume();
       if (response.statusCode === 401 || response.statusCode === 404)
         resolve(`HTTP ${response.statusCode}: upgrades arrive, and need a peer's token`);
-      else reject(new Error(`HTTP ${response.statusCode}: something between does not pass WebSocket upgrades`));
+      else reject(new Error(`HTTP ${response.statusCode}: a proxy on the path does not pass WebSocket upgrades`));
     });
     upgrade.once("timeout", () => upgrade.destroy(new Error(`no answer within ${TIMEOUT_MS} ms`)));
     upgrade.once("error", reject);

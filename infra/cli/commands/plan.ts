@@ -111,7 +111,7 @@ function nextLines({ secrets, obstacles }: Plan, topology: string | undefined): 
   const width = terminalWidth();
   return [
     `Secrets: ${secrets.map(({ name, state }) => `${name} ${state}`).join(", ")}`,
-    ...(missing.length > 0 ? ["One value for all regions, which you keep:"] : []),
+    ...(missing.length > 0 ? ["Generate each secret once for all regions, and store it safely:"] : []),
     ...missing.map((name) => `  export ${name}=$(openssl rand -hex 32)`),
     ...obstacles.map((obstacle) => wrapped(`missing: ${obstacle}`, width, "  ")),
     ...(obstacles.length + missing.length === 0

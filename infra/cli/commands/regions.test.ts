@@ -44,6 +44,6 @@ test("a rejected ballot fails with the hubs' reasons", async () => {
       ? [202, ballot("pending")]
       : [200, ballot("rejected", [{ hub_id: "a", vote: "no", reason: "2 clusters of east are in service" }])];
   const { error } = await edge.run("regions", "remove", "east", "--token", "t");
-  expect(error?.message).toContain("did not agree (rejected); east is as it was");
+  expect(error?.message).toContain("did not agree (rejected); east is unchanged");
   expect(error?.message).toContain("a: 2 clusters of east are in service");
 });

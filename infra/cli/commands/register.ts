@@ -37,7 +37,7 @@ const several = (value: string, previous: string[]): string[] => [...previous, v
 
 export function registerCommand(command: Command): Command {
   command
-    .option("--file <file>", "YAML or JSON, in the shape of POST /api/clusters; other flags replace what it says")
+    .option("--file <file>", "YAML or JSON in the format of POST /api/clusters; other flags override its fields")
     .option("--id <id>", "cluster id")
     .option("--cluster-region <region>", "region that the cluster is in")
     .option("--lat <degrees>", "latitude")

@@ -16,7 +16,7 @@ interface RevokeOptions extends TargetOptions {
 
 const PAGE = "1000";
 const UNCHECKED =
-  "Issued tokens are not recorded, so nobody can tell whether there is such a token: check what you typed.";
+  "Issued tokens are not recorded, so MPREG cannot verify that such a token exists: check what you typed.";
 
 export function addRevocations(token: Command): void {
   withTarget(
@@ -42,7 +42,7 @@ async function revoke(token: string | undefined, options: RevokeOptions): Promis
   );
   const whose =
     revoked.subject === undefined ? `token ${revoked.token_id}` : `all tokens of ${revoked.subject} until now`;
-  const sentence = `revoked: ${whose}. Every hub refuses them as soon as it hears of it, within seconds.`;
+  const sentence = `revoked: ${whose}. All hubs enforce this within seconds.`;
   print(options.json, revoked, () => (isWhole(token) ? sentence : `${sentence}\n${UNCHECKED}`));
 }
 
@@ -55,7 +55,11 @@ async function unrevoke(id: string | undefined, options: RevokeOptions): Promise
   await callOk(await resolveTarget(options, "admin"), ({ admin }) =>
     admin.revocations[":kind"][":id"].$delete({ param, header: {} }),
   );
-  print(options.json, { path: `${param.kind}/${param.id}` }, () => "taken back: it counts again until it expires");
+  print(
+    options.json,
+    { path: `${param.kind}/${param.id}` },
+    () => "revocation removed: the tokens are valid again until they expire",
+  );
 }
 
 async function list(options: TargetOptions): Promise<void> {
@@ -89,11 +93,10 @@ export function named(typed: string | undefined, subject: string | undefined): O
   const token = read.value;
   if (!isToken) return { token_id: token };
   const claims = claimsOf(token);
-  if (claims === null)
-    throw usageError("this looks like a token, and cannot be read: copy the whole of it, or give its id");
+  if (claims === null) throw usageError("this looks like an incomplete token: copy the whole token, or give its id");
   if (claims.jti === undefined)
     throw usageError(
-      `the token has no id (jti), so it cannot be told from others: revoke all of its subject, with --subject ${claims.sub ?? "NAME"}`,
+      `the token has no id (jti), so it cannot be revoked individually: revoke all tokens of its subject with --subject ${claims.sub ?? "NAME"}`,
     );
   return { token_id: claims.jti, ...(claims.exp && { expires_at: new Date(claims.exp * 1_000).toISOString() }) };
 }

@@ -27,14 +27,14 @@ interface RollingUpdateOptions {
 
 export function rollingUpdateCommand(command: Command): Command {
   return command
-    .argument("[topology]", "file of a federation on the platform (default: the planet that runs here)")
+    .argument("[topology]", "file of a federation on Cloudflare (default: update the local planet)")
     .addOption(tokenOption("an admin token, for a federation on Cloudflare"))
-    .option("--from <file>", "entry of the worker to build (default: that of these sources)")
+    .option("--from <file>", "entry file of the Worker to build (default: this installation's)")
     .option("--regions <region...>", "only these regions, in this order", separateNames)
     .option("--dry-run", "print the steps without running them")
-    .option("--force", "even if writes fail for lack of votes while a region restarts")
+    .option("--force", "update even if the global group loses its quorum while a region restarts")
     .option("--timeout <seconds>", "how long a region may take for each step", "60")
-    .option("--watch <seconds>", "how long a region is watched in service before the next", "3")
+    .option("--watch <seconds>", "how long to observe an updated region before starting the next", "3")
     .addOption(stateDirOption())
     .addOption(jsonOption())
     .action(update);
@@ -44,7 +44,7 @@ async function update(topology: string | undefined, typed: RollingUpdateOptions)
   const withinMs = waitOf(typed.timeout, "--timeout");
   const watchMs = waitOf(typed.watch, "--watch");
   if (topology !== undefined && typed.from !== undefined)
-    throw usageError("--from is for the planet that runs here: on the platform these sources are deployed");
+    throw usageError("--from works only for the local planet: Cloudflare always gets this installation's build");
   const fleet =
     topology === undefined
       ? await localFleet(typed.stateDir, typed.from)
@@ -79,9 +79,9 @@ async function update(topology: string | undefined, typed: RollingUpdateOptions)
 const SAID: Readonly<Record<Outcome["result"], string>> = {
   updated: "updated",
   current: "runs this build already",
-  refused: "left as it was",
-  restored: "did not get well, and was put back",
-  broken: "did not get well, and could not be put back",
+  refused: "not changed",
+  restored: "failed, and was rolled back",
+  broken: "failed, and could not be rolled back",
   untouched: "not touched",
 };
 
@@ -101,11 +101,11 @@ function stopBetweenRegions(): AbortSignal {
   const stopping = new AbortController();
   onStopSignal(
     () => {
-      progress("stopping after this region; once more stops at once");
+      progress("stopping after this region; a second signal stops at once");
       stopping.abort();
     },
     () => {
-      progress("stopped at once: a region may still drain. The same command goes on where this one ended");
+      progress("stopped at once: a region may still be drained. Run the same command again to continue");
       process.exit(EXIT.failed);
     },
   );
@@ -144,10 +144,10 @@ function tell(outcomes: readonly Outcome[], build: string, options: RollingUpdat
   const reasons = outcomes.flatMap(({ region, reason }) => (reason === null ? [] : [`${region}: ${reason}`]));
   const done = outcomes.filter((outcome) => !left.includes(outcome)).map(({ region }) => region);
   const lines = [
-    `the update ended before its end: ${left.map(({ region }) => region).join(", ")} not updated`,
+    `the update stopped early: ${left.map(({ region }) => region).join(", ")} not updated`,
     ...reasons,
     ...(done.length === 0 ? [] : [`${done.join(", ")} run build ${build}: builds of two versions work side by side`]),
-    "The same command goes on from here: it leaves alone what runs the build already",
+    "To continue, run the same command again. It skips regions that already run this build",
   ];
   throw new CommandError(lines.join("\n"), EXIT.failed, body);
 }

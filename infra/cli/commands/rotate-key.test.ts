@@ -35,7 +35,7 @@ test("a change is finished once every region has the new key, and then another m
   await rotate();
   await expect(rotate()).rejects.toThrow("not finished");
   await start("east");
-  await expect(rotate("--finish")).rejects.toThrow(/^west would be shut out/);
+  await expect(rotate("--finish")).rejects.toThrow(/^west would be locked out/);
   expect(await loadSecrets(stateDir)).toHaveProperty("previousPeerKey");
   await start("west");
   await rotate("--finish");

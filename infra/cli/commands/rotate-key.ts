@@ -26,18 +26,18 @@ async function rotateKey({ stateDir, finish = false, json }: RotateKeyOptions): 
   const { regions } = await localPlanet(stateDir);
   const restart = ["kill", "start"].map((action) => mpregLine(`chaos ${action} REGION`, stateDir)).join(" && ");
   const advice = (ids: readonly string[]): string =>
-    `a region takes it when it starts: ${restart}, for ${ids.join(", ")}, one by one`;
+    `restart the regions one by one to load the keys: ${restart}, for ${ids.join(", ")}`;
   const behind = finish ? await withoutKey(regions, stateDir) : [];
   if (behind.length > 0)
-    throw new CommandError(`${behind.join(", ")} would be shut out, without the new key as yet\n${advice(behind)}`);
+    throw new CommandError(`${behind.join(", ")} would be locked out without the new key\n${advice(behind)}`);
   const changed = await changePeerKey(resolve(stateDir), finish);
   const ids = regions.map(({ region }) => region);
-  const next = finish ? [] : [`then, when all have: ${mpregLine("rotate-key --finish", stateDir)}, and once more`];
+  const next = finish
+    ? []
+    : [`when all regions have the new key, run ${mpregLine("rotate-key --finish", stateDir)} and restart them again`];
   const lines = [advice(ids), ...next];
   if (changed === null)
-    throw new CommandError(
-      ["the key was changed before, and that is not finished: no other was made", ...lines].join("\n"),
-    );
+    throw new CommandError(["the previous rotation is not finished, so no new key was generated", ...lines].join("\n"));
   print(json, { regions_to_restart: ids, previous_accepted: !finish }, () => lines.join("\n"));
 }
 

@@ -48,6 +48,6 @@ async function shutdown(name: string, options: ShutdownOptions): Promise<void> {
 function line({ hub_id, state, told = [], ...rest }: Departure): string {
   if (state === "finishing") return `${hub_id} is leaving; still to finish: ${unfinishedText(rest)}`;
   const unfinished = unfinishedText(rest);
-  const news = told.length === 0 ? "nobody was linked" : `told ${told.join(", ")}`;
+  const news = told.length === 0 ? "no hub was linked" : `told ${told.join(", ")}`;
   return `${hub_id} left; ${news}${unfinished === "nothing" ? "" : `; unfinished: ${unfinished}`}`;
 }

@@ -32,7 +32,7 @@ async function run(options: SimulateOptions): Promise<void> {
   const { fail = [], drain = [], add = [], demand } = options;
   if (fail.length + drain.length + add.length + (demand?.length ?? 0) === 0)
     throw usageError(
-      "say what is to happen: --fail eu-west, --drain my-cluster, --add new-1:eu-west:checkout:500, or --demand London:checkout:200",
+      "name a change to simulate: --fail eu-west, --drain my-cluster, --add new-1:eu-west:checkout:500, or --demand London:checkout:200",
     );
   const target = await resolveTarget(options, "viewer");
   const supposed = { add: add.map(addedOf), ...(demand && { demand: demand.map(demandOf) }) };
@@ -84,7 +84,7 @@ function told({ moves, filled, unserved, latency_ms: { before, after } }: Conseq
   const width = terminalWidth();
   const lines = [
     moves.length === 0
-      ? "nobody has to go elsewhere"
+      ? "no clients are rerouted"
       : table(
           [
             { title: "clients of", value: ({ from }) => from },

@@ -24,5 +24,5 @@ test.each(["JWT_SECRET_KEY", "MPREG_PEER_KEY"])("a node refuses to start with a 
 test("a seed is an address, with the id of its hub or without, and with its scheme or without", () => {
   expect(seed("global-hub-001=10.0.0.5:8090")).toEqual({ hubId: "global-hub-001", url: "http://10.0.0.5:8090" });
   expect(seed(" http://10.0.0.5:8090/ ")).toEqual({ hubId: null, url: "http://10.0.0.5:8090" });
-  expect(() => seed("10.0.0.5:80x")).toThrow("--seed 10.0.0.5:80x is no address");
+  expect(() => seed("10.0.0.5:80x")).toThrow("--seed 10.0.0.5:80x is not a valid address");
 });

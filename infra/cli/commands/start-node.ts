@@ -46,13 +46,13 @@ interface StartNodeOptions {
 export function startNodeCommand(command: Command): Command {
   return command
     .option("--config <file>", "node file; also MPREG_CONFIG_PATH")
-    .option("--node-id <id>", "over the file and MPREG_NODE_ID")
-    .option("--region <region>", "over the file and MPREG_REGION")
+    .option("--node-id <id>", "the hub's id; overrides the file and MPREG_NODE_ID")
+    .option("--region <region>", "the hub's region; overrides the file and MPREG_REGION")
     .option("--hub-tier <tier>", "global, regional or local")
-    .option("--parent-hub <id>", "the hub above")
+    .option("--parent-hub <id>", "id of the parent hub")
     .option("--listen-host <host>", "name or address to listen on (default: 127.0.0.1); also MPREG_LISTEN_HOST")
     .option("--advertise-url <url>", "where other hubs reach this one; also MPREG_ADVERTISE_URL")
-    .option("--listen-port <port>", "over the file")
+    .option("--listen-port <port>", "port to listen on; overrides the file")
     .option("--log-level <level>", "debug, info, warn or error")
     .addOption(
       new Option("--log-format <format>", "text on a terminal and json elsewhere, unless given")
@@ -86,7 +86,7 @@ async function startNode(options: StartNodeOptions): Promise<void> {
   );
   const inOrder = ending === "in-order";
   log.milestone("stopped", inOrder ? "in order" : "not in order", { by_signal: stop.aborted, in_order: inOrder });
-  if (ending === "crashed") throw new CommandError(`the runtime of ${node.hub.hubId} ended by itself`);
+  if (ending === "crashed") throw new CommandError(`the runtime of ${node.hub.hubId} exited unexpectedly`);
   if (!inOrder) process.exitCode = EXIT.failed;
 }
 

@@ -76,7 +76,7 @@ async function start(options: StartOptions): Promise<void> {
       () => {
         // Still starting, so just exit. Child processes exit with their parent.
         if (started === null) process.exit(EXIT.failed);
-        progress("stopping once requests in flight have ended; once more stops at once");
+        progress("stopping once requests in flight have ended; a second signal stops at once");
         void started.stop();
       },
       () => started?.hurry(),
@@ -186,7 +186,7 @@ export function notUp(state: Pick<FederationState, "name" | "url" | "without_quo
   return [
     `${state.name} runs at ${state.url}, but these groups do not accept writes:`,
     ...groups,
-    `It goes on trying. ${mpregLine("status", stateDir)} shows their hubs, ${join(stateDir, "logs")} has the logs, and ${mpregLine("stop", stateDir)} ends it.`,
+    `It keeps trying. ${mpregLine("status", stateDir)} shows their hubs, ${join(stateDir, "logs")} has the logs, and ${mpregLine("stop", stateDir)} stops it.`,
   ].join("\n");
 }
 

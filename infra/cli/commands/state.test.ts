@@ -32,7 +32,7 @@ test("delete takes a version; get prints the value, or all side by side", async 
   expect(read.out).toBe('a/b (version 3, revision 9, global, linearizable)\n{\n  "n": 1\n}\n');
   edge.says = () => [200, { key: "k", type: "mv", value: 1, siblings: [1, 2], version: "x", consistency: "eventual" }];
   const siblings = await edge.run("state", "get", "k", "--consistency", "eventual");
-  expect(siblings.out).toBe("k (version x, mv, eventual, 2 values side by side)\n1\n2\n");
+  expect(siblings.out).toBe("k (version x, mv, eventual, 2 concurrent values)\n1\n2\n");
 });
 
 test("list prints a table and how to get the next page", async () => {
@@ -50,10 +50,10 @@ test.each([
   [["put", "k"], "give a value"],
   [["put", "k", "1", "--if-absent", "--if-version", "1"], "exclude"],
   [["put", "k", "1", "--if-version", "0"], "--if-version 0"],
-  [["put", "k", "{"], "begins like JSON"],
-  [["get", ""], "not empty"],
-  [["put", ".", "1"], "no key is named ."],
-  [["get", ".."], "no key is named .."],
+  [["put", "k", "{"], "is not valid JSON"],
+  [["get", ""], "must not be empty"],
+  [["put", ".", "1"], ". cannot be a key"],
+  [["get", ".."], ".. cannot be a key"],
   [["watch", "--since", "yesterday"], "--since yesterday"],
 ])("mpreg state %j is refused before anything is asked", async (args, reason) => {
   const { error } = await edge.run("state", ...args);

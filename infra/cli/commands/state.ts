@@ -153,7 +153,7 @@ function standing(key: Key): string {
     ...(key.group === undefined ? [] : [key.group]),
     ...(key.type === undefined ? [] : [key.type]),
     ...(key.consistency === undefined ? [] : [key.consistency]),
-    ...(key.siblings === undefined ? [] : [`${key.siblings.length} values side by side`]),
+    ...(key.siblings === undefined ? [] : [`${key.siblings.length} concurrent values`]),
   ];
   return `${key.key}${told.length > 0 ? ` (${told.join(", ")})` : ""}`;
 }

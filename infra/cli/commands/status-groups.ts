@@ -90,6 +90,6 @@ function atRisk(group: string, status: GroupStatus | null): string | null {
 
 /** `atRisk` is null if the whole group is in one region. */
 export function regionNote(atRisk: readonly string[] | null): string {
-  if (atRisk === null) return "goes with it";
+  if (atRisk === null) return "fails with it";
   return atRisk.length === 0 ? "survives any" : `not ${atRisk.join(", ")}`;
 }

@@ -76,8 +76,12 @@ export function survivesOfNode({ settings, warnings }: NodeFile): Survives {
 export function survivalLines({ survives, survives_by_size, warnings }: Survives): string[] {
   const width = terminalWidth();
   return [
-    ...(survives ? ["", "What each group survives, with writes going on:", groupTable(survives, width)] : []),
-    ...(survives_by_size ? ["", "What its groups survive, by their size:", sizeTable(survives_by_size, width)] : []),
+    ...(survives
+      ? ["", "Failures that each group tolerates while it still accepts writes:", groupTable(survives, width)]
+      : []),
+    ...(survives_by_size
+      ? ["", "Failures that its groups tolerate, by group size:", sizeTable(survives_by_size, width)]
+      : []),
     ...warnings.map((warning) => wrapped(`warning: ${warning}`, width, "  ")),
   ];
 }

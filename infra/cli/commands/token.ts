@@ -115,7 +115,9 @@ async function issue(options: TokenOptions): Promise<void> {
 export function namespaces(given: readonly string[]): readonly string[] {
   const wrong = given.find((name) => !/^[A-Za-z0-9._:@-]*\*?$/.test(name) || name === "");
   if (wrong === undefined) return given;
-  throw usageError(`--namespace ${wrong}: letters, digits and . _ : @ -, with a * at the end for all that begin so`);
+  throw usageError(
+    `--namespace ${wrong}: use letters, digits and . _ : @ -, and optionally a trailing * to match a prefix`,
+  );
 }
 
 /** Validates `--verb`, rejecting verbs that the role does not have. */
@@ -150,7 +152,7 @@ export function lifetime(
   const ms = duration(asked);
   if (ms <= longestMs) return ms;
   const setting = isLasting && serviceTokenExpiryMs !== null ? "service_token_expiry" : "token_expiry";
-  const said = `--expires ${asked}: at most ${longestMs / 1_000}s, as security.authentication.${setting} says`;
+  const said = `--expires ${asked}: at most ${longestMs / 1_000}s, the value of security.authentication.${setting}`;
   if (setting === "service_token_expiry") throw usageError(said);
   throw usageError(`${said}; ${wayToLonger(rbacEnabled, serviceTokenExpiryMs)}`);
 }
@@ -158,8 +160,8 @@ export function lifetime(
 function wayToLonger(rbacEnabled: boolean, serviceTokenExpiryMs: number | null): string {
   if (!rbacEnabled) return "every token is an admin's while security.authorization.rbac_enabled is false";
   if (serviceTokenExpiryMs === null)
-    return "one for a program may hold for longer once the deployed file has a service_token_expiry beside it";
-  return "one for a program may hold for longer: limit it with --namespace, or to --role viewer";
+    return "to allow longer-lived service tokens, set service_token_expiry in the deployed file";
+  return "a service token may live longer: limit it with --namespace, or to --role viewer";
 }
 
 /** Whether the token qualifies for the longer service lifetime. Mirrors the rule in workers/auth/user-token.ts. */

@@ -26,9 +26,7 @@ export async function watchKeys(prefix: string, options: WatchOptions): Promise<
 
 function revisionOf(typed: string): string {
   if (/^\s*\d+\s*$/.test(typed)) return String(wholeNumber(typed, "--since"));
-  throw usageError(
-    `--since ${typed}: a revision, as state get prints it with a key. It is a whole number, and no time`,
-  );
+  throw usageError(`--since ${typed}: expected a revision, as state get prints it. It is a whole number, not a time`);
 }
 
 function changeLine({ type, key, value, revision }: Change): string {

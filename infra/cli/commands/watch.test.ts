@@ -43,7 +43,7 @@ test("each change prints the old state, the new state and the reason, but the sn
     "hub      regional-eu  alive → suspect",
     "cluster  c1  passing → critical  (check: HTTP 500)",
     "cluster  c2  new: passing",
-    "cluster  c2  passing, looked after by other",
+    "cluster  c2  passing, now owned by other",
     "cluster  c1  gone",
   ]);
   expect(error?.message).toContain("403 forbidden");

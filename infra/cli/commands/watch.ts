@@ -34,7 +34,7 @@ async function run({ only, all = false, json = false, ...options }: WatchOptions
   for (let isFirst = true; ; isFirst = false) {
     const isEnded = await follow(target, kinds, known, isFirst && !all);
     if (isEnded) return;
-    progress("the edges no longer know what has changed meanwhile: comparing with all there is");
+    progress("the change history was compacted: comparing with a new snapshot");
   }
 }
 
@@ -106,6 +106,6 @@ function outcome(now: Thing, before: Thing | null): string {
 }
 
 function difference(now: Thing, before: Thing | null): string {
-  if (now.cluster_id !== undefined && now.hub_id !== before?.hub_id) return `looked after by ${now.hub_id}`;
-  return before?.vouched && !now.vouched ? "as its hub said last, which is gone" : "changed";
+  if (now.cluster_id !== undefined && now.hub_id !== before?.hub_id) return `now owned by ${now.hub_id}`;
+  return before?.vouched && !now.vouched ? "last known state, its hub is down" : "changed";
 }

@@ -206,7 +206,7 @@ function lengthOf(pieces: readonly Buffer[]): number {
 function refusalOf(error: unknown): Refusal {
   if (!(error instanceof MalformedMessage)) {
     console.error(error);
-    return new Refusal(500, "front_door_error", "the front door failed at this request: its log has the reason");
+    return new Refusal(500, "front_door_error", "internal error in the front door: see its log");
   }
   if (error.isHeadTooLarge) return new Refusal(431, "headers_too_large", error.message);
   return new Refusal(400, "malformed_request", `the request is not valid HTTP/1.1: ${error.message}`);

@@ -113,7 +113,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
       }
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      return this.#refuse("invalid_answer", `gave an answer that is not valid: ${reason}`);
+      return this.#refuse("invalid_answer", `returned an invalid response: ${reason}`);
     }
     if (rest && rest.length > 0) this.body(rest);
   }
@@ -148,7 +148,7 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     if (!hadError && (this.isTunnel || answers?.endsWithConnection)) this.#listener.answered(true);
     else if (this.isAnswering) breakOff(this.#client);
     else if (this.#sent && this.#edge) this.#repeat(this.#edge);
-    else this.#refuse("region_ended", "ended before it answered, and may have carried the request out");
+    else this.#refuse("region_ended", "closed the connection without a response, and may have processed the request");
   }
 
   #repeat(edge: Edge): void {

@@ -64,7 +64,9 @@ describe("responses", () => {
     ["with more than 256 KB of headers", `HTTP/1.1 200 OK\r\nX: ${"x".repeat(300_000)}\r\n\r\n`],
   ])("an answer %s is 502", async (_, answer) => {
     door = await lab([await upstream("here", answering(answer))]);
-    expect((await (await door.client(GET)).until(isOver)).text).toMatch(/^HTTP\/1.1 502 .*here gave an answer/s);
+    expect((await (await door.client(GET)).until(isOver)).text).toMatch(
+      /^HTTP\/1.1 502 .*here returned an invalid response/s,
+    );
   });
 
   test("an answer before the end of an upload arrives, though the edge closes the connection", async () => {
@@ -225,7 +227,7 @@ describe("region choice", () => {
     });
     door = await lab([edge]);
     const { text } = await (await door.client(`${POST}body`)).until(isOver);
-    expect(text).toMatch(/^HTTP\/1.1 502 .*here ended before it answered/s);
+    expect(text).toMatch(/^HTTP\/1.1 502 .*here closed the connection without a response/s);
     expect([edge.ends.length, edge.edge.inFlight]).toEqual([1, 0]);
   });
 

@@ -55,5 +55,5 @@ export class HttpProxy {
 }
 
 function tooMany(limit: number): Refusal {
-  return new Refusal(503, "too_many_connections", `each of the ${limit} connections has a request already`);
+  return new Refusal(503, "too_many_connections", `all ${limit} connections are busy`);
 }

@@ -11,7 +11,7 @@ const quantile = (q: number, histogram: string, by: string, matchers = HERE): st
 
 const isItWell: Panel[] = [
   {
-    title: "Alerts that fire",
+    title: "Firing alerts",
     kind: "stat",
     expr: 'count(ALERTS{alertstate="firing"})',
     none: "0",
@@ -19,7 +19,7 @@ const isItWell: Panel[] = [
     width: 4,
   },
   {
-    title: "Edges that answer",
+    title: "Reachable edges",
     kind: "stat",
     expr: 'sum(up{job="mpreg"}) / count(up{job="mpreg"})',
     unit: "percentunit",
@@ -71,23 +71,23 @@ const whoIsAffected: Panel[] = [
     unit: "reqps",
   },
   {
-    title: "Requests that fail",
-    about: "5xx, without /health, which says 503 of a drained hub, and without what clusters answer through the proxy",
+    title: "Failed requests",
+    about: "5xx responses, excluding /health (503 for a drained hub) and proxied responses of clusters",
     kind: "graph",
     expr: `region:edge_errors:ratio_rate5m{${REGION}}`,
     legend: "{{region}}",
     unit: "percentunit",
   },
   {
-    title: "A routing question takes (99 %)",
+    title: "Routing latency (p99)",
     kind: "graph",
     expr: quantile(0.99, "edge_request_duration_seconds", "region", `${REGION}, route="/api/route"`),
     legend: "{{region}}",
     unit: "s",
   },
   {
-    title: "Clients turned away",
-    about: "Questions for a route that ended without a cluster, by reason",
+    title: "Unroutable requests",
+    about: "Route requests that found no cluster, by reason",
     kind: "graph",
     expr: `sum by (region, outcome) (${rate("routing_decisions_total", `${HERE}, outcome!="chosen"`)})`,
     legend: "{{region}} {{outcome}}",
@@ -95,8 +95,8 @@ const whoIsAffected: Panel[] = [
     width: 6,
   },
   {
-    title: "Clusters that fail the proxy",
-    about: "Its requests to them, by how they ended. erred: a 5xx of the service; the others: no answer",
+    title: "Failed proxy attempts",
+    about: "Attempts by outcome. erred is a 5xx from the service, and the others got no response",
     kind: "graph",
     expr: `sum by (region, outcome) (${rate("edge_proxy_attempts_total", `${REGION}, outcome=~"erred|unsent|broken|failed"`)})`,
     legend: "{{region}} {{outcome}}",
@@ -111,8 +111,8 @@ const whoIsAffected: Panel[] = [
     width: 6,
   },
   {
-    title: "Another region did not answer",
-    about: "Requests that an edge had to send on, and could not",
+    title: "Unreachable regions",
+    about: "Requests that an edge could not forward to another region",
     kind: "graph",
     expr: `sum by (region, to) (${rate("edge_regions_unreachable_total", REGION)})`,
     legend: "{{region}} to {{to}}",
@@ -123,7 +123,7 @@ const whoIsAffected: Panel[] = [
 
 const whichHub: Panel[] = [
   {
-    title: "Health checks that fail",
+    title: "Failing health checks",
     about: "1 degraded, 2 unhealthy",
     kind: "graph",
     expr: `federation_health_status{${HERE}} > 0`,
@@ -137,23 +137,22 @@ const whichHub: Panel[] = [
   },
   {
     title: "Saturation",
-    about:
-      "Part of its requests, storage, memory and sockets that a hub uses. It is time to scale above 80, 80, 75 and 70 %",
+    about: "A hub's utilisation of requests, storage, memory and sockets. Scale above 80, 80, 75 and 70 % respectively",
     kind: "graph",
     expr: `max by (hub, resource) (hub:saturation:ratio{${HERE}})`,
     legend: "{{hub}} {{resource}}",
     unit: "percentunit",
   },
   {
-    title: "Clusters that a hub has, of those it may have",
+    title: "Cluster capacity used per hub",
     kind: "graph",
     expr: `federation_limit_used{${HERE}, limit="clusters"} / federation_limit_max`,
     legend: "{{hub}}",
     unit: "percentunit",
   },
   {
-    title: "Runs of a hub",
-    about: "Steps are restarts: each deploy makes one",
+    title: "Hub starts",
+    about: "Each step is a restart. Every deployment causes one",
     kind: "graph",
     expr: `federation_incarnation{${HERE}}`,
     legend: "{{hub}}",
@@ -170,7 +169,7 @@ const why: Panel[] = [
     unit: "s",
   },
   {
-    title: "Gossip that waits",
+    title: "Gossip queue",
     kind: "graph",
     expr: `gossip_queue_depth{${HERE}}`,
     legend: "{{hub}} {{group}}",
@@ -183,14 +182,14 @@ const why: Panel[] = [
     unit: "s",
   },
   {
-    title: "Changes of leader",
+    title: "Leader changes",
     kind: "graph",
     expr: `max by (group) (increase(consensus_leader_changes_total{${HERE}}[$__rate_interval]))`,
     legend: "{{group}}",
   },
   {
     title: "Suspicions",
-    about: "By what spoke against the hub",
+    about: "By the evidence against the hub",
     kind: "graph",
     expr: `sum by (group, evidence) (${rate("membership_suspicions_total")})`,
     legend: "{{group}} {{evidence}}",
@@ -223,7 +222,7 @@ const why: Panel[] = [
 
 const cost: Panel[] = [
   {
-    title: "A month like this",
+    title: "Monthly projection",
     kind: "stat",
     expr: `sum(federation_cost_estimated_monthly_usd{${HERE}})`,
     unit: "currencyUSD",
@@ -250,7 +249,7 @@ const cost: Panel[] = [
 ];
 
 export const ROWS: readonly Row[] = [
-  { title: "Is it well?", panels: isItWell },
+  { title: "Is it healthy?", panels: isItWell },
   { title: "Who is affected?", panels: whoIsAffected },
   { title: "Which hub?", panels: whichHub },
   { title: "Why?", panels: why },

@@ -179,7 +179,7 @@ function isSame(before: CatalogEntry | null, after: CatalogEntry | null): boolea
 async function inTime(asking: Promise<Reply<null>>): Promise<Reply<null>> {
   let clock: ReturnType<typeof setTimeout> | undefined;
   const late = new Promise<Reply<null>>((resolve) => {
-    const reply = refused(503, "hub_unreachable", "no hub here has answered in time");
+    const reply = refused(503, "hub_unreachable", "no hub of this region answered in time");
     clock = setTimeout(() => resolve(reply), WAIT_MS + 2 * MARGIN_MS);
   });
   try {

@@ -47,18 +47,18 @@ export async function watchCatalog(
   const from = textOf(standing);
   const known = catalogFeeds.knowing(standing);
   if (known) return answered(new CatalogWatch(c, kinds, { hubs, feed: known, from, standing, whole: null }));
-  if (!deployment.hosted.includes(hubId)) return compacted(`${hubId} is no hub of region ${deployment.region.id}`);
+  if (!deployment.hosted.includes(hubId)) return compacted(`${hubId} is not a hub of region ${deployment.region.id}`);
   const feed = catalogFeeds.of(hubId);
   const heard = await feed.current(hubs);
   if (!heard.ok) return heard;
   const missed = await missedSince(standing, hubs, c.env.caller.namespaces ?? null);
-  if (!missed) return compacted(`${hubId} does not know any more what has changed since version ${since.version}`);
+  if (!missed) return compacted(`${hubId} no longer has the changes since version ${since.version}`);
   const beginning = { hubs, feed, from, standing: missed.standing, whole: null };
   return answered(new CatalogWatch(c, kinds, beginning, missed.changes));
 }
 
 function compacted(why: string): Refusal {
-  return refused(410, "compacted", `${why}: watch with since=${BEGINNING}, which begins with all there is`);
+  return refused(410, "compacted", `${why}: watch with since=${BEGINNING} to get a full snapshot`);
 }
 
 interface Beginning {
@@ -107,7 +107,7 @@ class CatalogWatch implements Source {
     for (;;) {
       if (this.#changes.length === 0) {
         const changes = feed.since(this.#standing);
-        if (changes === null) return compacted("this client is too slow for all that changes");
+        if (changes === null) return compacted("this client fell too far behind");
         this.#changes = changes;
         this.#standing = feed.standing ?? this.#standing;
       }
