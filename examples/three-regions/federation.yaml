@@ -1,4 +1,4 @@
-# Three regions, and no cluster yet: those come with their agents.
+# Three regions without clusters. The agents register those.
 federation: { name: three-greeters, profile: responsive }
 
 regions:

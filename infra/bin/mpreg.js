@@ -36,7 +36,7 @@ if (!isClone) {
   }
   const main = fileURLToPath(new URL("../cli/main.ts", import.meta.url));
   const child = spawn(own, [main, ...process.argv.slice(2)], { stdio: "inherit" });
-  // The child decides when it is done. The terminal's Ctrl-C reaches it twice, which is one request to stop.
+  // The child decides when to exit. It receives a Ctrl-C twice, and treats that as one request to stop.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
   child.on("exit", (code, signal) => process.exit(code ?? (signal ? 1 : 0)));
 }

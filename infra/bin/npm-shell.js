@@ -1,4 +1,4 @@
-// npm puts a shell in between, which ends at a signal and does not pass it on. What this process starts is not npm's.
+// npm runs commands in a shell that dies on a signal without forwarding it. This applies only to this process, not to its children.
 if (process.env.npm_command !== undefined) {
   delete process.env.npm_command;
   const shell = process.ppid;

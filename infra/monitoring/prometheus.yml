@@ -1,4 +1,4 @@
-# An example for Prometheus 2.42 or later: one edge tells it where all are. Set its address, and put a token beside this file.
+# An example for Prometheus 2.42 or later, which discovers all edges through one. Set its address, and put a token beside this file.
 global:
   scrape_interval: 30s
   evaluation_interval: 30s

@@ -1,5 +1,5 @@
 # A planet for one machine: 7 regions on 5 continents, 25 hubs, 76 clusters in real cloud-region cities, 8 services.
-# Hubs and clusters are real; only the distance between regions is made, by the WAN emulator, from `latency`.
+# Hubs and clusters are real processes. Only the delay between regions is emulated, from `latency`.
 federation: { name: planet, profile: responsive }
 
 regions:
@@ -140,7 +140,7 @@ hubs:
       coordinates: { latitude: 37.57, longitude: 126.98 },
     }
 
-# Round trips in milliseconds, as a good transit provider has them.
+# Round-trip times in milliseconds, typical of a good transit provider.
 latency:
   - { between: [us-east, us-west], rtt_ms: 62 }
   - { between: [us-east, sa-east], rtt_ms: 115 }

@@ -1,4 +1,4 @@
-# `page`: users are hurt now. `ticket`: look at it today. Each waits longer than the update of a region takes.
+# `page`: users are affected now. `ticket`: handle it today. Every alert waits longer than a region's update takes.
 groups:
   - name: users
     rules:
@@ -10,7 +10,7 @@ groups:
           summary: "The edge of {{ $labels.region }} has not answered for 3 minutes"
           runbook_url: docs/RUNBOOKS.md#edgedown
 
-      # Of 99.9 % good answers in 30 days, 2 % of what may fail is gone in an hour, or 5 % in six (SRE workbook, chapter 5).
+      # Burn rate for 99.9 % over 30 days: 2 % of the error budget in one hour, or 5 % in six (SRE workbook, chapter 5).
       - alert: EdgeErrorsBurnFast
         expr: |
           (region:edge_errors:ratio_rate1h > 14.4 * 0.001 and region:edge_errors:ratio_rate5m > 14.4 * 0.001)
@@ -34,10 +34,10 @@ groups:
         for: 15m
         labels: { severity: ticket }
         annotations:
-          summary: "1 of 100 routing questions to {{ $labels.region }} takes {{ $value | humanizeDuration }} or longer"
+          summary: "1 in 100 route requests to {{ $labels.region }} takes {{ $value | humanizeDuration }} or longer"
           runbook_url: docs/RUNBOOKS.md#edgeslow
 
-      # An edge that finds a cluster asks nobody; one that finds none asks a hub, which counts it.
+      # An edge that finds no cluster asks a hub, so hubs count these outcomes.
       - alert: NoClusterForService
         expr: |
           sum by (region) (rate(routing_decisions_total{outcome="no_eligible_cluster"}[5m]))
@@ -45,10 +45,10 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the clients that ask {{ $labels.region }} are turned away: no cluster may serve them"
+          summary: "{{ $value | humanizePercentage }} of the clients that ask {{ $labels.region }} get no route, because no cluster is eligible"
           runbook_url: docs/RUNBOOKS.md#noclusterforservice
 
-      # What a cluster answers is its own affair, also when that is 500: `erred`. `late` ones were asked twice over, to be quick.
+      # Excludes `erred`, which is the service's own 5xx, and `late`, which is a hedged request that lost the race.
       - alert: ClustersDoNotAnswer
         expr: |
           sum by (region) (rate(edge_proxy_attempts_total{outcome=~"unsent|broken|failed"}[10m]))
@@ -56,7 +56,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $value | humanizePercentage }} of what the proxy of {{ $labels.region }} asks clusters gets no answer"
+          summary: "{{ $value | humanizePercentage }} of the proxy attempts in {{ $labels.region }} get no response"
           runbook_url: docs/RUNBOOKS.md#clustersdonotanswer
 
       - alert: GroupWithoutQuorum
@@ -64,7 +64,7 @@ groups:
         for: 2m
         labels: { severity: page }
         annotations:
-          summary: "The group {{ $labels.group }} cannot write: too few of its voters are there"
+          summary: "The group {{ $labels.group }} cannot write: too few of its voters are reachable"
           runbook_url: docs/RUNBOOKS.md#groupwithoutquorum
 
   - name: hubs
@@ -85,7 +85,7 @@ groups:
           summary: "{{ $labels.hub }} says that its {{ $labels.check }} is unhealthy"
           runbook_url: docs/RUNBOOKS.md#hubunhealthy
 
-      # What mends itself does so sooner.
+      # Transient faults clear within this time.
       - alert: HubDegraded
         expr: (max by (region, hub, check) (federation_health_status) == 1) unless on (region, hub) (federation_draining == 1)
         for: 15m
@@ -145,7 +145,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "News takes {{ $value | humanizeDuration }} or longer to reach some hubs of {{ $labels.group }}"
+          summary: "Gossip takes {{ $value | humanizeDuration }} or longer to reach some hubs of {{ $labels.group }}"
           runbook_url: docs/RUNBOOKS.md#newsslow
 
       - alert: PeersRefused
@@ -153,7 +153,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.hub }} turns peers away again and again ({{ $labels.reason }})"
+          summary: "{{ $labels.hub }} keeps rejecting peers ({{ $labels.reason }})"
           runbook_url: docs/RUNBOOKS.md#peersrefused
 
       - alert: UpdateUnfinished
@@ -171,7 +171,7 @@ groups:
         for: 6h
         labels: { severity: ticket }
         annotations:
-          summary: "The hubs would cost {{ $value | humanize }} USD a month, half as much again as a day ago"
+          summary: "The hubs would cost {{ $value | humanize }} USD a month, at least 50 % more than a day ago"
           runbook_url: docs/RUNBOOKS.md#costrises
 
       - alert: MetricsMissing
@@ -179,5 +179,5 @@ groups:
         for: 10m
         labels: { severity: page }
         annotations:
-          summary: "Prometheus hears of no hub: none of the other alerts can fire"
+          summary: "Prometheus has no metrics from any hub: none of the other alerts can fire"
           runbook_url: docs/RUNBOOKS.md#metricsmissing

@@ -1,7 +1,7 @@
-# Days take long to go through, a minute at a time.
+# These tests span days, which would be slow to evaluate minute by minute.
 rule_files: [recording.yml, alerts.yml]
 evaluation_interval: 10m
-# What was recorded ten minutes ago is too old to be seen: alerts come after what they read.
+# Recording rules must run before alerts, because their previous samples are already stale.
 group_eval_order: [edge-errors, users]
 
 tests:
@@ -44,5 +44,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: The hubs would cost 10 USD a month, half as much again as a day ago
+              summary: The hubs would cost 10 USD a month, at least 50 % more than a day ago
               runbook_url: docs/RUNBOOKS.md#costrises

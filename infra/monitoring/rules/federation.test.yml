@@ -17,7 +17,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, group: global }
             exp_annotations:
-              summary: News takes 7.5s or longer to reach some hubs of global
+              summary: Gossip takes 7.5s or longer to reach some hubs of global
               runbook_url: docs/RUNBOOKS.md#newsslow
 
   - name: a hub with the wrong key knocks all the time; another peer was refused twice
@@ -38,7 +38,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, region: eu-west, hub: regional-eu, reason: unauthenticated }
             exp_annotations:
-              summary: regional-eu turns peers away again and again (unauthenticated)
+              summary: regional-eu keeps rejecting peers (unauthenticated)
               runbook_url: docs/RUNBOOKS.md#peersrefused
 
   - name: an update that stopped half-way
@@ -64,7 +64,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: "Prometheus hears of no hub: none of the other alerts can fire"
+              summary: "Prometheus has no metrics from any hub: none of the other alerts can fire"
               runbook_url: docs/RUNBOOKS.md#metricsmissing
 
   - name: one region is enough to hear of hubs

@@ -102,7 +102,7 @@ tests:
       - { series: 'federation_limit_max{region="eu-west", hub="local-fra", limit="state_bytes"}', values: 100+0x30 }
       - { series: 'federation_limit_used{region="eu-west", hub="local-fra", limit="sockets"}', values: 72+0x30 }
       - { series: 'federation_limit_max{region="eu-west", hub="local-fra", limit="sockets"}', values: 100+0x30 }
-      # A cache is there to be full.
+      # A full cache is normal and must not alert.
       - {
           series: 'federation_limit_used{region="eu-west", hub="local-dub", limit="max_graph_cache_size"}',
           values: 100+0x30,

@@ -1,5 +1,5 @@
 groups:
-  # What of its budget each hub uses, 0 to 1. Where the numbers come from: docs/MONITORING.md#when-to-scale
+  # Each hub's utilisation, from 0 to 1. The budgets are explained in docs/MONITORING.md#when-to-scale
   - name: saturation
     rules:
       - record: hub:saturation:ratio
@@ -23,8 +23,8 @@ groups:
       - { record: hub:saturation:threshold, labels: { resource: memory }, expr: vector(0.75) }
       - { record: hub:saturation:threshold, labels: { resource: sockets }, expr: vector(0.70) }
 
-  # Estimated bytes of all hubs of a region, which may run in one isolate: 20 MB for the software, what each hub takes for itself, and once what
-  # they share. GET /api/status says the same as region_memory.
+  # Estimated bytes of all hubs of a region, which may run in one isolate: 20 MB for the code, each hub's own memory, and their shared memory
+  # counted once. GET /api/status reports the same value as region_memory.
   - name: region-memory
     rules:
       - record: region:hub_memory_bytes:sum
@@ -33,8 +33,8 @@ groups:
             + sum by (region) (max by (region, hub) (federation_memory_bytes{part="own"}))
             + max by (region) (federation_memory_bytes{part="shared"})
 
-  # Share of requests that an edge answered with 5xx. /health says 503 of a drained hub, and that is no error. What the proxy passes on is the
-  # answer of a cluster: its team's to mend, and told by edge_proxy_attempts_total.
+  # Share of requests that an edge answered with 5xx. Excludes /health, which is 503 for a drained hub, and proxied responses,
+  # which edge_proxy_attempts_total covers.
   - name: edge-errors
     rules:
       - record: region:edge_errors:ratio_rate5m

@@ -64,7 +64,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, region: eu-west }
             exp_annotations:
-              summary: 10% of what the proxy of eu-west asks clusters gets no answer
+              summary: 10% of the proxy attempts in eu-west get no response
               runbook_url: docs/RUNBOOKS.md#clustersdonotanswer
 
   - name: a burst of errors that is over pages nobody
@@ -113,7 +113,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, region: eu-west }
             exp_annotations:
-              summary: 1 of 100 routing questions to eu-west takes 2.2s or longer
+              summary: 1 in 100 route requests to eu-west takes 2.2s or longer
               runbook_url: docs/RUNBOOKS.md#edgeslow
 
   - name: clients are turned away in one region; in another they ask for services that do not exist
@@ -137,7 +137,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket, region: eu-west }
             exp_annotations:
-              summary: "10% of the clients that ask eu-west are turned away: no cluster may serve them"
+              summary: "10% of the clients that ask eu-west get no route, because no cluster is eligible"
               runbook_url: docs/RUNBOOKS.md#noclusterforservice
 
   - name: nobody in a group has a quorum; in another one only the cut-off hub has none
@@ -154,5 +154,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page, group: eu-west }
             exp_annotations:
-              summary: "The group eu-west cannot write: too few of its voters are there"
+              summary: "The group eu-west cannot write: too few of its voters are reachable"
               runbook_url: docs/RUNBOOKS.md#groupwithoutquorum
