@@ -2,6 +2,7 @@
 import { problemOf, UnreachableError } from "./errors.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./patience.ts";
 import { mayPass, mayRepeat, neverLeft, type Sent, waitBefore } from "./repeat.ts";
+import { fetchAsMpreg } from "./user-agent.ts";
 
 type Token = string | null | undefined;
 
@@ -93,7 +94,7 @@ export class Edges {
     const uploadingMs = uploadMs(sent.body);
     const clock = uploadingMs === null ? undefined : setTimeout(giveUp, timeoutMs + uploadingMs);
     try {
-      const response = await fetch(`${edge}${sent.path}`, {
+      const response = await fetchAsMpreg(`${edge}${sent.path}`, {
         ...init,
         method: sent.method,
         headers,

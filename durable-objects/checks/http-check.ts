@@ -2,6 +2,7 @@
 import { type BodyFault, type CheckOutcome, MAX_CHECK_BYTES } from "../../hub-core/common/check-outcome.ts";
 import type { Check } from "../../hub-core/common/outbox.ts";
 import { withDeadline } from "../deadline.ts";
+import { USER_AGENT } from "../version.ts";
 import { type Connect, faultOf } from "./connection-fault.ts";
 
 /** Never rejects; failures are returned as outcomes. The check's timeout includes diagnosing a failure. */
@@ -9,7 +10,7 @@ export async function httpCheck({ url, timeoutMs }: Check, connect: Connect): Pr
   const startedAt = Date.now();
   try {
     return await withDeadline(timeoutMs, async (signal) => {
-      const headers = { "user-agent": "mpreg-health-check" };
+      const headers = { "user-agent": `${USER_AGENT} mpreg-health-check` };
       const response = await fetch(url, { signal, redirect: "manual", headers });
       const latencyMs = Date.now() - startedAt;
       const body = await bodyFault(response);

@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { type CheckOutcome, checkProblem, MAX_CHECK_BYTES } from "../../hub-core/common/check-outcome.ts";
 import { addressOf, isHttp } from "../../hub-core/common/endpoint-address.ts";
 import { fetchFault, socketFault } from "./fetch-fault.ts";
@@ -60,7 +61,7 @@ async function request(url: string, timeoutMs: number): Promise<{ outcome: Check
   const startedAt = Date.now();
   let answered: Extract<CheckOutcome, { kind: "answered" }> | null = null;
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs), redirect: "manual" });
+    const response = await fetchAsMpreg(url, { signal: AbortSignal.timeout(timeoutMs), redirect: "manual" });
     answered = { kind: "answered", status: response.status, latencyMs: Date.now() - startedAt };
     const text = await textOf(response);
     return text === null ? { outcome: { ...answered, body: "too_long" }, text: "" } : { outcome: answered, text };

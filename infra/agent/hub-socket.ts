@@ -1,5 +1,6 @@
 /** The agent's WebSocket to a hub (see docs/API.md). Replies are matched to requests by sequence number. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { USER_AGENT } from "../../client/user-agent.ts";
 
 export interface Answer {
   readonly status: number;
@@ -44,7 +45,7 @@ export class HubSocket {
   static async open(url: string, token: string | null): Promise<HubSocket | null> {
     // Node's WebSocket accepts headers, but the standard type does not declare them.
     const Connect = WebSocket as unknown as new (url: string, options: object) => WebSocket;
-    const headers = token === null ? {} : { authorization: `Bearer ${token}` };
+    const headers = { "user-agent": USER_AGENT, ...(token !== null && { authorization: `Bearer ${token}` }) };
     const socket = new Connect(url.replace(/^http/, "ws"), { headers });
     const opened = new Promise<boolean>((resolve) => {
       socket.addEventListener("open", () => resolve(true));

@@ -1,13 +1,14 @@
 /** Calls to the processes that run the local planet. */
 
 import { reasonOf } from "../../client/errors.ts";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { CONTROL_HEADER } from "../wan/control-header.ts";
 import { CommandError } from "./errors.ts";
 
 export async function control<T>(url: string, key: string, method: string, body?: unknown): Promise<T> {
   let response: Response;
   try {
-    response = await fetch(url, {
+    response = await fetchAsMpreg(url, {
       method,
       headers: { [CONTROL_HEADER]: key, "content-type": "application/json" },
       ...(body === undefined ? {} : { body: JSON.stringify(body) }),

@@ -1,4 +1,6 @@
 /** The front door process. It gives the planet one address and sends each request to the first healthy region. */
+
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { runAsChild } from "./child-process.ts";
 import { Edge } from "./proxy/edge.ts";
 import { HttpProxy } from "./proxy/http-proxy.ts";
@@ -36,7 +38,7 @@ function inOrder(edges: readonly Edge[]): Edge[] {
 
 async function checkHealth(edge: Edge): Promise<void> {
   try {
-    const response = await fetch(`${edge.url}/health`, { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
+    const response = await fetchAsMpreg(`${edge.url}/health`, { signal: AbortSignal.timeout(CHECK_TIMEOUT_MS) });
     await response.arrayBuffer();
     edge.seen = response.ok ? "well" : "ill";
   } catch {

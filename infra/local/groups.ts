@@ -1,5 +1,6 @@
 /** Waits until every group of a planet accepts writes, which happens later than hubs start to respond. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { type Federation, plannedGroups } from "../../hub-core/config/index.ts";
 
 export interface AskedGroup {
@@ -96,7 +97,7 @@ async function faultOf(
   { token, timeoutMs }: { readonly token: () => Promise<string>; readonly timeoutMs: number },
 ): Promise<string | null> {
   try {
-    const response = await fetch(`${edge}${REFUSED_WRITE.path}?scope=${encodeURIComponent(scope)}`, {
+    const response = await fetchAsMpreg(`${edge}${REFUSED_WRITE.path}?scope=${encodeURIComponent(scope)}`, {
       method: "PUT",
       headers: {
         authorization: `Bearer ${await token()}`,

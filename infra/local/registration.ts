@@ -2,6 +2,7 @@
 import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
 
 export interface ClusterAgent {

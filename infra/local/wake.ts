@@ -1,6 +1,7 @@
 /** Wakes the hubs after a start by polling them until they are healthy. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RegistryStatus } from "../../client/answers.ts";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { awaitRegion, type RegionAddress } from "../rollout/region-health.ts";
 
 const UP = { build: null, least: "up" } as const;
@@ -65,7 +66,7 @@ export async function awaitClusters(
 
 async function clusterCount(url: string, viewerToken: string): Promise<number> {
   try {
-    const response = await fetch(`${url}/api/registry/status`, {
+    const response = await fetchAsMpreg(`${url}/api/registry/status`, {
       headers: { authorization: `Bearer ${viewerToken}` },
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });

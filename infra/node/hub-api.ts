@@ -3,6 +3,7 @@ import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
 import { createSecureContext, rootCertificates } from "node:tls";
+import { USER_AGENT } from "../../client/user-agent.ts";
 import { checkProblem } from "../../hub-core/common/check-outcome.ts";
 import { fetchFault } from "../agent/fetch-fault.ts";
 import type { Role } from "../local/tokens.ts";
@@ -20,7 +21,7 @@ export function hubApi(tokenFor: (role: Role) => Promise<string>, authorities: r
     const authorization = `Bearer ${await tokenFor(body ? "admin" : "viewer")}`;
     const options = {
       method: body ? "POST" : "GET",
-      headers: { authorization, "content-type": "application/json" },
+      headers: { "user-agent": USER_AGENT, authorization, "content-type": "application/json" },
       signal: AbortSignal.timeout(TIMEOUT_MS),
       agent: false,
       ...trust,

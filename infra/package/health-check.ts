@@ -3,6 +3,7 @@ import { once } from "node:events";
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
+import { USER_AGENT } from "../../client/user-agent.ts";
 import { parseNodeFile } from "../../hub-core/config/index.ts";
 import { readText } from "../local/files.ts";
 
@@ -10,7 +11,7 @@ async function askHealth(file: string): Promise<IncomingMessage> {
   const parsed = parseNodeFile(await readText(file), process.env, {});
   if (!parsed.ok) throw new Error(`${file} is invalid: check it with mpreg validate-config`);
   const { listenHost, ports, tls } = parsed.value;
-  const target = { host: listenHost, port: ports.listen, path: "/health" };
+  const target = { host: listenHost, port: ports.listen, path: "/health", headers: { "user-agent": USER_AGENT } };
   // The certificate names the public host and not this address. The request carries no secret.
   const request = tls.keyPair ? https.get({ ...target, rejectUnauthorized: false }) : http.get(target);
   const [response] = (await once(request, "response")) as [IncomingMessage];

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type * as answers from "../../client/answers.ts";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import { all } from "./all.ts";
 
 /** An edge URL and a token for calling hubs through it. */
@@ -139,7 +140,7 @@ async function follow<T>(ask: () => Promise<T>, isDone: (answer: T) => boolean, 
 }
 
 async function post<T>({ url, token }: Access, hub: string, verb: string, body?: object): Promise<T> {
-  const response = await fetch(`${url}/hubs/${encodeURIComponent(hub)}/admin/${verb}`, {
+  const response = await fetchAsMpreg(`${url}/hubs/${encodeURIComponent(hub)}/admin/${verb}`, {
     method: "POST",
     headers: { authorization: `Bearer ${await token()}`, "content-type": "application/json" },
     ...(body === undefined ? {} : { body: JSON.stringify(body) }),

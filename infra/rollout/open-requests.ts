@@ -1,6 +1,7 @@
 /** Waits for an edge's requests in flight before it is stopped. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HubStatus } from "../../client/answers.ts";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { Access } from "./hub-duties.ts";
 
 type Waiting = HubStatus["edge"];
@@ -43,7 +44,7 @@ export async function answered(access: Access, hub: string, { withinMs, progress
 /** Returns null if the status request fails. */
 async function waitingAt({ url, token }: Access, hub: string): Promise<Waiting | null> {
   try {
-    const response = await fetch(`${url}/hubs/${encodeURIComponent(hub)}/api/status`, {
+    const response = await fetchAsMpreg(`${url}/hubs/${encodeURIComponent(hub)}/api/status`, {
       headers: { authorization: `Bearer ${await token()}` },
       signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
     });

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Health as HubHealth } from "../../client/answers.ts";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { Access } from "./hub-duties.ts";
 
 export interface RegionAddress {
@@ -115,7 +116,7 @@ async function troubleOf(
 }
 
 async function healthOf(url: string, hub: string, token: RegionAddress["token"]): Promise<Health> {
-  const response = await fetch(`${url}/hubs/${encodeURIComponent(hub)}/health`, {
+  const response = await fetchAsMpreg(`${url}/hubs/${encodeURIComponent(hub)}/health`, {
     headers: token === undefined ? {} : { authorization: `Bearer ${await token()}` },
     signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
   });

@@ -1,6 +1,7 @@
 /** Smoke tests of a region during an update, through its public API. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { HubStatus, RegistryStatus, ServicePage } from "../../client/answers.ts";
+import { fetchAsMpreg } from "../../client/user-agent.ts";
 import type { Access } from "./hub-duties.ts";
 import type { RegionAddress } from "./region-health.ts";
 
@@ -90,7 +91,7 @@ export async function isNeeded(
 }
 
 async function get({ url, token }: Access, path: string): Promise<Response> {
-  return fetch(`${url}${path}`, {
+  return fetchAsMpreg(`${url}${path}`, {
     headers: { authorization: `Bearer ${await token()}` },
     signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
   });

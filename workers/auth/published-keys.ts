@@ -3,6 +3,7 @@
  * fetches are rate-limited.
  */
 import { createLocalJWKSet, createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
+import { USER_AGENT } from "../../durable-objects/version.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import { isolateLog } from "../telemetry/index.ts";
 
@@ -50,7 +51,9 @@ export function publishedKeys(url: URL): JWTVerifyGetKey {
 }
 
 async function fetchBounded(url: string, options: RequestInit): Promise<Response> {
-  const response = await fetch(url, options);
+  const headers = new Headers(options.headers);
+  headers.set("user-agent", USER_AGENT);
+  const response = await fetch(url, { ...options, headers });
   const bytes = await response.arrayBuffer();
   if (bytes.byteLength > MAX_BYTES) throw new Error(`the issuer's key set is too large (${bytes.byteLength} bytes)`);
   return new Response(bytes, { status: response.status });

@@ -1,6 +1,7 @@
 /** Reports unreachable clusters to their owning hub: directly within this region, otherwise through its edge. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { PeerTokens } from "../../durable-objects/links/index.ts";
+import { USER_AGENT } from "../../durable-objects/version.ts";
 import type { ClusterId, DurationMs, HubId } from "../../hub-core/common/types.ts";
 import { type Hubs, locateHub, regionUnreachable } from "../hubs/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
@@ -20,7 +21,7 @@ export async function reportToOwner(owner: HubId, clusters: readonly ClusterId[]
   const to = await locateHub(owner, deployment, hubs);
   const authorization = await proofFor(owner, by);
   if (!to || authorization === null) return;
-  const headers = { authorization, "content-type": "application/json" };
+  const headers = { authorization, "content-type": "application/json", "user-agent": USER_AGENT };
   const body = JSON.stringify({ clusters });
   const signal = AbortSignal.timeout(WITHIN_MS);
   try {

@@ -1,4 +1,6 @@
 /** Forwards a request to the region that hosts its hub. */
+
+import { USER_AGENT } from "../../durable-objects/version.ts";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../hub-core/common/types.ts";
@@ -48,6 +50,7 @@ export async function forward(
     return refused(404, "hub_unknown", detail);
   }
   const headers = new Headers(request.headers);
+  if (!headers.get("user-agent")) headers.set("user-agent", USER_AGENT);
   headers.set(REQUEST_ID_HEADER, from.caller.requestId);
   if (from.caller.trace !== null) handTraceOn(headers, from.caller.trace);
   await from.handovers.write(headers, to.hub, { ...said, passed: [...passed, from.edge] });

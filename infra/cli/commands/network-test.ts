@@ -8,6 +8,7 @@ import { connect as connectTls } from "node:tls";
 import type { Command } from "commander";
 import type { Health } from "../../../client/answers.ts";
 import { reasonOf } from "../../../client/errors.ts";
+import { fetchAsMpreg, USER_AGENT } from "../../../client/user-agent.ts";
 import { checkProblem } from "../../../hub-core/common/check-outcome.ts";
 import { fetchFault } from "../../agent/fetch-fault.ts";
 import { readFederationState } from "../../local/federation-state.ts";
@@ -163,14 +164,14 @@ function dialTime(url: URL): Promise<number> {
 }
 
 async function httpAnswer(url: URL): Promise<string> {
-  const response = await fetch(new URL("/openapi.json", url), { signal: AbortSignal.timeout(TIMEOUT_MS) });
+  const response = await fetchAsMpreg(new URL("/openapi.json", url), { signal: AbortSignal.timeout(TIMEOUT_MS) });
   await response.arrayBuffer();
   if (response.status >= 500) throw new Error(`HTTP ${response.status}`);
   return `HTTP ${response.status}, request ${response.headers.get("x-request-id") ?? "without an id: is that an edge?"}`;
 }
 
 async function health(url: URL, token: string | undefined): Promise<string> {
-  const response = await fetch(new URL(`${url.pathname.replace(/\/+$/, "")}/health`, url), {
+  const response = await fetchAsMpreg(new URL(`${url.pathname.replace(/\/+$/, "")}/health`, url), {
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
     signal: AbortSignal.timeout(TIMEOUT_MS),
   });
@@ -194,6 +195,7 @@ function webSocket(url: URL): Promise<string> {
     const upgrade = send(new URL("/peer/network-test", url).href, {
       timeout: TIMEOUT_MS,
       headers: {
+        "user-agent": USER_AGENT,
         connection: "Upgrade",
         upgrade: "websocket",
         "sec-websocket-version": "13",
