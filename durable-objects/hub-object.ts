@@ -42,31 +42,37 @@ export class HubObject extends DurableObject<Env> {
   /** Handles a batch of requests. Resolves when all are answered, with the replies in request order. */
   async askAll(questions: readonly RpcMessage<Question>[]): Promise<RpcMessage<Reply>[]> {
     if (!this.#process) return questions.map(() => this.#unknown());
+    this.#process.calls.invokedByEdge();
     return (await this.#process.ask(questions.map(received<Question>))).map(sent);
   }
 
   introduce(hubs: readonly HubIdentity[]): Reply {
     if (!this.#process) return this.#unknown();
+    this.#process.calls.invokedByEdge();
     this.#process.introduce(hubs);
     return { ok: true, status: 202, value: { introduced: hubs.length } };
   }
 
   /** Adds the metric counts that an edge isolate has accumulated since its last flush. */
   gather(counts: Counts): void {
+    this.#process?.calls.invokedByEdge();
     this.#process?.gather(counts);
   }
 
   /** Handles WebSocket upgrades and POSTs from peers. All other requests arrive through `ask`. */
   override async fetch(request: Request): Promise<Response> {
     if (!this.#process) return Response.json({ code: "hub_unknown" }, { status: 404 });
+    this.#process.calls.invokedByFetch(request.headers);
     return this.#process.agents.accept(request) ?? this.#process.links.accept(request);
   }
 
   override webSocketMessage(socket: WebSocket, data: ArrayBuffer | string): void {
+    this.#process?.calls.invokedBySocket();
     if (!this.#process?.agents.received(socket, data)) this.#process?.links.received(socket, data);
   }
 
   override webSocketClose(socket: WebSocket): void {
+    this.#process?.calls.invokedBySocket();
     if (!this.#process?.agents.ended(socket)) this.#process?.links.ended(socket);
   }
 

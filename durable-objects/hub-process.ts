@@ -11,7 +11,15 @@ import { AwakeTime } from "./awake-time.ts";
 import { CheckQueue, httpCheck } from "./checks/index.ts";
 import { saveCrashReport, takeCrashReport } from "./crash-report.ts";
 import { type Deployment, type Env, hubObject, peerKeysOf } from "./deployment/index.ts";
-import { MAX_POST_BYTES, PeerLinks, type PeerRoute, PeerTokens, peerUrl, ReplayGuard } from "./links/index.ts";
+import {
+  CallBudget,
+  MAX_POST_BYTES,
+  PeerLinks,
+  type PeerRoute,
+  PeerTokens,
+  peerUrl,
+  ReplayGuard,
+} from "./links/index.ts";
 import { type Log, recentLinesOf } from "./logs/index.ts";
 import { Runner, type World } from "./runner.ts";
 import { FreeSpace, Store } from "./storage/index.ts";
@@ -36,6 +44,7 @@ export interface HubProcessOptions {
 export class HubProcess {
   readonly links: PeerLinks;
   readonly agents: AgentSockets;
+  readonly calls = new CallBudget(() => this.#timers.ringSoon());
   readonly #timers: HubTimers;
   readonly #o: HubProcessOptions;
   readonly #store: Store;
@@ -129,6 +138,8 @@ export class HubProcess {
   alarm(): void {
     this.#hub.metrics.count("storage_alarms_rung_total");
     this.#timers.rang();
+    // After the timers, which would overwrite an alarm that the budget requests.
+    this.calls.invokedByAlarm();
   }
 
   introduce(hubs: readonly HubIdentity[]): void {
@@ -162,12 +173,15 @@ export class HubProcess {
     const { env, deployment } = this.#o;
     if (deployment.hosted.includes(peer.hubId)) {
       const hub = hubObject(env.HUB, deployment.region, peer.hubId);
-      return { url: `https://hub/peer/${encodeURIComponent(peer.hubId)}`, through: (request) => hub.fetch(request) };
+      return {
+        url: `https://hub/peer/${encodeURIComponent(peer.hubId)}`,
+        through: this.calls.limit("stub", (request) => hub.fetch(request)),
+      };
     }
     // Hubs in the federation file are behind their region's edge. A hub that joined later has its own edge.
     const named = deployment.federation.hubs.some(({ id }) => id === peer.hubId);
     const url = peerUrl(peer.hubId, (named ? deployment.regionUrls.get(peer.region) : undefined) ?? peer.address);
-    return url === null ? null : { url, through: (request) => fetch(request) };
+    return url === null ? null : { url, through: this.calls.limit("network", (request) => fetch(request)) };
   }
 
   #reachNamed(id: HubId): PeerRoute | null {

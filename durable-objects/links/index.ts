@@ -1,3 +1,4 @@
+export { CallBudget } from "./call-budget.ts";
 export { FederationKeys } from "./federation-keys.ts";
 export { edgeUrl, peerUrl } from "./peer-address.ts";
 export { PeerLinks, type PeerRoute } from "./peer-links.ts";

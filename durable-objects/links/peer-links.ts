@@ -82,13 +82,15 @@ export class PeerLinks {
   /** Handles a peer's request to open a link or to deliver frames. An unauthenticated dial gets 401. */
   accept(request: Request): Promise<Response> {
     this.#o.metrics.count("federation_peer_requests_total");
-    const isOpening = request.method !== "POST" || request.headers.get(LINK_HEADER) === "open";
+    const purpose = request.headers.get(LINK_HEADER);
+    const isOpening = request.method === "POST" ? purpose === "open" : purpose !== "burst";
     return this.#o.awake.during(isOpening ? this.#acceptLink(request) : this.#acceptFrames(request));
   }
 
   async #acceptFrames(request: Request): Promise<Response> {
     const link = this.#posted.get(bearerToken(request.headers.get("authorization")) ?? "");
     if (!link) return refusal(410, "link_unknown", {});
+    if (request.method !== "POST") return acceptBurst(link, request);
     return link.posted(await request.arrayBuffer(), request.headers) ?? refusal(400, "invalid_frames", {});
   }
 
@@ -99,9 +101,7 @@ export class PeerLinks {
       return refusal(401, "unauthenticated", { "www-authenticate": 'Bearer realm="mpreg-peer"' });
     }
     const route = request.method === "POST" ? this.#o.reachNamed(authenticated.claims.from) : null;
-    if (!route && request.headers.get("upgrade")?.toLowerCase() !== "websocket") {
-      return refusal(426, "upgrade_required", { upgrade: "websocket" });
-    }
+    if (!route && !isUpgrade(request)) return upgradeRequired();
     if (this.#sockets.size >= this.#o.maxSockets) {
       this.#o.metrics.count("federation_links_refused_total", 1, { reason: "flood" });
       return refusal(503, "too_many_links", { "retry-after": "5" });
@@ -134,6 +134,7 @@ export class PeerLinks {
           const open = this.#sockets.find(link);
           if (open) this.#receivedFrame(open.link, frame);
         },
+        countSocketMessage: () => this.#o.metrics.count("federation_socket_messages_total"),
         over: () => {
           this.#posted.delete(session);
           this.ended(link);
@@ -261,6 +262,22 @@ export class PeerLinks {
   #refuse(reason: PeerRefusal, peer: HubId | null): void {
     refusePeer(reason, { peer }, this.#o.metrics, this.#o.log);
   }
+}
+
+/** This socket does not hibernate, because its link exists only in memory. */
+function acceptBurst(link: PostedLink, request: Request): Response {
+  if (!isUpgrade(request)) return upgradeRequired();
+  const { 0: client, 1: server } = new WebSocketPair();
+  link.attach(server);
+  return new Response(null, { status: 101, webSocket: client });
+}
+
+function isUpgrade({ headers }: Request): boolean {
+  return headers.get("upgrade")?.toLowerCase() === "websocket";
+}
+
+function upgradeRequired(): Response {
+  return refusal(426, "upgrade_required", { upgrade: "websocket" });
 }
 
 function refusal(status: number, code: string, headers: Record<string, string>): Response {

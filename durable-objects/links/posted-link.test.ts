@@ -33,6 +33,7 @@ function end(dialler: "us" | "them", through: Dialler): End {
         const answer = state.answers(said);
         if (answer !== null) say(link, answer);
       },
+      countSocketMessage: () => {},
       over: () => {
         state.isOver = true;
       },

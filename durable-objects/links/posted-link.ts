@@ -2,24 +2,32 @@
  * A link over HTTP POST. Frames travel in request bodies, and the peer's immediate replies in the response. An outgoing
  * WebSocket keeps the object awake while it is open, but a request does so only for one round trip. In exchange, a
  * broken link is detected only on the next send.
+ *
+ * While the link is busy, its batches travel over a `BurstSocket`. Their numbers keep them in order across the change.
  */
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { AwakeTime } from "../awake-time.ts";
 import { withDeadline } from "../deadline.ts";
 import { type Batch, type PostedBatch, packBatch, ReorderBuffer, unpackBatch } from "./batch.ts";
+import { BurstSocket } from "./burst-socket.ts";
 import type { Dialler } from "./dial.ts";
 import type { Socket } from "./socket-table.ts";
 
-/** Header that opens or closes a link. */
+/** Header that opens a link, closes it, or asks for its burst socket. */
 export const LINK_HEADER = "x-mpreg-link";
 /** Header with the link's random session id, which only its two ends know. */
 export const SESSION_HEADER = "x-mpreg-session";
+/** Response header that offers burst sockets. An older build would log the upgrade as a failed authentication. */
+const BURST_HEADER = "x-mpreg-burst";
 
 /** Maximum frame bytes per request, below the edge's body limit of 256 KiB. A larger frame is sent alone. */
 export const MAX_POST_BYTES = 196_608;
 /** Limit of the send queue and of the reorder buffer. Exceeding it closes the link, because the peer cannot keep up. */
 export const MAX_WAITING_BYTES = 8_388_608;
 const POST_TIMEOUT_MS: DurationMs = 10_000;
+/** A link is busy after this many requests within the window. At that rate they cost about as much as staying awake. */
+export const BUSY_REQUESTS = 16;
+const BUSY_WINDOW_MS: DurationMs = 5_000;
 
 export interface PostedLinkOptions {
   readonly url: string;
@@ -27,6 +35,7 @@ export interface PostedLinkOptions {
   readonly session: string;
   readonly awake: AwakeTime;
   readonly received: (frame: Uint8Array) => void;
+  readonly countSocketMessage: () => void;
   /** Called exactly once when the link ends, for any reason. */
   readonly over: () => void;
 }
@@ -43,10 +52,17 @@ export class PostedLink implements Socket {
   #answering = false;
   #closing = false;
   #over = false;
+  readonly #isDialler: boolean;
+  #peerOffersBurst = false;
+  #burst: BurstSocket | null = null;
+  #isUpgrading = false;
+  /** Times of the latest requests in both directions. */
+  #requestedAt: Millis[] = [];
 
   constructor(options: PostedLinkOptions, dialler: "us" | "them") {
     this.#o = options;
-    this.#isEstablished = dialler === "us";
+    this.#isDialler = dialler === "us";
+    this.#isEstablished = this.#isDialler;
   }
 
   send(bytes: Uint8Array<ArrayBuffer>): void {
@@ -75,7 +91,23 @@ export class PostedLink implements Socket {
     const posted = postedBatchOf(body, headers);
     if (!posted) return null;
     this.#isEstablished = true;
+    this.#countRequest();
     return this.#answer(() => this.deliver(posted));
+  }
+
+  /** Sends batches over this socket until the link is idle again. */
+  attach(socket: WebSocket): void {
+    this.#burst?.release();
+    const burst = new BurstSocket(socket, (batch) => {
+      this.#o.countSocketMessage();
+      this.deliver({ batch, isLast: false });
+    });
+    this.#burst = burst;
+    if (this.#over) burst.release();
+    void this.#o.awake.during(burst.closed).then((outcome) => {
+      if (this.#burst === burst) this.#burst = null;
+      if (outcome === "broken") this.#end();
+    });
   }
 
   /** Delivers a batch from the peer, in sequence order. */
@@ -91,7 +123,7 @@ export class PostedLink implements Socket {
     this.#answering = false;
     // Our request in flight must still find the link at the peer, so leave the close to the next request.
     const posted = { batch: this.#nextBatch(), isLast: this.#isDrained && !this.#posting };
-    const headers = { "content-type": "application/octet-stream", ...headersOf(posted) };
+    const headers = { "content-type": "application/octet-stream", [BURST_HEADER]: "1", ...headersOf(posted) };
     if (posted.isLast) this.#end();
     else void this.#post();
     return new Response(packBatch(posted.batch), { headers });
@@ -104,6 +136,12 @@ export class PostedLink implements Socket {
     await Promise.resolve();
     while (this.#hasMore) {
       const posted = { batch: this.#nextBatch(), isLast: this.#isDrained };
+      // Only a request can carry the header that closes the link.
+      if (this.#burst?.isOpen && !posted.isLast) {
+        this.#burst.send(posted.batch);
+        continue;
+      }
+      this.#countRequest();
       const answer = await this.#o.awake.during(this.#exchange(posted));
       if (answer) this.deliver(answer);
       if (!answer || posted.isLast) this.#end();
@@ -127,6 +165,7 @@ export class PostedLink implements Socket {
       return await withDeadline(POST_TIMEOUT_MS, async (signal) => {
         const init = { method: "POST", headers, body: packBatch(posted.batch), signal, redirect: "manual" } as const;
         const response = await through(new Request(url, init));
+        this.#peerOffersBurst = response.headers.has(BURST_HEADER);
         if (response.ok) return postedBatchOf(await response.arrayBuffer(), response.headers);
         await response.body?.cancel();
         return null;
@@ -134,6 +173,33 @@ export class PostedLink implements Socket {
     } catch {
       // Treat any network error like a closed socket. The hub's failure detector takes it from there.
       return null;
+    }
+  }
+
+  /** Only the dialler upgrades, so that the two ends do not open a socket each. */
+  #countRequest(): void {
+    if (!this.#isDialler || !this.#peerOffersBurst || this.#burst || this.#isUpgrading || this.#closing) return;
+    const now = Date.now();
+    this.#requestedAt = [...this.#requestedAt.filter((at) => now - at < BUSY_WINDOW_MS), now];
+    if (this.#requestedAt.length < BUSY_REQUESTS) return;
+    this.#requestedAt = [];
+    void this.#o.awake.during(this.#upgrade());
+  }
+
+  async #upgrade(): Promise<void> {
+    const { url, through, session } = this.#o;
+    const headers = { upgrade: "websocket", authorization: `Bearer ${session}`, [LINK_HEADER]: "burst" };
+    this.#isUpgrading = true;
+    try {
+      const response = await withDeadline(POST_TIMEOUT_MS, (signal) =>
+        through(new Request(url, { headers, signal, redirect: "manual" })),
+      );
+      if (response.webSocket) this.attach(response.webSocket);
+      else await response.body?.cancel();
+    } catch {
+      // The link goes on with requests, which also reveal whether the peer is gone.
+    } finally {
+      this.#isUpgrading = false;
     }
   }
 
@@ -157,6 +223,7 @@ export class PostedLink implements Socket {
     this.#over = true;
     this.#waiting = [];
     this.#waitingBytes = 0;
+    this.#burst?.release();
     this.#o.over();
   }
 }

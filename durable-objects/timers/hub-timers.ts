@@ -52,6 +52,12 @@ export class HubTimers {
     this.#run();
   }
 
+  /** Makes the alarm ring at once. The time must differ from that of an alarm that is ringing now. */
+  ringSoon(): void {
+    this.#armedAt = this.#clocks.now() + 1;
+    this.#clocks.setAlarm(this.#armedAt);
+  }
+
   #arm(at: Millis): { at: Millis; cancel: () => void } {
     const cancel = this.#clocks.after(Math.max(0, at - this.#clocks.now()), () => {
       this.#memory = null;

@@ -18,6 +18,8 @@ const MOST_LINKS = 7;
 const SAFETY_NETS = 60;
 /** Average cost of one link renewal at each end. Only one end stores the token, hence the fractions. */
 const RENEWAL = { requests: 2.5, rows: 1.5 } as const;
+/** Share of those ends that need an alarm to start a new call chain (REST-4). The alarm for the beat is then set again. */
+const ALARMS_PER_RENEWAL = 0.15;
 /** Processing time of one exchange between two hubs, excluding network latency. */
 const TURN_MS: DurationMs = 20;
 /** Duration of one health check of a nearby cluster, including the connection setup. */
@@ -74,6 +76,7 @@ function resting(
   let requests = 0;
   let rows = HOUR_MS / KEEP_COUNTS_EVERY_MS;
   let renewing = 0;
+  let extraAlarms = 0;
   let longest = groups.length === 0 ? 0 : TURN_MS;
   for (const others of groups) {
     const links = Math.min(others.length, MOST_LINKS);
@@ -81,6 +84,7 @@ function resting(
     // Anti-entropy of membership and catalog often shares a request with a probe of the same peer.
     const comparisons = HOUR_MS / (gossip.antiEntropyIntervalMs + network.restMs / 2) + HOUR_MS / 90_000;
     requests += beats * probes + comparisons * Math.max(0, 1 - probes / links) + RENEWAL.requests * renewals * links;
+    extraAlarms += ALARMS_PER_RENEWAL * renewals * links;
     rows += RENEWAL.rows * renewals * links;
     const mean = others.reduce((sum, other) => sum + roundTrip(federation, hub, other), 0) / others.length;
     longest = Math.max(longest, mean);
@@ -91,8 +95,8 @@ function resting(
     awakeMs: whole(beats * longest + renewing),
     requests: whole(requests),
     messagesReceived: 0,
-    alarmsRung: whole(beats),
-    alarmsSet: whole(beats),
+    alarmsRung: whole(beats + extraAlarms),
+    alarmsSet: whole(beats + 2 * extraAlarms),
     rowsWritten: whole(rows),
     rowsRead: 0,
   };

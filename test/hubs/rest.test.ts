@@ -37,13 +37,41 @@ async function countOf(hub: string, metric: string): Promise<number> {
   return Number(new RegExp(`^${metric}(?:\\{[^}]*\\})? (\\S+)`, "m").exec(String(body))?.[1] ?? 0);
 }
 
-test("REST-2: a rumor reaches hubs of both regions, and no message came over a socket", async () => {
+async function sumOf(metric: string): Promise<number> {
+  const counts = await Promise.all(HUBS.map((hub) => countOf(hub, metric)));
+  return counts.reduce((sum, count) => sum + count);
+}
+
+test("REST-5: hubs use sockets during a series of writes, and release them afterwards", async () => {
+  await expect
+    .poll(async () => (await call(us, "/hubs/global-hub/api/status", { role: "viewer" })).body, { timeout: 60_000 })
+    .toMatchObject({ consensus: { global: { voters: expect.arrayContaining(HUBS) } } });
+  const before = await sumOf("federation_socket_messages_total");
+  await eventually("messages on a socket", async () => {
+    for (let body = 0; body < 10; body++) {
+      const { status } = await call(eu, "/api/state/busy", { method: "PUT", role: "operator", body });
+      expect(status).toBeLessThan(300);
+    }
+    return (await sumOf("federation_socket_messages_total")) > before || undefined;
+  });
+  await eventually(
+    "a second in which no socket keeps a hub awake",
+    async () => {
+      const awake = await sumOf("federation_awake_seconds_total");
+      await sleep(1_000);
+      return (await sumOf("federation_awake_seconds_total")) - awake < 1 || undefined;
+    },
+    40_000,
+  );
+});
+
+test("REST-2: a rumor reaches hubs of both regions without a socket", async () => {
+  const messages = await sumOf("federation_socket_messages_total");
+  const requests = await sumOf("federation_peer_requests_total");
   const report = await allReceipts(us, await startTestMessage(us, "regional-us"));
   expect(report.delivered.map(({ hub_id }) => hub_id).sort()).toEqual([...HUBS].sort());
-  for (const hub of HUBS) {
-    expect(await countOf(hub, "federation_socket_messages_total")).toBe(0);
-    expect(await countOf(hub, "federation_peer_requests_total")).toBeGreaterThan(0);
-  }
+  expect(await sumOf("federation_socket_messages_total")).toBe(messages);
+  expect(await sumOf("federation_peer_requests_total")).toBeGreaterThan(requests);
 }, 60_000);
 
 test("REST-1, AGENT-6: an idle hub is rarely billed and is not restarted, even while agents ping it", async () => {

@@ -24,7 +24,8 @@ test.concurrent("economy: hubs are free to hibernate nearly all of the time, and
   const { counted, modelled, monthlyUsd } = await hubHours("economy", CLUSTERS_PER_HUB, ECONOMY);
   expect(counted.awakeMs / (HUBS * HOUR_MS)).toBeLessThan(0.05);
   expect(counted.messagesReceived).toBe(0);
-  expect(Math.abs(counted.alarmsSet / modelled.alarmsSet - 1)).toBeLessThan(0.05);
+  // The order of messages decides which renewals need an alarm, and each one counts for more than 1 % here.
+  expect(Math.abs(counted.alarmsSet / modelled.alarmsSet - 1)).toBeLessThan(0.1);
   // One extra row in this short observation extrapolates to 20 an hour.
   expect(Math.abs(counted.rowsWritten - modelled.rowsWritten) / HUBS).toBeLessThan(40);
   expect(Math.abs(monthlyUsd.modelled / monthlyUsd.counted - 1)).toBeLessThan(0.05);

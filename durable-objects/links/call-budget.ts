@@ -1,0 +1,126 @@
+/**
+ * Keeps a hub's calls to its peers within what the platform allows one invocation (docs/PLATFORM.md).
+ *
+ * The platform attributes a call to the object's newest invocation, whatever caused the call. Hubs that call each other
+ * therefore extend one chain of invocations until the platform refuses it. So each call carries its depth, and a call
+ * that does not fit into the current invocation waits for the next one. An alarm provides that, and starts a new chain.
+ */
+import { USER_AGENT } from "../version.ts";
+import type { Dialler } from "./dial.ts";
+
+/** Depth of the invocation that a request causes at the receiving hub. */
+export const DEPTH_HEADER = "x-mpreg-depth";
+
+/** Half of the platform's limit. A call that waits for a storage write may be attributed to a deeper invocation than we assume. */
+export const MAX_CALL_DEPTH = 8;
+/** Upper bound for a call from an edge: the client's edge, three forwards, and the hub. */
+const EDGE_CALL_DEPTH = 5;
+/** The platform allows six. Health checks must not time out in a queue behind calls to unreachable peers. */
+export const MAX_PEER_CONNECTIONS = 5;
+
+/** A call over the network invokes the peer's edge and then the peer. */
+const COSTS = {
+  stub: { depth: 1, connections: 0 },
+  network: { depth: 2, connections: 1 },
+} as const;
+
+export type Transport = keyof typeof COSTS;
+
+interface Invocation {
+  readonly depth: number;
+  /** Calls that wait for their response headers. */
+  connections: number;
+}
+
+interface WaitingCall {
+  readonly transport: Transport;
+  readonly start: (invocation: Invocation) => void;
+}
+
+export class CallBudget {
+  readonly #requestAlarm: () => void;
+  /** Bounded, because each link and each dial makes one call at a time, with a timeout. */
+  readonly #waiting = new Set<WaitingCall>();
+  /** Null in the object's constructor. The invocation that created the object follows it. */
+  #invocation: Invocation | null = null;
+  #isAlarmRequested = false;
+
+  /** `requestAlarm` makes the object's alarm ring as soon as possible. */
+  constructor(requestAlarm: () => void) {
+    this.#requestAlarm = requestAlarm;
+  }
+
+  invokedByAlarm(): void {
+    this.#isAlarmRequested = false;
+    this.#begin(1);
+  }
+
+  invokedByEdge(): void {
+    this.#begin(EDGE_CALL_DEPTH);
+  }
+
+  /** Without the header the chain may have any length, because the caller may be an older build. */
+  invokedByFetch(headers: Headers): void {
+    const depth = Number(headers.get(DEPTH_HEADER));
+    this.#begin(Number.isInteger(depth) && depth > 0 ? depth : MAX_CALL_DEPTH);
+  }
+
+  /** An event on a hibernated socket can create the object. Its depth is not documented. */
+  invokedBySocket(): void {
+    if (!this.#invocation) this.#begin(MAX_CALL_DEPTH);
+  }
+
+  /** Wraps `send`, so that each request waits until it fits into the budget or its signal is aborted. */
+  limit(transport: Transport, send: Dialler): Dialler {
+    return (request) =>
+      new Promise((resolve, reject) => {
+        const { signal } = request;
+        signal.throwIfAborted();
+        const call: WaitingCall = {
+          transport,
+          start: (invocation) => resolve(this.#send(request, send, transport, invocation)),
+        };
+        signal.addEventListener("abort", () => {
+          if (this.#waiting.delete(call)) reject(signal.reason);
+        });
+        this.#waiting.add(call);
+        this.#startWaiting();
+      });
+  }
+
+  #begin(depth: number): void {
+    this.#invocation = { depth, connections: 0 };
+    this.#startWaiting();
+  }
+
+  #startWaiting(): void {
+    const invocation = this.#invocation;
+    if (!invocation) return;
+    for (const call of this.#waiting) {
+      if (!fits(call.transport, invocation)) continue;
+      this.#waiting.delete(call);
+      call.start(invocation);
+    }
+    const needsAlarm = this.#waiting.size > 0;
+    if (needsAlarm && !this.#isAlarmRequested) this.#requestAlarm();
+    this.#isAlarmRequested = needsAlarm;
+  }
+
+  async #send(request: Request, send: Dialler, transport: Transport, invocation: Invocation): Promise<Response> {
+    const { depth, connections } = COSTS[transport];
+    request.headers.set(DEPTH_HEADER, String(invocation.depth + depth));
+    request.headers.set("user-agent", USER_AGENT);
+    invocation.connections += connections;
+    try {
+      return await send(request);
+    } finally {
+      invocation.connections -= connections;
+      this.#startWaiting();
+    }
+  }
+}
+
+function fits(transport: Transport, { depth, connections }: Invocation): boolean {
+  const cost = COSTS[transport];
+  return depth + cost.depth <= MAX_CALL_DEPTH && connections + cost.connections <= MAX_PEER_CONNECTIONS;
+}
