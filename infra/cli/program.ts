@@ -190,7 +190,8 @@ export const PART_NAMES = Object.values(PARTS).flatMap(Object.keys);
 /** Builds the program, loading only the command that `args` names. */
 export async function programFor(args: readonly string[]): Promise<Command> {
   // `MPREG_URL=` in a shell or a .env file means that it is not set.
-  for (const name of ["MPREG_URL", "MPREG_TOKEN"]) if (process.env[name]?.trim() === "") delete process.env[name];
+  for (const name of ["MPREG_URL", "MPREG_TOKEN", "MPREG_PLATFORM_LIMITS"])
+    if (process.env[name]?.trim() === "") delete process.env[name];
   const { version } = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as {
     version: string;
   };

@@ -27,7 +27,7 @@ import { type AskedGroup, awaitGroups, type GroupPatience, groupsOf } from "./gr
 import { releaseLock, takeLock } from "./leftovers.ts";
 import { loadPlatformSettings } from "./platform-settings.ts";
 import { allocatePorts, type PortMap, type PortRequest, portIsFree, refuseUnusable } from "./ports.ts";
-import { Region } from "./region.ts";
+import { Region, type RegionPlan } from "./region.ts";
 import { loadSecrets } from "./secrets.ts";
 import { startOrder } from "./start-order.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
@@ -35,7 +35,7 @@ import { AUTHENTICATION_OFF, ownToken, type Signing } from "./tokens.ts";
 import { loadTopology, type RegionPair, regionPairsOf, registrationFault } from "./topology.ts";
 import { awaitClusters, patienceMs, wakeHubs } from "./wake.ts";
 
-export interface PlanetOptions {
+export interface PlanetOptions extends Partial<Pick<RegionPlan, "platformLimits" | "codeUpdateDelayMs">> {
   readonly topologyFile: string;
   readonly stateDir: string;
   /** The port of the front door. */
@@ -155,6 +155,8 @@ class Launch {
         stateDir,
         bundle,
         platform,
+        platformLimits: this.#options.platformLimits ?? "off",
+        codeUpdateDelayMs: this.#options.codeUpdateDelayMs ?? 0,
         signing,
         log: progress,
         changed: () => this.#save({}),

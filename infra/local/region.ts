@@ -2,6 +2,8 @@
 import { join, relative } from "node:path";
 import type { Federation } from "../../hub-core/config/index.ts";
 import { CONSOLE_FILES } from "../console/build.ts";
+import { type Deferred, type Deployed, type Enforced, enforceLimits } from "../platform/enforce.ts";
+import type { LimitMode } from "../platform/limits.ts";
 import { answered } from "../rollout/open-requests.ts";
 import type { BackendConfig, BackendReady } from "./backend.ts";
 import type { Bundle } from "./bundle.ts";
@@ -29,6 +31,9 @@ export interface RegionPlan {
   readonly stateDir: string;
   readonly bundle: Bundle;
   readonly platform: PlatformSettings;
+  readonly platformLimits: LimitMode;
+  /** How long hubs keep the previous code and variables after an update. */
+  readonly codeUpdateDelayMs: number;
   readonly signing: Signing;
   readonly log: (line: string) => void;
   /** Called whenever one of its processes has started or ended. */
@@ -46,6 +51,9 @@ export class Region {
   readonly #backend: SupervisedProcess<Child<BackendReady>>;
   #pids = { runtime: 0, backend: 0 };
   #peerKey = "";
+  #deployed: Deployed | null = null;
+  /** Applies to the next start only, because hubs that were not running start with the new code. */
+  #deferred: Deferred | null = null;
 
   constructor(plan: RegionPlan) {
     this.#plan = plan;
@@ -125,6 +133,9 @@ export class Region {
     const runtime = await this.#runtime.release();
     const inTime = (await runtime?.stop(graceMs)) ?? true;
     this.#bundle = bundle;
+    const { codeUpdateDelayMs } = this.#plan;
+    if (runtime && this.#deployed && codeUpdateDelayMs > 0)
+      this.#deferred = { ...this.#deployed, until: Date.now() + codeUpdateDelayMs };
     await this.#runtime.start();
     return inTime;
   }
@@ -141,8 +152,13 @@ export class Region {
     const { storage } = this;
     for (const [group, reason] of await recoverGroups(federation, [storage], log)) log(`group ${group}: ${reason}`);
     const lost = await replaceDamaged(storage, log);
-    await writeWhole(configFile, this.#config(storage, lost, Object.keys(keys)));
-    const workerd = await startWorkerd(configFile, keys, join(stateDir, "logs", `${region}.log`));
+    const vars = this.#variables(lost);
+    this.#deployed = { bundle: this.#bundle.file, variables: { ...vars, ...keys } };
+    const enforced = await enforceLimits(this.#plan.platformLimits, directory, this.#deployed, this.#deferred);
+    this.#deferred = null;
+    const environment = { ...keys, ...enforced.secrets };
+    await writeWhole(configFile, this.#config(enforced.modules, vars, Object.keys(environment)));
+    const workerd = await startWorkerd(configFile, environment, join(stateDir, "logs", `${region}.log`));
     void workerd.exited
       .then(() => takeInventory(storage))
       .catch((error: unknown) => log(`${region}: ${String(error)}`));
@@ -156,26 +172,31 @@ export class Region {
     return workerd;
   }
 
-  #config({ home, key }: HubStorage, lost: readonly string[], secrets: readonly string[]): string {
-    const { stateDir, federation, region, regionUrls, platform, port } = this.#plan;
-    const bundle = this.#bundle;
+  #variables(lost: readonly string[]): Record<string, string> {
+    const { federation, region, regionUrls } = this.#plan;
+    return {
+      MPREG_REGION: region,
+      MPREG_FEDERATION: JSON.stringify(forWorker(federation)),
+      MPREG_REGION_URLS: JSON.stringify(regionUrls),
+      MPREG_LOG_LEVEL: federation.settings.monitoring.logLevel,
+      MPREG_BUILD: this.#bundle.hash,
+      ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
+    };
+  }
+
+  #config(modules: Enforced["modules"], vars: Record<string, string>, secrets: readonly string[]): string {
+    const { stateDir, platform, port } = this.#plan;
+    const { home, key } = this.storage;
     return workerdConfig({
       storageKey: key,
-      bundle: relative(home, bundle.file),
+      bundle: Object.fromEntries(Object.entries(modules).map(([name, file]) => [name, relative(home, file)])),
       storageDirectory: "storage",
       diskDirectory: relative(home, diskDirectory(stateDir)),
       assets: CONSOLE_FILES,
       compatibilityDate: platform.compatibilityDate,
       compatibilityFlags: platform.compatibilityFlags,
       listen: [`${HOST}:${port}`],
-      vars: {
-        MPREG_REGION: region,
-        MPREG_FEDERATION: JSON.stringify(forWorker(federation)),
-        MPREG_REGION_URLS: JSON.stringify(regionUrls),
-        MPREG_LOG_LEVEL: federation.settings.monitoring.logLevel,
-        MPREG_BUILD: bundle.hash,
-        ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
-      },
+      vars,
       secrets,
     });
   }

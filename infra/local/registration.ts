@@ -2,7 +2,7 @@
 import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchAsMpreg } from "../../client/user-agent.ts";
+import { USER_AGENT } from "../../client/user-agent.ts";
 import type { FederationCluster } from "../../hub-core/config/index.ts";
 
 export interface ClusterAgent {
@@ -114,7 +114,11 @@ export function registration(cluster: FederationCluster, url: string): Record<st
 /** Returns the HTTP status, or null if there was no response. */
 async function call(agent: ClusterAgent, method: string, path: string, body?: unknown): Promise<number | null> {
   try {
-    const headers = { authorization: `Bearer ${await agent.token()}`, "content-type": "application/json" };
+    const headers = {
+      authorization: `Bearer ${await agent.token()}`,
+      "content-type": "application/json",
+      "user-agent": USER_AGENT,
+    };
     const { status, answer } = await send(`${agent.edgeUrl}${path}`, { method, headers }, JSON.stringify(body));
     if (status >= 300 && status !== 404)
       console.error(`${agent.cluster.id}: ${method} ${path} gave ${status} ${answer.slice(0, 500)}`);

@@ -3,8 +3,8 @@
 export interface WorkerdConfig {
   /** Identifies the storage across restarts. Must be unique within the storage directory. */
   readonly storageKey: string;
-  /** File of the worker's bundle, relative to the configuration file. */
-  readonly bundle: string;
+  /** The worker's file, or its files by module name with the main module first. Relative to the configuration file. */
+  readonly bundle: string | Readonly<Record<string, string>>;
   readonly storageDirectory: string;
   /** A directory on the storage disk, through which hubs detect that the disk is full. */
   readonly diskDirectory?: string;
@@ -70,7 +70,7 @@ const config :Workerd.Config = (
 );
 
 const edge :Workerd.Worker = (
-  modules = [(name = "worker", esModule = embed ${text(config.bundle)})],
+  modules = [${modulesOf(config).join(", ")}],
   compatibilityDate = ${text(config.compatibilityDate)},
   compatibilityFlags = [${config.compatibilityFlags.map(text).join(", ")}],
   durableObjectNamespaces = [(className = "HubObject", uniqueKey = ${text(config.storageKey)}, enableSql = true)],
@@ -80,6 +80,11 @@ const edge :Workerd.Worker = (
   ],
 );
 `;
+}
+
+function modulesOf({ bundle }: WorkerdConfig): string[] {
+  const files = typeof bundle === "string" ? { worker: bundle } : bundle;
+  return Object.entries(files).map(([name, file]) => `(name = ${text(name)}, esModule = embed ${text(file)})`);
 }
 
 function socketsOf({ listen, listenPlain, keyPair }: WorkerdConfig): string[] {

@@ -4,7 +4,16 @@ import { dirname, join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
 import { compileWorker } from "../local/bundle.ts";
-import { BUILT, DEVELOPMENT_ENTRY, DIST, PROGRAMS, type Program, ROOT, WORKER_ENTRY } from "./layout.ts";
+import {
+  BUILT,
+  DEVELOPMENT_ENTRY,
+  DIST,
+  PLATFORM_WRAPPER_ENTRY,
+  PROGRAMS,
+  type Program,
+  ROOT,
+  WORKER_ENTRY,
+} from "./layout.ts";
 
 /** The entry `program:FILE` runs FILE after the polyfills. The imports are dynamic because esbuild reorders static ones across chunks. */
 const programEntries: Plugin = {
@@ -83,6 +92,7 @@ export async function compileWorkers(): Promise<void> {
   };
   await mkdir(dirname(BUILT.worker), { recursive: true });
   await writeFile(BUILT.worker, await compileWorker(WORKER_ENTRY));
+  await writeFile(BUILT.platformWrapper, await compileWorker(PLATFORM_WRAPPER_ENTRY));
   await writeFile(BUILT.workerEntry, await compileWorker(WORKER_ENTRY, { external: ["./federation.json"] }));
   await writeFile(BUILT.developmentEntry, await compileWorker(DEVELOPMENT_ENTRY, { plugins: [builtEntry] }));
 }

@@ -32,10 +32,12 @@ export const BUILT = {
   /** Still imports `./federation.json`, which each deployment supplies. */
   workerEntry: join(DIST, "worker/index.js"),
   developmentEntry: join(DIST, "worker/development.js"),
+  platformWrapper: join(DIST, "worker/platform-wrapper.js"),
 } as const;
 
 export const WORKER_ENTRY = IS_BUILT ? BUILT.workerEntry : join(ROOT, "workers/index.ts");
 export const DEVELOPMENT_ENTRY = IS_BUILT ? BUILT.developmentEntry : join(ROOT, "workers/development.ts");
+export const PLATFORM_WRAPPER_ENTRY = join(ROOT, "infra/platform/wrapper.ts");
 
 /** The file to give to `node`. */
 export function programFile(program: Program): string {

@@ -38,7 +38,7 @@ ${children.join("\n")}
 }
 
 async function started(size: number): Promise<Planet> {
-  const planet = await Planet.start(["us-east"], { federation: federation(size) });
+  const planet = await Planet.start(["us-east"], { federation: federation(size), platformLimits: "off" });
   await Promise.all(planet.regions.map((region) => call(region, "/health")));
   for (const region of planet.regions) await everyoneAlive(region, size + 1);
   await sleep(3_000);

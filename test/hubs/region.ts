@@ -1,4 +1,5 @@
 /** Regions on the real runtime, each a process of its own, running the worker as it is deployed. */
+import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -6,11 +7,14 @@ import { type JWTPayload, SignJWT } from "jose";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { bundleWorker } from "../../infra/local/bundle.ts";
 import { loadPlatformSettings } from "../../infra/local/platform-settings.ts";
+import { type Deployed, enforceLimits } from "../../infra/platform/enforce.ts";
+import { LIMIT_MODES, type LimitMode } from "../../infra/platform/limits.ts";
 import { Wire } from "./wire.ts";
 
 export const PEER_KEY = "the key by which the hubs of this test know each other";
 const USER_KEY = "the key that signs the tokens of this test's users";
 const SCRIPT = "edge";
+const DEFAULT_LIMITS = LIMIT_MODES.find((mode) => mode === process.env.MPREG_PLATFORM_LIMITS) ?? "on";
 
 export const FEDERATION = `
 federation: { name: test-planet, profile: responsive }
@@ -33,29 +37,27 @@ export interface LogLine {
   readonly [field: string]: unknown;
 }
 
+type RuntimeOptions = (codeUpdateDelayMs: number) => Promise<ConstructorParameters<typeof Miniflare>[0]>;
+
 export class Region {
   readonly id: string;
   readonly wire: Wire;
   /** What its hubs and its edge have logged. */
   readonly lines: readonly LogLine[];
-  readonly #options: () => ConstructorParameters<typeof Miniflare>[0];
+  readonly #options: RuntimeOptions;
   #runtime: Miniflare | null = null;
   #url: URL | null = null;
 
-  constructor(
-    id: string,
-    wire: Wire,
-    lines: readonly LogLine[],
-    options: () => ConstructorParameters<typeof Miniflare>[0],
-  ) {
+  constructor(id: string, wire: Wire, lines: readonly LogLine[], options: RuntimeOptions) {
     this.id = id;
     this.wire = wire;
     this.lines = lines;
     this.#options = options;
   }
 
-  async start(): Promise<void> {
-    this.#runtime = new Miniflare(this.#options());
+  /** Hubs keep the code and variables of the previous start for `codeUpdateDelayMs`, as they may after a deployment. */
+  async start(codeUpdateDelayMs = 0): Promise<void> {
+    this.#runtime = new Miniflare(await this.#options(codeUpdateDelayMs));
     this.#url = await this.#runtime.ready;
     await this.wire.connectTo(this.#url);
   }
@@ -87,6 +89,9 @@ export class Region {
 }
 
 export interface PlanetOptions {
+  readonly platformLimits?: LimitMode;
+  /** Entry of a Worker to run instead of the real one. */
+  readonly workerEntry?: string;
   /** Text of a federation file, or the JSON of a resolved federation. */
   readonly federation?: string;
   /** Further variables of a region's deployment, asked for at each start. */
@@ -107,23 +112,45 @@ export class Planet {
   }
 
   static async start(ids: readonly string[], options: PlanetOptions = {}): Promise<Planet> {
-    const { federation = FEDERATION, variables = () => ({}), disk, written } = options;
+    const { federation = FEDERATION, variables = () => ({}), disk, written, platformLimits = DEFAULT_LIMITS } = options;
     const directory = await mkdtemp(join(tmpdir(), "mpreg-test-"));
-    const [bundle, platform] = await Promise.all([bundleWorker(directory), loadPlatformSettings()]);
+    const [bundle, platform] = await Promise.all([
+      bundleWorker(directory, options.workerEntry),
+      loadPlatformSettings(),
+    ]);
     const wires = await Promise.all(ids.map(async (id) => ({ id, wire: await Wire.open() })));
     const urls = JSON.stringify(Object.fromEntries(wires.map(({ id, wire }) => [id, wire.url])));
     const regions = wires.map(({ id, wire }) => {
       const lines: LogLine[] = [];
-      const options = () =>
-        convertV4MiniflareOptions({
+      let deployed: Deployed | null = null;
+      const options: RuntimeOptions = async (delayMs) => {
+        const deferred = deployed && delayMs > 0 ? { ...deployed, until: Date.now() + delayMs } : null;
+        deployed = {
+          bundle: bundle.file,
+          variables: {
+            MPREG_REGION: id,
+            MPREG_FEDERATION: federation,
+            MPREG_REGION_URLS: urls,
+            MPREG_LOG_LEVEL: "error",
+            MPREG_PEER_KEY: PEER_KEY,
+            JWT_SECRET_KEY: USER_KEY,
+            ...variables(id),
+          },
+        };
+        const home = await mkdtemp(join(directory, "modules-"));
+        const { modules, secrets } = await enforceLimits(platformLimits, home, deployed, deferred);
+        return convertV4MiniflareOptions({
           handleStructuredLogs: ({ message }) => {
             if (message.startsWith("{")) lines.push(JSON.parse(message) as LogLine);
             else process.stderr.write(`${id}: ${message}\n`);
           },
           name: SCRIPT,
           unsafeInspectDurableObjects: true,
-          modules: true,
-          scriptPath: bundle.file,
+          modules: Object.entries(modules).map(([name, file]) => ({
+            type: "ESModule",
+            path: join(directory, name),
+            contents: readFileSync(file, "utf8"),
+          })),
           modulesRoot: directory,
           cf: false,
           compatibilityDate: platform.compatibilityDate,
@@ -135,16 +162,9 @@ export class Planet {
           },
           resourcePersistencePath: join(directory, id),
           ...(written && { handleStructuredLogs: ({ message }: { message: string }) => written(message) }),
-          bindings: {
-            MPREG_REGION: id,
-            MPREG_FEDERATION: federation,
-            MPREG_REGION_URLS: urls,
-            MPREG_LOG_LEVEL: "error",
-            MPREG_PEER_KEY: PEER_KEY,
-            JWT_SECRET_KEY: USER_KEY,
-            ...variables(id),
-          },
+          bindings: { ...deployed.variables, ...secrets },
         });
+      };
       return new Region(id, wire, lines, options);
     });
     await Promise.all(regions.map((region) => region.start()));

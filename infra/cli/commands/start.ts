@@ -13,10 +13,12 @@ import type { Planet } from "../../local/planet.ts";
 import { HIGHEST_PORT, refuseUnusable, UnusablePort } from "../../local/ports.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology, loadTopology, registrationFault } from "../../local/topology.ts";
 import { programFile } from "../../package/layout.ts";
+import { LIMIT_MODES, LIMITS, type LimitMode } from "../../platform/limits.ts";
 import { RegionNotWell } from "../../rollout/region-health.ts";
 import { CommandError, EXIT } from "../errors.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
+import { durationMs } from "../parse-time.ts";
 import { mpregLine } from "../shell.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { jsonOption, stateDirOption } from "../target.ts";
@@ -26,6 +28,8 @@ interface StartOptions {
   /** Undefined unless `--port` was given. */
   readonly port?: string;
   readonly worker?: string;
+  readonly platformLimits: LimitMode;
+  readonly codeUpdateDelay: string;
   readonly stateDir: string;
   readonly detach?: boolean;
   readonly json?: boolean;
@@ -42,6 +46,20 @@ export function startCommand(command: Command): Command {
     )
     .option("--port <port>", `port of the front door (default: ${USUAL_PORT}, or the next free one)`)
     .option("--worker <file>", "entry file of another build of the worker, for testing updates")
+    .addOption(
+      new Option(
+        "--platform-limits <mode>",
+        "enforce Cloudflare's limits; strict also refuses clients without a User-Agent",
+      )
+        .choices(LIMIT_MODES)
+        .default("on")
+        .env("MPREG_PLATFORM_LIMITS"),
+    )
+    .option(
+      "--code-update-delay <seconds>",
+      "let hubs keep their old code and variables this long after an update, at most 300",
+      "0",
+    )
     .addOption(stateDirOption())
     .option("--detach", "return once the planet is healthy, and leave it running")
     .addOption(jsonOption())
@@ -54,6 +72,13 @@ async function start(options: StartOptions): Promise<void> {
   const stateDir = resolve(options.stateDir);
   const topologyFile = resolve(options.topology);
   const workerEntry = options.worker === undefined ? undefined : resolve(options.worker);
+  const { platformLimits } = options;
+  const codeUpdateDelayMs = durationMs(options.codeUpdateDelay, "--code-update-delay", {
+    unit: "s",
+    mostMs: LIMITS.code_update_delay_ms,
+  });
+  if (codeUpdateDelayMs > 0 && platformLimits === "off")
+    throw new CommandError("--code-update-delay needs --platform-limits on or strict", EXIT.usage);
   const began = Date.now();
   try {
     const { clusters } = await loadTopology(topologyFile);
@@ -87,6 +112,8 @@ async function start(options: StartOptions): Promise<void> {
       port: port ?? USUAL_PORT,
       isPortChosen: port !== null,
       workerEntry,
+      platformLimits,
+      codeUpdateDelayMs,
       progress: timed(began, () => started !== null),
     });
     endSteps();
@@ -146,6 +173,10 @@ async function startDetached(
     topologyFile,
     "--state-dir",
     stateDir,
+    "--platform-limits",
+    options.platformLimits,
+    "--code-update-delay",
+    options.codeUpdateDelay,
     ...(port === null ? [] : ["--port", String(port)]),
     ...(options.worker === undefined ? [] : ["--worker", resolve(options.worker)]),
   ];

@@ -1,0 +1,100 @@
+/** One invocation of a Worker or an object, with the limits that apply to the calls that it makes. */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { LIMITS } from "./limits.ts";
+
+/** Owner of the running code. A request to the edge has one invocation. In an object, the newest one replaces the last. */
+export interface Scope {
+  invocation: Invocation;
+}
+
+export const scopes = new AsyncLocalStorage<Scope>();
+
+/** An overloaded object would otherwise log thousands of lines a second. */
+const LOG_EVERY_MS = 1_000;
+const loggedAt = new Map<string, number>();
+/** Starts at the depth of an edge's call to its hub, which is not worth a line. */
+let deepest = 2;
+
+/** A request is turned into text only when it is logged. */
+export type Call = string | Pick<Request, "method" | "url">;
+
+export class Invocation {
+  readonly depth: number;
+  readonly #node: string;
+  readonly #cause: Call;
+  #connections = 0;
+  #queue: Set<() => void> | null = null;
+
+  /** `node` is a hub id or "edge". */
+  constructor(node: string, cause: Call, depth: number) {
+    this.#node = node;
+    this.#cause = cause;
+    this.depth = depth;
+    if (depth <= deepest) return;
+    deepest = depth;
+    this.#log("info", "platform_deepest_call", {});
+  }
+
+  exceeded(limit: keyof typeof LIMITS | "user_agent", call: Call = this.#cause): void {
+    const key = `${this.#node} ${limit}`;
+    const now = Date.now();
+    if (now - (loggedAt.get(key) ?? 0) < LOG_EVERY_MS) return;
+    loggedAt.set(key, now);
+    this.#log("warn", "platform_limit_exceeded", { limit, call: describe(call) });
+  }
+
+  /** Returns the depth at which the callee runs. Throws the platform's error if that is too deep. */
+  descend(call: Call): number {
+    if (this.depth < LIMITS.call_depth) return this.depth + 1;
+    this.exceeded("call_depth", call);
+    throw new Error("Subrequest depth limit exceeded");
+  }
+
+  /** Queues the request while six others wait for their response headers. */
+  async connect(request: Request, send: (request: Request) => Promise<Response>): Promise<Response> {
+    if (this.#connections < LIMITS.waiting_connections) this.#connections += 1;
+    else await this.#awaitConnection(request);
+    try {
+      return await send(request);
+    } finally {
+      const next = this.#queue?.values().next().value;
+      if (next) next();
+      else this.#connections -= 1;
+    }
+  }
+
+  #awaitConnection(request: Request): Promise<void> {
+    const { signal } = request;
+    signal.throwIfAborted();
+    this.exceeded("waiting_connections", request);
+    this.#queue ??= new Set();
+    const queue = this.#queue;
+    return new Promise((resolve, reject) => {
+      const start = (): void => {
+        queue.delete(start);
+        resolve();
+      };
+      queue.add(start);
+      signal.addEventListener("abort", () => {
+        if (queue.delete(start)) reject(signal.reason);
+      });
+    });
+  }
+
+  #log(level: "info" | "warn", event: string, fields: Readonly<Record<string, string>>): void {
+    const context = { node_id: this.#node, invoked_by: describe(this.#cause), depth: this.depth };
+    console[level](JSON.stringify({ time: new Date().toISOString(), level, event, ...context, ...fields }));
+  }
+}
+
+/** The runtime calls some callbacks, such as those of streams, outside of any scope. */
+export function currentInvocation(): Invocation {
+  return scopes.getStore()?.invocation ?? new Invocation("unknown", "callback", 1);
+}
+
+/** Omits credentials and the query, which may contain secrets. */
+function describe(call: Call): string {
+  if (typeof call === "string") return call;
+  const url = URL.parse(call.url);
+  return `${call.method} ${url ? url.origin + url.pathname : "(invalid URL)"}`;
+}

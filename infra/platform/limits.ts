@@ -1,0 +1,25 @@
+/** Cloudflare's limits that workerd does not enforce. docs/PLATFORM.md gives the source of each. */
+export const LIMITS = {
+  call_depth: 16,
+  waiting_connections: 6,
+  row_bytes: 2_000_000,
+  wait_until_ms: 30_000,
+  object_requests_per_second: 1_000,
+  code_update_delay_ms: 300_000,
+} as const;
+
+/** `on` only logs an outside client without a `User-Agent`, and `strict` refuses it. Both refuse a Worker without one. */
+export const LIMIT_MODES = ["on", "strict", "off"] as const;
+
+export type LimitMode = (typeof LIMIT_MODES)[number];
+
+/** Passed to the wrapper as JSON, in the variable `PLATFORM`. */
+export interface Enforcement {
+  readonly isStrict: boolean;
+  /** Set if objects keep the previous deployment for a while. */
+  readonly previous?: {
+    readonly until: number;
+    /** The variables and secrets that had another value. Null marks one that did not exist. */
+    readonly variables: Readonly<Record<string, string | null>>;
+  };
+}

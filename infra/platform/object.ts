@@ -1,0 +1,98 @@
+/** Applies the limits to a Durable Object class, and defers its code updates. */
+import { DurableObject } from "cloudflare:workers";
+import { type Call, Invocation, type Scope, scopes } from "./invocation.ts";
+import type { Enforcement } from "./limits.ts";
+import { type Bindings, depthOf, type Invokable, limitBindings } from "./outgoing.ts";
+import { RequestRate } from "./request-rate.ts";
+import { limitRows } from "./rows.ts";
+
+export type ObjectClass = new (ctx: DurableObjectState, env: Bindings) => object;
+
+/** The constructor does not learn who called. At least one invocation came before. */
+const CONSTRUCTOR_DEPTH = 2;
+
+/** Ids of the objects that have run. An object that starts again after hibernating gets the new code. */
+const started = new Set<string>();
+
+export function limitObject(Current: ObjectClass, Previous: ObjectClass): ObjectClass {
+  return class extends DurableObject<Bindings> implements Invokable {
+    readonly #name: string;
+    readonly #scope: Scope;
+    readonly #object: object;
+    readonly #rate = new RequestRate();
+    /** When the object is reset to adopt the new code. Null if it runs the new code. */
+    readonly #updateAt: number | null;
+
+    constructor(ctx: DurableObjectState, env: Bindings) {
+      super(ctx, env);
+      const id = ctx.id.toString();
+      this.#name = ctx.id.name ?? id;
+      this.#scope = { invocation: new Invocation(this.#name, "constructor", CONSTRUCTOR_DEPTH) };
+      limitRows(ctx.storage.sql);
+      const { previous } = JSON.parse(env.PLATFORM) as Enforcement;
+      const isDeferred = previous !== undefined && Date.now() < previous.until && !started.has(id);
+      started.add(id);
+      this.#updateAt = isDeferred ? previous.until : null;
+      const bindings = limitBindings(env);
+      this.#object = scopes.run(this.#scope, () =>
+        isDeferred ? new Previous(ctx, withVariables(bindings, previous.variables)) : new Current(ctx, bindings),
+      );
+    }
+
+    invoke(depth: number, method: string, args: unknown[]): Promise<unknown> {
+      return this.#request(`${method}()`, depth, method, args);
+    }
+
+    override fetch(request: Request): Promise<Response> {
+      return this.#request(request, depthOf(request), "fetch", [request]);
+    }
+
+    override alarm(...args: unknown[]): Promise<void> {
+      return this.#run(new Invocation(this.#name, "alarm", 1), "alarm", args);
+    }
+
+    override webSocketMessage(...args: unknown[]): Promise<void> {
+      return this.#socketEvent("webSocketMessage", args);
+    }
+
+    override webSocketClose(...args: unknown[]): Promise<void> {
+      return this.#socketEvent("webSocketClose", args);
+    }
+
+    override webSocketError(...args: unknown[]): Promise<void> {
+      return this.#socketEvent("webSocketError", args);
+    }
+
+    /** Keeps the depth, because the platform does not promise that a socket event starts a new chain. */
+    #socketEvent(method: string, args: unknown[]): Promise<void> {
+      return this.#run(new Invocation(this.#name, method, this.#scope.invocation.depth), method, args);
+    }
+
+    async #request<T>(call: Call, depth: number, method: string, args: unknown[]): Promise<T> {
+      const invocation = new Invocation(this.#name, call, depth);
+      const delayMs = this.#rate.admit(Date.now());
+      if (delayMs !== 0) invocation.exceeded("object_requests_per_second");
+      if (delayMs === null) throw Object.assign(new Error("Durable Object is overloaded"), { overloaded: true });
+      if (delayMs > 0) await scheduler.wait(delayMs);
+      return this.#run(invocation, method, args);
+    }
+
+    #run<T>(invocation: Invocation, method: string, args: unknown[]): T {
+      // Checked on each event, because a timer would keep the object from hibernating.
+      if (this.#updateAt !== null && Date.now() >= this.#updateAt) {
+        invocation.exceeded("code_update_delay_ms");
+        this.ctx.abort("Durable Object reset because its code was updated");
+      }
+      const handler: unknown = Reflect.get(this.#object, method);
+      if (typeof handler !== "function")
+        throw new TypeError(`The RPC receiver does not implement the method "${method}".`);
+      this.#scope.invocation = invocation;
+      return scopes.run(this.#scope, () => handler.apply(this.#object, args) as T);
+    }
+  };
+}
+
+function withVariables(bindings: Bindings, variables: Readonly<Record<string, string | null>>): Bindings {
+  const entries = Object.entries(variables).map(([name, value]) => [name, value ?? undefined] as const);
+  return { ...bindings, ...Object.fromEntries(entries) };
+}

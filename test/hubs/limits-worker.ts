@@ -1,0 +1,97 @@
+/** A Worker that exceeds each limit of the platform on request. */
+import { DurableObject } from "cloudflare:workers";
+
+interface Env {
+  readonly HUB: DurableObjectNamespace<HubObject>;
+  readonly MPREG_REGION_URLS: string;
+  readonly GREETING: string;
+}
+
+const HEADERS = { "user-agent": "test" };
+
+const objectOf = ({ HUB }: Env, name: string): DurableObjectStub<HubObject> => HUB.get(HUB.idFromName(name));
+const ownUrl = (env: Env): string => Object.values<string>(JSON.parse(env.MPREG_REGION_URLS)).join();
+
+/** Returns how many invocations the chain had left, as the edge saw it. */
+async function askChainHeader(env: Env): Promise<string> {
+  return (await fetch(`${ownUrl(env)}/chain-header`, { headers: HEADERS })).text();
+}
+
+export class HubObject extends DurableObject<Env> {
+  readonly #rang = Promise.withResolvers<string>();
+
+  async descend(left: number): Promise<string> {
+    return left === 0 ? "done" : objectOf(this.env, `link-${left}`).descend(left - 1);
+  }
+
+  async callFromAlarm(): Promise<string> {
+    await this.ctx.storage.setAlarm(Date.now());
+    return this.#rang.promise;
+  }
+
+  override async alarm(): Promise<void> {
+    this.#rang.resolve(await askChainHeader(this.env));
+  }
+
+  async callFromSocket(): Promise<string> {
+    const { webSocket } = await fetch(`${ownUrl(this.env)}/socket`, { headers: { ...HEADERS, upgrade: "websocket" } });
+    webSocket?.accept();
+    return new Promise((resolve) => webSocket?.addEventListener("message", () => resolve(askChainHeader(this.env))));
+  }
+
+  /** Stores two rows of this size in one statement. */
+  store(bytes: number): string {
+    const row = [new Uint8Array(bytes / 2), "é".repeat(bytes / 4)];
+    this.ctx.storage.sql.exec("CREATE TABLE IF NOT EXISTS big (a, b)");
+    this.ctx.storage.sql.exec("INSERT INTO big VALUES (?, ?), (?, ?)", ...row, ...row);
+    return "done";
+  }
+
+  greet(): string {
+    return this.env.GREETING;
+  }
+}
+
+async function act(request: Request, env: Env, ctx: ExecutionContext): Promise<Response | string | null> {
+  const [, action = "", argument] = new URL(request.url).pathname.split("/");
+  const n = Number(argument);
+  const object = objectOf(env, action);
+  switch (action) {
+    case "objects":
+      return object.descend(n - 2);
+    case "workers":
+      return n === 1 ? "done" : fetch(`${ownUrl(env)}/workers/${n - 1}`, { headers: HEADERS });
+    case "chain-header":
+      return request.headers.get("cf-ew-via");
+    case "from-alarm":
+      return object.callFromAlarm();
+    case "from-socket":
+      return object.callFromSocket();
+    case "socket": {
+      const { 0: client, 1: server } = new WebSocketPair();
+      server.accept();
+      server.send("hello");
+      server.close();
+      return new Response(null, { status: 101, webSocket: client });
+    }
+    case "anonymous":
+      return fetch(`${ownUrl(env)}/workers/1`);
+    case "connections":
+      await Promise.all(Array.from({ length: 8 }, (_, i) => fetch(`http://127.0.0.1:${n}/${i}?token=secret`)));
+      return "done";
+    case "background":
+      ctx.waitUntil(fetch(`http://127.0.0.1:${n}`));
+      return "done";
+    case "row":
+      return object.store(n);
+    default:
+      return object.greet();
+  }
+}
+
+export default {
+  async fetch(request, env, ctx) {
+    const result = await act(request, env, ctx).catch(String);
+    return result instanceof Response ? result : new Response(result);
+  },
+} satisfies ExportedHandler<Env>;
