@@ -1,7 +1,10 @@
 /** Timeouts after which the client fails over to another edge. */
 
 export const ANSWER_WITHIN_MS = 15_000;
-/** Timeout for proxied requests. By default an edge tries three clusters for 30 s each. */
+/**
+ * Timeout for proxied requests. It is well above the edge's default `proxy.timeout`, so the edge reports a timeout
+ * first.
+ */
 export const SERVICE_WITHIN_MS = 100_000;
 /** Slowest expected upload rate. The proxy uses the same value. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
