@@ -82,7 +82,7 @@ export async function allPages<Page extends { readonly next_cursor: string | nul
 
 /** Encodes a path parameter, which the typed client inserts as it is. */
 export function segment(name: string): string {
-  // In a URL, these would address the list or its parent.
+  // Reject "", "." and "..", because the URL would then address the list or its parent.
   if (/^\.{0,2}$/.test(name)) throw usageError(`expected a name or an id, not "${name}"`);
   return encodeURIComponent(name);
 }

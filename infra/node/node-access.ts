@@ -22,7 +22,7 @@ interface NodeAccess {
 interface LocalNode extends Pick<NodeAccess, "url" | "security" | "startedAt"> {
   readonly isRunning: boolean;
   readonly isGlobal: boolean;
-  /** Null: the node was given a key, and `JWT_SECRET_KEY` is not set here. */
+  /** The signing key. Null if the node's key is not stored and `JWT_SECRET_KEY` is not set here. */
   readonly key: string | null;
 }
 
