@@ -1,4 +1,4 @@
-/** A hub as the edge reaches it. */
+/** The edge's RPC interface to a hub. */
 
 import { type Deployment, type Env, hubObject } from "../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
