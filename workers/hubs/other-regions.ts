@@ -43,7 +43,7 @@ export interface ElsewhereOptions extends AskOptions {
   /** Whether to try another hub after one may have received the request without replying. */
   readonly mayRepeat: boolean;
   /** True if this region's hubs are starting. They are asked again after each remote timeout. */
-  readonly isStartingHere: boolean;
+  readonly isStartingHere?: boolean;
 }
 
 /** One instance per isolate. */
