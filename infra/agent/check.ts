@@ -49,7 +49,7 @@ async function socketProblem(url: string, timeoutMs: number): Promise<string | n
   } catch (error) {
     if (signal.aborted) return checkProblem({ kind: "timeout" }, url, timeoutMs);
     const fault = socketFault(error) ?? "failed";
-    if (fault === "tls_missing" || (isSecure && fault === "no_answer"))
+    if (fault === "tls_missing")
       return `${url} does not speak TLS: should it begin with ${isGrpc ? "grpc" : "tcp"}://?`;
     return checkProblem({ kind: "refused", fault: fault === "no_answer" ? "failed" : fault }, url, timeoutMs);
   } finally {
