@@ -3,8 +3,9 @@ import { consensusMessages, relayMessages, traceMessages } from "./consensus-mes
 import { gossipMessages, receiptMessages } from "./gossip-messages.ts";
 import { linkMessages, partMessages, standInMessages } from "./link-messages.ts";
 import { membershipMessages } from "./membership-messages.ts";
-import { type Message, messageSince } from "./messages.ts";
+import { BY_VERSION, type Message, messageSince } from "./messages.ts";
 import { registryMessages } from "./registry-messages.ts";
+import { NEWEST_VERSION } from "./versions.ts";
 
 const since = (kind: string): number => messageSince(kind as Message["kind"]);
 
@@ -30,4 +31,14 @@ test("WIRE-12: part, stand-in, consensus and relay messages require version 2", 
 
 test("WIRE-12: traces came with version 3", () => {
   for (const kind of Object.keys(traceMessages)) expect([kind, since(kind)]).toEqual([kind, 3]);
+});
+
+test("WIRE-12: a new message kind needs a new protocol version", () => {
+  // Add an entry for a new version. Never raise a count, because released hubs would reject the new message.
+  const counts = Object.entries(BY_VERSION).map(([version, kinds]) => [version, Object.keys(kinds).length]);
+  expect({ 4: 0, ...Object.fromEntries(counts) }).toEqual({ 1: 26, 2: 15, 3: 1, 4: 0 });
+});
+
+test("WIRE-12: NEWEST_VERSION in versions.ts covers every message, so that links can send it", () => {
+  expect(Math.max(...Object.keys(BY_VERSION).map(Number))).toBeLessThanOrEqual(NEWEST_VERSION);
 });

@@ -45,3 +45,9 @@ test("every page of docs/ can be reached from README.md", () => {
   for (const page of reached) for (const { file } of linksOf(page)) if (file.endsWith(".md")) reached.add(file);
   expect(PAGES.filter((page) => !reached.has(page))).toEqual([]);
 });
+
+test("the files that CONTRIBUTING.md names exist", () => {
+  const paths = proseOf("CONTRIBUTING.md").match(/(?<=`)[\w-]+\/[\w*./-]+(?=`)/g) ?? [];
+  expect(paths.length).toBeGreaterThan(10);
+  expect(paths.filter((path) => globSync(path, { cwd: root }).length === 0)).toEqual([]);
+});
