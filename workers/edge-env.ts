@@ -1,15 +1,26 @@
 /** Per-request dependencies of the route handlers. */
 import type { Deployment, Env } from "../durable-objects/deployment/index.ts";
 import type { ClusterId, HubId } from "../hub-core/common/types.ts";
-import type { Caller, Request as HubRequest } from "../hub-core/hub/index.ts";
-import type { Position, RouteQuestion } from "../hub-core/routing/index.ts";
+import type { Caller } from "../hub-core/hub/index.ts";
+import type { LatencyObservation, Position, RouteQuestion } from "../hub-core/routing/index.ts";
 import type { TokenKeys } from "./auth/index.ts";
 import type { BodyVariables } from "./http/index.ts";
 import type { Handover, Handovers, Hubs, OtherRegions } from "./hubs/index.ts";
 import type { PlaceFinder } from "./position/index.ts";
-import type { Decided, Held } from "./routing/edge-router.ts";
+import type { Decided } from "./routing/edge-router.ts";
+import type { Held } from "./sync/index.ts";
 import type { Telemetry } from "./telemetry/index.ts";
 import type { CatalogFeeds } from "./watch/catalog/feeds.ts";
+
+/** Sends the isolate's observations to hubs. */
+export interface Reporter {
+  /** Makes the cluster's hub check it at once. Runs in the background, like `latencyBounds`. */
+  unreachable(cluster: ClusterId, owner: HubId): void;
+  latencyBounds(observations: readonly LatencyObservation[]): void;
+  /** Sends buffered metrics now, for a request that is about to read them. */
+  flushCounts(): Promise<void>;
+  flushDecisions(): Promise<void>;
+}
 
 export interface EdgeBindings {
   readonly deployment: Deployment;
@@ -19,8 +30,6 @@ export interface EdgeBindings {
   decisionId?: string | null;
   readonly hubs: Hubs;
   readonly telemetry: Telemetry;
-  /** Flushes this isolate's metrics to a hub of this region. */
-  readonly handInCounts: () => Promise<void>;
   /** The hub named by a `/hubs/{id}` path prefix, if any. */
   readonly addressed: HubId | null;
   /** Forwarding metadata from the previous edge. `FROM_CLIENT` if the request was not forwarded. */
@@ -34,12 +43,7 @@ export interface EdgeBindings {
   readonly mirrored: () => Promise<Held | null>;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
-  /** Reports an unreachable cluster to its hub, which checks it at once. */
-  readonly doubt: (cluster: ClusterId, owner: HubId) => void;
-  /** Sends a request to a hub of this region in the background. */
-  readonly tell: (question: HubRequest) => void;
-  /** Flushes this isolate's buffered routing decisions to the hubs. */
-  readonly tellDecisions: () => Promise<void>;
+  readonly reporter: Reporter;
   /** The client's position according to IP geolocation. */
   readonly network: Position;
   readonly findPlace: PlaceFinder;

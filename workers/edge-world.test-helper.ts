@@ -149,6 +149,8 @@ function envOf(world: EdgeWorld, region: string): Env {
     return said === "silent" ? new Promise(() => undefined) : said;
   };
   const heard = (hub: string, { caller, ...question }: Question): Promise<Reply> => {
+    // Syncs run on timers, and could be recorded in a later test.
+    if (question.kind === "edge-sync") return Promise.resolve(answered({ catalog: null, revoked: null, wait_ms: 0 }));
     world.callers.push(caller);
     return ask(hub, question);
   };

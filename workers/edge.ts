@@ -1,14 +1,13 @@
 /** The edge's request entry point. It resolves the addressed hub, then forwards the request or passes it to the app. */
 import { DeploymentError, type Env } from "../durable-objects/deployment/index.ts";
 import type { Problem } from "../hub-core/common/problem.ts";
-import type { Coordinates, HubId } from "../hub-core/common/types.ts";
+import type { HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
 import type { Position } from "../hub-core/routing/index.ts";
 import { tooManyRequests } from "./admission.ts";
 import { app } from "./app.ts";
 import { anyone, refuseRemoteWhenAuthIsOff } from "./auth/index.ts";
-import type { SendReport } from "./doubts/doubts.ts";
-import { reportToOwner } from "./doubts/report-to-owner.ts";
+import { bindingsOf, type RequestScope } from "./bindings.ts";
 import type { EdgeBindings } from "./edge-env.ts";
 import {
   DEFECT,
@@ -25,18 +24,16 @@ import {
   edgeName,
   forward,
   forwardedWithin,
-  type Handover,
   Hubs,
   locateHub,
   namespaceStubs,
-  nearestFirst,
-  onBehalfOf,
   type StubOf,
 } from "./hubs/index.ts";
 import { type Isolate, isolateOf } from "./isolate.ts";
-import { clientPosition, coordinatesOf, networkPosition } from "./position/index.ts";
-import { type HubClient, plainRoute } from "./routing/index.ts";
-import { CounterFlush, continued, count, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry/index.ts";
+import { networkPosition } from "./position/index.ts";
+import { plainRoute } from "./routing/index.ts";
+import type { HubClient } from "./sync/index.ts";
+import { continued, count, telemetryOf } from "./telemetry/index.ts";
 
 /** workerd builds the request URL from `Host` without validating it. RFC 9112 §3.2 requires a 400 response. */
 const INVALID_HOST = invalid([{ path: "header.host", message: "expected a host name or an IP address, and a port" }]);
@@ -65,14 +62,25 @@ export async function handle(request: Request, env: Env, ctx: ExecutionContext):
 }
 
 async function answer(request: Request, env: Env, isolate: Isolate, ctx: ExecutionContext): Promise<Response> {
-  const { deployment, handovers } = isolate;
+  const { deployment } = isolate;
   const startedAt = Date.now();
   const caller = anyone(requestIdOf(request.headers), continued(request.headers));
   const telemetry = telemetryOf(env, caller, deployment.federation.settings.monitoring.logLevel);
   const stubOf = stubsFor(env, isolate, ctx);
-  // Schedule the metrics flush first, so that it also covers requests that fail early.
-  const handedIn = counterFlush.soon(startedAt, () => handIn(isolate, stubOf));
-  if (handedIn) ctx.waitUntil(handedIn);
+  const hubClient: HubClient = {
+    hubs: new Hubs({ candidates: isolate.widest, stubOf, telemetry }),
+    keep: (work) => ctx.waitUntil(work),
+  };
+  try {
+    return await dispatch(request, { env, isolate, ctx, startedAt, caller, telemetry, stubOf, hubClient });
+  } finally {
+    isolate.sync.reportSoon(hubClient);
+  }
+}
+
+async function dispatch(request: Request, scope: RequestScope): Promise<Response> {
+  const { env, isolate, ctx, startedAt, caller, telemetry, hubClient } = scope;
+  const { deployment, handovers } = isolate;
   if (!URL.canParse(request.url)) {
     count(telemetry, caller, { method: request.method, route: "none", status: INVALID_HOST.status, startedAt });
     return refusal(caller, INVALID_HOST);
@@ -85,38 +93,20 @@ async function answer(request: Request, env: Env, isolate: Isolate, ctx: Executi
     count(telemetry, caller, { method: request.method, route: "none", status: tooMany.status, startedAt });
     return refusal(caller, tooMany);
   }
-  const { ASSETS: assets, CLUSTERS: clusters } = env;
-  const about = { search: asked.search, hub, handover, isolate, assets, clusters, stubOf, caller, telemetry, ctx };
-  const network = (): Position => networkOf(request, about);
-  const behind = behindOf(about);
+  const network = (): Position =>
+    networkPosition(
+      { cf: request.cf ?? null, forwarded: handover.client, region: deployment.region },
+      isolate.findPlace,
+    );
   const plain =
-    hub === null ? await plainRoute(request, asked, { startedAt, caller, telemetry, isolate, network, behind }) : null;
+    hub === null
+      ? await plainRoute(request, asked, { startedAt, caller, telemetry, isolate, network, hubClient })
+      : null;
   if (plain) return plain;
-  const bindings = bindingsOf(about, network(), behind);
+  const bindings = bindingsOf(scope, { addressed: hub, handover, network: network() }, asked.search);
   const addressed = hub === null ? request : new Request(withPath(request.url, path), request);
   if (hub !== null && !deployment.hosted.includes(hub)) return elsewhere(addressed, hub, env, isolate, bindings);
   return app.fetch(addressed, bindings, ctx);
-}
-
-/** Counts are of the isolate. */
-const counterFlush = new CounterFlush(isolateMetrics);
-
-function handIn({ here, deployment }: Isolate, stubOf: StubOf): Promise<void> {
-  return counterFlush.now(nearestFirst(here, deployment.region.coordinates), stubOf);
-}
-
-interface Surroundings {
-  readonly search: string;
-  /** The hub named by a `/hubs/{id}` path prefix, if any. */
-  readonly hub: HubId | null;
-  readonly handover: Handover;
-  readonly isolate: Isolate;
-  readonly assets: Env["ASSETS"] | undefined;
-  readonly clusters: Env["CLUSTERS"] | undefined;
-  readonly stubOf: StubOf;
-  readonly caller: Caller;
-  readonly telemetry: Telemetry;
-  readonly ctx: ExecutionContext;
 }
 
 /** Creates stubs for this request. Workers cannot share stubs between requests. */
@@ -126,83 +116,10 @@ function stubsFor({ HUB }: Env, { deployment, calls, arrivals, router }: Isolate
   return arrivals.through(router.writes.noted(calls.through(stubOf, keep)), keep);
 }
 
-/** Maximum hubs to try for a catalog. Each attempt may take seconds to time out. */
-const MAX_MIRRORED = 3;
-
-function behindOf({ isolate: { widest }, stubOf, telemetry, ctx }: Surroundings): HubClient {
-  return {
-    ask: async (first, question) => {
-      const order = first === null ? widest : [first, ...widest.filter((id) => id !== first)];
-      return (await new Hubs({ candidates: order.slice(0, MAX_MIRRORED), stubOf, telemetry }).ask(question)).reply;
-    },
-    tell: (hubId, question) => new Hubs({ candidates: [hubId], stubOf, telemetry }).ask(question),
-    keep: (work) => ctx.waitUntil(work),
-  };
-}
-
-function networkOf({ cf }: Request, { handover, isolate }: Surroundings): Position {
-  const { deployment, findPlace } = isolate;
-  return networkPosition({ cf: cf ?? null, forwarded: handover.client, region: deployment.region }, findPlace);
-}
-
-function bindingsOf(about: Surroundings, network: Position, behind: HubClient): EdgeBindings {
-  const { search, hub, handover, isolate, stubOf, caller, telemetry, ctx } = about;
-  const { deployment, here, findPlace, handovers, tokenKeys, peerKeys, router, widest, catalogFeeds, doubts } = isolate;
-  const { otherRegions } = isolate;
-  const nearest = (): readonly HubId[] => {
-    const near = clientPosition(saidCoordinates(new URLSearchParams(search)), () => network, findPlace);
-    return nearestFirst(here, near.ok ? near.position : network);
-  };
-  let hubs: Hubs | null = null;
-  const bindings: EdgeBindings = {
-    deployment,
-    caller,
-    telemetry,
-    handInCounts: () => handIn(isolate, stubOf),
-    // Created lazily, because most route requests never contact a hub.
-    get hubs() {
-      const candidates = hub === null ? nearest : () => [hub];
-      hubs ??= new Hubs({ candidates: candidates(), stubOf: onBehalfOf(stubOf, () => bindings.caller), telemetry });
-      return hubs;
-    },
-    addressed: hub,
-    handover,
-    handovers,
-    otherRegions,
-    decider: (question) => router.decide(question, behind),
-    mirrored: () => router.mirrored(behind),
-    catalogFeeds,
-    doubt: (cluster, owner) => {
-      const hubs = () => new Hubs({ candidates: widest, stubOf, telemetry });
-      const tell: SendReport = (to, clusters) =>
-        reportToOwner(to, clusters, { deployment, hubs: hubs(), peerKeys, telemetry });
-      const told = doubts.add(cluster, owner, tell, Date.now());
-      if (told) ctx.waitUntil(told);
-    },
-    tell: (question) => behind.keep(behind.ask(null, question)),
-    tellDecisions: () => router.made.tell(behind),
-    network,
-    findPlace,
-    assets: about.assets ?? null,
-    clusters: about.clusters ?? null,
-    tokenKeys,
-    peerKeys,
-  };
-  return bindings;
-}
-
 function withPath(address: string, path: string): URL {
   const url = new URL(address);
   url.pathname = path;
   return url;
-}
-
-/** Leniently reads the position from the query, only to pick a hub. The route's schema reports invalid values. */
-function saidCoordinates(query: URLSearchParams): { lat?: number; lon?: number; from?: string } {
-  const coordinates: Coordinates | null = coordinatesOf(query.get("lat"), query.get("lon"));
-  if (coordinates) return { lat: coordinates.latitude, lon: coordinates.longitude };
-  const from = query.get("from");
-  return from === null ? {} : { from };
 }
 
 /** Forwards a request to the edge that hosts `hub`. The request lists the edges it has passed, which prevents loops. */

@@ -8,6 +8,8 @@ import { Arrivals, Calls, Handovers, OtherRegions, widestFirst } from "./hubs/in
 import { findWorldPlace, type PlaceFinder, withFederation } from "./position/index.ts";
 import { EdgeRouter } from "./routing/edge-router.ts";
 import { PlainQueries } from "./routing/index.ts";
+import { HubSync } from "./sync/index.ts";
+import { isolateMetrics } from "./telemetry/index.ts";
 import { CatalogFeeds } from "./watch/catalog/feeds.ts";
 
 export interface Isolate {
@@ -22,6 +24,7 @@ export interface Isolate {
   readonly otherRegions: OtherRegions;
   readonly calls: Calls;
   readonly arrivals: Arrivals;
+  readonly sync: HubSync;
   readonly router: EdgeRouter;
   readonly catalogFeeds: CatalogFeeds;
   readonly doubts: Doubts;
@@ -39,10 +42,12 @@ export function isolateOf(env: Env): Isolate {
   const { federation, hosted } = deployment;
   const here = federation.hubs.filter(({ id }) => hosted.includes(id));
   const peerKeys = peerKeysOf(env);
+  const widest = widestFirst(here);
+  const sync = new HubSync(widest, federation.settings, isolateMetrics);
   const isolate: Isolate = {
     deployment,
     here,
-    widest: widestFirst(here),
+    widest,
     findPlace: withFederation(federation, findWorldPlace),
     tokenKeys: tokenKeysOf(federation.settings.security, env),
     peerKeys,
@@ -50,9 +55,10 @@ export function isolateOf(env: Env): Isolate {
     otherRegions: new OtherRegions(),
     calls: new Calls(),
     arrivals: new Arrivals(),
-    router: new EdgeRouter(federation.settings),
+    sync,
+    router: new EdgeRouter(sync),
     catalogFeeds: new CatalogFeeds(),
-    doubts: new Doubts(),
+    doubts: new Doubts(() => sync.isolates),
     queries: new PlainQueries(),
   };
   isolates.set(env, isolate);

@@ -12,7 +12,7 @@ import type { HubConfig } from "../config/hub-config.ts";
 import { Coordination } from "../coordination/index.ts";
 import { TestMessages } from "../gossip/index.ts";
 import type { LinkEvent, Links } from "../links/index.ts";
-import { MirrorSource, MirrorWaits } from "../mirror/index.ts";
+import { MirrorSource, MirrorWaits, Pacer } from "../mirror/index.ts";
 import { Registry } from "../registry/index.ts";
 import { DecisionLog } from "../replay/index.ts";
 import { LatencyProber, Router } from "../routing/index.ts";
@@ -61,6 +61,7 @@ export class Hub {
   readonly router: Router;
   readonly latencyProber: LatencyProber;
   readonly mirror: MirrorSource;
+  readonly pacer = new Pacer();
   readonly waits: MirrorWaits<StepContext>;
   readonly decided: DecisionLog;
   readonly tests: TestMessages;
@@ -156,7 +157,7 @@ export class Hub {
     this.actingCoordinator = new ActingCoordinator(this, parts);
     const { catalog } = this.registry;
     this.mirror = new MirrorSource(this.self.hubId, catalog);
-    this.waits = new MirrorWaits(catalog, this.mirror);
+    this.waits = new MirrorWaits(catalog, this.mirror, this.pacer);
     this.decided = new DecisionLog(this.mirror);
     this.router = new Router({ self: this.self, catalog, config: config.limits, metrics: this.metrics, random });
     this.latencyProber = new LatencyProber(

@@ -5,3 +5,4 @@ export { decodeItems, type Item } from "./items.ts";
 export { Mirror } from "./mirror.ts";
 export { type MirrorAnswer, type MirrorRequest, MirrorSource } from "./mirror-source.ts";
 export { MirrorWaits } from "./mirror-waits.ts";
+export { Pacer } from "./pacer.ts";

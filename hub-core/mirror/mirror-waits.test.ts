@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { clusterView, hubView, MemoryCatalog } from "../routing/testing/memory-catalog.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
-import { type MirrorAnswer, MirrorSource, MirrorWaits } from "./index.ts";
+import { type MirrorAnswer, MirrorSource, MirrorWaits, Pacer } from "./index.ts";
 import { GATHER_MS, MAX_WAITING } from "./mirror-waits.ts";
 
 const WAIT_MS = 5_000;
@@ -13,7 +13,7 @@ let told: [string, MirrorAnswer][];
 
 beforeEach(() => {
   catalog = new MemoryCatalog().putHub(hubView({ hubId: "h0", at: place }));
-  waits = new MirrorWaits(catalog, new MirrorSource("h0", catalog));
+  waits = new MirrorWaits(catalog, new MirrorSource("h0", catalog), new Pacer());
   told = [];
 });
 
@@ -58,4 +58,15 @@ test("a poll that is behind or over the limit is answered immediately", () => {
   expect(told.length).toBe(1);
   ask("one too many", 0);
   expect(told.at(-1)?.[0]).toBe("one too many");
+});
+
+test("ROUTE-80: 1,000 long polls receive a change at 250 a second", () => {
+  const before = catalog.version;
+  catalog.putCluster(clusterView("a"));
+  for (let i = 0; i < 1_000; i++) ask(`e${i}`, 0, before);
+  for (const second of [1, 2, 3, 4]) {
+    while (waits.nextDeadline() < second * 1_000) waits.tick({ now: waits.nextDeadline() });
+    expect(told.length).toBe(second * 250);
+  }
+  expect(told.every(([, { changes }]) => changes.length > 0)).toBe(true);
 });

@@ -2,6 +2,7 @@
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 import type { MirrorAnswer, MirrorRequest, MirrorSource } from "./mirror-source.ts";
+import type { Pacer } from "./pacer.ts";
 
 interface Waiting<Context> {
   readonly request: MirrorRequest;
@@ -9,7 +10,8 @@ interface Waiting<Context> {
   readonly finish: (answer: MirrorAnswer, ctx: Context) => void;
   /** Earliest time at which a change may be sent. */
   due: Millis;
-  checkedVersion: number;
+  /** The newest version that had no changes for this poll. */
+  checkedVersion: number | null;
 }
 
 /** Changes within this interval are batched into one answer. */
@@ -20,22 +22,26 @@ export const MAX_WAITING = 1_024;
 export class MirrorWaits<Context extends { readonly now: Millis }> {
   readonly #catalog: CatalogView;
   readonly #source: MirrorSource;
+  readonly #pacer: Pacer;
   #waiting: Waiting<Context>[] = [];
 
-  constructor(catalog: CatalogView, source: MirrorSource) {
+  constructor(catalog: CatalogView, source: MirrorSource, pacer: Pacer) {
     this.#catalog = catalog;
     this.#source = source;
+    this.#pacer = pacer;
   }
 
   submit(request: MirrorRequest, waitMs: DurationMs, ctx: Context, finish: Waiting<Context>["finish"]): void {
     const answer = this.#source.since(request);
-    if (hasChanges(answer) || this.#waiting.length >= MAX_WAITING) return finish(answer, ctx);
+    // The edge polls again as soon as it has an answer, so a busy hub holds changes back until the poll's slot.
+    const slotMs = Math.min(waitMs, this.#pacer.reserve(ctx.now));
+    if ((hasChanges(answer) && slotMs < GATHER_MS) || this.#waiting.length >= MAX_WAITING) return finish(answer, ctx);
     this.#waiting.push({
       request,
       until: ctx.now + waitMs,
       finish,
-      due: ctx.now + GATHER_MS,
-      checkedVersion: answer.version,
+      due: ctx.now + Math.max(GATHER_MS, slotMs),
+      checkedVersion: hasChanges(answer) ? null : answer.version,
     });
   }
 

@@ -10,7 +10,7 @@ import type { EdgeBindings } from "../../workers/edge-env.ts";
 import { requestIdOf } from "../../workers/http/index.ts";
 import { FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hubs/index.ts";
 import { findWorldPlace, withFederation } from "../../workers/position/index.ts";
-import { EdgeRouter } from "../../workers/routing/edge-router.ts";
+import { HubSync } from "../../workers/sync/index.ts";
 import { continued } from "../../workers/telemetry/index.ts";
 import { quiet } from "../../workers/telemetry/quiet.test-helper.ts";
 import { CatalogFeeds } from "../../workers/watch/catalog/feeds.ts";
@@ -73,20 +73,21 @@ export async function startEdge(
   const bindings: Omit<EdgeBindings, "caller" | "hubs"> = {
     deployment,
     telemetry,
-    handInCounts: async () => undefined,
     addressed: null,
     // No mirror, because it would not share the hub's virtual clock.
     decider: null,
     mirrored: () =>
-      new EdgeRouter(deployment.federation.settings).mirrored({
-        ask: async (_first, request) => lone.ask(request) as Reply<never>,
-        tell: async () => undefined,
+      new HubSync(["global-hub"], deployment.federation.settings, telemetry.metrics).loaded({
+        hubs: new Hubs({ candidates: ["global-hub"], telemetry, stubOf: () => stub }),
         keep: () => undefined,
       }),
     catalogFeeds: new CatalogFeeds(),
-    doubt: (clusterId) => void lone.ask({ kind: "cluster-check", clusterId }),
-    tell: (question) => void lone.ask(question),
-    tellDecisions: async () => undefined,
+    reporter: {
+      unreachable: (clusterId) => void lone.ask({ kind: "cluster-check", clusterId }),
+      latencyBounds: (observations) => void lone.ask({ kind: "latency-bounds", observations }),
+      flushCounts: async () => undefined,
+      flushDecisions: async () => undefined,
+    },
     handover: FROM_CLIENT,
     handovers: new Handovers("one-hub", [PEER_KEY]),
     otherRegions: new OtherRegions(),

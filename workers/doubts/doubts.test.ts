@@ -5,7 +5,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 function fixture() {
-  const doubts = new Doubts();
+  const doubts = new Doubts(() => 1);
   const told: string[] = [];
   const tell: SendReport = async (owner, clusters) => void told.push(`${owner}: ${clusters.join()}`);
   const add = (cluster: string, owner = "h") => doubts.add(cluster, owner, tell, Date.now()) !== null;

@@ -9,6 +9,8 @@ const GATHER_MS: DurationMs = 50;
 /** Minimum interval between reports of one cluster. Its hub would not check it more often anyway. */
 const AGAIN_AFTER_MS: DurationMs = 1_000;
 const MAX_REPORTED = 1_024;
+/** All busy isolates notice a dead cluster together. About this many of a region report it. */
+const MAX_REPORTERS = 20;
 export const MAX_DOUBTS_AT_ONCE = 128;
 
 export type SendReport = (owner: HubId, clusters: readonly ClusterId[]) => Promise<unknown>;
@@ -18,6 +20,12 @@ export class Doubts {
   readonly #toldAt = new Map<ClusterId, Millis>();
   #waiting = new Map<ClusterId, HubId>();
   readonly #coalescer = new Coalescer(GATHER_MS);
+  readonly #isolates: () => number;
+
+  /** `isolates` estimates how many isolates of the region are busy. */
+  constructor(isolates: () => number) {
+    this.#isolates = isolates;
+  }
 
   /** Queues a report. The call that starts a batch gets the flush promise and must pass it to `waitUntil`. */
   add(cluster: ClusterId, owner: HubId, tell: SendReport, now: Millis): Promise<void> | null {
@@ -27,6 +35,7 @@ export class Doubts {
     this.#toldAt.delete(cluster);
     this.#toldAt.set(cluster, now);
     if (this.#toldAt.size > MAX_REPORTED) this.#toldAt.delete(this.#toldAt.keys().next().value as ClusterId);
+    if (Math.random() * this.#isolates() >= MAX_REPORTERS) return null;
     this.#waiting.set(cluster, owner);
     return this.#coalescer.begin(now, () => this.#tell(tell));
   }

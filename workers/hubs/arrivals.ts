@@ -4,6 +4,7 @@
  */
 import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
+import { within } from "../timers.ts";
 import type { Keep } from "./calls.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 
@@ -43,23 +44,11 @@ export class Arrivals {
       () => true,
     );
     keep(shown.then(() => this.#arrived.add(hub)));
-    return inTime(shown, Math.max(LOOK_MS, wantedAt + ARRIVES_WITHIN_MS - now));
+    return (await within(Math.max(LOOK_MS, wantedAt + ARRIVES_WITHIN_MS - now), shown)) ?? false;
   }
 }
 
 function notThere(hub: HubId): Reply {
   const detail = `Hub ${hub} is still starting and did not receive the request. Retry in a moment.`;
   return refused(503, "hub_starting", detail, { hub_id: hub, synced: false });
-}
-
-async function inTime(shown: Promise<boolean>, withinMs: DurationMs): Promise<boolean> {
-  let clock: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<boolean>((resolve) => {
-    clock = setTimeout(() => resolve(false), withinMs);
-  });
-  try {
-    return await Promise.race([shown, late]);
-  } finally {
-    clearTimeout(clock);
-  }
 }

@@ -7,6 +7,7 @@ import { type Refusal, type Reply, refused } from "../../hub-core/common/problem
 import { type DurationMs, type HubId, unreachable } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
+import { within } from "../timers.ts";
 import { type AskOptions, answeredBy, askHub } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 
@@ -132,7 +133,8 @@ class Turn<K extends RequestKind> {
   }
 
   async #listen(patienceMs: DurationMs): Promise<Asked<K> | null> {
-    const first = await soonest([...this.#waiting], patienceMs);
+    const answers = [...this.#waiting].map(async (of) => ({ of, asked: await of }));
+    const first = await within(patienceMs, Promise.race(answers));
     if (!first) return null;
     this.#waiting.delete(first.of);
     this.#heard.push(first.asked);
@@ -186,20 +188,4 @@ class Turn<K extends RequestKind> {
 /** Whether the hub itself timed out and replied `outcome_unknown`. */
 function saysUnknown(reply: Reply): reply is Refusal {
   return !reply.ok && reply.problem.code === "outcome_unknown";
-}
-
-/** Returns the first reply, or null if none arrives within `patienceMs`. */
-async function soonest<K extends RequestKind>(
-  waiting: readonly Promise<Asked<K>>[],
-  patienceMs: DurationMs,
-): Promise<{ of: Promise<Asked<K>>; asked: Asked<K> } | null> {
-  let clock: ReturnType<typeof setTimeout> | undefined;
-  const late = new Promise<null>((resolve) => {
-    if (patienceMs !== Infinity) clock = setTimeout(() => resolve(null), patienceMs);
-  });
-  try {
-    return await Promise.race([late, ...waiting.map(async (of) => ({ of, asked: await of }))]);
-  } finally {
-    clearTimeout(clock);
-  }
 }

@@ -3,6 +3,7 @@ import type { Context } from "hono";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
+import { sleep } from "../timers.ts";
 import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import type { Elsewhere } from "./other-regions.ts";
@@ -110,8 +111,4 @@ const UNASKED: Elsewhere<never> = { answer: null, isStarting: true };
 
 function isSilent({ reply }: Asked): boolean {
   return !reply.ok && reply.problem.code === "hub_unreachable";
-}
-
-function sleep(ms: DurationMs): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

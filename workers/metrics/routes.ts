@@ -20,7 +20,7 @@ const getMetrics = createRoute({
 
 export const metricsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid }).openapi(getMetrics, async (c) => {
   const { hubs, deployment } = c.env;
-  await c.env.handInCounts();
+  await c.env.reporter.flushCounts();
   const asked = await hubs.askEach({ kind: "metrics" });
   const snapshots = asked.flatMap(({ hubId, reply }) =>
     reply.ok ? [{ shared: { hub: hubId, region: deployment.region.id }, metrics: reply.value }] : [],

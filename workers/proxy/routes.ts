@@ -145,10 +145,10 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
 }
 
 function learn(c: Context<EdgeEnv>, { cluster_id, hub_id }: Target, end: AttemptEnd): void {
-  const { telemetry, doubt } = c.env;
+  const { telemetry, reporter } = c.env;
   telemetry.metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
   if (end.isEjected) telemetry.metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
-  if (end.isDoubtful) doubt(cluster_id, hub_id);
+  if (end.isDoubtful) reporter.unreachable(cluster_id, hub_id);
 }
 
 const ways = new Ways();
@@ -163,7 +163,7 @@ function tellWays({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs
   const here = found?.ok
     ? { from: colo as string, coordinates: found.coordinates }
     : { from: region.id, coordinates: region.coordinates };
-  env.tell({ kind: "latency-bounds", observations: known.map((way) => ({ ...here, ...way })) });
+  env.reporter.latencyBounds(known.map((way) => ({ ...here, ...way })));
 }
 
 function refused(c: Context<EdgeEnv>, { result, ending }: Outcome, of: Provenance): Response {

@@ -67,7 +67,7 @@ export const replayRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
 
 /** Looks up a decision. If routing requires a token, the decision must be within the caller's namespaces. */
 async function madeDecision(c: Context<EdgeEnv>, decisionId: string): Promise<ReplyTo<"decision-get">> {
-  await c.env.tellDecisions();
+  await c.env.reporter.flushDecisions();
   const made = await askWhoeverDecided(c, { kind: "decision-get", decisionId }, reading(c, pathOf(decisionId)));
   const isOpen = c.env.deployment.federation.settings.security.open.includes("/api/route");
   if (!made.ok || isOpen) return made;

@@ -3,7 +3,7 @@ import type { Context } from "hono";
 import { covers, type Namespaces } from "../../hub-core/common/namespaces.ts";
 import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
-import type { ReplyTo } from "../../hub-core/hub/index.ts";
+import { type Caller, REVOKED_SUBJECTS, REVOKED_TOKENS, type ReplyTo } from "../../hub-core/hub/index.ts";
 import type { RouteQuestion } from "../../hub-core/routing/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { answeredBy, askSynced, reading } from "../hubs/index.ts";
@@ -18,15 +18,18 @@ export async function decisionOf(c: Context<EdgeEnv>, question: RouteQuestion): 
   const outside = outsideNamespaces(question, caller.namespaces ?? null);
   if (outside) return outside;
   const own = decider && addressed === null ? await decider(question) : null;
-  // Authenticated requests go to a hub, because only hubs know which tokens are revoked.
-  const mayBeRevoked = caller.subject !== "" || caller.tokenId !== null;
-  if (own?.sure && !mayBeRevoked) return answeredBy(c, counted(c, own));
+  if (own?.sure && !mayBeRevoked(caller, own.revoked)) return answeredBy(c, counted(c, own));
   // For a proxied request, another region must receive a route query instead of the original request.
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
   const whenSilent = own === null;
   const theirs = await askSynced(c, { kind: "route", question }, { whenSilent, ...(instead && { instead }) });
   const isAway = !theirs.ok && theirs.problem.code === "hub_unreachable";
   return own && isAway ? answeredBy(c, counted(c, own)) : theirs;
+}
+
+function mayBeRevoked({ subject, tokenId }: Caller, revoked: Decided["revoked"]): boolean {
+  if (subject === "" && tokenId === null) return false;
+  return !revoked || revoked.has(`${REVOKED_SUBJECTS}${subject}`) || revoked.has(`${REVOKED_TOKENS}${tokenId}`);
 }
 
 /** Encodes `question` as the query of `GET /api/route`. */

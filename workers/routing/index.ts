@@ -1,5 +1,4 @@
 export { decisionOf, outsideNamespaces } from "./decision.ts";
-export type { HubClient } from "./edge-router.ts";
 export { PlainQueries } from "./plain-queries.ts";
 export { plainRoute } from "./plain-route.ts";
 export { questionOf, routingRoutes } from "./routes.ts";

@@ -14,6 +14,11 @@ const MAX_NAMED = 256;
 
 export class OwnWrites {
   readonly #at = new Map<ClusterId, Millis>();
+  readonly #isCrowded: () => boolean;
+
+  constructor(isCrowded: () => boolean) {
+    this.#isCrowded = isCrowded;
+  }
 
   /** Wraps stubs so that they record successful writes. */
   noted(stubOf: StubOf): StubOf {
@@ -34,6 +39,8 @@ export class OwnWrites {
   }
 
   note(question: HubRequest, now: Millis): void {
+    // These arrive all the time, and would send a steady share of all routes to hubs that have no capacity for them.
+    if ((question.kind === "cluster-heartbeat" || question.kind === "latency-report") && this.#isCrowded()) return;
     for (const about of clustersOf(question)) this.#at.set(this.#at.size < MAX_NAMED ? about : ANY, now);
   }
 

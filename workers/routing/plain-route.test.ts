@@ -29,7 +29,13 @@ for (let i = 0; i < 20; i++)
 function edge(open = "/api/route"): Env {
   const source = new MirrorSource("hub", catalog);
   const ask = async (question: HubRequest) =>
-    question.kind === "mirror" ? answered({ ...source.since(question), synced: true }) : answered({});
+    question.kind === "edge-sync"
+      ? answered({
+          catalog: question.mirror && { ...source.since(question.mirror), synced: true },
+          revoked: null,
+          wait_ms: 0,
+        })
+      : answered({});
   const hub = {
     ask,
     askAll: (questions: HubRequest[]) => Promise.all(questions.map(ask)),
@@ -58,7 +64,7 @@ async function seen(env: Env, query: string, headers: Record<string, string>) {
 const escaped = (query: string): string => query.replace(/[a-z]/, (letter) => `%${letter.charCodeAt(0).toString(16)}`);
 
 beforeEach(() => {
-  vi.useFakeTimers({ toFake: ["Date"], now: Date.UTC(2026, 0, 1) });
+  vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"], now: Date.UTC(2026, 0, 1) });
   vi.spyOn(crypto, "randomUUID").mockReturnValue("2b1c9c1e-0000-4000-8000-000000000000");
   vi.spyOn(app, "fetch");
 });

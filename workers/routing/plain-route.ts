@@ -8,9 +8,10 @@ import type { Position } from "../../hub-core/routing/index.ts";
 import { MAX_HEADER_BYTES, REQUEST_ID_HEADER, usualHeaders } from "../http/index.ts";
 import { HUB_HEADER } from "../hubs/index.ts";
 import { clientPosition, type PlaceFinder, withPlaceTaken } from "../position/index.ts";
+import type { HubClient } from "../sync/index.ts";
 import { count, type Telemetry, TRACEPARENT } from "../telemetry/index.ts";
 import { countDecision } from "./decision.ts";
-import type { EdgeRouter, HubClient } from "./edge-router.ts";
+import type { EdgeRouter } from "./edge-router.ts";
 import type { PlainQueries } from "./plain-queries.ts";
 import { questionOf } from "./routes.ts";
 
@@ -27,7 +28,7 @@ export interface Surroundings {
     readonly router: EdgeRouter;
   };
   readonly network: () => Position;
-  readonly behind: HubClient;
+  readonly hubClient: HubClient;
 }
 
 /** Returns null if the regular route must handle the request. */
@@ -37,7 +38,7 @@ export async function plainRoute(
   about: Surroundings,
 ): Promise<Response | null> {
   if (pathname !== PATH || request.method !== "GET") return null;
-  const { startedAt, caller, telemetry, isolate, network, behind } = about;
+  const { startedAt, caller, telemetry, isolate, network, hubClient } = about;
   const { deployment, queries, findPlace, router } = isolate;
   const { security } = deployment.federation.settings;
   if (security.method !== "jwt" || !security.open.includes(PATH) || !isPlain(request)) return null;
@@ -46,7 +47,7 @@ export async function plainRoute(
   const found = clientPosition(query, network, findPlace);
   if (!found.ok) return null;
   const question = questionOf(query, found.position, request.headers);
-  const own = await router.decide(question, behind);
+  const own = await router.decide(question, hubClient);
   if (!own?.sure || !own.reply.ok) return null;
   countDecision(telemetry, own.reply);
   const { decisionId } = question;

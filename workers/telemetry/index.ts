@@ -1,4 +1,3 @@
-export { CounterFlush } from "./counter-flush.ts";
 export { count, observed } from "./observed.ts";
 export { isolateLog, isolateMetrics, type Telemetry, telemetryOf } from "./telemetry.ts";
 export { continued, handTraceOn, TRACEPARENT } from "./trace-context.ts";

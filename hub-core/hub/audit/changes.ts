@@ -71,6 +71,7 @@ const CHANGES: Changes = {
   "decision-get": null,
   "decision-replay": null,
   mirror: null,
+  "edge-sync": null,
   paths: null,
   "proposal-get": null,
   "proposal-list": null,

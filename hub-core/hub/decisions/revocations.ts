@@ -1,5 +1,6 @@
 /** Revoked tokens, identified either by token id or by subject and issue time. */
 import { type Reply, refused } from "../../common/problem.ts";
+import { hash32 } from "../../common/random.ts";
 import type { Millis } from "../../common/types.ts";
 import type { Caller } from "../requests/requests.ts";
 import type { Decided } from "./decided-keys.ts";
@@ -8,11 +9,26 @@ import { REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation, revocation } from ".
 /** Further revocations are refused. At that scale, rotate the signing key instead. */
 export const MAX_REVOCATIONS = 1_000;
 
+/** The keys of all revocations. An edge can accept a token that none of them names without asking a hub. */
+export interface RevokedKeys {
+  readonly digest: number;
+  readonly keys: readonly string[];
+}
+
 export class Revocations {
   readonly #tokens = new Map<string, Millis>();
   readonly #subjects = new Map<string, { readonly issuedUntil: Millis; readonly until: Millis }>();
   readonly #keys = new Map<string, Millis>();
   #nextExpiry: Millis = Number.POSITIVE_INFINITY;
+  #listed: RevokedKeys | null = null;
+
+  get listed(): RevokedKeys {
+    if (this.#listed === null) {
+      const keys = [...this.#keys.keys()];
+      this.#listed = { digest: hash32(JSON.stringify(keys)), keys };
+    }
+    return this.#listed;
+  }
 
   get size(): number {
     return this.#keys.size;
@@ -28,6 +44,7 @@ export class Revocations {
       const parsed = isRevocation(key) ? revocation.safeParse(value) : null;
       if (parsed?.success) this.#add(key, parsed.data);
     }
+    this.#listed = null;
     this.#nextExpiry = Math.min(...this.#keys.values());
   }
 

@@ -22,6 +22,7 @@ import { healthOf } from "../reports/health.ts";
 import { type MetricsParts, metricsOf } from "../reports/metrics.ts";
 import { statusOf } from "../reports/status.ts";
 import { refusalFor } from "./authority.ts";
+import { catalogUpdate, syncEdge } from "./edge-sync.ts";
 import type { AnswerTo, Caller, HubLocation, ReplyTo, Request } from "./requests.ts";
 import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 
@@ -109,13 +110,9 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "metrics":
       return tellMetrics(hub, ctx);
     case "mirror":
-      // Retain this catalog version for replay, because the edge will route with it.
-      hub.decided.mark();
-      return answered<AnswerTo<"mirror">>({
-        ...hub.mirror.since(request),
-        synced: hub.catchUp.done(now),
-        splits: hub.config.routing.splits,
-      });
+      return answered(catalogUpdate(hub, request, now));
+    case "edge-sync":
+      return answered(syncEdge(hub, request, now));
     case "decisions-made":
       hub.decided.add(request.decisions);
       return answered(null);

@@ -4,10 +4,9 @@ import type { LogPage, LogQuery } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { DurationMs, HubId, Millis, RegionId } from "../../common/types.ts";
-import type { Splits } from "../../config/index.ts";
 import type { ConsensusAnswers, ConsensusRequest } from "../../consensus/index.ts";
 import type { GossipAnswers, GossipRequest } from "../../gossip/index.ts";
-import type { MirrorAnswer, MirrorRequest } from "../../mirror/index.ts";
+import type { MirrorRequest } from "../../mirror/index.ts";
 import type { RegistryAnswers, RegistryRequest } from "../../registry/index.ts";
 import type { DecisionAnswer, MadeDecision } from "../../replay/index.ts";
 import type { RoutingAnswers, RoutingRequest } from "../../routing/index.ts";
@@ -19,6 +18,7 @@ import type { ConfigAnswer } from "../reports/config-view.ts";
 import type { Health } from "../reports/health.ts";
 import type { MetricsSnapshot } from "../reports/metrics.ts";
 import type { HubStatus } from "../reports/status.ts";
+import type { CatalogUpdate, SyncAnswer, SyncRequest } from "./edge-sync.ts";
 
 export type Request = ConsensusRequest | GossipRequest | RegistryRequest | RoutingRequest | StateRequest | HubRequest;
 
@@ -58,6 +58,7 @@ export type HubRequest =
   | { readonly kind: "metrics" }
   /** Returns catalog changes for an edge's mirror. With `waitMs` it is a long poll. */
   | ({ readonly kind: "mirror"; readonly waitMs?: DurationMs } & MirrorRequest)
+  | ({ readonly kind: "edge-sync" } & SyncRequest)
   /** Reports routing decisions that an edge made from its mirror, so that they can be replayed. */
   | { readonly kind: "decisions-made"; readonly decisions: readonly MadeDecision[] }
   | { readonly kind: "decision-get"; readonly decisionId: string }
@@ -87,7 +88,8 @@ interface HubAnswers {
   health: Health;
   status: HubStatus;
   metrics: MetricsSnapshot;
-  mirror: MirrorAnswer & { readonly synced: boolean; readonly splits?: Splits };
+  mirror: CatalogUpdate;
+  "edge-sync": SyncAnswer;
   "decisions-made": null;
   "decision-get": DecisionAnswer;
   "decision-replay": RoutingAnswers["route"];

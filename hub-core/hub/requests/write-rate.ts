@@ -45,6 +45,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   status: false,
   metrics: false,
   mirror: false,
+  "edge-sync": false,
   "decisions-made": false,
   "decision-get": false,
   "decision-replay": false,

@@ -1,0 +1,52 @@
+/** The one periodic call of an edge isolate. It delivers the isolate's reports, and returns catalog changes and the next slot. */
+import type { Counts } from "../../common/metrics.ts";
+import type { DurationMs, Millis } from "../../common/types.ts";
+import type { Splits } from "../../config/index.ts";
+import type { MirrorAnswer, MirrorRequest } from "../../mirror/index.ts";
+import type { MadeDecision } from "../../replay/index.ts";
+import type { RevokedKeys } from "../decisions/revocations.ts";
+import type { Hub } from "../hub.ts";
+
+export interface SyncRequest {
+  readonly counts: Counts;
+  readonly decisions: readonly MadeDecision[];
+  /** Null if the isolate makes no routing decisions. */
+  readonly mirror: MirrorRequest | null;
+  readonly revokedDigest: RevokedKeys["digest"] | null;
+}
+
+export interface CatalogUpdate extends MirrorAnswer {
+  readonly synced: boolean;
+  readonly splits?: Splits;
+}
+
+export interface SyncAnswer {
+  readonly catalog: CatalogUpdate | null;
+  /** Null if the isolate already has the current list. */
+  readonly revoked: RevokedKeys | null;
+  /** The isolate must not call again before this time has passed. */
+  readonly wait_ms: DurationMs;
+}
+
+type CatalogParts = Pick<Hub, "catchUp" | "config" | "decided" | "mirror">;
+
+export function syncEdge(
+  hub: CatalogParts & Pick<Hub, "decisions" | "metrics" | "pacer">,
+  request: SyncRequest,
+  now: Millis,
+): SyncAnswer {
+  hub.metrics.absorb(request.counts);
+  hub.decided.add(request.decisions);
+  const { listed } = hub.decisions.revocations;
+  return {
+    catalog: request.mirror && catalogUpdate(hub, request.mirror, now),
+    revoked: request.mirror === null || request.revokedDigest === listed.digest ? null : listed,
+    wait_ms: hub.pacer.reserve(now),
+  };
+}
+
+export function catalogUpdate(hub: CatalogParts, request: MirrorRequest, now: Millis): CatalogUpdate {
+  // Retain this catalog version for replay, because the edge will route with it.
+  hub.decided.mark();
+  return { ...hub.mirror.since(request), synced: hub.catchUp.done(now), splits: hub.config.routing.splits };
+}

@@ -1,0 +1,171 @@
+/**
+ * Schedules an isolate's calls to its hub. An isolate has no timers of its own, so client requests start the calls, and an idle isolate
+ * makes none. No call starts before the slot that the hub assigned in its last answer.
+ */
+import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS, SYNCS_PER_SECOND } from "../../hub-core/common/edge-pace.ts";
+import type { Metrics } from "../../hub-core/common/metrics.ts";
+import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
+import type { Settings } from "../../hub-core/config/index.ts";
+import type { AnswerTo } from "../../hub-core/hub/index.ts";
+import type { Hubs } from "../hubs/index.ts";
+import { sleep, within } from "../timers.ts";
+import { type Held, HeldCatalog } from "./held-catalog.ts";
+import { HubChoice } from "./hub-choice.ts";
+import { Reports } from "./reports.ts";
+
+/** One client request's access to the region's hubs. Workers cannot share it between requests. */
+export interface HubClient {
+  readonly hubs: Hubs;
+  /** Keeps work running after the response is sent (`waitUntil`). */
+  keep(work: Promise<unknown>): void;
+}
+
+/** A request refreshes a mirror at once if it is older than this fraction of the gossip interval. */
+const REFRESH_AFTER = 1 / 4;
+/** Metrics alone are not urgent. */
+const REPORT_WITHIN_MS: DurationMs = 2_000;
+/** How long a decision waits for a refresh before it uses the old mirror. */
+const PATIENCE_MS: DurationMs = 1_000;
+/** The platform may silently cancel background work. A call or a timer that is this late is replaced. */
+const CALL_LOST_MS: DurationMs = 10_000;
+const TIMER_LOST_MS: DurationMs = 1_000;
+
+export class HubSync {
+  readonly reports: Reports;
+  readonly #catalog: HeldCatalog;
+  readonly #choice: HubChoice;
+  readonly #hubCount: number;
+  readonly #gossipIntervalMs: DurationMs;
+  #revoked: { readonly digest: number; readonly keys: ReadonlySet<string> } | null = null;
+  /** An isolate that has never routed sends only metrics. */
+  #wantsCatalog = false;
+  #running: Promise<void> | null = null;
+  #startedAt: Millis = -Infinity;
+  #slotAt: Millis = -Infinity;
+  #timerAt: Millis = Infinity;
+  #waitMs: DurationMs = 0;
+
+  /** `hubs` are the hubs of this region, the preferred one first. */
+  constructor(hubs: readonly HubId[], { gossip, limits }: Pick<Settings, "gossip" | "limits">, metrics: Metrics) {
+    this.reports = new Reports(metrics);
+    this.#catalog = new HeldCatalog(limits);
+    this.#choice = new HubChoice(hubs);
+    this.#hubCount = hubs.length;
+    this.#gossipIntervalMs = gossip.intervalMs;
+  }
+
+  get held(): Held | null {
+    return this.#catalog.held;
+  }
+
+  /** The keys of all token revocations, or null if no hub has sent them. */
+  get revoked(): ReadonlySet<string> | null {
+    return this.#revoked?.keys ?? null;
+  }
+
+  /** The hubs for other background calls, so that those are spread in the same way. */
+  get candidates(): readonly HubId[] {
+    return this.#choice.candidates;
+  }
+
+  /** Whether so many isolates are busy that each must avoid calls that it can do without. */
+  get isCrowded(): boolean {
+    return this.#waitMs > CROWDED_WAIT_MS;
+  }
+
+  /** Estimates the region's busy isolates. Each of them holds one slot of the wait at one hub. */
+  get isolates(): number {
+    return this.isCrowded ? (this.#hubCount * this.#waitMs * SYNCS_PER_SECOND) / 1_000 : 1;
+  }
+
+  /** Call this at the end of every request, so that its metrics reach a hub. */
+  reportSoon(client: HubClient): void {
+    this.#schedule(client, REPORT_WITHIN_MS);
+  }
+
+  /** Call this before using `held`. Returns a promise only if the mirror is too old to be used without waiting. */
+  refresh(client: HubClient, maxAgeMs: DurationMs | null): Promise<unknown> | null {
+    const now = Date.now();
+    // The first mirror does not wait for a slot, because every decision costs a call until it is here.
+    const isFirst = !this.#wantsCatalog;
+    this.#wantsCatalog = true;
+    const isDue = now - this.#startedAt >= this.#gossipIntervalMs * REFRESH_AFTER;
+    if (isFirst || (isDue && this.#mayStart(now))) this.#start(client, now);
+    this.#schedule(client, MIN_SYNC_INTERVAL_MS);
+    const ageMs = now - (this.held?.heardAt ?? now);
+    const isOld = ageMs > Math.min(this.#gossipIntervalMs + this.#waitMs, maxAgeMs ?? Infinity);
+    const patienceMs = this.#startedAt + PATIENCE_MS - now;
+    return isOld && this.#running && patienceMs > 0 ? within(patienceMs, this.#running) : null;
+  }
+
+  /** Like `refresh`, but also waits for the first mirror. For answers that a hub cannot give instead. */
+  async loaded(client: HubClient): Promise<Held | null> {
+    await this.refresh(client, null);
+    if (this.held === null && this.#running) await within(CALL_LOST_MS, this.#running);
+    return this.held;
+  }
+
+  #mayStart(now: Millis): boolean {
+    return this.#running ? now - this.#startedAt >= CALL_LOST_MS : now >= this.#slotAt;
+  }
+
+  #schedule(client: HubClient, afterMs: DurationMs): void {
+    const now = Date.now();
+    const at = Math.max(now + afterMs, this.#slotAt);
+    if (this.#timerAt <= at && now < this.#timerAt + TIMER_LOST_MS) return;
+    this.#timerAt = at;
+    client.keep(sleep(at - now).then(() => this.#onTimer(client, at)));
+  }
+
+  #onTimer(client: HubClient, at: Millis): void {
+    if (this.#timerAt !== at) return;
+    this.#timerAt = Infinity;
+    const now = Date.now();
+    if (this.#mayStart(now)) this.#start(client, now);
+    else this.#schedule(client, this.#running ? MIN_SYNC_INTERVAL_MS : 0);
+  }
+
+  #start({ hubs, keep }: HubClient, now: Millis): void {
+    this.#startedAt = now;
+    this.#timerAt = Infinity;
+    const running = this.#sync(hubs, this.#wantsCatalog, now).finally(() => {
+      if (this.#running !== running) return;
+      this.#running = null;
+      this.#slotAt = Math.max(now + MIN_SYNC_INTERVAL_MS, Date.now() + this.#waitMs);
+    });
+    this.#running = running;
+    keep(running);
+  }
+
+  /** Takes one call, unless a whole catalog must be transferred. If no hub answers, the mirror stays as it is. */
+  async #sync(hubs: Hubs, withCatalog: boolean, startedAt: Millis): Promise<void> {
+    for (;;) {
+      const askedAt = Date.now();
+      const answer = await this.#ask(hubs, withCatalog);
+      if (answer === null || this.#startedAt !== startedAt) return;
+      const { catalog, revoked, wait_ms: waitMs } = answer;
+      this.#waitMs = waitMs;
+      if (revoked) this.#revoked = { digest: revoked.digest, keys: new Set(revoked.keys) };
+      const isComplete = catalog === null || this.#catalog.apply(catalog, askedAt);
+      const hasMoved = this.isCrowded && this.#choice.spread(askedAt);
+      if (isComplete && !hasMoved) return;
+    }
+  }
+
+  /** Prefers a hub that has caught up since its start to one that has not. */
+  async #ask(hubs: Hubs, withCatalog: boolean): Promise<AnswerTo<"edge-sync"> | null> {
+    const wanted = { mirror: withCatalog ? this.#catalog.request : null, revokedDigest: this.#revoked?.digest ?? null };
+    let best: AnswerTo<"edge-sync"> | null = null;
+    for (const hub of this.#choice.candidates) {
+      const reply = await this.reports.sendWith(wanted, hub, hubs);
+      if (!reply.ok) continue;
+      const isSynced = reply.value.catalog?.synced ?? true;
+      if (isSynced || best === null) {
+        best = reply.value;
+        this.#choice.answeredBy(hub);
+      }
+      if (isSynced) break;
+    }
+    return best;
+  }
+}

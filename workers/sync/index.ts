@@ -1,0 +1,2 @@
+export type { Held } from "./held-catalog.ts";
+export { type HubClient, HubSync } from "./hub-sync.ts";
