@@ -30,3 +30,11 @@ test("another request flushes if the first was cancelled", async () => {
   await vi.advanceTimersByTimeAsync(100);
   expect(told).toEqual(["h: b"]);
 });
+
+test("of 1,000 busy isolates, 20 report a dead cluster", () => {
+  let draws = 0;
+  const random = vi.spyOn(Math, "random").mockImplementation(() => (draws++ + 0.5) / 1_000);
+  const reports = Array.from({ length: 1_000 }, () => new Doubts(() => 1_000).add("a", "h", async () => undefined, 0));
+  random.mockRestore();
+  expect(reports.filter((report) => report !== null)).toHaveLength(20);
+});

@@ -3,7 +3,7 @@
  * are batched and not retried: the next failed request triggers a new one.
  */
 import type { ClusterId, DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
-import { Coalescer } from "../coalescer.ts";
+import { Coalescer } from "./coalescer.ts";
 
 const GATHER_MS: DurationMs = 50;
 /** Minimum interval between reports of one cluster. Its hub would not check it more often anyway. */

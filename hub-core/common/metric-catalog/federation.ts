@@ -22,6 +22,9 @@ export const HUB_METRICS = {
   federation_requests_limited_total: counter("Writes rejected by the per-caller rate limit"),
   federation_limit_used: gauge("How much of a configured limit is used", ["limit"]),
   federation_limit_max: gauge("A configured limit", ["limit"]),
+  federation_edge_sync_wait_seconds: gauge(
+    "Time that edge isolates must wait between two catalog updates from this hub. It is 0 while the hub has free slots",
+  ),
   federation_memory_bytes: gauge(
     "Estimated memory of the hub: `own`, or `shared` with the other hubs of its region when they run in one isolate",
     ["part"],

@@ -13,7 +13,7 @@ import { limitsOf, memoryOf } from "./limits.ts";
 import { costOf } from "./status.ts";
 
 export type MetricsParts = HealthParts &
-  Pick<Hub, "config" | "eventual" | "incarnation" | "metrics" | "router" | "writeRate">;
+  Pick<Hub, "config" | "eventual" | "incarnation" | "metrics" | "pacer" | "router" | "writeRate">;
 
 export interface MetricsSnapshot {
   readonly counters: readonly Sample[];
@@ -51,6 +51,7 @@ function gaugesOfHub(hub: MetricsParts, now: Millis): Sample[] {
     ...Object.entries(checks).map(([check, { status }]) =>
       gauge("federation_health_status", HEALTH[status], { check }),
     ),
+    gauge("federation_edge_sync_wait_seconds", hub.pacer.waitMs(now) / 1_000),
     gauge("federation_links_open", hub.links.greeted().length),
     gauge("federation_cost_estimated_monthly_usd", costOf(hub, now).monthly),
     ...Object.entries(memoryOf(hub)).map(([part, bytes]) => gauge("federation_memory_bytes", bytes, { part })),

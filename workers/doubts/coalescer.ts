@@ -2,7 +2,7 @@
  * Coalesces the work of many requests into one flush, which the first request runs. The platform may cancel that
  * request silently, so a later request takes over after a timeout.
  */
-import type { DurationMs, Millis } from "../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 
 const LOST_AFTER_MS: DurationMs = 1_000;
 

@@ -1,0 +1,57 @@
+/** The deployed Worker with one more route, which runs a fleet of simulated isolates against its hubs. */
+import type { Env } from "../../../durable-objects/deployment/index.ts";
+import { namespaceStubs } from "../../../workers/hubs/index.ts";
+import deployed from "../../../workers/index.ts";
+import { isolateOf } from "../../../workers/isolate.ts";
+import { sleep } from "../../../workers/timers.ts";
+import { Fleet, type Observed } from "./fleet.ts";
+
+export * from "../../../workers/index.ts";
+
+export interface Setup {
+  readonly isolates: number;
+  readonly rps: number;
+  readonly seconds: number;
+}
+
+export interface Result {
+  readonly starting: Observed;
+  readonly steady: Observed;
+  /** For each change, the delay at each isolate. */
+  readonly delays: readonly number[][];
+}
+
+const RAMP_MS = 20_000;
+const SETTLE_MS = 10_000;
+const LONGEST_DELAY_MS = 8_000;
+
+export default {
+  async fetch(request, env, ctx) {
+    if (!request.url.endsWith("/fleet")) return deployed.fetch(request, env, ctx);
+    return Response.json(await measure(await request.json(), env, ctx));
+  },
+} satisfies ExportedHandler<Env>;
+
+async function measure({ isolates, rps, seconds }: Setup, env: Env, ctx: ExecutionContext): Promise<Result> {
+  const fleet = new Fleet(isolates, env, ctx);
+  const traffic = { path: "/api/route?service=shop", rps };
+  for (let i = 0; i < 10; i++) await register(env, `first-${i}`);
+  const starting = await fleet.run({ ...traffic, rampMs: RAMP_MS, forMs: RAMP_MS + SETTLE_MS });
+  const steady = fleet.run({ ...traffic, forMs: seconds * 1_000 + LONGEST_DELAY_MS });
+  const delays: Promise<number[]>[] = [];
+  for (const until = Date.now() + seconds * 1_000; Date.now() < until; ) {
+    const cluster = `later-${delays.length}`;
+    delays.push(fleet.delaysUntil(cluster, LONGEST_DELAY_MS));
+    await Promise.all([register(env, cluster), sleep(1_000)]);
+  }
+  return { starting, steady: await steady, delays: await Promise.all(delays) };
+}
+
+/** Registers at the lowest hub, so that the change must also reach the region's other hubs. */
+async function register(env: Env, clusterId: string): Promise<void> {
+  const { deployment, widest } = isolateOf(env);
+  const cluster = { clusterId, endpoints: [{ url: `https://${clusterId}.example` }], services: [{ name: "shop" }] };
+  const hub = namespaceStubs(env.HUB, deployment.region)(widest.at(-1) as string);
+  const reply = await hub.ask({ kind: "cluster-register", cluster, assigned: true });
+  if (!reply.ok) throw new Error(reply.problem.detail);
+}
