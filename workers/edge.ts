@@ -71,10 +71,14 @@ async function answer(request: Request, env: Env, isolate: Isolate, ctx: Executi
     hubs: new Hubs({ candidates: isolate.widest, stubOf, telemetry }),
     keep: (work) => ctx.waitUntil(work),
   };
+  let isPeerTraffic = false;
   try {
-    return await dispatch(request, { env, isolate, ctx, startedAt, caller, telemetry, stubOf, hubClient });
+    const response = await dispatch(request, { env, isolate, ctx, startedAt, caller, telemetry, stubOf, hubClient });
+    isPeerTraffic = response.ok && askedOf(request.url).pathname.startsWith("/peer/");
+    return response;
   } finally {
-    isolate.sync.reportSoon(hubClient);
+    // An idle federation would pay for a call after every probe. Those counts go with the next report instead.
+    if (!isPeerTraffic) isolate.sync.reportSoon(hubClient);
   }
 }
 

@@ -22,7 +22,9 @@ const setup: Setup = { isolates: Number(values.isolates), rps: Number(values.rps
 const { hubs, file } = oneRegion(Number(values.hubs));
 const planet = await Planet.start(["east"], {
   federation: file,
-  entry: join(import.meta.dirname, "isolates/worker.ts"),
+  // All simulated isolates share one invocation, so its limits would apply to their sum.
+  platformLimits: "off",
+  workerEntry: join(import.meta.dirname, "isolates/worker.ts"),
 });
 try {
   const region = planet.region("east");
