@@ -7,6 +7,7 @@ import {
   summedUsage,
   type Usage,
 } from "../../hub-core/config/index.ts";
+import { type ClientTraffic, hubCalls } from "./hub-calls.ts";
 import { type BilledProfile, idleWork } from "./idle-work.ts";
 import measured from "./measured.json" with { type: "json" };
 
@@ -16,9 +17,7 @@ const MONTH_SECONDS = 30 * 24 * 3_600;
 const WAKING_CALLS = MONTH_SECONDS / 300;
 
 /** External load on a federation. */
-export interface Traffic {
-  /** Client requests and cluster heartbeats per second, across all regions. */
-  readonly rps: number;
+export interface Traffic extends ClientTraffic {
   /** Prometheus scrape interval in seconds. 0 means no scraping. */
   readonly scrapeInterval: number;
 }
@@ -34,7 +33,7 @@ export function expectedBill(federation: Federation, profile: BilledProfile, tra
   const others = [
     waking(regions.length, hubs.length),
     scraped(regions.length, hubs.length, traffic.scrapeInterval),
-    asked(traffic.rps),
+    asked(federation, traffic),
   ];
   return monthlyBill(summedUsage([...idle, ...others]));
 }
@@ -49,12 +48,12 @@ function scraped(regions: number, hubs: number, interval: number): Usage {
   return { edge_requests: regions * times, hub_requests: hubs * times, rows_written: hubs * times };
 }
 
-/** Usage from clients, at one hub request each. This is an upper bound, because a busy edge batches them. */
-function asked(rps: number): Usage {
-  const questions = rps * MONTH_SECONDS;
+function asked(federation: Federation, traffic: ClientTraffic): Usage {
+  const calls = hubCalls(federation, traffic).reduce((sum, hub) => sum + hub.calls_per_second, 0);
+  const questions = traffic.rps * MONTH_SECONDS;
   return {
     edge_requests: questions,
     edge_cpu_ms: questions * measured.edgeCpuMsPerRequest,
-    hub_requests: questions,
+    hub_requests: calls * MONTH_SECONDS,
   };
 }

@@ -79,3 +79,16 @@ test("the region with the global hub is updated last, the smallest first", async
   expect([order[0], order.at(-1)]).toEqual(["us-west", "us-east"]);
   expect(order.toSorted()).toEqual(regions.map(({ region }) => region).toSorted());
 });
+
+test("the bill includes the calls of edges, of which only those that need a hub grow with traffic", async () => {
+  const planet = await readDeployable(join(import.meta.dirname, "../topologies/planet.yaml"));
+  const billed = (rps: number, hubRps = 0): number => {
+    const { bills } = planOf(planet, {}, { profiles: PROFILES, rps, hubRps, isolates: 1_000, scrapeInterval: 0 });
+    return (
+      (bills.responsive?.lines.find(({ item }) => item.startsWith("hub requests"))?.per_month ?? 0) / (30 * 86_400)
+    );
+  };
+  expect(billed(100) - billed(0)).toBeCloseTo(200);
+  expect(billed(100_000) - billed(0)).toBeCloseTo(250 * planet.federation.hubs.length);
+  expect(billed(1_000_000, 70) - billed(100_000)).toBeCloseTo(70);
+});

@@ -2,6 +2,7 @@
 import { type Bill, type Federation, scriptOf } from "../../hub-core/config/index.ts";
 import type { Deployable } from "./deployable.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";
+import { type HubCalls, hubCalls, isolatesOf } from "./hub-calls.ts";
 import type { BilledProfile } from "./idle-work.ts";
 import { inOrder } from "./roll-out-order.ts";
 import { type Secret, secretStates } from "./secrets.ts";
@@ -37,6 +38,9 @@ export interface Plan {
   /** Client requests per second that the bills assume. They also assume `scrape_interval` (seconds, 0 for none). */
   readonly rps: number;
   readonly scrape_interval: number;
+  /** Busy edge isolates in each region. */
+  readonly isolates: number;
+  readonly hub_calls: readonly HubCalls[];
   readonly bills: Readonly<Partial<Record<BilledProfile, Bill>>>;
 }
 
@@ -69,6 +73,8 @@ export function planOf(
     obstacles,
     rps: traffic.rps,
     scrape_interval: traffic.scrapeInterval,
+    isolates: isolatesOf(federation, traffic),
+    hub_calls: hubCalls(federation, traffic),
     bills: Object.fromEntries(profiles.map((profile) => [profile, expectedBill(federation, profile, traffic)])),
   };
 }

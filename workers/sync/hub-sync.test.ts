@@ -7,11 +7,13 @@ import { type Reply, refused } from "../../hub-core/common/problem.ts";
 import { Random } from "../../hub-core/common/random.ts";
 import { HubWorld } from "../../hub-core/hub/hub-world.test-helper.ts";
 import { type Question, REVOKED_SUBJECTS, REVOKED_TOKENS } from "../../hub-core/hub/index.ts";
+import { hubCalls } from "../../infra/deploy/hub-calls.ts";
 import { oneRegion } from "../../test/bench/isolates/federation.ts";
 import { Fleet, type Observed, type Traffic } from "../../test/bench/isolates/fleet.ts";
 import { median, quantile } from "../../test/bench/table.ts";
 import { anyone } from "../auth/index.ts";
 import { handle } from "../edge.ts";
+import { isolateOf } from "../isolate.ts";
 import { isolateMetrics } from "../telemetry/index.ts";
 import { HubChoice } from "./hub-choice.ts";
 
@@ -100,6 +102,12 @@ test("ROUTE-80: 1,000 busy isolates call no hub 300 times a second, and receive 
   expect(delays).toHaveLength(1_000);
   expect(median(delays)).toBeLessThan(1_000);
   expect(quantile(delays, 0.99)).toBeLessThan(3_000);
+  // The model of `mpreg plan` agrees within 5 %.
+  for (const { hub, calls_per_second } of hubCalls(isolateOf(region.env).deployment.federation, {
+    rps: 1_000,
+    isolates: 1_000,
+  }))
+    expect(median(observed.calls[hub] ?? []) / calls_per_second).toBeCloseTo(1, 1);
 }, 120_000);
 
 test("a busy isolate calls one hub four times a second, and stops after it has reported everything", async () => {

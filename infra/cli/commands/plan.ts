@@ -8,12 +8,13 @@ import { REPOSITORY, writeRepositoryFiles } from "../../deploy/repository-files.
 import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../local/topology.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { print, progress, terminalWidth } from "../output.ts";
-import { decimal } from "../parse-number.ts";
+import { decimal, wholeNumber } from "../parse-number.ts";
 import { durationMs } from "../parse-time.ts";
 import { quoted } from "../shell.ts";
 import { table, wrapped } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { billTable } from "./bill-table.ts";
+import { hubCallLines } from "./hub-calls-table.ts";
 import { survivalLines, survivesOfFederation } from "./survives.ts";
 
 const PROFILES = ["responsive", "economy"] as const satisfies readonly BilledProfile[];
@@ -21,6 +22,8 @@ const PROFILES = ["responsive", "economy"] as const satisfies readonly BilledPro
 interface PlanOptions {
   readonly profile?: BilledProfile;
   readonly rps: string;
+  readonly hubRps: string;
+  readonly isolates?: string;
   readonly scrapeInterval: string;
   readonly write?: boolean;
   readonly json?: boolean;
@@ -31,6 +34,8 @@ export function planCommand(command: Command): Command {
     .argument("[topology]", "federation file (default: the planet in infra/topologies)")
     .addOption(new Option("--profile <profile>", "show the bill for this profile only").choices(PROFILES))
     .option("--rps <n>", "client requests and cluster heartbeats per second", "0")
+    .option("--hub-rps <n>", "how many of those need a hub: heartbeats, keys and leases, but not routes", "0")
+    .option("--isolates <n>", "busy edge isolates in each region (default: one per request a second, up to 300)")
     .option("--scrape-interval <seconds>", "how often Prometheus asks for metrics (0: never)", "0")
     .option("--write", "write wrangler.toml and the bundled federation from it")
     .addOption(jsonOption())
@@ -39,18 +44,26 @@ export function planCommand(command: Command): Command {
 
 async function plan(topology: string | undefined, options: PlanOptions): Promise<void> {
   const rps = decimal(options.rps, "--rps", { least: 0, most: 1e6 });
+  const hubRps = decimal(options.hubRps, "--hub-rps", { least: 0, most: 1e6 });
+  if (hubRps > rps) throw usageError(`--hub-rps is a part of --rps, so give --rps ${hubRps} or more`);
+  const isolates =
+    options.isolates === undefined ? undefined : wholeNumber(options.isolates, "--isolates", { least: 1, most: 1e6 });
+  if (isolates !== undefined && rps === 0)
+    throw usageError("--isolates needs --rps, because idle isolates call no hub");
   const scrapeInterval = durationMs(options.scrapeInterval, "--scrape-interval", { unit: "s" }) / 1_000;
   if (!(scrapeInterval === 0 || scrapeInterval >= 1))
     throw usageError(`--scrape-interval ${options.scrapeInterval}: seconds, 1 or more, or 0 for never`);
   const deployable = await topologyToDeploy(topology);
   const profiles = options.profile ? [options.profile] : PROFILES;
-  const planned = planOf(deployable, process.env, { profiles, rps, scrapeInterval });
+  const planned = planOf(deployable, process.env, { profiles, rps, hubRps, isolates, scrapeInterval });
   const survives = survivesOfFederation(deployable.federation);
   if (options.write) for (const file of await writeRepositoryFiles(deployable)) progress(`wrote ${file}`);
   print(options.json, { ...planned, survives: survives.survives, warnings: survives.warnings }, () =>
     [
       ...placeLines(planned),
       ...survivalLines(survives),
+      "",
+      ...hubCallLines(planned),
       "",
       billTable(planned),
       "",

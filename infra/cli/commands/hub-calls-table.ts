@@ -1,0 +1,29 @@
+/** The load on each hub, as `mpreg plan` prints it. */
+import type { Plan } from "../../deploy/plan.ts";
+import { terminalWidth } from "../output.ts";
+import { table, wrapped } from "../table.ts";
+
+/** Cloudflare's soft limit for one Durable Object. */
+const MAX_CALLS_PER_SECOND = 1_000;
+
+export function hubCallLines({ hub_calls: hubs, isolates, rps }: Plan): string[] {
+  const width = terminalWidth();
+  if (rps === 0) return [wrapped("Calls per second from edges to each hub: 0 without traffic (--rps).", width, "  ")];
+  const overloaded = hubs.filter(({ calls_per_second }) => calls_per_second > MAX_CALLS_PER_SECOND);
+  const warning = `warning: ${overloaded.length} of these hubs would exceed the ${MAX_CALLS_PER_SECOND} calls a second that one Durable Object can answer. Add local hubs to their regions.`;
+  return [
+    wrapped(`Calls per second from edges to each hub (busy isolates in each region: ${isolates}):`, width, "  "),
+    table(
+      [
+        { title: "hub", value: (one) => one.hub },
+        { title: "region", value: (one) => one.region, spare: 2 },
+        { title: "calls/s", value: (one) => one.calls_per_second.toFixed(1), align: "right" },
+        { title: "of those syncs", value: (one) => one.syncs_per_second.toFixed(1), align: "right", spare: 1 },
+        { title: "sync interval", value: (one) => `${(one.sync_interval_ms / 1_000).toFixed(2)} s`, align: "right" },
+      ],
+      hubs,
+      width,
+    ),
+    ...(overloaded.length > 0 ? [wrapped(warning, width, "  ")] : []),
+  ];
+}

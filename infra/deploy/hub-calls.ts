@@ -1,0 +1,68 @@
+/** Models the calls per second that edges make to each hub. Traffic is assumed to be equal in all regions. */
+import {
+  CROWDED_WAIT_MS,
+  MAX_SYNC_WAIT_MS,
+  MIN_SYNC_INTERVAL_MS,
+  SYNCS_PER_SECOND,
+} from "../../hub-core/common/edge-pace.ts";
+import type { Tier } from "../../hub-core/common/types.ts";
+import type { Federation } from "../../hub-core/config/index.ts";
+
+export interface ClientTraffic {
+  /** Client requests and cluster heartbeats per second, across all regions. */
+  readonly rps: number;
+  /** The part of `rps` that an edge cannot answer from its mirror, such as heartbeats, keys and leases. */
+  readonly hubRps?: number;
+  /** Busy edge isolates in each region. */
+  readonly isolates?: number | undefined;
+}
+
+export interface HubCalls {
+  readonly hub: string;
+  readonly region: string;
+  readonly syncs_per_second: number;
+  readonly calls_per_second: number;
+  /** Time between two catalog updates of a busy isolate in this region. */
+  readonly sync_interval_ms: number;
+}
+
+/** Cloudflare runs at least one isolate in each data centre that has traffic. */
+const DATA_CENTRES = 300;
+/** A single request causes one sync before its decision, and one that reports it. */
+const SYNCS_PER_REQUEST = 2;
+const RANK: Readonly<Record<Tier, number>> = { global: 0, regional: 1, local: 2 };
+
+/** By default, one isolate for each request a second, up to one in every data centre. */
+export function isolatesOf({ regions }: Federation, { rps, isolates }: ClientTraffic): number {
+  return isolates ?? Math.min(DATA_CENTRES, Math.ceil(rps / regions.length));
+}
+
+export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCalls[] {
+  const { regions } = federation;
+  const isolates = isolatesOf(federation, traffic);
+  const wanted = Math.min(
+    (SYNCS_PER_REQUEST * traffic.rps) / regions.length,
+    (isolates * 1_000) / MIN_SYNC_INTERVAL_MS,
+  );
+  const isCrowded = (isolates * 1_000) / SYNCS_PER_SECOND > CROWDED_WAIT_MS;
+  return regions.flatMap(({ id: region }) => {
+    const hubs = federation.hubs.filter((hub) => hub.region === region).sort((a, b) => RANK[a.tier] - RANK[b.tier]);
+    const slots = Math.max(SYNCS_PER_SECOND, (isolates * 1_000) / MAX_SYNC_WAIT_MS / hubs.length);
+    const total = Math.min(wanted, slots * (isCrowded ? hubs.length : 1));
+    const atFirst = Math.min(total, slots);
+    const intervalMs = total < wanted ? Math.round((isolates * 1_000) / total) : MIN_SYNC_INTERVAL_MS;
+    // Heartbeats and catalog reads go to the nearest hub of the lowest tier.
+    const nearest = hubs.filter(({ tier }) => tier === hubs.at(-1)?.tier);
+    return hubs.map((hub, i) => {
+      const syncs = i === 0 ? atFirst : (total - atFirst) / (hubs.length - 1);
+      const direct = nearest.includes(hub) ? (traffic.hubRps ?? 0) / regions.length / nearest.length : 0;
+      return {
+        hub: hub.id,
+        region,
+        syncs_per_second: syncs,
+        calls_per_second: syncs + direct,
+        sync_interval_ms: intervalMs,
+      };
+    });
+  });
+}
