@@ -4,7 +4,7 @@ import { Edges, type EdgesOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
 import { type FollowOptions, follow, type ReadOptions } from "./event-stream.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
-import { SERVICE_WITHIN_MS } from "./patience.ts";
+import { SERVICE_WITHIN_MS } from "./timeouts.ts";
 import { type BodyOf, type Decision, type EdgeApi, PATHS_ONLY, typed } from "./typed.ts";
 
 /** Query parameters of `GET /api/route`. */
@@ -86,13 +86,13 @@ export function connect(options: ConnectOptions): Client {
   };
   return {
     call,
-    route: (question) => call((edge) => edge.api.route.$get({ query: inWords(question) })) as Promise<Decision>,
+    route: (question) => call((edge) => edge.api.route.$get({ query: toQuery(question) })) as Promise<Decision>,
     fetch: (service, path, init) => {
       const to = `/proxy/${encodeURIComponent(service)}${path.startsWith("/") ? path : `/${path}`}`;
       return edges.send(to, init, { isStream: true, anyAnswer: true, withinMs: SERVICE_WITHIN_MS });
     },
     watch: ({ kinds, since, prefix, scope, ...rest }) => {
-      const query = new URLSearchParams(inWords({ kinds, since, prefix, scope }));
+      const query = new URLSearchParams(toQuery({ kinds, since, prefix, scope }));
       return changes(edges, `/api/watch?${query}`, { ...rest, exactNumber });
     },
   };
@@ -111,7 +111,7 @@ function withKey(init: RequestInit = {}): RequestInit {
   return { ...init, headers };
 }
 
-function inWords<T extends object>(given: T): Record<string, string> & { service: string } {
+function toQuery<T extends object>(given: T): Record<string, string> & { service: string } {
   const said = Object.entries(given).flatMap(([name, value]) => {
     if (value === undefined) return [];
     return [[name, typeof value === "boolean" ? String(Number(value)) : String(value)]];

@@ -1,7 +1,7 @@
 /** Sends requests to the preferred edge, with retries and failover to the other edges. */
 import { problemOf, UnreachableError } from "./errors.ts";
-import { ANSWER_WITHIN_MS, uploadMs } from "./patience.ts";
-import { mayPass, mayRepeat, neverLeft, type Sent, waitBefore } from "./repeat.ts";
+import { isTransient, mayRepeat, type Sent, waitBefore, wasNotSent } from "./retry.ts";
+import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
 import { fetchAsMpreg } from "./user-agent.ts";
 
 type Token = string | null | undefined;
@@ -62,15 +62,15 @@ export class Edges {
     for (let attempt = 1; ; attempt++) {
       const edge = this.#preferred();
       const outcome = await this.#attempt(this.#edges[edge] as string, sent, init, options);
-      const isDone = outcome.kind === "answered" && !(await this.#mayPass(outcome.response, options));
-      const isRepeatable = mayRepeat(sent) || (outcome.kind === "silent" && neverLeft(outcome.error));
+      const isDone = outcome.kind === "answered" && !(await this.#isTransient(outcome.response, options));
+      const isRepeatable = mayRepeat(sent) || (outcome.kind === "silent" && wasNotSent(outcome.error));
       const wait = isDone || attempt >= attempts || !isRepeatable ? null : this.#waitAfter(outcome, attempt);
       if (wait === null) {
         if (outcome.kind === "answered") return outcome.response;
-        this.#passOver(edge);
+        this.#failOver(edge);
         throw new UnreachableError(this.#edges, outcome.error);
       }
-      if (outcome.kind === "silent" || outcome.response.status !== 429) this.#passOver(edge);
+      if (outcome.kind === "silent" || outcome.response.status !== 429) this.#failOver(edge);
       await paused(wait, init.signal ?? null);
     }
   }
@@ -113,9 +113,9 @@ export class Edges {
     }
   }
 
-  async #mayPass(response: Response, { anyAnswer = false }: SendOptions): Promise<boolean> {
+  async #isTransient(response: Response, { anyAnswer = false }: SendOptions): Promise<boolean> {
     if (response.status < 429 || anyAnswer) return false;
-    return mayPass(await problemOf(response.clone()));
+    return isTransient(await problemOf(response.clone()));
   }
 
   #preferred(): number {
@@ -124,7 +124,7 @@ export class Edges {
   }
 
   /** Fails over to the next edge, unless a concurrent request already has. */
-  #passOver(edge: number): void {
+  #failOver(edge: number): void {
     if (this.#first !== edge) return;
     this.#first = (edge + 1) % this.#edges.length;
     this.#since = Date.now();

@@ -17,7 +17,7 @@ const SETTLED: ReadonlySet<string> = new Set([
   "stale",
 ]);
 /** Node error codes which prove that no connection was made, so the request was not sent. */
-const NEVER_LEFT = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT/;
+const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT/;
 
 export interface Sent {
   readonly method: string;
@@ -36,25 +36,25 @@ export function mayRepeat({ method, path, headers, body }: Sent): boolean {
   return IDEMPOTENT.has(method) || headers.has("idempotency-key");
 }
 
-export function neverLeft(error: unknown): boolean {
+export function wasNotSent(error: unknown): boolean {
   const cause = error instanceof Error ? error.cause : undefined;
-  return cause instanceof Error && "code" in cause && NEVER_LEFT.test(String(cause.code));
+  return cause instanceof Error && "code" in cause && NOT_CONNECTED.test(String(cause.code));
 }
 
 /** Whether the error is transient. */
-export function mayPass({ status, code }: Pick<Problem, "status" | "code">): boolean {
+export function isTransient({ status, code }: Pick<Problem, "status" | "code">): boolean {
   return (status === 429 || status === 502 || status === 503 || status === 504) && !SETTLED.has(code);
 }
 
 /** Returns Retry-After plus exponential back-off with full jitter, or null if Retry-After is too long to wait for. */
 export function waitBefore(round: number, retryAfter: string | null, random: () => number): number | null {
   const backoff = random() * Math.min(LONGEST_WAIT_MS, FIRST_WAIT_MS * 2 ** round);
-  const told = retryAfter === null ? 0 : toldMs(retryAfter);
+  const told = retryAfter === null ? 0 : parseRetryAfter(retryAfter);
   return told > LONGEST_RETRY_AFTER_MS ? null : told + backoff;
 }
 
 /** Parses Retry-After, which is a number of seconds or a date (RFC 9110 §10.2.3). */
-function toldMs(retryAfter: string): number {
+function parseRetryAfter(retryAfter: string): number {
   const seconds = Number(retryAfter);
   const ms = Number.isNaN(seconds) ? Date.parse(retryAfter) - Date.now() : seconds * 1_000;
   return Number.isNaN(ms) ? 0 : Math.max(0, ms);
