@@ -1,7 +1,7 @@
 import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { awaitRegion, type RegionAddress, RegionNotWell, troubles } from "./region-health.ts";
+import { awaitRegion, type RegionAddress, RegionUnhealthy, troubles } from "./region-health.ts";
 
 const healthy = { status: "healthy", build: "new", synced: true, draining: false, checks: {} };
 const NEW = { build: "new", least: "healthy" } as const;
@@ -69,6 +69,6 @@ test("waiting reports progress, ends when all hubs are healthy, and times out wi
   expect(seen).toEqual(["1/2", "2/2"]);
   says = { one: healthy, two: "" };
   const gaveUp = await awaitRegion(region, NEW, { withinMs: 0, hopeless: () => "the runtime ended" }).catch((e) => e);
-  expect(gaveUp).toBeInstanceOf(RegionNotWell);
+  expect(gaveUp).toBeInstanceOf(RegionUnhealthy);
   expect(gaveUp.message).toBe("the runtime ended\n  two: 503 ");
 });

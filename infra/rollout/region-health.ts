@@ -30,7 +30,7 @@ export interface Patience {
   readonly signal?: AbortSignal;
 }
 
-export class RegionNotWell extends Error {
+export class RegionUnhealthy extends Error {
   readonly region: string;
   /** The problem of each unhealthy hub, by hub id. */
   readonly reasons: ReadonlyMap<string, string>;
@@ -57,10 +57,10 @@ export async function awaitRegion(region: RegionAddress, wanted: Wanted, patienc
     told = well;
     if (reasons.size === 0) return;
     const verdict = hopeless?.() ?? null;
-    if (verdict !== null) throw new RegionNotWell(region.id, reasons, verdict);
+    if (verdict !== null) throw new RegionUnhealthy(region.id, reasons, verdict);
     if (Date.now() > deadline) {
       const head = `${reasons.size} of ${region.hubs.length} hubs of ${region.id} are not healthy after ${Math.round(withinMs / 1_000)} s:`;
-      throw new RegionNotWell(region.id, reasons, head);
+      throw new RegionUnhealthy(region.id, reasons, head);
     }
     await sleep(PAUSE_MS, undefined, signal && { signal });
   }

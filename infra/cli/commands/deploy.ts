@@ -13,7 +13,7 @@ import { uploadSize } from "../../deploy/upload-size.ts";
 import { type Workspace, writeWorkspace } from "../../deploy/workspace.ts";
 import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
 import { useStateDirectory } from "../../local/files.ts";
-import { type RegionAddress, RegionNotWell } from "../../rollout/region-health.ts";
+import { type RegionAddress, RegionUnhealthy } from "../../rollout/region-health.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { regionNamed, separateNames } from "../parse-name.ts";
@@ -209,9 +209,9 @@ function tell(
     return;
   }
   const { error, region } = failed;
-  if (!(error instanceof WranglerFailed || error instanceof RegionNotWell)) throw error;
+  if (!(error instanceof WranglerFailed || error instanceof RegionUnhealthy)) throw error;
   // Suggest a rollback only for existing regions that received an upload.
-  const changed = error instanceof RegionNotWell ? [...deployed, region] : deployed;
+  const changed = error instanceof RegionUnhealthy ? [...deployed, region] : deployed;
   const before = steps.filter(({ id, change }) => change === "update" && changed.includes(id));
   const lines = [
     `${region} failed, so the deployment was stopped`,

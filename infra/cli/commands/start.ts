@@ -14,7 +14,7 @@ import { HIGHEST_PORT, refuseUnusable, UnusablePort } from "../../local/ports.ts
 import { DEFAULT_TOPOLOGY, InvalidTopology, loadTopology, registrationFault } from "../../local/topology.ts";
 import { programFile } from "../../package/layout.ts";
 import { LIMIT_MODES, LIMITS, type LimitMode } from "../../platform/limits.ts";
-import { RegionNotWell } from "../../rollout/region-health.ts";
+import { RegionUnhealthy } from "../../rollout/region-health.ts";
 import { CommandError, EXIT } from "../errors.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
@@ -148,7 +148,7 @@ async function explained(error: unknown, stateDir: string): Promise<unknown> {
   }
   if (error instanceof UnusablePort) return new CommandError(`${error.message}: choose another with --port`);
   if (error instanceof InvalidTopology) return new CommandError(error.message, EXIT.usage, { errors: error.errors });
-  if (error instanceof RegionNotWell) return new CommandError(`${error.message}\nlogs: ${join(stateDir, "logs")}`);
+  if (error instanceof RegionUnhealthy) return new CommandError(`${error.message}\nlogs: ${join(stateDir, "logs")}`);
   return error;
 }
 
