@@ -1,14 +1,16 @@
 /** The Durable Object that hosts one hub. It only forwards platform events to its `HubProcess`. */
+
 import { DurableObject } from "cloudflare:workers";
 import type { LogLevel } from "../hub-core/common/log-events.ts";
 import type { Counts } from "../hub-core/common/metrics.ts";
 import { type Reply, refused } from "../hub-core/common/problem.ts";
-import type { HubIdentity, Tier } from "../hub-core/common/types.ts";
+import type { HubIdentity, Millis, Tier } from "../hub-core/common/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
 import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
 import { HubProcess } from "./hub-process.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
+import type { Redemption } from "./used-tickets.ts";
 
 export class HubObject extends DurableObject<Env> {
   /** Null if the object is not a hub of this deployment. It then stores nothing and rejects all requests. */
@@ -51,6 +53,11 @@ export class HubObject extends DurableObject<Env> {
     this.#process.calls.invokedByEdge();
     this.#process.introduce(hubs);
     return { ok: true, status: 202, value: { introduced: hubs.length } };
+  }
+
+  redeemTicket(id: string, expiresAt: Millis): Redemption {
+    this.#process?.calls.invokedByEdge();
+    return this.#process?.tickets.redeem(id, expiresAt, Date.now()) ?? "expired";
   }
 
   /** Adds the metric counts that an edge isolate has accumulated since its last flush. */

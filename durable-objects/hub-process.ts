@@ -1,4 +1,5 @@
 /** Connects a running `Hub` to storage, timers, peer links and health checks. */
+
 import { connect } from "cloudflare:sockets";
 import type { Counts } from "../hub-core/common/metrics.ts";
 import type { StoredWrite } from "../hub-core/common/outbox.ts";
@@ -24,6 +25,7 @@ import { type Log, recentLinesOf } from "./logs/index.ts";
 import { Runner, type World } from "./runner.ts";
 import { FreeSpace, Store } from "./storage/index.ts";
 import { HubTimers } from "./timers/index.ts";
+import { UsedTickets, withoutTickets } from "./used-tickets.ts";
 import { SOFTWARE_VERSION } from "./version.ts";
 
 /** Allows a cluster's agent and its replacement to be connected at the same time. */
@@ -43,6 +45,7 @@ export interface HubProcessOptions {
 
 export class HubProcess {
   readonly links: PeerLinks;
+  readonly tickets: UsedTickets;
   readonly agents: AgentSockets;
   readonly calls = new CallBudget(() => this.#timers.ringSoon());
   readonly #timers: HubTimers;
@@ -82,6 +85,7 @@ export class HubProcess {
     );
     this.#runner = new Runner(this.#hub, this.#world());
     this.links = this.#openLinks(now);
+    this.tickets = new UsedTickets(this.#store.usedTokens(now), (...use) => this.#store.rememberToken(...use));
     this.agents = new AgentSockets({
       ctx,
       maxAgents: AGENTS_PER_CLUSTER * config.limits.maxClusters,
@@ -154,7 +158,7 @@ export class HubProcess {
     return new PeerLinks({
       ctx,
       tokens: new PeerTokens({ federation, keys: peerKeysOf(env), self, region, tier, named }),
-      guard: new ReplayGuard(this.#store.usedTokens(now)),
+      guard: new ReplayGuard(withoutTickets(this.#store.usedTokens(now))),
       remember: ({ jti, acceptableUntil }) => this.#store.rememberToken(jti, acceptableUntil, Date.now()),
       reach: (peer) => this.#reach(peer),
       reachNamed: (peer) => this.#reachNamed(peer),

@@ -1,4 +1,5 @@
 /** Assembles the HTTP API. Handlers receive their dependencies with each request, in `EdgeBindings`. */
+
 import { OpenAPIHono } from "@hono/zod-openapi";
 import type { Hono } from "hono";
 import type { BlankEnv, ExtractSchema } from "hono/types";
@@ -47,6 +48,7 @@ import { shutdownRoutes } from "./shutdown/index.ts";
 import { stateRoutes } from "./state/index.ts";
 import { consoleInstead, staticRoutes } from "./static/index.ts";
 import { observed } from "./telemetry/index.ts";
+import { ticketRoutes } from "./tickets/index.ts";
 import { watchRoutes } from "./watch/index.ts";
 import { whatIfRoutes } from "./what-if/index.ts";
 
@@ -85,6 +87,7 @@ const routes = base
   .route("/", stateRoutes)
   .route("/", leaseRoutes)
   .route("/", watchRoutes)
+  .route("/", ticketRoutes)
   .route("/", introduceRoutes)
   .route("/", decisionsRoutes)
   .route("/", revocationRoutes)

@@ -1,5 +1,6 @@
 /** The edge's request entry point. It resolves the addressed hub, then forwards the request or passes it to the app. */
-import { DeploymentError, type Env } from "../durable-objects/deployment/index.ts";
+
+import { DeploymentError, type Env, hubObject } from "../durable-objects/deployment/index.ts";
 import type { Problem } from "../hub-core/common/problem.ts";
 import type { HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
@@ -34,6 +35,7 @@ import { networkPosition } from "./position/index.ts";
 import { plainRoute } from "./routing/index.ts";
 import type { HubClient } from "./sync/index.ts";
 import { continued, count, telemetryOf } from "./telemetry/index.ts";
+import { hasTicket, redeemed, ticketOf } from "./tickets/index.ts";
 
 /** workerd builds the request URL from `Host` without validating it. RFC 9112 §3.2 requires a 400 response. */
 const INVALID_HOST = invalid([{ path: "header.host", message: "expected a host name or an IP address, and a port" }]);
@@ -109,6 +111,7 @@ async function dispatch(request: Request, scope: RequestScope): Promise<Response
   if (plain) return plain;
   const bindings = bindingsOf(scope, { addressed: hub, handover, network: network() }, asked.search);
   const addressed = hub === null ? request : new Request(withPath(request.url, path), request);
+  if (hasTicket(asked.search)) return answerTicket(addressed, env, isolate, bindings, ctx);
   if (hub !== null && !deployment.hosted.includes(hub)) return elsewhere(addressed, hub, env, isolate, bindings);
   return app.fetch(addressed, bindings, ctx);
 }
@@ -118,6 +121,23 @@ function stubsFor({ HUB }: Env, { deployment, calls, arrivals, router }: Isolate
   const keep = (call: Promise<unknown>): void => ctx.waitUntil(call);
   const stubOf = namespaceStubs(HUB, deployment.region);
   return arrivals.through(router.writes.noted(calls.through(stubOf, keep)), keep);
+}
+
+/** Only the hub that a ticket names knows whether it was used, so that hub's edge serves the request. */
+async function answerTicket(
+  request: Request,
+  env: Env,
+  isolate: Isolate,
+  bindings: EdgeBindings,
+  ctx: ExecutionContext,
+): Promise<Response> {
+  const ticket = await ticketOf(request, bindings.addressed, isolate.peerKeys);
+  if (!ticket.ok) return refusal(bindings.caller, ticket.problem);
+  const { hub, id, expiresAt } = ticket.value;
+  const { hosted, region } = isolate.deployment;
+  if (!hosted.includes(hub)) return elsewhere(request, hub, env, isolate, bindings);
+  const authorized = await redeemed(request, ticket.value, hubObject(env.HUB, region, hub).redeemTicket(id, expiresAt));
+  return authorized.ok ? app.fetch(authorized.value, bindings, ctx) : refusal(bindings.caller, authorized.problem);
 }
 
 function withPath(address: string, path: string): URL {

@@ -20,6 +20,10 @@ export class ReplayGuard {
     return true;
   }
 
+  has(jti: string): boolean {
+    return this.#until.has(jti);
+  }
+
   #prune(now: Millis): void {
     for (const [jti, until] of this.#until) if (until < now) this.#until.delete(jti);
   }

@@ -135,3 +135,41 @@ test("watching from an unknown version tells the client to restart", async () =>
     expect({ status, body }).toMatchObject({ status: 410, body: { code: "compacted" } });
   }
 });
+
+async function ticketFor(path: string, role: "viewer" | "operator" = "viewer"): Promise<string> {
+  const { status, body } = await call(us, "/api/tickets", { method: "POST", role, body: { path } });
+  expect(status).toBe(201);
+  return (body as { path: string }).path;
+}
+
+test("a ticket opens one stream, in any region", async () => {
+  for (const region of [us, eu]) {
+    const path = await ticketFor("/api/watch?kinds=hubs,state&since=0");
+    const stream = await fetch(new URL(path, region.url));
+    expect(stream.headers.get("content-type")).toContain("text/event-stream");
+    await stream.body?.cancel();
+    for (const again of [us, eu]) expect(await call(again, path)).toMatchObject({ body: { code: "invalid_ticket" } });
+  }
+});
+
+test("a ticket opens a WebSocket with the permissions of its token", async () => {
+  const opens = async (role: "viewer" | "operator") => {
+    const socket = new WebSocket(new URL(await ticketFor("/api/agent", role), eu.url));
+    const { type } = await new Promise<Event>((resolve) => {
+      socket.addEventListener("open", resolve);
+      socket.addEventListener("error", resolve);
+    });
+    socket.close();
+    return type;
+  };
+  expect([await opens("viewer"), await opens("operator")]).toEqual(["error", "open"]);
+});
+
+test("a ticket is refused for another path or method, and when it was altered", async () => {
+  const path = await ticketFor("/api/clusters", "operator");
+  const refused = { status: 403, body: { code: "invalid_ticket" } };
+  expect(await call(us, path.replace("clusters", "status"))).toMatchObject(refused);
+  expect(await call(us, path, { method: "POST" })).toMatchObject(refused);
+  expect(await call(us, path.slice(0, -4))).toMatchObject(refused);
+  expect((await call(us, path)).status).toBe(200);
+});

@@ -64,6 +64,7 @@ async function status(api: Recorder): Promise<void> {
     await api.call(read);
   }
   await api.call("listPrometheusTargets", { kind: "edge" });
+  await api.call("createTicket", {}, { path: "/api/watch?kinds=clusters" });
 }
 
 async function routing(api: Recorder): Promise<void> {

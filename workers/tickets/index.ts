@@ -1,0 +1,2 @@
+export { hasTicket, redeemed, ticketOf } from "./redeem.ts";
+export { ticketRoutes } from "./routes.ts";
