@@ -161,3 +161,11 @@ test("REG-71: a hub that has just started accepts a cluster of a region that it 
   world.run(20_000);
   expect(WEST).toContain(owner());
 });
+
+test("ROUTE-50: a hub that does not know its parent's address yet waits for it", () => {
+  const { config } = new HubWorld(PLANET).hubs.get("r-west") as Hub;
+  const alone = { ...config, seeds: [], above: [], named: [] };
+  const hub = new Hub({ config: alone, stored: EMPTY, seed: 1, softwareVersion: "test" }, 0);
+  hub.step({ kind: "start" }, 0);
+  expect([0, FIRST_RUN_PATIENCE_MS].map((at) => hub.catchUp.done(at))).toEqual([false, true]);
+});

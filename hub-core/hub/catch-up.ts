@@ -54,7 +54,9 @@ export class CatchUp {
 
   #isComplete(now: Millis): boolean {
     const others = this.#expected(now);
-    if (others.size === 0) return true;
+    const { self, startedAt } = this.#hub;
+    // A node that starts with an empty disk learns its parent's address only a moment later.
+    if (others.size === 0) return self.parent === null || now - startedAt >= FIRST_RUN_PATIENCE_MS;
     if (!hasCompared(this.#hub) || ![...others].every((other) => this.#hasLogOf(other))) {
       this.#completeSince = null;
       return false;
