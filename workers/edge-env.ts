@@ -1,4 +1,6 @@
 /** Per-request dependencies of the route handlers. */
+
+import type { Context } from "hono";
 import type { Deployment, Env } from "../durable-objects/deployment/index.ts";
 import type { ClusterId, HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
@@ -22,12 +24,13 @@ export interface Reporter {
   flushDecisions(): Promise<void>;
 }
 
-export interface EdgeBindings {
+/** The dependencies for reaching a hub of any region on behalf of a client. */
+export interface HubAccess {
   readonly deployment: Deployment;
   /** Anonymous until the route's middleware has verified a token. */
   caller: Caller;
-  /** Id of the routing decision made for this request. */
-  decisionId?: string | null;
+  /** The client's position according to IP geolocation. */
+  readonly network: Position;
   readonly hubs: Hubs;
   readonly telemetry: Telemetry;
   /** The hub named by a `/hubs/{id}` path prefix, if any. */
@@ -37,15 +40,22 @@ export interface EdgeBindings {
   readonly handovers: Handovers;
   /** Fallback for requests while this region's hubs are still starting. */
   readonly otherRegions: OtherRegions;
+}
+
+export interface RoutingAccess extends HubAccess {
   /** Makes routing decisions from this isolate's catalog mirror. If null, every decision is made by a hub. */
   readonly decider: ((question: RouteQuestion) => Promise<Decided | null>) | null;
+  /** Id of the routing decision made for this request. */
+  decisionId?: string | null;
+}
+
+/** Route handlers receive all of this. The functions that they call take only the part that they use. */
+export interface EdgeBindings extends RoutingAccess {
   /** The mirror that `decider` uses, for DNS. Null if no hub has sent one. */
   readonly mirrored: () => Promise<Held | null>;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
   readonly reporter: Reporter;
-  /** The client's position according to IP geolocation. */
-  readonly network: Position;
   readonly findPlace: PlaceFinder;
   /** The binding through which the proxy reaches clusters. Null means the global `fetch`. */
   readonly clusters: Fetcher | null;
@@ -61,3 +71,7 @@ export interface EdgeEnv {
   Bindings: EdgeBindings;
   Variables: BodyVariables;
 }
+
+/** The request, the response's headers, and some of the dependencies. A handler's context fits every such type. */
+export type ContextWith<Dependencies> = Pick<Context, "req" | "header"> & { readonly env: Dependencies };
+export type HubContext = ContextWith<HubAccess>;

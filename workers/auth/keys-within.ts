@@ -1,18 +1,16 @@
-/** Restricts key access to the token's namespaces. A key's namespace is its first path segment. */
-import type { Context } from "hono";
 import { coversKey, coversKeysUnder, type Namespaces } from "../../hub-core/common/namespaces.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { ContextWith, HubAccess } from "../edge-env.ts";
 
 /** Returns a 403 problem if any key is outside the caller's namespaces, otherwise null. */
-export function keysOutside(c: Context<EdgeEnv>, ...keys: readonly string[]): Problem | null {
+export function keysOutside(c: ContextWith<Pick<HubAccess, "caller">>, ...keys: readonly string[]): Problem | null {
   const { namespaces = null } = c.env.caller;
   const key = keys.find((each) => !coversKey(namespaces, each));
   return key === undefined ? null : forbidden(`the key ${key} is in the namespace ${key.split("/", 1)[0]}`, namespaces);
 }
 
 /** Rejects a list or watch whose prefix spans other namespaces, instead of silently filtering the result. */
-export function prefixOutside(c: Context<EdgeEnv>, prefix: string): Problem | null {
+export function prefixOutside(c: ContextWith<Pick<HubAccess, "caller">>, prefix: string): Problem | null {
   const { namespaces = null } = c.env.caller;
   if (coversKeysUnder(namespaces, prefix)) return null;
   const [first = "NAMESPACE"] = namespaces ?? [];

@@ -1,15 +1,13 @@
-/** Lists the groups to back up. Removed regions are excluded, because they may no longer exist. */
-import type { Context } from "hono";
 import type { GroupId } from "../../hub-core/common/types.ts";
 import { REGIONS } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { allGroups } from "../hubs/index.ts";
 import { askHere } from "./reach.ts";
 
 const MOST_REGIONS = 1_000;
 
-export async function groupsOf(c: Context<EdgeEnv>): Promise<GroupId[]> {
+export async function groupsOf(c: HubContext): Promise<GroupId[]> {
   const page = { prefix: REGIONS, limit: MOST_REGIONS, consistency: "stale" } as const;
   const [all, decided] = await Promise.all([
     allGroups(c.env.deployment, c.env.hubs),

@@ -1,12 +1,7 @@
-/**
- * Reaches a group for backup and restore: directly if this region hosts a member, otherwise through the public API of
- * that group's edge.
- */
-import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, GroupId } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import {
   agreementWithin,
   askInTurn,
@@ -22,12 +17,12 @@ import {
 /** Generous, because a restore commits thousands of keys. */
 const GROUP_WITHIN_MS: DurationMs = 600_000;
 
-export function isHere({ env }: Context<EdgeEnv>, group: GroupId): boolean {
+export function isHere({ env }: HubContext, group: GroupId): boolean {
   return hostedMembers(group, env.deployment).length > 0;
 }
 
 export function askHere<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   group: GroupId,
   question: RequestOf<K>,
   options: Omit<TurnOptions, "withinMs">,
@@ -39,7 +34,7 @@ export function askHere<K extends RequestKind>(
 
 /** Sends a request for the current path, with the given query and body, to the edge of the group's region. */
 export async function askElsewhere<T>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   group: GroupId,
   query: Readonly<Record<string, string>>,
   body: unknown,

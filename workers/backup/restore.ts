@@ -1,15 +1,10 @@
-/**
- * Restores a group's keys. Unless `replace` is set, the group must be empty or hold only part of the same backup, so an
- * interrupted restore can be repeated.
- */
-import type { Context } from "hono";
 import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { GroupId, Json } from "../../hub-core/common/types.ts";
 import { CONFIG_KEY, isRevocation, RESERVED } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { decide } from "../decisions/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { askHere } from "./reach.ts";
 import type { GroupBackup, RestoredGroup } from "./schemas.ts";
 import { type Snapshot, snapshotOf } from "./snapshot.ts";
@@ -34,7 +29,7 @@ interface Plan {
 
 /** With `check`, reports what would be done without writing. */
 export async function restoreHere(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   backup: GroupBackup,
   { replace, check }: { readonly replace: boolean; readonly check: boolean },
 ): Promise<Reply<RestoredGroup>> {
@@ -47,7 +42,7 @@ export async function restoreHere(
 }
 
 /** Computes the writes and deletions, or fails with 409 `not_empty`. */
-async function planFor(c: Context<EdgeEnv>, backup: GroupBackup, replace: boolean): Promise<Reply<Plan>> {
+async function planFor(c: HubContext, backup: GroupBackup, replace: boolean): Promise<Reply<Plan>> {
   const { group } = backup;
   const revision = backup.revision + REVISIONS_SKIPPED;
   const present = await snapshotOf(c, group);
@@ -67,7 +62,7 @@ async function planFor(c: Context<EdgeEnv>, backup: GroupBackup, replace: boolea
   return answered({ group, revision, keys: wanted.size, missing, surplus });
 }
 
-async function applyPlan(c: Context<EdgeEnv>, { group, revision, missing, surplus }: Plan): Promise<Reply | undefined> {
+async function applyPlan(c: HubContext, { group, revision, missing, surplus }: Plan): Promise<Reply | undefined> {
   const advanced = await writeWithRetries(c, group, { kind: "state-advance", group, revision });
   if (!advanced.ok) return advanced;
   for (const part of inParts(surplus.map((key) => [key, ""] as const))) {
@@ -110,7 +105,7 @@ type Write =
   | { readonly kind: "state-put"; readonly group: GroupId; readonly key: string; readonly value: Json };
 
 /** Retries an idempotent write on transient errors. The error code `asGood` counts as success. */
-async function writeWithRetries(c: Context<EdgeEnv>, group: GroupId, write: Write, asGood?: string): Promise<Reply> {
+async function writeWithRetries(c: HubContext, group: GroupId, write: Write, asGood?: string): Promise<Reply> {
   const idempotencyKey = crypto.randomUUID();
   for (let tries = 1; ; tries++) {
     const reply = await askHere(c, group, { ...write, idempotencyKey }, { effect: "write", idempotencyKey });

@@ -1,13 +1,8 @@
-/**
- * Takes a consistent snapshot of a group's keys while writes continue. After each page, it applies the changes made
- * since the first page until it reaches that page's revision.
- */
-import type { Context } from "hono";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
 import type { GroupId } from "../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import type { KeyAnswer } from "../../hub-core/wire/key-values.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { askHere } from "./reach.ts";
 
 /** A deleted key has only its name. */
@@ -23,7 +18,7 @@ export interface Snapshot {
 
 const PAGE = 1_000;
 
-export async function snapshotOf(c: Context<EdgeEnv>, group: GroupId): Promise<Reply<Snapshot>> {
+export async function snapshotOf(c: HubContext, group: GroupId): Promise<Reply<Snapshot>> {
   const keys = new Map<string, string>();
   const leased = new Set<string>();
   const lay = ({ key, value, lease }: Held): void => {
@@ -49,13 +44,13 @@ export async function snapshotOf(c: Context<EdgeEnv>, group: GroupId): Promise<R
   return answered({ revision: at ?? 0, keys, leased });
 }
 
-function listed(c: Context<EdgeEnv>, group: GroupId, cursor: string): Promise<ReplyTo<"state-list">> {
+function listed(c: HubContext, group: GroupId, cursor: string): Promise<ReplyTo<"state-list">> {
   const page = { prefix: "", limit: PAGE, ...(cursor === "" ? {} : { cursor }) };
   const question = { kind: "state-list", group, consistency: "linearizable", ...page } as const;
   return askHere(c, group, question, { effect: "read" });
 }
 
-function changedSince(c: Context<EdgeEnv>, group: GroupId, since: number): Promise<ReplyTo<"state-watch">> {
+function changedSince(c: HubContext, group: GroupId, since: number): Promise<ReplyTo<"state-watch">> {
   const question = { kind: "state-watch", group, prefix: "", since, waitMs: 0, limit: PAGE } as const;
   return askHere(c, group, question, { effect: "read" });
 }

@@ -1,10 +1,8 @@
-/** Searches for a proposal. Only members of its group know it, and its id does not reveal the group. */
-import type { Context } from "hono";
 import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import type { HubId } from "../../hub-core/common/types.ts";
 import type { AnswerTo, ReplyTo } from "../../hub-core/hub/index.ts";
 import { keysOutside } from "../auth/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { agreementWithin, askHub, askInTurn, broadestFirst, reading, remoteParentHubs } from "../hubs/index.ts";
 
 const UNKNOWN = "proposal_unknown";
@@ -16,7 +14,7 @@ const ELSEWHERE_WITHIN_MS = 5_000;
  * hubs that did not reply, or with 403 if the key is outside the caller's namespaces.
  */
 export async function findProposal(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   proposalId: string,
   addressed: HubId | null = c.env.addressed,
 ): Promise<ReplyTo<"proposal-get">> {
@@ -26,11 +24,7 @@ export async function findProposal(
   return outside ? { ok: false, problem: outside } : found;
 }
 
-async function lookFor(
-  c: Context<EdgeEnv>,
-  proposalId: string,
-  addressed: HubId | null,
-): Promise<ReplyTo<"proposal-get">> {
+async function lookFor(c: HubContext, proposalId: string, addressed: HubId | null): Promise<ReplyTo<"proposal-get">> {
   const question = { kind: "proposal-get", proposalId } as const;
   const { deployment, hubs } = c.env;
   const order = addressed === null ? broadestFirst(deployment) : [addressed];
@@ -52,7 +46,7 @@ async function lookFor(
 }
 
 /** This region's voters on the proposal, nearest first. Falls back to all its hubs, so that one returns the error. */
-export async function votersHere(c: Context<EdgeEnv>, proposalId: string): Promise<readonly HubId[]> {
+export async function votersHere(c: HubContext, proposalId: string): Promise<readonly HubId[]> {
   const { candidates } = c.env.hubs;
   // There is also only one candidate when the path names a hub.
   if (candidates.length === 1) return candidates;
@@ -64,7 +58,7 @@ export async function votersHere(c: Context<EdgeEnv>, proposalId: string): Promi
 }
 
 /** Turns an "unknown proposal" result of a vote into 403 `not_a_voter` if the proposal belongs to another group. */
-export async function ofAnotherGroup(c: Context<EdgeEnv>, proposalId: string): Promise<Refusal | null> {
+export async function ofAnotherGroup(c: HubContext, proposalId: string): Promise<Refusal | null> {
   const known = await findProposal(c, proposalId, null);
   if (!known.ok) return null;
   const { candidates } = c.env.hubs;

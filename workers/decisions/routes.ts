@@ -1,11 +1,10 @@
 /** Routes that read the effective configuration and change it by ballot. */
 import { OpenAPIHono } from "@hono/zod-openapi";
-import type { Context } from "hono";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, Json } from "../../hub-core/common/types.ts";
 import { type AnswerTo, CONFIG_KEY } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { EdgeEnv, HubContext } from "../edge-env.ts";
 import { refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask, askGroup, reading, writeKey } from "../hubs/index.ts";
 import { getConfig, putConfig } from "./descriptions.ts";
@@ -38,7 +37,7 @@ export const decisionsRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
 
 /** Opens a ballot and waits. Returns 200 if committed, 202 if still pending, or 409 with the voters' reasons. */
 export async function decide(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   decision: Decision,
   ask: typeof askGroup = askGroup,
 ): Promise<Reply<Decided>> {

@@ -1,12 +1,11 @@
 /** Prometheus HTTP service discovery for edges, hubs and clusters. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import type { Context } from "hono";
 import { isHttp } from "../../hub-core/common/endpoint-address.ts";
 import { answered, type Reply } from "../../hub-core/common/problem.ts";
 import type { RegionId } from "../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { refusalOfRevoked, requires } from "../auth/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { EdgeEnv, HubContext } from "../edge-env.ts";
 import { choice, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask } from "../hubs/index.ts";
 import { TARGET_KINDS, type TargetGroup, targetAt } from "./targets.ts";
@@ -62,16 +61,16 @@ export const discoveryRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInv
 );
 
 /** The region's configured URL, falling back to the origin of this request. */
-function urlOf(c: Context<EdgeEnv>, region: RegionId): string {
+function urlOf(c: HubContext, region: RegionId): string {
   return c.env.deployment.regionUrls.get(region) ?? new URL(c.req.url).origin;
 }
 
-function edges(c: Context<EdgeEnv>): TargetGroup[] {
+function edges(c: HubContext): TargetGroup[] {
   const { regionUrls, region } = c.env.deployment;
   return [...new Set([region.id, ...regionUrls.keys()])].map((id) => targetAt(urlOf(c, id), "edge", { region: id }));
 }
 
-async function hubs(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
+async function hubs(c: HubContext): Promise<Reply<TargetGroup[]>> {
   const reply = await ask(c, { kind: "registry-status" });
   if (!reply.ok && reply.problem.code !== "hub_unreachable") return reply;
   const known = reply.ok ? reply.value.hubs.filter(({ state }) => state !== "left") : configured(c);
@@ -82,13 +81,11 @@ async function hubs(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
 }
 
 /** Lists hubs from the configuration when none is reachable, so that they are still monitored during an outage. */
-function configured(
-  c: Context<EdgeEnv>,
-): Pick<AnswerTo<"registry-status">["hubs"][number], "hub_id" | "tier" | "region">[] {
+function configured(c: HubContext): Pick<AnswerTo<"registry-status">["hubs"][number], "hub_id" | "tier" | "region">[] {
   return c.env.deployment.federation.hubs.map(({ id, tier, region }) => ({ hub_id: id, tier, region }));
 }
 
-async function clusters(c: Context<EdgeEnv>): Promise<Reply<TargetGroup[]>> {
+async function clusters(c: HubContext): Promise<Reply<TargetGroup[]>> {
   const value: TargetGroup[] = [];
   let cursor: string | undefined;
   for (;;) {

@@ -1,8 +1,6 @@
-/** Sends a consensus request to the addressed hub, or else to the members of the group. */
-import type { Context } from "hono";
 import type { GroupId, HubId } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { askInTurn, type TurnOptions } from "./ask-in-turn.ts";
 import { groupUnknown, membersOf } from "./members.ts";
 import { agreementWithin } from "./patience.ts";
@@ -14,7 +12,7 @@ type GroupOptions = Omit<TurnOptions, "withinMs"> & { readonly withinMs?: TurnOp
  * with 504 `outcome_unknown` if no hub reported the result of a write.
  */
 export async function askGroup<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   group: GroupId,
   question: RequestOf<K>,
   options: GroupOptions,
@@ -29,7 +27,7 @@ export async function askGroup<K extends RequestKind>(
 }
 
 /** The client's Idempotency-Key or a generated one, so that a write sent to several members is applied once. */
-export function writeKey(c: Context<EdgeEnv>): string {
+export function writeKey(c: HubContext): string {
   return c.req.header("idempotency-key") ?? crypto.randomUUID();
 }
 

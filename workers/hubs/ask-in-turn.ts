@@ -1,12 +1,7 @@
-/**
- * Tries hubs in order until one gives a final reply. Reads are hedged: a slow hub's request stays open while the next
- * hub is tried. Writes are not, because a write can be reported as not applied only if no other hub has it.
- */
-import type { Context } from "hono";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import { type DurationMs, type HubId, unreachable } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { within } from "../timers.ts";
 import { type AskOptions, answeredBy, askHub } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
@@ -38,7 +33,7 @@ export interface TurnOptions {
 }
 
 export async function askInTurn<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   order: AsyncIterable<HubId> | Iterable<HubId>,
   question: RequestOf<K>,
   options: TurnOptions,
@@ -62,7 +57,7 @@ type Standing =
   | "unknown";
 
 class Turn<K extends RequestKind> {
-  readonly #c: Context<EdgeEnv>;
+  readonly #c: HubContext;
   readonly #question: RequestOf<K>;
   readonly #o: TurnOptions;
   readonly #deadline: number;
@@ -72,7 +67,7 @@ class Turn<K extends RequestKind> {
   /** Regions whose edge did not respond. Their other hubs are skipped. */
   readonly #silentRegions = new Set<unknown>();
 
-  constructor(c: Context<EdgeEnv>, question: RequestOf<K>, options: TurnOptions) {
+  constructor(c: HubContext, question: RequestOf<K>, options: TurnOptions) {
     this.#c = c;
     this.#question = question;
     this.#o = options;

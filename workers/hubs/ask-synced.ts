@@ -1,8 +1,6 @@
-/** Sends a request to a hub with a complete catalog, in another region if this region's hubs are still starting. */
-import type { Context } from "hono";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { sleep } from "../timers.ts";
 import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
@@ -27,7 +25,7 @@ export interface SyncedOptions extends AskOptions {
  * it must be equivalent to `question`.
  */
 export async function askSynced<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   question: RequestOf<K>,
   options: SyncedOptions = {},
 ): Promise<ReplyTo<K>> {
@@ -44,7 +42,7 @@ export async function askSynced<K extends RequestKind>(
 }
 
 async function askOnce<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   question: RequestOf<K>,
   { whenSilent, ...options }: SyncedOptions,
 ): Promise<ReplyTo<K>> {
@@ -70,10 +68,7 @@ async function askOnce<K extends RequestKind>(
  * Reads a record in full detail. Local hubs hold full records only for their own region, so a record owned elsewhere is
  * read from the highest-tier hub.
  */
-export async function askFullest(
-  c: Context<EdgeEnv>,
-  question: RequestOf<"cluster-get">,
-): Promise<ReplyTo<"cluster-get">> {
+export async function askFullest(c: HubContext, question: RequestOf<"cluster-get">): Promise<ReplyTo<"cluster-get">> {
   const reply = await askSynced(c, question);
   const { candidates } = c.env.hubs;
   const widest = candidates.at(-1);
@@ -85,7 +80,7 @@ export async function askFullest(
 
 /** Retries while hubs still redirect to a dead owner, until they detect the failure and adopt its clusters. */
 async function askOwner<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   question: RequestOf<K>,
   mayRepeat: boolean,
   options: AskOptions,

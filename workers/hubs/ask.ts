@@ -1,9 +1,7 @@
-/** Sends a request to a hub and follows redirects to other hubs. */
-import type { Context } from "hono";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
 import { locateHub } from "./locate-hub.ts";
@@ -21,7 +19,7 @@ interface WriteOptions {
 }
 
 /** Derives write options from the request headers. A redirected write is accepted even by an unsynced hub. */
-export function writeOptions(c: Context<EdgeEnv>): WriteOptions {
+export function writeOptions(c: HubContext): WriteOptions {
   const key = c.req.header("idempotency-key");
   const { redirects } = c.env.handover;
   return {
@@ -47,13 +45,13 @@ export interface Instead {
 }
 
 /** Builds a GET for an intermediate lookup. Forwarding the client's own request could execute a write. */
-export function reading({ req }: Context<EdgeEnv>, path: string): Instead {
+export function reading({ req }: HubContext, path: string): Instead {
   return { method: "GET", url: new URL(path, req.url).href, body: null };
 }
 
 /** Returns the reply of the first candidate hub that responds. */
 export async function ask<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   question: RequestOf<K>,
   options: AskOptions = {},
 ): Promise<ReplyTo<K>> {
@@ -62,7 +60,7 @@ export async function ask<K extends RequestKind>(
 
 /** Like `ask`, but also returns the hub's id and leaves the response header unset. */
 export async function askNearest<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   question: RequestOf<K>,
   options: AskOptions,
 ): Promise<Asked<K>> {
@@ -71,7 +69,7 @@ export async function askNearest<K extends RequestKind>(
 
 /** Asks a specific hub, in this or another region. */
 export async function askHub<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   hub: HubId,
   question: RequestOf<K>,
   options: AskOptions = {},
@@ -81,13 +79,13 @@ export async function askHub<K extends RequestKind>(
   return followed(c, question, await hubs.askAt(hub, question, options.withinMs), options);
 }
 
-export function answeredBy<K extends RequestKind>(c: Context<EdgeEnv>, { hubId, reply }: Asked<K>): ReplyTo<K> {
+export function answeredBy<K extends RequestKind>(c: HubContext, { hubId, reply }: Asked<K>): ReplyTo<K> {
   c.header(HUB_HEADER, hubId);
   return reply;
 }
 
 async function followed<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   question: RequestOf<K>,
   first: Asked<K>,
   options: AskOptions,
@@ -106,7 +104,7 @@ async function followed<K extends RequestKind>(
 }
 
 /** Asks all hubs of the region after a 404, for data that only one of them has. */
-export async function askAny<K extends RequestKind>(c: Context<EdgeEnv>, question: RequestOf<K>): Promise<ReplyTo<K>> {
+export async function askAny<K extends RequestKind>(c: HubContext, question: RequestOf<K>): Promise<ReplyTo<K>> {
   const reply = await ask(c, question);
   if (reply.ok || (reply.problem.status !== 404 && reply.problem.code !== "hub_starting")) return reply;
   const others = await c.env.hubs.askEach(question);
@@ -131,7 +129,7 @@ function sentOn<K extends RequestKind>(question: RequestOf<K>, redirects: number
 }
 
 async function askElsewhere<K extends RequestKind>(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   hub: HubId,
   redirects: number,
   options: AskOptions,
@@ -148,7 +146,7 @@ async function askElsewhere<K extends RequestKind>(
 
 /** Forwards the request to `hub`. The list of passed edges starts empty, but the redirect count carries over. */
 export async function handOn(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   hub: HubId,
   redirects: number,
   { withinMs, idempotencyKey, instead }: AskOptions = {},
@@ -170,7 +168,7 @@ export async function handOn(
   return forward(new Request(url, { method, headers, body }), to, sender, { passed: [], redirects, client });
 }
 
-async function ownRequest({ req }: Context<EdgeEnv>): Promise<Instead> {
+async function ownRequest({ req }: HubContext): Promise<Instead> {
   const { method, url } = req;
   return { method, url, body: method === "GET" || method === "HEAD" ? null : (await req.text()) || null };
 }

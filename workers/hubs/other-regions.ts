@@ -1,12 +1,7 @@
-/**
- * Falls back to hubs in other regions while this region's hubs are starting (see hub-core/hub/requests/starting.ts).
- * The forwarded request addresses one hub, and addressed requests never fall back, so it cannot loop.
- */
-import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import type { RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { type AskOptions, askHub, askNearest } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import { membersElsewhere } from "./members.ts";
@@ -53,7 +48,7 @@ export class OtherRegions {
   #underWay = 0;
 
   async ask<K extends RequestKind>(
-    c: Context<EdgeEnv>,
+    c: HubContext,
     question: RequestOf<K>,
     options: ElsewhereOptions,
   ): Promise<Elsewhere<K>> {
@@ -67,7 +62,7 @@ export class OtherRegions {
   }
 
   async #inTurn<K extends RequestKind>(
-    c: Context<EdgeEnv>,
+    c: HubContext,
     question: RequestOf<K>,
     { mayRepeat, isStartingHere, ...options }: ElsewhereOptions,
   ): Promise<Elsewhere<K>> {
@@ -92,7 +87,7 @@ export class OtherRegions {
   }
 
   /** Orders the remote hubs. Recently unavailable ones come last, and those still starting are skipped. */
-  async *#order({ env: { deployment, hubs } }: Context<EdgeEnv>): AsyncGenerator<HubId> {
+  async *#order({ env: { deployment, hubs } }: HubContext): AsyncGenerator<HubId> {
     const silent: HubId[] = [];
     for await (const hub of membersElsewhere(deployment, hubs)) {
       const failure = this.#failureOf(hub);

@@ -1,12 +1,11 @@
 /** Routes that revoke tokens before they expire. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
-import type { Context } from "hono";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { Json } from "../../hub-core/common/types.ts";
 import { REVOKED, REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { requires } from "../auth/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { EdgeEnv, HubContext } from "../edge-env.ts";
 import { body, idempotencyHeader, invalid, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askGroup, writeKey } from "../hubs/index.ts";
 import {
@@ -99,7 +98,7 @@ type Write =
   | { readonly kind: "state-put"; readonly key: string; readonly value: Json }
   | { readonly kind: "state-delete"; readonly key: string };
 
-function write(c: Context<EdgeEnv>, asked: Write): Promise<Reply> {
+function write(c: HubContext, asked: Write): Promise<Reply> {
   const idempotencyKey = writeKey(c);
   const question = { ...asked, group: GLOBAL_GROUP, idempotencyKey };
   return askGroup(c, GLOBAL_GROUP, question, { effect: "write", idempotencyKey });

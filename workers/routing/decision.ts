@@ -1,18 +1,16 @@
-/** Makes a routing decision from this isolate's mirror if that is reliable, and otherwise asks a hub. */
-import type { Context } from "hono";
 import { covers, type Namespaces } from "../../hub-core/common/namespaces.ts";
 import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
 import { type Caller, REVOKED_SUBJECTS, REVOKED_TOKENS, type ReplyTo } from "../../hub-core/hub/index.ts";
 import type { RouteQuestion } from "../../hub-core/routing/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { ContextWith, RoutingAccess } from "../edge-env.ts";
 import { answeredBy, askSynced, reading } from "../hubs/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
 import type { Decided } from "./edge-router.ts";
 
 const PATH = "/api/route";
 
-export async function decisionOf(c: Context<EdgeEnv>, question: RouteQuestion): Promise<ReplyTo<"route">> {
+export async function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQuestion): Promise<ReplyTo<"route">> {
   const { decider, addressed, caller } = c.env;
   c.env.decisionId = question.decisionId;
   const outside = outsideNamespaces(question, caller.namespaces ?? null);
@@ -63,7 +61,7 @@ export function outsideNamespaces({ namespace }: Pick<RouteQuestion, "namespace"
   return refused(403, "forbidden", detail, { namespaces: limit });
 }
 
-function counted(c: Context<EdgeEnv>, own: Decided): Decided {
+function counted(c: ContextWith<RoutingAccess>, own: Decided): Decided {
   countDecision(c.env.telemetry, own.reply);
   return own;
 }

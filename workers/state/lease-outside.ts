@@ -1,15 +1,13 @@
-/** Namespace checks for leases. Ending a lease deletes its keys, so a caller needs access to all of them. */
-import type { Context } from "hono";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { GroupId } from "../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { keysOutside } from "../auth/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { askGroup, reading } from "../hubs/index.ts";
 
 /** Returns null if the caller may use the lease. */
-export async function leaseOutside(c: Context<EdgeEnv>, group: GroupId, lease: string): Promise<Problem | null> {
+export async function leaseOutside(c: HubContext, group: GroupId, lease: string): Promise<Problem | null> {
   if (!c.env.caller.namespaces) return null;
   const scope = group === GLOBAL_GROUP ? group : `region:${group}`;
   const instead = reading(c, `/api/leases/${encodeURIComponent(lease)}?scope=${encodeURIComponent(scope)}`);
@@ -18,6 +16,6 @@ export async function leaseOutside(c: Context<EdgeEnv>, group: GroupId, lease: s
 }
 
 /** The same check for a lease that has already been fetched. */
-export function leasedOutside(c: Context<EdgeEnv>, lease: AnswerTo<"lease-get">): Problem | null {
+export function leasedOutside(c: HubContext, lease: AnswerTo<"lease-get">): Problem | null {
   return c.env.caller.namespaces ? keysOutside(c, ...lease.keys) : null;
 }

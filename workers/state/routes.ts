@@ -1,12 +1,11 @@
 /** Routes for strong and eventual keys. */
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
-import type { Context } from "hono";
 import type { Fence } from "../../hub-core/consensus/requests.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { eventualOpSchema } from "../../hub-core/state/index.ts";
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { keysOutside, prefixOutside, requires } from "../auth/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { EdgeEnv, HubContext } from "../edge-env.ts";
 import { exactBody, invalid, invalidInput, jsonFault, refuseInvalid, sendProblem } from "../http/index.ts";
 import { askGroup, askSynced } from "../hubs/index.ts";
 import { deleteKey, getKey, listConflicts, listKeys, putKey } from "./descriptions.ts";
@@ -106,7 +105,7 @@ stateRoutes.on(["GET", "PUT", "DELETE"], "/api/state/", requires("viewer"), (c) 
 
 /** Reads a key. Falls back to the eventual key only if no strong key exists and `linearizable` was not requested. */
 async function found(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   key: string,
   { consistency, scope }: z.output<typeof getQuerySchema>,
 ): Promise<ReplyTo<"state-get" | "state-eventual-get">> {

@@ -1,11 +1,9 @@
-/** Reads and writes strong keys through their Raft group. */
-import type { Context } from "hono";
 import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import type { GroupId, Json } from "../../hub-core/common/types.ts";
 import type { Expectation, Fence, ReadConsistency } from "../../hub-core/consensus/requests.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP, VALUE_BYTES } from "../../hub-core/wire/log.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { jsonBytes } from "../http/index.ts";
 import { askGroup, writeKey } from "../hubs/index.ts";
 
@@ -18,7 +16,7 @@ export interface StrongWrite {
 
 /** The caller must have checked the nesting depth of `value`. */
 export function putStrong(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   {
     key,
     scope,
@@ -40,7 +38,7 @@ export function putStrong(
 }
 
 export function deleteStrong(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   { key, scope, expect, fence }: StrongWrite,
 ): Promise<ReplyTo<"state-delete">> {
   const group = scope ?? GLOBAL_GROUP;
@@ -50,7 +48,7 @@ export function deleteStrong(
 }
 
 export function getStrong(
-  c: Context<EdgeEnv>,
+  c: HubContext,
   key: string,
   scope: GroupId | undefined,
   consistency: ReadConsistency,

@@ -1,9 +1,7 @@
-/** Watches strong keys by long-polling a hub in this region. */
-import type { Context } from "hono";
 import { answered, type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, GroupId, HubId } from "../../hub-core/common/types.ts";
 import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
+import type { HubContext } from "../edge-env.ts";
 import { groupUnknown, handOn, hostedMembers, membersOf, redirectOf } from "../hubs/index.ts";
 import { type EventBatch, MAX_BATCH_BYTES, type Source } from "./source.ts";
 
@@ -26,7 +24,7 @@ interface Watched {
  * Returns an event source, or another edge's response if no member of the group is hosted here. Fails with 410
  * `compacted` if the history is gone.
  */
-export async function watchState(c: Context<EdgeEnv>, watched: Watched): Promise<Reply<Source> | Response> {
+export async function watchState(c: HubContext, watched: Watched): Promise<Reply<Source> | Response> {
   const { addressed, deployment, handover } = c.env;
   const here = addressed === null ? hostedMembers(watched.group, deployment) : [addressed];
   if (here.length === 0) return elsewhere(c, watched.group);
@@ -38,7 +36,7 @@ export async function watchState(c: Context<EdgeEnv>, watched: Watched): Promise
 }
 
 /** Forwards the whole watch to the first reachable edge that hosts a member of the group. */
-async function elsewhere(c: Context<EdgeEnv>, group: GroupId): Promise<Response | Refusal> {
+async function elsewhere(c: HubContext, group: GroupId): Promise<Response | Refusal> {
   const { deployment, hubs, handover } = c.env;
   let refusal: Refusal | null = null;
   let tries = 0;
@@ -81,13 +79,13 @@ function batchOf({ changes, revision }: AnswerTo<"state-watch">): EventBatch {
 }
 
 class Polls {
-  readonly #c: Context<EdgeEnv>;
+  readonly #c: HubContext;
   readonly #watched: Watched;
   /** Hubs to poll, starting with the one that replied last. */
   #order: readonly HubId[];
   asked = 0;
 
-  constructor(c: Context<EdgeEnv>, order: readonly HubId[], watched: Watched) {
+  constructor(c: HubContext, order: readonly HubId[], watched: Watched) {
     this.#c = c;
     this.#order = order;
     this.#watched = watched;
