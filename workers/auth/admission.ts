@@ -6,9 +6,8 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 import { identified } from "./caller.ts";
 import { refuseRemoteWhenAuthIsOff } from "./off.ts";
-import { includes, type Role } from "./roles.ts";
+import { includes, type Role, roleWithin, verbOf } from "./roles.ts";
 import { identify, type User } from "./user-token.ts";
-import { roleWithin, verbOf } from "./verbs.ts";
 
 /**
  * The scope of a route's writes. `federation` requires a token that is not limited to namespaces. With `namespace`, the

@@ -3,10 +3,9 @@ import type { JWTPayload } from "jose";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { SecurityConfig } from "../../hub-core/config/index.ts";
 import { IssuerUnreachable } from "./published-keys.ts";
-import { highestRole, type Role } from "./roles.ts";
+import { highestRole, type Role, VERBS, type Verb } from "./roles.ts";
 import { signedClaims } from "./signature.ts";
 import type { TokenKeys } from "./token-keys.ts";
-import { VERBS, type Verb } from "./verbs.ts";
 
 export interface User {
   readonly ok: true;

@@ -5,6 +5,7 @@ import { CONFIG_KEY, isRevocation, RESERVED } from "../../hub-core/hub/index.ts"
 import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { decide } from "../decisions/index.ts";
 import type { HubContext } from "../edge-env.ts";
+import { sleep } from "../timers.ts";
 import { askHere } from "./reach.ts";
 import type { GroupBackup, RestoredGroup } from "./schemas.ts";
 import { type Snapshot, snapshotOf } from "./snapshot.ts";
@@ -112,7 +113,7 @@ async function writeWithRetries(c: HubContext, group: GroupId, write: Write, asG
     if (reply.ok || reply.problem.code === asGood) return answered(null);
     const { status } = reply.problem;
     if (tries === TRIES || (status !== 429 && status !== 503 && status !== 504)) return reply;
-    await new Promise((resolve) => setTimeout(resolve, tries * TRY_AGAIN_MS));
+    await sleep(tries * TRY_AGAIN_MS);
   }
 }
 

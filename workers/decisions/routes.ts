@@ -7,6 +7,7 @@ import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import type { EdgeEnv, HubContext } from "../edge-env.ts";
 import { refuseInvalid, sendProblem } from "../http/index.ts";
 import { ask, askGroup, reading, writeKey } from "../hubs/index.ts";
+import { sleep } from "../timers.ts";
 import { getConfig, putConfig } from "./descriptions.ts";
 import type { Decided } from "./schemas.ts";
 
@@ -55,7 +56,7 @@ export async function decide(
     if (state === "committed") return { ok: true, status: 200, value: { ...proposal, state } };
     if (state !== "pending") return refusedBy(proposal);
     if (Date.now() >= until) return { ok: true, status: 202, value: { ...proposal, state } };
-    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    await sleep(POLL_MS);
   }
 }
 

@@ -3,6 +3,7 @@
  * request silently, so a later request takes over after a timeout.
  */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import { sleep } from "../timers.ts";
 
 const LOST_AFTER_MS: DurationMs = 1_000;
 
@@ -26,7 +27,7 @@ export class Coalescer {
   }
 
   async #tellSoon(begunAt: Millis, tell: () => Promise<unknown>): Promise<void> {
-    await new Promise((resolve) => setTimeout(resolve, this.#gatherMs));
+    await sleep(this.#gatherMs);
     if (this.#begunAt === begunAt) this.#begunAt = Number.NEGATIVE_INFINITY;
     await tell();
   }

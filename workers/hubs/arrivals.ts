@@ -24,11 +24,8 @@ export class Arrivals {
     return (hub) => {
       const stub = stubOf(hub);
       return {
+        ...stub,
         ask: async (question) => ((await this.#isThere(hub, stub, keep)) ? stub.ask(question) : notThere(hub)),
-        askAll: (questions) => stub.askAll(questions),
-        gather: (counts) => stub.gather(counts),
-        introduce: (hubs) => stub.introduce(hubs),
-        fetch: (request) => stub.fetch(request),
       };
     };
   }

@@ -8,6 +8,7 @@
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
+import { sleep } from "../timers.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 
 /** Maximum batching delay. The delay is also capped at a fraction of the last RPC's duration. */
@@ -52,14 +53,11 @@ export class Calls {
     return (hub) => {
       const stub = stubOf(hub);
       return {
+        ...stub,
         ask: (question) => {
           const lane = laneOf(question);
           return lane === null ? stub.ask(question) : this.#ask(`${hub} ${lane}`, question, stub, keep);
         },
-        askAll: (questions) => stub.askAll(questions),
-        gather: (counts) => stub.gather(counts),
-        introduce: (hubs) => stub.introduce(hubs),
-        fetch: (request) => stub.fetch(request),
       };
     };
   }
@@ -95,7 +93,7 @@ export class Calls {
 }
 
 async function call(lane: Lane, batch: Batch, stub: HubStub, waitMs: DurationMs): Promise<void> {
-  if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
+  if (waitMs > 0) await sleep(waitMs);
   if (lane.gathering === batch) lane.gathering = null;
   const calledAt = Date.now();
   lane.calledAt = calledAt;

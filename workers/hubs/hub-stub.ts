@@ -5,7 +5,7 @@ import { type RpcMessage, received, sent } from "../../durable-objects/rpc-messa
 import type { Counts } from "../../hub-core/common/metrics.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { HubId, HubIdentity } from "../../hub-core/common/types.ts";
-import type { Question } from "../../hub-core/hub/index.ts";
+import type { Caller, Question } from "../../hub-core/hub/index.ts";
 
 export interface HubStub {
   ask(question: Question): Promise<Reply>;
@@ -36,6 +36,19 @@ export function namespaceStubs(namespace: Env["HUB"], region: Deployment["region
       gather: (counts) => object.gather(counts),
       introduce: (hubs) => object.introduce(hubs),
       fetch: (request) => object.fetch(request),
+    };
+  };
+}
+
+/** Attaches the caller's identity to every request. `caller` is a function, because the stub may be created before the token is verified. */
+export function onBehalfOf(stubOf: StubOf, caller: () => Caller): StubOf {
+  return (hub) => {
+    const stub = stubOf(hub);
+    const signed = (question: Question): Question => ({ ...question, caller: caller() });
+    return {
+      ...stub,
+      ask: (question) => stub.ask(signed(question)),
+      askAll: (questions) => stub.askAll(questions.map(signed)),
     };
   };
 }

@@ -1,10 +1,11 @@
 /** Sends requests to this region's hubs, failing over in order. */
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/common/types.ts";
-import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
+import { isConsensusRequest, isWrite } from "../../hub-core/consensus/index.ts";
+import type { Request as HubRequest, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
+import { sleep } from "../timers.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
-import { AGAIN_AFTER_MS, mayRepeat, wasRestarted } from "./restarted.ts";
 
 export interface Asked<K extends RequestKind = RequestKind> {
   readonly hubId: HubId;
@@ -112,7 +113,7 @@ export class Hubs {
     const ask = (): Promise<Reply> => call(this.#o.stubOf(hubId));
     const again = async (error: unknown): Promise<Reply> => {
       if (!isRepeatable || !wasRestarted(error)) throw error;
-      await new Promise((resolve) => setTimeout(resolve, AGAIN_AFTER_MS));
+      await sleep(AGAIN_AFTER_MS);
       // `ask` creates a new stub, because a stub stays broken after its object restarts.
       return ask();
     };
@@ -152,4 +153,26 @@ function unreachable(hubs: readonly HubId[]): Refusal {
       hubs,
     },
   );
+}
+
+/** Delay before the retry. A hub loads in tens of milliseconds. */
+const AGAIN_AFTER_MS = 50;
+
+/** See https://developers.cloudflare.com/durable-objects/best-practices/error-handling for these error flags. */
+function wasRestarted(error: unknown): boolean {
+  const { retryable, overloaded } = (error ?? {}) as { readonly retryable?: boolean; readonly overloaded?: boolean };
+  return retryable === true && overloaded !== true;
+}
+
+/** Whether the request is idempotent when it is sent to the same hub again. */
+function mayRepeat(question: HubRequest): boolean {
+  if ("idempotencyKey" in question && question.idempotencyKey !== undefined) return true;
+  switch (question.kind) {
+    case "test-message-start":
+    case "state-eventual-put":
+    case "state-eventual-delete":
+      return false;
+    default:
+      return !(isConsensusRequest(question) && isWrite(question));
+  }
 }

@@ -18,7 +18,7 @@ export { askFullest, askSynced } from "./ask-synced.ts";
 export { Calls } from "./calls.ts";
 export { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 export { FROM_CLIENT, type Handover, Handovers } from "./handover.ts";
-export { namespaceStubs, type StubOf } from "./hub-stub.ts";
+export { namespaceStubs, onBehalfOf, type StubOf } from "./hub-stub.ts";
 export { Hubs } from "./hubs.ts";
 export { locateHub } from "./locate-hub.ts";
 export {
@@ -31,6 +31,5 @@ export {
   remoteParentHubs,
 } from "./members.ts";
 export { nearestFirst, widestFirst } from "./nearest.ts";
-export { onBehalfOf } from "./on-behalf-of.ts";
 export { OtherRegions } from "./other-regions.ts";
 export { agreementWithin, forwardedWithin } from "./patience.ts";

@@ -1,7 +1,7 @@
-/** Parses a cluster's endpoint URL and caches the result. */
+/** Parses and classifies a cluster's endpoint URL, and caches the result. */
 
+import ipaddr from "ipaddr.js";
 import { isLoopback } from "../../hub-core/config/index.ts";
-import { isAddress, isPublicHost } from "./public-host.ts";
 
 export interface Endpoint {
   /** Origin and path, without a trailing slash. */
@@ -36,4 +36,24 @@ export function endpointOf(address: string): Endpoint {
   if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value as string);
   known.set(address, endpoint);
   return endpoint;
+}
+
+/** Names reserved for private use by RFC 6761, RFC 6762 and ICANN. */
+const PRIVATE_NAMES = /(^|\.)(localhost|local|internal|home\.arpa)\.?$/i;
+
+/** Checks the host without a DNS lookup. On Cloudflare, public names cannot lead into a private network. */
+function isPublicHost(hostname: string): boolean {
+  const host = unbracketed(hostname);
+  if (!ipaddr.isValid(host)) return !PRIVATE_NAMES.test(host);
+  // `process` unwraps IPv4-mapped IPv6 addresses.
+  return ipaddr.process(host).range() === "unicast";
+}
+
+/** Whether the host is an IP literal. */
+function isAddress(hostname: string): boolean {
+  return ipaddr.isValid(unbracketed(hostname));
+}
+
+function unbracketed(hostname: string): string {
+  return hostname.replace(/^\[|\]$/g, "");
 }

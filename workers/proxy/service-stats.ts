@@ -1,5 +1,6 @@
 /** Per-service proxy statistics of this isolate: outlier detection and response times. */
-import { AnswerTimes } from "./hedging.ts";
+
+import type { DurationMs } from "../../hub-core/common/types.ts";
 import { Outliers } from "./outliers.ts";
 
 export interface ServiceStats {
@@ -18,4 +19,29 @@ export function statsOf(service: string): ServiceStats {
   const fresh = { outliers: new Outliers(), times: new AnswerTimes() };
   of.set(service, fresh);
   return fresh;
+}
+
+const SAMPLES = 128;
+const LEAST_SAMPLES = 20;
+const RECOMPUTE_EVERY = 16;
+const QUANTILE = 0.95;
+
+/** Recent response times of one service, measured in this isolate. */
+class AnswerTimes {
+  readonly #took = new Float64Array(SAMPLES);
+  #count = 0;
+  #p95: DurationMs | null = null;
+
+  /** Null until there are enough samples. */
+  get p95(): DurationMs | null {
+    return this.#p95;
+  }
+
+  add(tookMs: DurationMs): void {
+    this.#took[this.#count % SAMPLES] = tookMs;
+    this.#count += 1;
+    if (this.#count < LEAST_SAMPLES || this.#count % RECOMPUTE_EVERY !== 0) return;
+    const sorted = this.#took.slice(0, this.#count).sort();
+    this.#p95 = sorted[Math.floor(sorted.length * QUANTILE)] as DurationMs;
+  }
 }

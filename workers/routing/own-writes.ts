@@ -25,15 +25,12 @@ export class OwnWrites {
     return (hub) => {
       const stub = stubOf(hub);
       return {
+        ...stub,
         ask: async (question) => {
           const reply = await stub.ask(question);
           if (reply.ok) this.note(question, Date.now());
           return reply;
         },
-        askAll: (questions) => stub.askAll(questions),
-        gather: (counts) => stub.gather(counts),
-        introduce: (hubs) => stub.introduce(hubs),
-        fetch: (request) => stub.fetch(request),
       };
     };
   }
