@@ -13,7 +13,6 @@ export type { MetricsSnapshot } from "./reports/metrics.ts";
 export type {
   AnswerTo,
   Caller,
-  HubLocation,
   NotedAction,
   Question,
   ReplyTo,

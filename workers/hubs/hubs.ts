@@ -155,10 +155,13 @@ function unreachable(hubs: readonly HubId[]): Refusal {
   );
 }
 
-/** Delay before the retry. A hub loads in tens of milliseconds. */
+/** Delay before retrying a call that a restart interrupted. A hub loads in tens of milliseconds. */
 const AGAIN_AFTER_MS = 50;
 
-/** See https://developers.cloudflare.com/durable-objects/best-practices/error-handling for these error flags. */
+/**
+ * The platform restarts objects on every deployment and at arbitrary times.
+ * See https://developers.cloudflare.com/durable-objects/best-practices/error-handling for these error flags.
+ */
 function wasRestarted(error: unknown): boolean {
   const { retryable, overloaded } = (error ?? {}) as { readonly retryable?: boolean; readonly overloaded?: boolean };
   return retryable === true && overloaded !== true;

@@ -10,7 +10,7 @@ export interface Endpoint {
   readonly host: string;
   /** Host and port. */
   readonly authority: string;
-  /** False for private and loopback hosts, which the proxy refuses by default. */
+  /** False for private and loopback hosts, which the proxy refuses by default to prevent SSRF. */
   readonly isPublic: boolean;
   /** True if the host is an IP literal. */
   readonly isBare: boolean;

@@ -26,7 +26,7 @@ const LEAST_SAMPLES = 20;
 const RECOMPUTE_EVERY = 16;
 const QUANTILE = 0.95;
 
-/** Recent response times of one service, measured in this isolate. */
+/** Estimates a service's p95 response time, for use as the hedging delay (Dean & Barroso 2013). */
 class AnswerTimes {
   readonly #took = new Float64Array(SAMPLES);
   #count = 0;
