@@ -1,5 +1,5 @@
 /** The hub's storage. It is read completely at startup and written in one transaction per step. */
-import { eq, gt, lte } from "drizzle-orm";
+import { eq, gt, lte, sql } from "drizzle-orm";
 import { type DrizzleSqliteDODatabase, drizzle } from "drizzle-orm/durable-sqlite";
 import type { StoredIdentity, StoredWrite } from "../../hub-core/common/outbox.ts";
 import { unreachable } from "../../hub-core/common/types.ts";
@@ -19,6 +19,8 @@ export class Store {
   readonly #storage: DurableObjectStorage;
   readonly #db: DrizzleSqliteDODatabase;
   readonly #logs: RaftLogs;
+  /** Prepared once, because building the query takes longer than running it. */
+  readonly #putRecord: { run(row: typeof records.$inferInsert): unknown };
 
   /** Migrates first, so a `Store` always has its tables. Throws `MigrationError`. */
   constructor(storage: DurableObjectStorage, now: number) {
@@ -29,6 +31,11 @@ export class Store {
     this.#storage = storage;
     this.#db = drizzle(database as DurableObjectStorage);
     this.#logs = new RaftLogs(this.#db);
+    this.#putRecord = this.#db
+      .insert(records)
+      .values({ key: sql.placeholder("key"), bytes: sql.placeholder("bytes") })
+      .onConflictDoUpdate({ target: records.key, set: { bytes: sql`excluded.bytes` } })
+      .prepare();
   }
 
   load(): StoredState {
@@ -100,12 +107,7 @@ export class Store {
       case "record": {
         const { key, bytes } = write;
         if (bytes === null) this.#db.delete(records).where(eq(records.key, key)).run();
-        else
-          this.#db
-            .insert(records)
-            .values({ key, bytes })
-            .onConflictDoUpdate({ target: records.key, set: { bytes } })
-            .run();
+        else this.#putRecord.run({ key, bytes });
         return;
       }
       case "peer": {

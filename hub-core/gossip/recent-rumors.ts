@@ -23,6 +23,8 @@ const REMEMBER_MS: DurationMs = 75_000;
 export class RecentRumors {
   readonly #limit: number;
   readonly #byKey = new Map<RumorKey, RecentRumor>();
+  /** Oldest first. Finding the first entry of a `Map` is slow after many deletions. */
+  readonly #byAge: RecentRumor[] = [];
   readonly #unsettled = new Map<RumorKey, RecentRumor>();
 
   constructor(limit: number) {
@@ -52,6 +54,7 @@ export class RecentRumors {
       repairs: 0,
     };
     this.#byKey.set(key, entry);
+    this.#byAge.push(entry);
     if (spreading) this.#unsettled.set(key, entry);
     if (this.#byKey.size > this.#limit) this.#forgetOldest();
   }
@@ -75,18 +78,13 @@ export class RecentRumors {
   }
 
   #expire(now: Millis): void {
-    for (const [key, entry] of this.#byKey) {
-      if (entry.at + REMEMBER_MS > now) return;
-      this.#byKey.delete(key);
-      this.#unsettled.delete(key);
-    }
+    while ((this.#byAge[0]?.at ?? now) + REMEMBER_MS <= now) this.#forgetOldest();
   }
 
   #forgetOldest(): void {
-    for (const key of this.#byKey.keys()) {
-      this.#byKey.delete(key);
-      this.#unsettled.delete(key);
-      return;
-    }
+    const oldest = this.#byAge.shift();
+    if (!oldest) return;
+    this.#byKey.delete(oldest.key);
+    this.#unsettled.delete(oldest.key);
   }
 }

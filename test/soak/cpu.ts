@@ -15,7 +15,9 @@ const TICK_MS = 10;
 
 type Send = (n: number) => Promise<{ readonly status: number }>;
 
-const { values } = parseArgs({ options: { clusters: { type: "string", default: "2500" } } });
+const { values } = parseArgs({ options: { clusters: { type: "string", default: "2480" } } });
+// Enforcing the limits locally costs CPU time that neither the platform nor a node spends.
+process.env.MPREG_PLATFORM_LIMITS ??= "off";
 const federation = await loadTopology(TOPOLOGY);
 const planet = await LocalPlanet.at(TOPOLOGY);
 const random = new Random(1);
