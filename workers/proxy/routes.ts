@@ -15,6 +15,7 @@ import { CANDIDATES, Destinations } from "./destinations.ts";
 import { isFinalStatus, mayRepeat } from "./ending.ts";
 import { type AttemptEnd, firstAnswer, type Outcome } from "./failover.ts";
 import { locationOf } from "./header-bytes.ts";
+import { LatencyBounds } from "./latency-bounds.ts";
 import { findListener } from "./listener.ts";
 import { bodyOf, payloadOf } from "./payload.ts";
 import { requestedPath } from "./requested-path.ts";
@@ -22,7 +23,6 @@ import { RetryBudget } from "./retry-budget.ts";
 import { statsOf } from "./service-stats.ts";
 import { clientAnswer, type Provenance, provenanceHeaders } from "./upstream-answer.ts";
 import { isWebSocket, MAX_PASSES, passesOf, upstreamHeaders, upstreamUrl } from "./upstream-request.ts";
-import { Ways } from "./ways.ts";
 
 const RESERVED_RETRIES = 50;
 
@@ -114,7 +114,8 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
       if (end.ending === "broken") hasBroken = true;
       if (end.ending === "answered") times.add(end.tookMs);
       // Uploads and cached responses do not reflect the latency to the cluster.
-      if (end.ending === "answered" && payload.kind === "none" && !end.isCached) tellWays(c, target, end.tookMs);
+      if (end.ending === "answered" && payload.kind === "none" && !end.isCached)
+        reportLatencyBounds(c, target, end.tookMs);
       learn(c, target, end);
     },
     send: async ({ cluster_id, url: address }, given) => {
@@ -151,11 +152,11 @@ function learn(c: Context<EdgeEnv>, { cluster_id, hub_id }: Target, end: Attempt
   if (end.isDoubtful) reporter.unreachable(cluster_id, hub_id);
 }
 
-const ways = new Ways();
+const latencyBounds = new LatencyBounds();
 
 /** Reports latency bounds measured from this edge's location, which `cf.colo` gives as an airport code. */
-function tellWays({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs: DurationMs): void {
-  const known = ways.answered(cluster_id, tookMs, Date.now());
+function reportLatencyBounds({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs: DurationMs): void {
+  const known = latencyBounds.answered(cluster_id, tookMs, Date.now());
   if (known.length === 0) return;
   const { region } = env.deployment;
   const colo = (req.raw.cf as { readonly colo?: unknown } | undefined)?.colo;
@@ -163,7 +164,7 @@ function tellWays({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs
   const here = found?.ok
     ? { from: colo as string, coordinates: found.coordinates }
     : { from: region.id, coordinates: region.coordinates };
-  env.reporter.latencyBounds(known.map((way) => ({ ...here, ...way })));
+  env.reporter.latencyBounds(known.map((bound) => ({ ...here, ...bound })));
 }
 
 function refused(c: Context<EdgeEnv>, { result, ending }: Outcome, of: Provenance): Response {
