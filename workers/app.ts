@@ -45,7 +45,7 @@ import { routingRoutes } from "./routing/index.ts";
 import { servicesRoutes } from "./services/index.ts";
 import { sessionRoutes } from "./session/index.ts";
 import { shutdownRoutes } from "./shutdown/index.ts";
-import { stateRoutes } from "./state/index.ts";
+import { stateRoutes, transactionRoutes } from "./state/index.ts";
 import { consoleInstead, staticRoutes } from "./static/index.ts";
 import { observed } from "./telemetry/index.ts";
 import { ticketRoutes } from "./tickets/index.ts";
@@ -85,6 +85,7 @@ const routes = base
   .route("/", gossipRoutes)
   .route("/", consensusRoutes)
   .route("/", stateRoutes)
+  .route("/", transactionRoutes)
   .route("/", leaseRoutes)
   .route("/", watchRoutes)
   .route("/", ticketRoutes)

@@ -16,6 +16,7 @@ export type WriteRequest = Extract<
       | "proposal-withdraw"
       | "state-put"
       | "state-delete"
+      | "state-transaction"
       | "state-advance"
       | "lease-grant"
       | "lease-renew"
@@ -33,6 +34,7 @@ const writes: ReadonlySet<string> = new Set<WriteRequest["kind"]>([
   "proposal-withdraw",
   "state-put",
   "state-delete",
+  "state-transaction",
   "state-advance",
   "lease-grant",
   "lease-renew",
@@ -61,6 +63,8 @@ export function operationOf(request: WriteRequest, naming: Naming): Operation {
     }
     case "state-delete":
       return { kind: "delete", key: request.key, expect: request.expect ?? null, fence: request.fence ?? null };
+    case "state-transaction":
+      return { kind: "transaction", conditions: request.conditions, writes: request.writes };
     case "state-advance":
       return { kind: "advance", revision: request.revision };
     case "lease-grant":

@@ -10,6 +10,8 @@ export const BATCH_BYTES = 393_216;
 
 /** Upper bound on the encoded size of a command's non-string fields. */
 const REST_BYTES = 1_024;
+/** The same bound for each further condition or write of a transaction. */
+const PART_BYTES = 16;
 const UTF8_BYTES_PER_UNIT = 3;
 
 export class Batch {
@@ -29,6 +31,9 @@ export class Batch {
 
 function bytesAtMost({ operation, idempotency }: Command): number {
   let units = (idempotency?.key.length ?? 0) + (idempotency?.request.length ?? 0);
-  for (const part of Object.values(operation)) if (typeof part === "string") units += part.length;
-  return REST_BYTES + UTF8_BYTES_PER_UNIT * units;
+  const parts = operation.kind === "transaction" ? [...operation.conditions, ...operation.writes] : [operation];
+  for (const part of parts) {
+    for (const field of Object.values(part)) if (typeof field === "string") units += field.length;
+  }
+  return REST_BYTES + PART_BYTES * (parts.length - 1) + UTF8_BYTES_PER_UNIT * units;
 }

@@ -115,6 +115,7 @@ export class GroupState implements ReplicatedState {
     switch (operation.kind) {
       case "put":
       case "delete":
+      case "transaction":
       case "advance":
       case "lease-grant":
       case "lease-renew":

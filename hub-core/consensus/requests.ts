@@ -13,7 +13,7 @@ import type {
   LeaseRevoked,
   LeaseWithKeys,
 } from "../wire/key-values.ts";
-import type { Vote } from "../wire/log.ts";
+import type { TransactionCondition, TransactionWrite, Vote } from "../wire/log.ts";
 import type { ProposalAnswer, ProposalList } from "./proposals/proposal-answers.ts";
 import type { VoterAnswer } from "./proposals/vote-statistics.ts";
 import type { GroupStatus } from "./status.ts";
@@ -92,6 +92,12 @@ export type StrongStateRequest =
       readonly expect?: Expectation;
       readonly fence?: Fence;
     })
+  | (Write & {
+      readonly kind: "state-transaction";
+      readonly group: GroupId;
+      readonly conditions: readonly TransactionCondition[];
+      readonly writes: readonly TransactionWrite[];
+    })
   /** Raises the group's revision to at least `revision`, so that no version is reused after a restore. */
   | (Write & { readonly kind: "state-advance"; readonly group: GroupId; readonly revision: number })
   | {
@@ -159,6 +165,7 @@ const KINDS = {
   "vote-statistics": true,
   "state-put": true,
   "state-delete": true,
+  "state-transaction": true,
   "state-advance": true,
   "state-get": true,
   "state-list": true,

@@ -112,6 +112,24 @@ test("STRONG-15: a group raises its revision once all its hubs can read that", (
   expect(inside(ask("r-east", advance))).toMatchObject({ revision: 5_000 });
 });
 
+test("STRONG-16: a group accepts transactions once all its hubs can decode them", () => {
+  const writes = [{ kind: "put", key: "k", value: "1", lease: null, newHolder: false }] as const;
+  const transaction = { kind: "state-transaction", group: "east", conditions: [], writes } as const;
+  const refusal = { problem: { code: "update_unfinished", extra: { hubs: ["l-east-2"] } } };
+  world.kill("l-east-2");
+  world.boot("l-east-2", EMPTY, 7, { protocolVersion: 4 });
+  world.run(3_000);
+  expect(ask("r-east", transaction)).toMatchObject(refusal);
+  world.kill("l-east-2");
+  world.run(30_000);
+  expect(ask("r-east", transaction), "the old hub may return").toMatchObject(refusal);
+  world.boot("l-east-2", EMPTY, 8);
+  world.run(8_000);
+  expect(inside(ask("l-east-1", transaction))).toMatchObject({ revision: 1 });
+  const read = { kind: "state-get", group: "east", key: "k", consistency: "linearizable" } as const;
+  expect(inside(ask("l-east-2", read))).toMatchObject({ value: 1 });
+});
+
 test("STRONG-15: a link's protocol version takes precedence over a relayed hub record", () => {
   const { registry } = world.hubs.get("r-east") as Hub;
   const store = registry.storeFor("east");

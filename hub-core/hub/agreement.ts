@@ -33,6 +33,7 @@ import type { Registry } from "../registry/index.ts";
 import { StrongKeyValues } from "../state/strong/index.ts";
 import { isGone } from "../wire/catalog.ts";
 import { GLOBAL_GROUP } from "../wire/log.ts";
+import { ADVANCE_SINCE, TRANSACTIONS_SINCE } from "../wire/versions.ts";
 import type { StoredState } from "./contract.ts";
 import { malformed, maxOpen, RESERVED } from "./decisions/keys.ts";
 import { isRevocation } from "./decisions/revocations.ts";
@@ -176,7 +177,7 @@ export class Agreement {
     if (!consensus) return tell(this.#elsewhere("group" in request ? request.group : undefined));
     const exclusion = consensus.group === GLOBAL_GROUP && isWrite(request) ? this.#o.exclusion() : null;
     if (exclusion) return ctx.reply(id, exclusion);
-    const behind = request.kind === "state-advance" ? this.#behind(consensus.group, ctx) : [];
+    const behind = this.#behind(consensus.group, VERSION_NEEDED[request.kind], ctx);
     if (behind.length > 0) return ctx.reply(id, outdated(behind));
     const groupContext = this.#contextFor(consensus, ctx);
     const cautious: ConsensusContext = {
@@ -305,7 +306,8 @@ export class Agreement {
   }
 
   /** Returns the members that cannot read log entries of protocol version 3. */
-  #behind(group: GroupId, ctx: StepContext): HubId[] {
+  #behind(group: GroupId, needed: number | undefined, ctx: StepContext): HubId[] {
+    if (needed === undefined) return [];
     const { catalog } = this.#o.registry;
     // Prefer the link's version, because a record relayed by an older hub reports that older version.
     const versionOf = (hubId: HubId) => ctx.versionOf(hubId) ?? catalog.hub(hubId)?.record?.protocol ?? 2;
@@ -314,8 +316,12 @@ export class Agreement {
         .groups()
         .find(({ id }) => id === group)
         ?.membership.members() ?? [];
+    // A failed hub may return with the same build. Only records since version 3 state which one that is.
+    const mayReturn = (hubId: HubId, state: string): boolean => state === "failed" && versionOf(hubId) >= 3;
     return members
-      .filter(({ identity, state }) => !isGone(state) && versionOf(identity.hubId) < 3)
+      .filter(
+        ({ identity: { hubId }, state }) => (!isGone(state) || mayReturn(hubId, state)) && versionOf(hubId) < needed,
+      )
       .map(({ identity }) => identity.hubId);
   }
 
@@ -368,6 +374,12 @@ function isVouchedFor(request: GroupRequest): boolean {
   return "consistency" in request && request.consistency === "linearizable";
 }
 
+/** Requests whose log entries older hubs cannot decode. */
+const VERSION_NEEDED: Partial<Record<ConsensusRequest["kind"], number>> = {
+  "state-advance": ADVANCE_SINCE,
+  "state-transaction": TRANSACTIONS_SINCE,
+};
+
 function outdated(hubs: readonly HubId[]): Reply {
   const detail = `this operation needs a newer build on ${hubs.join(", ")}. Finish the update of the federation first`;
   return refused(409, "update_unfinished", detail, { hubs });
@@ -385,6 +397,9 @@ function reservedKey(request: ConsensusRequest): Reply | null {
         "key_reserved",
         "Keys that begin with mpreg/ are decided by ballot: POST /api/consensus/proposals",
       );
+    case "state-transaction":
+      if (!request.writes.some(({ key }) => key.startsWith(RESERVED))) return null;
+      return refused(403, "key_reserved", "A transaction cannot write keys that begin with mpreg/.");
     case "proposal-create": {
       if (!request.key.startsWith(RESERVED)) return null;
       if (request.proposalKind !== "ballot" || (request.group ?? GLOBAL_GROUP) !== GLOBAL_GROUP) {

@@ -14,6 +14,7 @@ const NEEDS_ROOM: ReadonlySet<Request["kind"]> = new Set<Request["kind"]>([
   "state-advance",
   "state-eventual-put",
   "state-put",
+  "state-transaction",
   "test-message-start",
 ]);
 
@@ -33,6 +34,7 @@ export class StorageStatus {
 
   refusal(request: Request): Reply | null {
     if (this.shortage === null || !needsRoom(request)) return null;
+    if (request.kind === "state-transaction" && request.writes.every(({ kind }) => kind === "delete")) return null;
     const detail = `${this.shortage}, so nothing was written. Reads and routes go on. Writes are accepted again as soon as there is room.`;
     return refused(507, "storage_full", detail);
   }

@@ -6,7 +6,7 @@ import type { Reader, Writer } from "./bytes.ts";
 import type { OperationOf } from "./log.ts";
 
 export type KeyValueOperation = OperationOf<
-  "put" | "delete" | "advance" | "lease-grant" | "lease-renew" | "lease-revoke"
+  "put" | "delete" | "transaction" | "advance" | "lease-grant" | "lease-renew" | "lease-revoke"
 >;
 
 /** Precondition of a write: the key must have this version, where 0 means absent. Null means unconditional. */

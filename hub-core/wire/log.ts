@@ -29,6 +29,8 @@ export const MAX_VOTERS = 7;
 /** Maximum number of learners. It covers the largest group, plus replicas that are being replaced. */
 const MAX_MEMBERS = 512;
 export const MAX_COMMANDS = 512;
+export const MAX_TRANSACTION_CONDITIONS = 256;
+export const MAX_TRANSACTION_WRITES = 256;
 export const REASON_BYTES = 1_024;
 
 /** Identifies a Raft member by hub id and replica id. A hub that loses its storage becomes a different member. */
@@ -54,6 +56,22 @@ const expectation = nullable(struct({ version: uint }));
 /** Precondition of a write: the lock `key` must still have this fencing token. */
 const fence = nullable(struct({ key: text(KEY_BYTES), token: uint }));
 
+const transactionCondition = union({
+  /** Version 0 means that the key is absent. */
+  version: variant(1, { key: text(KEY_BYTES), version: uint }),
+  fence: variant(2, { key: text(KEY_BYTES), token: uint }),
+  /** No key under the prefix was written or deleted after this revision. */
+  unchanged: variant(3, { prefix: text(KEY_BYTES), since: uint }),
+});
+export type TransactionCondition = Decoded<typeof transactionCondition>;
+
+const transactionWrite = union({
+  /** `newHolder` gives the key a new fencing token even if its lease stays the same. */
+  put: variant(1, { key: text(KEY_BYTES), value: text(VALUE_BYTES), lease: nullable(id), newHolder: bool }),
+  delete: variant(2, { key: text(KEY_BYTES) }),
+});
+export type TransactionWrite = Decoded<typeof transactionWrite>;
+
 export const PROPOSAL_KINDS = ["write", "ballot"] as const;
 export const VOTES = ["yes", "no"] as const;
 export type Vote = (typeof VOTES)[number];
@@ -77,6 +95,11 @@ export const operation = union({
   "lease-revoke": variant(5, { lease: id }),
   /** Raises the revision to at least this value. It needs protocol version 3, because older hubs cannot decode it. */
   advance: variant(7, { revision: uint }),
+  /** Applies all writes in one revision if all conditions hold. Hubs below protocol version 5 cannot decode it. */
+  transaction: variant(8, {
+    conditions: list(transactionCondition, MAX_TRANSACTION_CONDITIONS),
+    writes: list(transactionWrite, MAX_TRANSACTION_WRITES),
+  }),
   /** Only advances the log's time, which expires overdue leases and proposals. */
   lapse: variant(6, {}),
   propose: variant(10, {

@@ -6,12 +6,15 @@
  *    utilisation, a cluster's `directedAt`, a withdrawal's `incarnation` and a hub's `leads`.
  * 3: Adds audit records, and trace ids for forwarded commands.
  * 4: Adds a service's `demand`, which changes more slowly than its load.
+ * 5: Adds transactions on strong keys to the log.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 4;
+export const NEWEST_VERSION = 5;
 export const COMPRESSION_SINCE = 2;
+export const ADVANCE_SINCE = 3;
+export const TRANSACTIONS_SINCE = 5;
 export const STAND_IN_SINCE = 2;
 
 export interface VersionRange {

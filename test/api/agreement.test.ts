@@ -159,6 +159,7 @@ test.each<[string, string, Role]>([
   ["DELETE", "/api/state/x", "operator"],
   ["GET", "/api/leases/x", "viewer"],
   ["POST", "/api/leases", "operator"],
+  ["POST", "/api/transactions", "operator"],
   ["PUT", "/api/leases/x", "operator"],
   ["DELETE", "/api/leases/x", "operator"],
   ["GET", "/api/watch", "viewer"],

@@ -25,6 +25,7 @@ test.each<[string, string, unknown, string, string]>([
   ["PUT", "/api/state/rate", 100, "state.put", "global:rate"],
   ["PUT", "/api/state/hits?consistency=eventual", { type: "counter", op: "increment" }, "state.put", "hits"],
   ["POST", "/api/leases", { ttl_ms: 60_000 }, "lease.grant", "global"],
+  ["POST", "/api/transactions", { writes: [{ op: "delete", key: "t" }] }, "state.transaction", "global:t"],
   ["POST", "/api/consensus/proposals", { kind: "ballot", key: "k", value: 1 }, "proposal.create", "k"],
   ["POST", "/admin/drain", undefined, "hub.drain", ""],
   ["PUT", "/admin/config", { gossip: { fanout: 4 } }, "proposal.create", "mpreg/config"],

@@ -37,6 +37,7 @@ const GOOD_BODIES: Readonly<Record<string, unknown>> = {
   "post /api/consensus/proposals/{id}/votes": { vote: "yes", reason: "because" },
   "put /api/state/{key}": { type: "set", op: "add", values: ["a", 1] },
   "post /api/leases": { ttl_ms: 5_000, scope: "global" },
+  "post /api/transactions": { conditions: [{ key: "absent", version: 0 }], writes: [{ op: "delete", key: "t" }] },
   "post /admin/shutdown": { timeout_ms: 1_000 },
   "post /admin/introduce": [
     {

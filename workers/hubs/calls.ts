@@ -107,6 +107,7 @@ async function call(lane: Lane, batch: Batch, stub: HubStub, waitMs: DurationMs)
 function laneOf(question: Question): string | null {
   switch (question.kind) {
     case "state-put":
+    case "state-transaction":
     case "state-delete":
       return `write ${question.group}`;
     case "state-get":

@@ -19,7 +19,8 @@ const BACKUP_MS: DurationMs = 600_000;
 
 /** Timeout for a request that is forwarded to another edge. */
 export function forwardedWithin(pathname: string, { consensus, proxy }: Timeouts): DurationMs {
-  if (/^\/api\/(state|leases|consensus|watch)(\/|$)/.test(pathname)) return agreementWithin(consensus) + MARGIN_MS;
+  if (/^\/api\/(state|transactions|leases|consensus|watch)(\/|$)/.test(pathname))
+    return agreementWithin(consensus) + MARGIN_MS;
   if (pathname.startsWith("/proxy/")) return proxy.timeoutMs * proxy.maxAttempts + MARGIN_MS;
   return /^\/admin\/(backup|restore)$/.test(pathname) ? BACKUP_MS : FORWARDED_MS;
 }

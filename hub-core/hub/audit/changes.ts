@@ -37,6 +37,10 @@ const CHANGES: Changes = {
   "cluster-heartbeat": null,
   "state-put": ofStrongKey("state.put"),
   "state-delete": ofStrongKey("state.delete"),
+  "state-transaction": ({ group, writes }) => ({
+    action: "state.transaction",
+    target: `${group}:${writes.map(({ key }) => key).join(", ")}`,
+  }),
   "state-advance": ({ group }) => ({ action: "state.advance", target: group }),
   "state-eventual-put": ofKey("state.put"),
   "state-eventual-delete": ofKey("state.delete"),

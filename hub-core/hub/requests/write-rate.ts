@@ -27,6 +27,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "proposal-withdraw": true,
   "state-put": true,
   "state-delete": true,
+  "state-transaction": true,
   "state-advance": true,
   "state-eventual-put": true,
   "state-eventual-delete": true,

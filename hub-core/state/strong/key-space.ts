@@ -1,5 +1,6 @@
 /** The strong keys of a group, with its revision counter and change history. Each mutation creates one revision. */
 import { invariant } from "../../common/types.ts";
+import type { TransactionWrite } from "../../wire/log.ts";
 import type { Leases } from "./leases.ts";
 import { SortedKeys } from "./sorted-keys.ts";
 import { type StoredKey, storedKey } from "./stored-key.ts";
@@ -39,15 +40,33 @@ export class KeySpace {
   }
 
   put(key: string, value: string, lease: string | null): StoredKey {
-    const before = this.#keys.get(key);
     this.#revision += 1;
+    return this.#put(key, value, lease, false);
+  }
+
+  /** Applies the writes in a single revision. Deleted keys must exist. An empty list creates no revision. */
+  write(writes: readonly TransactionWrite[]): void {
+    if (writes.length === 0) return;
+    this.#revision += 1;
+    for (const write of writes) {
+      if (write.kind === "put") this.#put(write.key, write.value, write.lease, write.newHolder);
+      else this.#delete(write.key);
+    }
+  }
+
+  delete(keys: readonly string[]): void {
+    this.write(keys.map((key) => ({ kind: "delete", key })));
+  }
+
+  #put(key: string, value: string, lease: string | null, newHolder: boolean): StoredKey {
+    const before = this.#keys.get(key);
     const put = storedKey({
       // Reuse the string that the map already holds, so that the key is stored only once.
       key: before?.key ?? key,
       value,
       version: this.#revision,
       createdAt: before?.createdAt ?? this.#revision,
-      heldSince: before !== undefined && before.lease === lease ? before.heldSince : this.#revision,
+      heldSince: !newHolder && before !== undefined && before.lease === lease ? before.heldSince : this.#revision,
       lease,
     });
     if (before) this.#release(before);
@@ -57,18 +76,13 @@ export class KeySpace {
     return put;
   }
 
-  /** Deletes the keys in a single revision. An empty list creates no revision. */
-  delete(keys: readonly string[]): void {
-    if (keys.length === 0) return;
-    this.#revision += 1;
-    for (const key of keys) {
-      const before = this.#keys.get(key);
-      invariant(before !== undefined, "only keys that are there are deleted");
-      this.#release(before);
-      this.#keys.delete(key);
-      this.sorted.delete(key);
-      this.history.add({ revision: this.#revision, key, put: null });
-    }
+  #delete(key: string): void {
+    const before = this.#keys.get(key);
+    invariant(before !== undefined, "only keys that are there are deleted");
+    this.#release(before);
+    this.#keys.delete(key);
+    this.sorted.delete(key);
+    this.history.add({ revision: this.#revision, key, put: null });
   }
 
   /** Raises the revision and clears the history. Watchers at an earlier revision get 410 `compacted`. */

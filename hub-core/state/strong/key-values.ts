@@ -25,7 +25,7 @@ import type {
   LeaseRevoked,
   LeaseWithKeys,
 } from "../../wire/key-values.ts";
-import type { OperationOf } from "../../wire/log.ts";
+import type { OperationOf, TransactionCondition } from "../../wire/log.ts";
 import { changesSince, keyAnswer, leaseAnswer, listKeys, listLeases, metadataOf } from "./answers.ts";
 import { KeySpace } from "./key-space.ts";
 import { type Lease, Leases } from "./leases.ts";
@@ -46,6 +46,7 @@ import {
   leaseUnknown,
   noRoom,
   notJson,
+  prefixChanged,
   versionMismatch,
 } from "./refusals.ts";
 import { readContents, writeContents } from "./stored-form.ts";
@@ -70,6 +71,8 @@ export class StrongKeyValues implements KeyValues {
         return this.#put(operation);
       case "delete":
         return this.#delete(operation);
+      case "transaction":
+        return this.#transact(operation);
       case "advance":
         this.#space.advance(operation.revision);
         return answered<GroupRevision>({ revision: this.revision, group: this.#group });
@@ -111,6 +114,39 @@ export class StrongKeyValues implements KeyValues {
     if (!before) return keyUnknown(key);
     this.#space.delete([key]);
     return answered({ key, deleted: true, version: before.version, revision: this.revision, group: this.#group });
+  }
+
+  #transact({ conditions, writes }: OperationOf<"transaction">): Reply {
+    for (const condition of conditions) {
+      const refusal = this.#violation(condition);
+      if (refusal) return refusal;
+    }
+    const lastOfEachKey = [...new Map(writes.map((write) => [write.key, write])).values()];
+    const effective = lastOfEachKey.filter(({ kind, key }) => kind === "put" || this.#space.get(key));
+    let { size, bytes } = this.#space;
+    for (const write of effective) {
+      const before = this.#space.get(write.key);
+      if (before) size -= 1;
+      bytes -= before?.bytes ?? 0;
+      if (write.kind === "delete") continue;
+      if (write.lease !== null && !this.#leases.get(write.lease)) return leaseUnknown(write.lease);
+      if (!isJson(write.value)) return notJson(write.key);
+      size += 1;
+      bytes += utf8Bytes(write.key) + utf8Bytes(write.value);
+    }
+    if (size > MAX_KEYS) return noRoom("key", this.usage());
+    if (bytes > MAX_BYTES) return noRoom("value", this.usage());
+    this.#space.write(effective);
+    return answered({ revision: this.revision, group: this.#group });
+  }
+
+  #violation(condition: TransactionCondition): Reply<never> | null {
+    if (condition.kind === "version") return this.#precondition(condition.key, condition, null);
+    if (condition.kind === "fence") return this.#precondition(condition.key, null, condition);
+    const { prefix, since } = condition;
+    const changes = since > this.revision ? null : this.#space.history.since(since);
+    const isUnchanged = changes !== null && ![...changes].some(({ key }) => key.startsWith(prefix));
+    return isUnchanged ? null : prefixChanged(prefix, since);
   }
 
   /** Checks the fencing token before the version, so that a client that lost its lock always gets `fenced_off`. */

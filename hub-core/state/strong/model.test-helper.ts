@@ -33,6 +33,8 @@ export class Model {
         this.#change(() => this.keys.set(key, { value, version: next, created: now?.created ?? next, token, lease }));
         return now ? 200 : 201;
       }
+      case "transaction":
+        return this.#transact(operation, at);
       case "advance":
         this.revision = Math.max(this.revision, operation.revision);
         return 200;
@@ -49,6 +51,21 @@ export class Model {
       case "lease-revoke":
         return this.leases.has(operation.lease) ? this.#end(operation.lease) : 404;
     }
+  }
+
+  /** Conditions on prefixes and `newHolder` have tests of their own. */
+  #transact({ conditions, writes }: Extract<KeyValueOperation, { kind: "transaction" }>, at: number): number {
+    if (conditions.some((c) => c.kind === "version" && c.version !== (this.keys.get(c.key)?.version ?? 0))) return 412;
+    const last = writes.filter((write, i) => i === writes.findLastIndex(({ key }) => key === write.key));
+    if (last.some((write) => write.kind === "put" && write.lease !== null && !this.leases.has(write.lease))) return 404;
+    const before = this.revision;
+    const revisions = last.map((write) => {
+      this.revision = before;
+      this.apply({ ...write, expect: null, fence: null }, at);
+      return this.revision;
+    });
+    this.revision = Math.max(before, ...revisions);
+    return 200;
   }
 
   lapse(at: number): void {
@@ -98,6 +115,22 @@ const fence = fc.oneof(
   { weight: 1, arbitrary: fc.record({ key, token: version }) },
 );
 
+const write = fc.oneof(
+  fc.record({ kind: fc.constant("delete" as const), key }),
+  fc.record({
+    kind: fc.constant("put" as const),
+    key,
+    value: fc.nat().map(String),
+    lease: fc.option(lease, { freq: 2 }),
+    newHolder: fc.constant(false),
+  }),
+);
+const transaction = fc.record({
+  kind: fc.constant("transaction" as const),
+  conditions: fc.array(fc.record({ kind: fc.constant("version" as const), key, version }), { maxLength: 1 }),
+  writes: fc.array(write, { maxLength: 4 }),
+});
+
 export const keyValueOperation: fc.Arbitrary<KeyValueOperation> = fc.oneof(
   {
     weight: 6,
@@ -111,6 +144,7 @@ export const keyValueOperation: fc.Arbitrary<KeyValueOperation> = fc.oneof(
     }),
   },
   { weight: 3, arbitrary: fc.record({ kind: fc.constant("delete" as const), key, expect, fence }) },
+  { weight: 2, arbitrary: transaction },
   {
     weight: 2,
     arbitrary: fc.record({ kind: fc.constant("lease-grant" as const), lease, ttlMs: fc.constantFrom(1, 1_000, 3_000) }),

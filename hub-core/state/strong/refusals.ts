@@ -41,6 +41,11 @@ export function fencedOff({ key, token }: Fence, present: StoredKey | undefined)
   return refused(412, "fenced_off", detail, { key, fencing_token: held });
 }
 
+export function prefixChanged(prefix: string, since: number): Reply<never> {
+  const detail = `A key under "${prefix}" has changed since revision ${since}, or that revision is not in the history. List the keys again.`;
+  return refused(412, "prefix_changed", detail, { prefix });
+}
+
 export function notJson(key: string): Reply<never> {
   return refused(400, "invalid_value", `The value for "${key}" is not JSON.`);
 }
