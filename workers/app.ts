@@ -9,6 +9,7 @@ import { auditRoutes } from "./audit/index.ts";
 import { opens, requires, warnWhenAuthIsOff, withPermissions } from "./auth/index.ts";
 import { backupRoutes, MAX_BACKUP_BYTES } from "./backup/index.ts";
 import { consensusRoutes } from "./consensus/index.ts";
+import { consulRoutes } from "./consul/index.ts";
 import { decisionsRoutes } from "./decisions/index.ts";
 import { discoveryRoutes } from "./discovery/index.ts";
 import { dnsRoutes } from "./dns/index.ts";
@@ -25,6 +26,7 @@ import {
   type ForClients,
   failed,
   jsonBody,
+  MAX_BODY_BYTES,
   notFound,
   refuseInvalid,
   registerSecurity,
@@ -51,8 +53,6 @@ import { observed } from "./telemetry/index.ts";
 import { ticketRoutes } from "./tickets/index.ts";
 import { watchRoutes } from "./watch/index.ts";
 import { whatIfRoutes } from "./what-if/index.ts";
-
-export const MAX_BODY_BYTES = 256 * 1_024;
 
 const base = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid });
 base.use(requestId);
@@ -131,6 +131,7 @@ export function apiDocument() {
 }
 
 export const app = routes
+  .route("/", consulRoutes)
   .route("/", staticRoutes)
   .get("/openapi.json", opens("/openapi.json"), (c) => c.json(apiDocument()))
   .get("/docs", opens("/openapi.json"), async (c) => {

@@ -32,7 +32,8 @@ test.each(permissions)(
     const url = path.replace(/:\w+(\{.*\})?/g, "x");
     for (const [rank, role] of ROLES.entries()) {
       const { status } = await world.send(url, { method, role });
-      const refusal = role === null || says === "peer" ? 401 : 403;
+      // Consul's clients expect 403 for a missing token.
+      const refusal = (role === null && !path.startsWith("/v1/")) || says === "peer" ? 401 : 403;
       if (rank < RANK[says]) expect(status, String(role)).toBe(refusal);
       else expect([401, 403], String(role)).not.toContain(status);
     }

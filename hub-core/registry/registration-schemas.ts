@@ -26,6 +26,10 @@ const service = z.strictObject({
   tags: z.array(tagSchema).max(32).optional(),
   weight: z.int().min(0).max(WEIGHT_MAX).optional(),
   capacity: z.int().min(1).max(CAPACITY_MAX).optional().meta({ description: "Maximum number of concurrent requests" }),
+  healthy: z
+    .boolean()
+    .optional()
+    .meta({ description: "False keeps a new service out of traffic until a heartbeat reports it healthy" }),
 });
 
 export const registrationSchema = z

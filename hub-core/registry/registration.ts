@@ -27,6 +27,8 @@ export interface ClusterRegistration {
     readonly weight?: number | undefined;
     /** Maximum concurrent requests; unlimited if absent. */
     readonly capacity?: number | undefined;
+    /** The initial health. It is ignored for a service that is already registered. */
+    readonly healthy?: boolean | undefined;
   }[];
   readonly healthCheck?:
     | { readonly url: string; readonly intervalMs?: number | undefined; readonly timeoutMs?: number | undefined }
@@ -83,7 +85,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
         weight: service.weight ?? DEFAULT_WEIGHT,
         capacity: service.capacity ?? null,
         load: before?.load ?? 0,
-        healthy: before?.healthy ?? true,
+        healthy: before?.healthy ?? service.healthy ?? true,
         demand: before?.demand ?? 0,
       };
     }),

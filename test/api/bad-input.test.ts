@@ -1,7 +1,8 @@
 /** Fuzzes every operation of the OpenAPI document. No input may crash the edge, and rejected input changes nothing. */
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { apiDocument, MAX_BODY_BYTES } from "../../workers/app.ts";
+import { apiDocument } from "../../workers/app.ts";
+import { MAX_BODY_BYTES } from "../../workers/http/index.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 /** The documented 5xx errors that a single hub can return. */

@@ -8,6 +8,8 @@ import type { EdgeEnv } from "../edge-env.ts";
 import type { Telemetry } from "../telemetry/index.ts";
 import { sendProblem } from "./problem.ts";
 
+export const MAX_BODY_BYTES = 256 * 1_024;
+
 /** How much of an oversized body is discarded before the upload is cancelled. */
 const DISCARD_BYTES = 8 * 1_024 * 1_024;
 const DISCARD_MS: DurationMs = 5_000;

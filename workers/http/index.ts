@@ -1,6 +1,6 @@
 export { coordinatesSchema, httpUrlSchema, idSchema, tagSchema } from "../../hub-core/common/input-schemas.ts";
 export { anyJson, boundedJson, jsonBytes, jsonFault } from "../../hub-core/common/json-value.ts";
-export { bodyLimit, refuseLarge } from "./body-limit.ts";
+export { bodyLimit, MAX_BODY_BYTES, refuseLarge } from "./body-limit.ts";
 export { choice } from "./choice.ts";
 export { clientOf, clientRefusal } from "./client-rate.ts";
 export { crossOrigin } from "./cross-origin.ts";

@@ -63,6 +63,7 @@ const transactionSchema = z
 const committedSchema = z.object({ revision, group: z.string() }).openapi("CommittedTransaction");
 
 const postTransaction = createRoute({
+  operationId: "commitTransaction",
   method: "post",
   path: "/api/transactions",
   tags: ["State"],

@@ -8,6 +8,7 @@ import { type ClusterFile, formatError, parseClusterFile } from "../../../hub-co
 import { findPlace, suggestPlace } from "../../../hub-core/config/places.ts";
 import { Agent } from "../../agent/agent.ts";
 import { serveDns } from "../../agent/dns/server.ts";
+import { type ConsulOptions, ConsulServer } from "../../agent/consul/server.ts";
 import { serveHealth } from "../../agent/health-port.ts";
 import { followKubernetes } from "../../agent/kubernetes/controller.ts";
 import { type AgentContext, type AgentPart, runParts } from "../../agent/part.ts";
@@ -24,7 +25,7 @@ import { onStopSignal } from "../stop-signals.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { edgeUrl } from "../web-address.ts";
 
-interface AgentCommandOptions extends TargetOptions {
+interface AgentCommandOptions extends TargetOptions, ConsulOptions {
   readonly config?: string;
   readonly dns?: string;
   readonly kubernetes?: string | true;
@@ -33,12 +34,13 @@ interface AgentCommandOptions extends TargetOptions {
   readonly tokenFile?: string;
   readonly place?: string;
   readonly namespace?: string;
+  readonly consul?: string;
   readonly healthPort?: string;
   readonly dryRun?: boolean;
 }
 
 /** The flags that give the agent something to do. `addParts` starts a part for each. */
-const PART_FLAGS = ["config", "dns", "kubernetes"] as const;
+const PART_FLAGS = ["config", "consul", "dns", "kubernetes"] as const;
 
 export function agentCommand(command: Command): Command {
   command
@@ -49,6 +51,9 @@ export function agentCommand(command: Command): Command {
       "register the annotated Services of a Kubernetes cluster, with this name in their ids",
     )
     .option("--kubeconfig <file>", "with --kubernetes, use this file instead of KUBECONFIG or the pod's account")
+    .option("--consul <port>", "serve Consul's HTTP API on this loopback port, or on ADDRESS:PORT")
+    .option("--consul-node <name>", "with --consul, the name of this node (default: the host name)")
+    .option("--consul-address <host>", "with --consul, the address of services that register without one")
     .option("--edges <urls>", "edges to fail over between, separated by commas, the preferred first", separateNames)
     .option("--token-file <file>", "read the token from this file, again for each connection")
     .option("--place <place>", "without --config, where the agent runs: a city, an airport or a cloud region")
@@ -61,6 +66,8 @@ export function agentCommand(command: Command): Command {
 async function addParts(parts: AgentPart[], context: AgentContext, options: AgentCommandOptions): Promise<void> {
   if (options.dns !== undefined) parts.push(await listenAt(options.dns, "--dns", (at) => serveDns(at, context)));
   if (options.kubernetes !== undefined) parts.push(await kubernetesPart(context, options));
+  if (options.consul !== undefined)
+    parts.push(await listenAt(options.consul, "--consul", (at) => ConsulServer.open(at, context, options)));
   if (options.healthPort !== undefined) {
     const isReady = (): boolean => parts.every((part) => part.isReady);
     await listenAt(options.healthPort, "--health-port", (at) => serveHealth(at, isReady));

@@ -6,6 +6,7 @@ import { answered, type Reply, refused } from "../../../hub-core/common/problem.
 import type { ClusterId, DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
 import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
 import { Mirror, type MirrorAnswer } from "../../../hub-core/mirror/index.ts";
+import type { ClusterRecord } from "../../../hub-core/wire/catalog.ts";
 import { DecodeError } from "../../../hub-core/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import { isolateLog } from "../../telemetry/index.ts";
@@ -66,6 +67,24 @@ export class CatalogFeed {
   /** The changes after the given position, or null if this feed does not cover it. */
   since(standing: Standing): readonly Change[] | null {
     return this.#changes?.since(standing) ?? null;
+  }
+
+  /**
+   * The old and new records of the clusters that changed after the given position, or null if they are unknown. Unlike
+   * `since`, it includes registrations that changed only fields which the mirror omits, such as metadata.
+   */
+  recordsChangedSince(standing: Standing): readonly ClusterRecord[] | null {
+    const mirror = this.#mirror;
+    const changes = this.since(standing);
+    const touched = mirror?.hubId === standing.hubId ? mirror.changedSince(standing.version) : null;
+    if (!mirror || !changes || !touched) return null;
+    const things = changes.flatMap(({ before, after }) => [before, after]);
+    // Clusters that report a load are touched all the time.
+    const rewritten = touched.flatMap((id) => mirror.cluster(id)?.record ?? []).filter(({ load }) => load === 0);
+    return [
+      ...things.flatMap((thing) => (thing !== "unknown" && thing?.kind === "clusters" ? thing.view.record : [])),
+      ...rewritten,
+    ];
   }
 
   /** Brings the feed up to date, unless a running long poll already keeps it current. */

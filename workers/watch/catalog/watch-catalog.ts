@@ -189,7 +189,7 @@ class CatalogWatch implements Source {
 }
 
 /** Hub access for one watch. It counts subrequests against the platform's limit. */
-class CountedHubs implements Hubs {
+export class CountedHubs implements Hubs {
   readonly #c: Context<EdgeEnv>;
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
   asked = 0;

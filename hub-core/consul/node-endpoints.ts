@@ -1,0 +1,151 @@
+/**
+ * The endpoints that read and change the services of one node. They only compute the change. An agent applies it to its
+ * own memory, and an edge to the catalog.
+ */
+import { z } from "zod";
+import { filterOf } from "./filter.ts";
+import { ConsulError, type ConsulRequest, type Endpoints, findEndpoint } from "./http.ts";
+import { booleanParameter, fields, parseBody } from "./input.ts";
+import {
+  type Check,
+  type ConsulNode,
+  MAX_CHECKS,
+  MAX_OUTPUT_CHARS,
+  parseCheck,
+  parseService,
+  type Service,
+  STATUSES,
+  type Status,
+  withCheck,
+  withoutCheck,
+} from "./service.ts";
+import { checkView, serviceView } from "./views.ts";
+
+export type NodeEffect =
+  | { readonly kind: "answer"; readonly body?: unknown }
+  /** `renewed` is the id of a check whose TTL starts again. */
+  | { readonly kind: "save"; readonly service: Service; readonly renewed?: string }
+  | { readonly kind: "remove"; readonly serviceId: string };
+
+export interface NodeCommand {
+  /** If one of these is set, `run` needs only the service that it identifies. */
+  readonly serviceId?: string;
+  readonly checkId?: string;
+  run(services: readonly Service[], node: ConsulNode): NodeEffect;
+}
+
+const updateSchema = z.lazy(() => fields({ Status: z.enum(STATUSES), Output: z.string().default("") }));
+
+const ENDPOINTS: Endpoints<(name: string, request: ConsulRequest) => NodeCommand> = {
+  "GET agent/services": (_, request) => listing(request, "ID", (service) => [serviceView(service)]),
+  "GET agent/checks": (_, request) =>
+    listing(request, "CheckID", (service, node) => service.checks.map((check) => checkView(node, check, service, 0))),
+  "PUT agent/service/register": (_, request) => register(request),
+  "PUT agent/service/deregister/*": (serviceId) => ({ serviceId, run: () => ({ kind: "remove", serviceId }) }),
+  "PUT agent/service/maintenance/*": maintain,
+  "GET agent/service/*": (id) => onService(id, (service) => ({ kind: "answer", body: serviceView(service) })),
+  "PUT agent/check/register": (_, { body }) => {
+    const { serviceId, check } = parseCheck(body);
+    return onService(serviceId, (service) => save(withCheck(service, check)));
+  },
+  "PUT agent/check/deregister/*": (id) => onCheck(id, (service) => save(withoutCheck(service, id))),
+  "PUT agent/check/pass/*": (id, { query }) => update(id, "passing", query.get("note") ?? ""),
+  "PUT agent/check/warn/*": (id, { query }) => update(id, "warning", query.get("note") ?? ""),
+  "PUT agent/check/fail/*": (id, { query }) => update(id, "critical", query.get("note") ?? ""),
+  "PUT agent/check/update/*": (id, { body }) => {
+    const { Status, Output } = parseBody(body, updateSchema);
+    return update(id, Status, Output);
+  },
+};
+
+/** Returns null if the request is for another endpoint. */
+export function nodeCommand(request: ConsulRequest): NodeCommand | null {
+  const found = findEndpoint(ENDPOINTS, request);
+  return found?.handler(found.name, request) ?? null;
+}
+
+function listing(
+  { query }: ConsulRequest,
+  idField: string,
+  rowsOf: (service: Service, node: ConsulNode) => Readonly<Record<string, unknown>>[],
+): NodeCommand {
+  const matches = filterOf(query);
+  return {
+    run(services, node) {
+      const rows = services.flatMap((service) => rowsOf(service, node)).filter(matches);
+      return { kind: "answer", body: Object.fromEntries(rows.map((row) => [row[idField], row])) };
+    },
+  };
+}
+
+/** Registering again keeps the status of existing checks, so that a healthy service stays in traffic. */
+function register({ body, query }: ConsulRequest): NodeCommand {
+  const service = parseService(body);
+  const replacesChecks = booleanParameter(query, "replace-existing-checks");
+  return {
+    serviceId: service.id,
+    run(services) {
+      const existing = services.find(({ id }) => id === service.id)?.checks ?? [];
+      const checks = service.checks.map((check) => {
+        const { status, output } = existing.find(({ id }) => id === check.id) ?? check;
+        return { ...check, status, output };
+      });
+      const kept = existing.filter(({ type }) => !replacesChecks || type === "maintenance");
+      return save(checks.reduce(withCheck, { ...service, checks: kept }));
+    },
+  };
+}
+
+function maintain(serviceId: string, { query }: ConsulRequest): NodeCommand {
+  if (!query.get("enable")) throw new ConsulError(400, "Missing value for enable");
+  const isEnabled = booleanParameter(query, "enable");
+  const check: Check = {
+    id: `_service_maintenance:${serviceId}`,
+    name: "Service Maintenance Mode",
+    type: "maintenance",
+    status: "critical",
+    notes: query.get("reason") || "No reason was given.",
+    output: "",
+  };
+  return onService(serviceId, (service) =>
+    save(isEnabled ? withCheck(service, check) : withoutCheck(service, check.id)),
+  );
+}
+
+function update(checkId: string, status: Status, output: string): NodeCommand {
+  return onCheck(checkId, (service, check) => {
+    if (check.type !== "ttl") throw new ConsulError(400, `Check "${checkId}" has no TTL, so its status cannot be set`);
+    const updated = { ...check, status, output: output.slice(0, MAX_OUTPUT_CHARS) };
+    return { kind: "save", service: withCheck(service, updated), renewed: checkId };
+  });
+}
+
+function save(service: Service): NodeEffect {
+  if (service.checks.filter(({ type }) => type !== "maintenance").length <= MAX_CHECKS)
+    return { kind: "save", service };
+  throw new ConsulError(400, `A service may have ${MAX_CHECKS} checks`);
+}
+
+function onService(serviceId: string, effect: (service: Service) => NodeEffect): NodeCommand {
+  return {
+    serviceId,
+    run(services, node) {
+      const service = services.find(({ id }) => id === serviceId);
+      if (service) return effect(service);
+      throw new ConsulError(404, `Unknown service ID "${serviceId}" on node ${node.name}`);
+    },
+  };
+}
+
+function onCheck(checkId: string, effect: (service: Service, check: Check) => NodeEffect): NodeCommand {
+  return {
+    checkId,
+    run(services, node) {
+      for (const service of services) {
+        const check = service.checks.find(({ id }) => id === checkId);
+        if (check) return effect(service, check);
+      }
+      throw new ConsulError(404, `Unknown check ID "${checkId}" on node ${node.name}`);
+    },
+  };
+}

@@ -1,0 +1,68 @@
+/** Decides whose token a request to the agent uses. */
+import { covers, type Namespaces } from "../../../hub-core/common/namespaces.ts";
+import { isLoopback } from "../../../hub-core/config/index.ts";
+import { ConsulError } from "../../../hub-core/consul/index.ts";
+import type { Upstream } from "./upstream.ts";
+
+/** Also the longest time for which a revoked token can still change this agent's services. */
+const VERIFIED_FOR_MS = 30_000;
+const MAX_VERIFIED = 1_000;
+
+interface Grant {
+  readonly role: string;
+  readonly namespaces: Namespaces;
+  readonly verifiedAt: number;
+}
+
+/**
+ * Programs on this machine may use the agent's own token. A web page in a local browser may not. It reveals itself by its
+ * Origin, or by the Host that it has pointed at the loopback address.
+ */
+export function isLocalProgram(remoteAddress: string, headers: Headers): boolean {
+  const host = (headers.get("host") ?? "").replace(/:\d+$/, "").toLowerCase();
+  return /^(::1|(::ffff:)?127\.[\d.]+)$/.test(remoteAddress) && isLoopback(host) && !headers.has("origin");
+}
+
+/** Verifies tokens for the endpoints that the agent answers itself. Edges verify those of forwarded requests. */
+export class Tokens {
+  readonly #upstream: Upstream;
+  readonly #grants = new Map<string, Grant>();
+
+  constructor(upstream: Upstream) {
+    this.#upstream = upstream;
+  }
+
+  /** A remote client needs a token of its own. With authentication off, only this machine is served, as at an edge. */
+  async admitRemote(headers: Headers): Promise<void> {
+    if (headers.has("authorization") && (await this.#upstream.identity()).authenticates) return;
+    throw new ConsulError(
+      403,
+      "Permission denied: send a token in X-Consul-Token, or call 127.0.0.1 from this machine",
+    );
+  }
+
+  async require(authorization: string, isWrite: boolean): Promise<void> {
+    const { namespace } = await this.#upstream.identity();
+    const { role, namespaces } = await this.#grantOf(authorization);
+    if (covers(namespaces, namespace) && !(isWrite && role === "viewer")) return;
+    throw new ConsulError(
+      403,
+      `Permission denied: this needs the role ${isWrite ? "operator" : "viewer"} in the namespace ${namespace}`,
+    );
+  }
+
+  async #grantOf(authorization: string): Promise<Grant> {
+    const known = this.#grants.get(authorization);
+    if (known && Date.now() - known.verifiedAt < VERIFIED_FOR_MS) return known;
+    const response = await this.#upstream
+      .call("/api/session", { headers: { authorization } })
+      .catch((error: unknown) => {
+        const isDenied = error instanceof ConsulError && (error.status === 401 || error.status === 403);
+        throw isDenied ? new ConsulError(403, "Permission denied: the token is invalid, expired or revoked") : error;
+      });
+    const grant = { ...((await response.json()) as Grant), verifiedAt: Date.now() };
+    if (this.#grants.size >= MAX_VERIFIED) this.#grants.clear();
+    this.#grants.set(authorization, grant);
+    return grant;
+  }
+}

@@ -1,0 +1,60 @@
+/** The timers of one check. */
+import type { Check } from "../../../hub-core/consul/index.ts";
+import { type Result, runProbe } from "./run-probe.ts";
+
+export interface CheckListener {
+  onResult(result: Result): void;
+  /** The check has been critical for its `DeregisterCriticalServiceAfter`. */
+  onAbandoned(): void;
+}
+
+/** Consul's minimum. A shorter time would remove services that are still starting. */
+const SHORTEST_DEREGISTER_MS = 60_000;
+
+export class CheckRunner {
+  readonly #listener: CheckListener;
+  #check: Check | null = null;
+  #next: NodeJS.Timeout | undefined;
+  #abandon: NodeJS.Timeout | undefined;
+
+  constructor(listener: CheckListener) {
+    this.#listener = listener;
+  }
+
+  /** Call it after every change of the check. */
+  follow(check: Check, isRenewed: boolean): void {
+    const { ttlMs, probe, status, deregisterAfterMs } = check;
+    const isRedefined = this.#check?.ttlMs !== ttlMs || this.#check?.probe !== probe;
+    this.#check = check;
+    if (isRedefined || isRenewed) {
+      clearTimeout(this.#next);
+      if (ttlMs)
+        this.#next = setTimeout(() => this.#listener.onResult({ status: "critical", output: "TTL expired" }), ttlMs);
+      void this.#probe();
+    }
+    if (status === "critical" && deregisterAfterMs) {
+      this.#abandon ??= setTimeout(
+        () => this.#listener.onAbandoned(),
+        Math.max(SHORTEST_DEREGISTER_MS, deregisterAfterMs),
+      );
+    } else {
+      clearTimeout(this.#abandon);
+      this.#abandon = undefined;
+    }
+  }
+
+  stop(): void {
+    this.#check = null;
+    clearTimeout(this.#next);
+    clearTimeout(this.#abandon);
+  }
+
+  async #probe(): Promise<void> {
+    const probe = this.#check?.probe;
+    if (probe === undefined) return;
+    const result = await runProbe(probe);
+    if (this.#check?.probe !== probe) return;
+    this.#next = setTimeout(() => this.#probe(), probe.intervalMs);
+    this.#listener.onResult(result);
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Keeps one service in the catalog. Changes go over HTTP. Heartbeats go over a WebSocket to the cluster's hub, so that the hub
+ * checks the service at once when the agent dies.
+ */
+import { reasonOf } from "../../../client/errors.ts";
+import { ConsulError, type Publication } from "../../../hub-core/consul/index.ts";
+import { HubSocket } from "../hub-socket.ts";
+import type { AgentContext } from "../part.ts";
+import type { Upstream } from "./upstream.ts";
+
+export const TTL_MS = 15_000;
+const HEARTBEAT_MS = TTL_MS / 3;
+const RETRY_MS = 1_000;
+
+export class Publisher {
+  readonly #upstream: Upstream;
+  readonly #context: AgentContext;
+  readonly #clusterId: string;
+  /** Null stands for a service that is not in the catalog. */
+  #wanted: Publication | null = null;
+  /** Undefined if the state of the catalog is unknown. */
+  #published: Publication | null | undefined;
+  #hubId = "";
+  #socket: HubSocket | null = null;
+  #edge = 0;
+  #failures = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor(clusterId: string, upstream: Upstream, context: AgentContext) {
+    this.#clusterId = clusterId;
+    this.#upstream = upstream;
+    this.#context = context;
+  }
+
+  get isWithdrawn(): boolean {
+    return this.#wanted === null && this.#published === null;
+  }
+
+  /** Returns the error if the federation refuses the service. After any failure, the publisher keeps trying. */
+  set(publication: Publication | null): Promise<ConsulError | null> {
+    this.#wanted = publication;
+    return this.#enqueue(() => this.#sync(), 0);
+  }
+
+  /** Steps run one at a time, so that an older state cannot overtake a newer one. */
+  #enqueue(step: () => Promise<void>, nextMs: number): Promise<ConsulError | null> {
+    const done = this.#queue.then(step).then(
+      () => {
+        this.#failures = 0;
+        this.#schedule(nextMs);
+        return null;
+      },
+      (error: unknown) => {
+        if (++this.#failures === 1) this.#context.log("unreachable", `${this.#clusterId}: ${reasonOf(error)}`);
+        this.#published = undefined;
+        this.#schedule(Math.min(HEARTBEAT_MS, RETRY_MS * this.#failures));
+        return isRefusal(error) ? error : null;
+      },
+    );
+    this.#queue = done;
+    return done;
+  }
+
+  #schedule(afterMs: number): void {
+    clearTimeout(this.#timer);
+    if (this.isWithdrawn) return;
+    const step = (): Promise<void> => this.#sync().then(() => this.#heartbeat());
+    this.#timer = setTimeout(() => this.#enqueue(step, HEARTBEAT_MS), afterMs).unref();
+  }
+
+  async #sync(): Promise<void> {
+    const wanted = this.#wanted;
+    if (wanted === this.#published) return;
+    if (wanted === null) {
+      this.#socket?.close();
+      await this.#upstream.call(`/v1/mpreg/withdraw/${this.#clusterId}`, { method: "PUT" });
+    } else {
+      const response = await this.#upstream.call("/v1/mpreg/publish", { method: "PUT", body: JSON.stringify(wanted) });
+      this.#hubId = ((await response.json()) as { hub_id: string }).hub_id;
+    }
+    this.#published = wanted;
+  }
+
+  async #heartbeat(): Promise<void> {
+    if (!this.#published || this.#context.stop.aborted) return;
+    const { registration, heartbeat } = this.#published;
+    if (this.#socket?.closing !== null) this.#socket = await this.#connect(registration);
+    const answer = await this.#socket?.ask("heartbeat", heartbeat).catch(() => null);
+    if (answer?.status === 200) return;
+    // The cluster has moved or was removed, or no WebSocket gets through.
+    this.#socket?.close();
+    this.#published = undefined;
+    await this.#sync();
+  }
+
+  async #connect(cluster: object): Promise<HubSocket | null> {
+    const { edges, token } = this.#context;
+    const socket = await HubSocket.open(`${edges[this.#edge]}/hubs/${this.#hubId}/api/agent`, await token());
+    if (socket === null) this.#edge = (this.#edge + 1) % edges.length;
+    await socket?.ask("register", { cluster }).catch(() => null);
+    return socket;
+  }
+}
+
+function isRefusal(error: unknown): error is ConsulError {
+  return error instanceof ConsulError && ((error.status < 500 && error.status !== 429) || error.status === 507);
+}

@@ -1,0 +1,184 @@
+/** `mpreg agent --consul`: answers requests for this node's services, and forwards all others to an edge. */
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { ProblemError, reasonOf, UnreachableError } from "../../../client/errors.ts";
+import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
+import {
+  authorizationOf,
+  type ConsulAnswer,
+  ConsulError,
+  consulRequest,
+  type NodeCommand,
+  nodeCommand,
+  responseOf,
+} from "../../../hub-core/consul/index.ts";
+import { type AgentContext, type AgentPart, type ListenAddress, stopped } from "../part.ts";
+import { isLocalProgram, Tokens } from "./access.ts";
+import { LocalServices } from "./local-services.ts";
+import { defaultNodeAddress, defaultNodeName } from "./machine.ts";
+import { keepSession } from "./session-keeper.ts";
+import { Upstream } from "./upstream.ts";
+
+export interface ConsulOptions {
+  readonly consulNode?: string;
+  readonly consulAddress?: string;
+  readonly stateDir: string;
+}
+
+/** The same limit as at an edge. */
+const MAX_BODY_BYTES = 256 * 1_024;
+const RETRY_MS = 1_000;
+/** How long a request waits for an agent that has not reached an edge since its start. */
+const START_WITHIN_MS = 10_000;
+const RETURNED_HEADERS = /^(x-consul-|x-content-type-options|x-request-id|content-type|retry-after|allow)/;
+
+export class ConsulServer implements AgentPart {
+  readonly #context: AgentContext;
+  readonly #at: ListenAddress;
+  readonly #stateDir: string;
+  readonly #upstream: Upstream;
+  readonly #tokens: Tokens;
+  readonly #server = createServer((request, response) => void this.#serve(request, response));
+  #starting: Promise<void> | undefined;
+  #services: LocalServices | null = null;
+
+  private constructor(at: ListenAddress, context: AgentContext, options: ConsulOptions) {
+    const {
+      consulNode: name = defaultNodeName(),
+      consulAddress: address = defaultNodeAddress(at.host, context.edges),
+    } = options;
+    this.#context = context;
+    this.#at = at;
+    this.#stateDir = options.stateDir;
+    this.#upstream = new Upstream(context, { name, address });
+    this.#tokens = new Tokens(this.#upstream);
+  }
+
+  static async open(at: ListenAddress, context: AgentContext, options: ConsulOptions): Promise<ConsulServer> {
+    const consul = new ConsulServer(at, context, options);
+    // Go's clients reuse a connection for 90 s, and do not repeat a write on one that the server has just closed.
+    consul.#server.keepAliveTimeout = 120_000;
+    await once(consul.#server.listen(at), "listening");
+    return consul;
+  }
+
+  get isReady(): boolean {
+    return this.#services !== null;
+  }
+
+  async run(): Promise<void> {
+    try {
+      this.#starting = this.#start();
+      await this.#starting;
+      await stopped(this.#context.stop);
+    } finally {
+      this.#server.close().closeAllConnections();
+      await this.#services?.close();
+    }
+  }
+
+  async #start(): Promise<void> {
+    const { stop, log } = this.#context;
+    for (let attempt = 1; !stop.aborted; attempt++) {
+      const identity = await this.#upstream.identity().catch(async (error: unknown) => {
+        if (!(error instanceof ConsulError || error instanceof UnreachableError)) throw error;
+        if (error instanceof ConsulError && error.status === 403)
+          throw new ProblemError({ status: 403, code: "forbidden", detail: error.message });
+        if (attempt === 1) log("unreachable", `Consul's API waits for an edge: ${reasonOf(error)}`);
+        await sleep(RETRY_MS);
+      });
+      if (!identity) continue;
+      const { name, address, datacenter } = identity.node;
+      const file = join(this.#stateDir, `consul-${encodeURIComponent(name)}-${this.#at.port}.json`);
+      const origin = { ...identity, checkedBy: "agent" } as const;
+      const services = new LocalServices({ context: this.#context, upstream: this.#upstream, origin, file });
+      await services.restore();
+      this.#services = services;
+      const url = urlOf({ scheme: "http", ...this.#at });
+      return log("listening", `Consul's API is at ${url}, as node ${name} (${address}) in ${datacenter}`, { url });
+    }
+  }
+
+  async #serve(incoming: IncomingMessage, outgoing: ServerResponse): Promise<void> {
+    const left = new AbortController();
+    outgoing.once("close", () => left.abort());
+    const response = await this.#answer(incoming, left.signal).catch((error: unknown) => {
+      if (error instanceof ConsulError) return error.toResponse();
+      return new ConsulError(500, error instanceof Error ? error.message : String(error)).toResponse();
+    });
+    outgoing.statusCode = response.status;
+    for (const [name, value] of response.headers) if (RETURNED_HEADERS.test(name)) outgoing.setHeader(name, value);
+    outgoing.end(Buffer.from(await response.arrayBuffer()));
+  }
+
+  async #answer(incoming: IncomingMessage, signal: AbortSignal): Promise<Response> {
+    const url = new URL(`http://agent${incoming.url}`);
+    if (!url.pathname.startsWith("/v1/"))
+      throw new ConsulError(404, "This is MPREG's agent. Consul's API is under /v1/.");
+    const given = new Headers(
+      Object.entries(incoming.headers).map(([name, value]): [string, string] => [name, String(value)]),
+    );
+    const headers = forwardedHeaders(given, url);
+    if (!isLocalProgram(incoming.socket.remoteAddress ?? "", given)) await this.#tokens.admitRemote(headers);
+    const request = consulRequest(incoming.method ?? "GET", url, await bodyOf(incoming));
+    const command = nodeCommand(request);
+    if (command) return responseOf(await this.#runHere(command, headers, request.method !== "GET"), request);
+    // Addresses end up in logs.
+    url.searchParams.delete("token");
+    if (request.method === "GET") return this.#upstream.read(url, { headers, signal });
+    const response = await this.#upstream.write(url, {
+      method: request.method,
+      headers,
+      body: Buffer.from(request.body),
+    });
+    if (request.path === "session/create" && response.ok) {
+      const { ID } = (await response.clone().json()) as { ID: string };
+      void keepSession(this.#upstream, ID, headers, this.#context.stop);
+    }
+    return response;
+  }
+
+  async #runHere(command: NodeCommand, headers: Headers, isWrite: boolean): Promise<ConsulAnswer> {
+    if (!this.#services) await Promise.race([this.#starting, sleep(START_WITHIN_MS, null, { ref: false })]);
+    if (!this.#services) throw new ConsulError(503, "The agent has not reached an edge yet");
+    const { node, namespace } = await this.#upstream.identity();
+    const authorization = headers.get("authorization");
+    if (authorization !== null) await this.#tokens.require(authorization, isWrite);
+    if ((headers.get("x-consul-namespace") ?? namespace) !== namespace)
+      throw new ConsulError(
+        400,
+        `This agent's services are in the namespace ${namespace}. Start another one with --namespace.`,
+      );
+    this.#context.stop.throwIfAborted();
+    const effect = command.run(this.#services.all, node);
+    if (effect.kind === "answer") return { body: effect.body };
+    await (effect.kind === "save"
+      ? this.#services.save(effect.service, effect.renewed)
+      : this.#services.remove(effect.serviceId));
+    return {};
+  }
+}
+
+/** The client's token and namespace. Without a token, the agent's own is used. */
+function forwardedHeaders(given: Headers, { searchParams }: URL): Headers {
+  const authorization = authorizationOf(given, searchParams);
+  const namespace = searchParams.get("ns") || given.get("x-consul-namespace");
+  return new Headers({
+    ...(authorization && { authorization }),
+    ...(namespace && { "x-consul-namespace": encodeURI(namespace) }),
+  });
+}
+
+/** Reads a body that is too large to its end, because the client would otherwise see a reset instead of the error. */
+async function bodyOf(incoming: IncomingMessage): Promise<Uint8Array> {
+  const parts: Buffer[] = [];
+  let bytes = 0;
+  for await (const part of incoming as AsyncIterable<Buffer>) {
+    bytes += part.length;
+    if (bytes <= MAX_BODY_BYTES) parts.push(part);
+  }
+  if (bytes > MAX_BODY_BYTES) throw new ConsulError(413, `A request body may have ${MAX_BODY_BYTES} bytes`);
+  return Buffer.concat(parts);
+}

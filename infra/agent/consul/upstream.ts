@@ -1,0 +1,96 @@
+/** The agent's requests to Consul's API at the edges. */
+import { Edges } from "../../../client/edges.ts";
+import { UnreachableError } from "../../../client/errors.ts";
+import { neverLeft } from "../../../client/repeat.ts";
+import { blockingOf, ConsulError, type ConsulNode, EDGE_WAIT_MS, NODE_HEADER } from "../../../hub-core/consul/index.ts";
+import type { AgentContext } from "../part.ts";
+
+export interface Identity {
+  readonly node: ConsulNode;
+  readonly namespace: string;
+  /** False if the federation accepts every token. */
+  readonly authenticates: boolean;
+}
+
+interface Self {
+  readonly Config: { readonly Datacenter: string };
+  readonly Meta: { readonly namespace: string };
+}
+
+/** Longer than an edge waits for a group to agree. */
+const WRITE_WITHIN_MS = 30_000;
+const READ_WITHIN_MS = 15_000;
+
+export class Upstream {
+  readonly #context: AgentContext;
+  readonly #machine: Omit<ConsulNode, "datacenter">;
+  readonly #retrying: Edges;
+  readonly #once: Edges;
+  #identity: Identity | null = null;
+
+  constructor(context: AgentContext, machine: Omit<ConsulNode, "datacenter">) {
+    this.#context = context;
+    this.#machine = machine;
+    this.#retrying = new Edges(context);
+    this.#once = new Edges({ ...context, attempts: 1 });
+  }
+
+  /** The first edge that answers assigns the datacenter. It then stays the same, whichever edge the agent uses. */
+  async identity(): Promise<Identity> {
+    if (this.#identity) return this.#identity;
+    const { coordinates, namespace } = this.#context;
+    const headers = headersOf({ ...this.#machine, ...coordinates }, namespace ?? "");
+    const response = await successful(await this.#retrying.send("/v1/agent/self", { headers }));
+    const { Config, Meta } = (await response.json()) as Self;
+    this.#identity ??= {
+      node: { ...this.#machine, datacenter: Config.Datacenter },
+      namespace: Meta.namespace,
+      authenticates: response.headers.get("x-mpreg-authentication") !== "none",
+    };
+    return this.#identity;
+  }
+
+  /** Sends a request that is safe to repeat. Throws `ConsulError` unless the status is 2xx. */
+  async call(path: string, init: RequestInit): Promise<Response> {
+    return successful(await this.#retrying.send(path, await this.#asNode(init)));
+  }
+
+  /** An edge ends a blocking query early, so it is repeated until the client's own time is over. */
+  async read({ pathname, searchParams }: URL, init: RequestInit): Promise<Response> {
+    const query = new URLSearchParams(searchParams);
+    const { index, waitMs } = blockingOf(query);
+    const deadline = Date.now() + waitMs;
+    for (;;) {
+      const partMs = Math.max(1, Math.min(EDGE_WAIT_MS, deadline - Date.now()));
+      if (index > 0) query.set("wait", `${partMs}ms`);
+      const options = { withinMs: partMs + READ_WITHIN_MS };
+      const response = await this.#retrying.send(`${pathname}?${query}`, await this.#asNode(init), options);
+      if (response.headers.get("x-consul-index") !== String(index) || Date.now() >= deadline) return response;
+    }
+  }
+
+  /** Fails over only if the request was not sent, because a repeated compare-and-set would report a false conflict. */
+  async write({ pathname, search }: URL, init: RequestInit): Promise<Response> {
+    for (let untried = this.#context.edges.length - 1; ; untried--) {
+      try {
+        return await this.#once.send(pathname + search, await this.#asNode(init), { withinMs: WRITE_WITHIN_MS });
+      } catch (error) {
+        if (untried === 0 || !(error instanceof UnreachableError && neverLeft(error.cause))) throw error;
+      }
+    }
+  }
+
+  async #asNode(init: RequestInit): Promise<RequestInit> {
+    const { node, namespace } = await this.identity();
+    return { ...init, headers: { ...headersOf(node, namespace), ...Object.fromEntries(new Headers(init.headers)) } };
+  }
+}
+
+function headersOf(node: object, namespace: string): Record<string, string> {
+  return { [NODE_HEADER]: String(new URLSearchParams(Object.entries(node))), "x-consul-namespace": namespace };
+}
+
+async function successful(response: Response): Promise<Response> {
+  if (response.ok) return response;
+  throw new ConsulError(response.status, await response.text());
+}

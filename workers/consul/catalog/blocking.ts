@@ -1,0 +1,81 @@
+/**
+ * Blocking queries on the catalog.
+ *
+ * The catalog has no global log, and each hub counts its own versions. So an index consists of the time of the read and,
+ * in its low bits, a digest of the answer. The time makes it increase across edges and restarts. The digest lets any edge
+ * see whether the client already has the current answer. The index stays below 2^53 until 2060.
+ */
+import { hash32 } from "../../../hub-core/common/random.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
+import type { ConsulAnswer } from "../../../hub-core/consul/index.ts";
+import type { ClusterRecord } from "../../../hub-core/wire/catalog.ts";
+import { type CatalogFeed, WAIT_MS } from "../../watch/catalog/feed.ts";
+import { CountedHubs } from "../../watch/catalog/watch-catalog.ts";
+import type { Call } from "../call.ts";
+import { before, sleep } from "../timing.ts";
+import type { Selection } from "./instances.ts";
+
+const EPOCH: Millis = Date.UTC(2026, 0, 1);
+const TICK_MS: DurationMs = 8;
+const DIGESTS = 2 ** 16;
+/** Keeps a query within the platform's limit on subrequests. The client then simply asks again. */
+const MAX_READS = 20;
+/** How often the catalog is read while no hub of this region can report changes. */
+const POLL_MS: DurationMs = 1_000;
+
+export function indexAt(time: Millis): number {
+  return Math.max(1, Math.floor((time - EPOCH) / TICK_MS)) * DIGESTS;
+}
+
+/** `read` is repeated when a cluster of the selection changes, until its result differs from the one that the client has. */
+export async function blockingQuery(
+  call: Call,
+  selection: Selection,
+  read: () => Promise<unknown>,
+): Promise<ConsulAnswer> {
+  const { index, waitMs } = call.blocking;
+  const deadline = Date.now() + waitMs;
+  const changed = index === 0 ? null : await watch(call, selection);
+  let first: string | undefined;
+  for (let reads = 1; ; reads++) {
+    const startedAt = Date.now();
+    const body = await read();
+    const json = JSON.stringify(body);
+    const digest = hash32(json) % DIGESTS;
+    first ??= json;
+    if (changed === null || json !== first || digest !== index % DIGESTS) {
+      // A later request must fall into a later tick, or a smaller digest would make the index decrease.
+      while (Math.floor(Date.now() / TICK_MS) === Math.floor(startedAt / TICK_MS)) await sleep(1);
+      // The edge that gave the client its index may have a clock that is ahead.
+      const afterClient = Number.isSafeInteger(index + 2 * DIGESTS) ? index - (index % DIGESTS) + DIGESTS : 0;
+      return { body, index: Math.max(indexAt(startedAt), afterClient) + digest };
+    }
+    if (reads === MAX_READS || !(await changed(deadline))) return { body, index };
+  }
+}
+
+/** Returns a function that waits for the next change. All queries of an isolate share one long poll to a hub. */
+async function watch(
+  { c, namespace }: Call,
+  { service, region }: Selection,
+): Promise<(deadline: Millis) => Promise<boolean>> {
+  const isSelected = (record: ClusterRecord): boolean =>
+    record.namespace === namespace &&
+    (region === undefined || record.region === region) &&
+    (service === undefined || record.services.some(({ name }) => name === service));
+  const hubs = new CountedHubs(c);
+  const feed: CatalogFeed = c.env.catalogFeeds.around(c.env.hubs.candidates.at(-1) as HubId);
+  await feed.current(hubs);
+  let seen = feed.standing;
+  return async (deadline) => {
+    while (Date.now() < deadline) {
+      const records = seen === null ? [] : feed.recordsChangedSince(seen);
+      const isNewFeed = seen === null && feed.standing !== null;
+      seen = feed.standing;
+      if (isNewFeed || records === null || records.some(isSelected)) return true;
+      const polled = await before(deadline, feed.hear(hubs, WAIT_MS));
+      if (polled?.ok === false) return sleep(POLL_MS).then(() => true);
+    }
+    return false;
+  };
+}

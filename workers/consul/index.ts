@@ -1,0 +1,1 @@
+export { consulRoutes } from "./routes.ts";
