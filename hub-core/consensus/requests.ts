@@ -144,6 +144,7 @@ export interface ConsensusAnswers {
   "vote-statistics": { readonly voters: readonly VoterAnswer[] };
   "state-put": KeyInGroup;
   "state-delete": KeyDeleted;
+  "state-transaction": GroupRevision;
   "state-advance": GroupRevision;
   "state-get": WithConsistency<KeyInGroup>;
   "state-list": WithConsistency<KeyList>;

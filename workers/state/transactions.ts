@@ -86,7 +86,7 @@ export const transactionRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseI
     const request = { kind: "state-transaction", group, conditions, writes, idempotencyKey } as const;
     const reply = await askGroup(c, group, request, { effect: "write", idempotencyKey });
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(reply.value as z.output<typeof committedSchema>, 200);
+    return c.json(reply.value, 200);
   },
 );
 
