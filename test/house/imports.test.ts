@@ -48,7 +48,10 @@ test("infra sees of the core only its configuration, shared types, and how group
     .filter(({ path }) => !isTest(path))
     .flatMap(({ path, imports }) => imports.map((target) => ({ path, target })))
     .filter(({ target }) => target.startsWith("hub-core/"))
-    .filter(({ target }) => !["hub-core/config", "hub-core/common", "hub-core/consul", "hub-core/dns"].includes(folderOf(target)))
+    .filter(
+      ({ target }) =>
+        !["hub-core/config", "hub-core/common", "hub-core/consul", "hub-core/dns"].includes(folderOf(target)),
+    )
     .filter(({ target }) => target !== "hub-core/consensus/recovery.ts");
   expect(inward).toEqual([]);
 });

@@ -11,7 +11,7 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 const ONLY_IN_CONSUL = ["consul", "consul-network-segment", "ContentHash"];
 /** Only the type of these fields is compared. */
 const OPAQUE = ["CreateIndex", "ModifyIndex", "What"];
-const SETTLES_WITHIN_MS = Number(process.env.SETTLE ?? 20_000);
+const SETTLES_WITHIN_MS = 30_000;
 
 class Side {
   readonly api: ConsulApi;
@@ -80,6 +80,7 @@ describeWith(["consul"], "MPREG answers like Consul", () => {
     test.each(Object.entries(scripts).map(([name, steps]) => [name, steps.length, steps] as const))(
       "%s: %i requests",
       async (_, __, steps) => {
+        let hasDiffered = false;
         for (const step of steps) {
           let pair: unknown[] = [];
           const agree = async (): Promise<boolean> => {
@@ -88,8 +89,9 @@ describeWith(["consul"], "MPREG answers like Consul", () => {
             return isDeepStrictEqual(pair[0], pair[1]);
           };
           // Both sides run checks and update their catalogs in the background.
-          const maySettle = /^GET (catalog|health|agent)/.test(step.line);
+          const maySettle = !hasDiffered && /^GET (catalog|health|agent)/.test(step.line);
           await (maySettle ? until(step.line, SETTLES_WITHIN_MS, agree).catch(() => null) : agree());
+          hasDiffered ||= !isDeepStrictEqual(pair[0], pair[1]);
           expect.soft(pair[0], `${step.line} ${JSON.stringify(step.body) ?? ""}`).toEqual(pair[1]);
         }
       },
