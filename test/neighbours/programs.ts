@@ -1,5 +1,5 @@
 /** Finds and runs the real programs that MPREG works with. */
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
@@ -14,7 +14,12 @@ const REPORTED_CHARACTERS = 3_000;
 
 export function findProgram(name: string): string | undefined {
   const folders = [join(INSTALLED, name, "bin"), ...(process.env.PATH ?? "").split(delimiter), "/usr/sbin"];
-  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path));
+  return folders.map((folder) => join(folder, name)).find((path) => existsSync(path) && !isReduced(path));
+}
+
+/** Debian builds Prometheus without several kinds of service discovery, and marks that in its version. */
+function isReduced(path: string): boolean {
+  return path.endsWith("/prometheus") && String(spawnSync(path, ["--version"]).output).includes("+ds");
 }
 
 /** Like `describe`. If one of the programs is missing, the tests are skipped and their title names it. */

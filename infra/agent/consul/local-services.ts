@@ -35,7 +35,11 @@ export class LocalServices {
   }
 
   async restore(): Promise<void> {
-    for (const service of (await readJson<Service[]>(this.#o.file)) ?? []) void this.#set(service);
+    for (const service of (await readJson<Service[]>(this.#o.file)) ?? []) {
+      this.#set(service).catch((error: unknown) =>
+        this.#o.context.log("refused", `${service.id} was not restored: ${reasonOf(error)}`),
+      );
+    }
   }
 
   /** Succeeds also while no edge is reachable. If the federation refuses the service, the change is undone. */

@@ -37,7 +37,7 @@ export class Publisher {
     return this.#wanted === null && this.#published === null;
   }
 
-  /** Returns the error if the federation refuses the service. After any failure, the publisher keeps trying. */
+  /** Returns the error if the federation refuses the service. A failed publication is retried. */
   set(publication: Publication | null): Promise<ConsulError | null> {
     this.#wanted = publication;
     return this.#enqueue(() => this.#sync(), 0);
@@ -53,7 +53,8 @@ export class Publisher {
       },
       (error: unknown) => {
         if (++this.#failures === 1) this.#context.log("unreachable", `${this.#clusterId}: ${reasonOf(error)}`);
-        this.#published = undefined;
+        // A refused withdrawal is not repeated. If the cluster exists, its TTL takes it out of traffic.
+        this.#published = this.#wanted === null && isRefusal(error) ? null : undefined;
         this.#schedule(Math.min(HEARTBEAT_MS, RETRY_MS * this.#failures));
         return isRefusal(error) ? error : null;
       },

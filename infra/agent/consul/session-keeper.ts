@@ -5,7 +5,7 @@ import type { Upstream } from "./upstream.ts";
 
 /** Call it for each new session. The first renewal shows whether the session has a TTL. Never rejects. */
 export async function keepSession(upstream: Upstream, id: string, headers: Headers, stop: AbortSignal): Promise<void> {
-  do {
+  while (!stop.aborted) {
     try {
       const response = await upstream.call(`/v1/session/renew/${id}`, { method: "PUT", headers, signal: stop });
       const [{ TTL }] = (await response.json()) as [{ TTL: string }];
@@ -13,5 +13,6 @@ export async function keepSession(upstream: Upstream, id: string, headers: Heade
     } catch (error) {
       if (error instanceof ConsulError && (error.status === 403 || error.status === 404)) return;
     }
-  } while (await sleep(AGENT_SESSION_MS / 4, true, { signal: stop }).catch(() => false));
+    await sleep(AGENT_SESSION_MS / 4, null, { ref: false });
+  }
 }

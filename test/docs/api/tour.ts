@@ -38,6 +38,17 @@ async function keys(api: Recorder): Promise<void> {
   await api.call("listKeys", { prefix: "config/" });
   await api.call("watch", { kinds: "state", since: "0" });
   await api.call("deleteKey", { key });
+  await api.call(
+    "commitTransaction",
+    {},
+    {
+      conditions: [{ key: "done/7", version: 0 }],
+      writes: [
+        { op: "delete", key: "queue/7" },
+        { op: "put", key: "done/7", value: true },
+      ],
+    },
+  );
 
   const { lease_id: id } = await api.call<{ lease_id: string }>("grantLease", {}, { ttl_ms: 60_000 });
   await api.call("getLease", { id });
