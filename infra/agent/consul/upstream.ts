@@ -1,7 +1,7 @@
 /** The agent's requests to Consul's API at the edges. */
 import { Edges } from "../../../client/edges.ts";
 import { UnreachableError } from "../../../client/errors.ts";
-import { neverLeft } from "../../../client/repeat.ts";
+import { wasNotSent } from "../../../client/retry.ts";
 import { blockingOf, ConsulError, type ConsulNode, EDGE_WAIT_MS, NODE_HEADER } from "../../../hub-core/consul/index.ts";
 import type { AgentContext } from "../part.ts";
 
@@ -75,7 +75,7 @@ export class Upstream {
       try {
         return await this.#once.send(pathname + search, await this.#asNode(init), { withinMs: WRITE_WITHIN_MS });
       } catch (error) {
-        if (untried === 0 || !(error instanceof UnreachableError && neverLeft(error.cause))) throw error;
+        if (untried === 0 || !(error instanceof UnreachableError && wasNotSent(error.cause))) throw error;
       }
     }
   }
