@@ -112,6 +112,17 @@ test("STRONG-15: a group raises its revision once all its hubs can read that", (
   expect(inside(ask("r-east", advance))).toMatchObject({ revision: 5_000 });
 });
 
+/** Makes r-east believe that l-east-2 runs a build of this protocol version. */
+function recordProtocol(protocol: number): void {
+  const { registry } = world.hubs.get("r-east") as Hub;
+  const store = registry.storeFor("east");
+  const upTo = store.completeTo("l-east-2");
+  const told = store.changesSince("l-east-2", 0, 65_536).rumors.find(({ key }) => key === "hub") as Rumor;
+  const body = { ...(told.body as HubRecord), protocol };
+  expect(store.apply({ ...told, seq: upTo + 1, body }, "l-east-1", world.now)).toBe("applied");
+  expect(registry.catalog.hub("l-east-2")?.record?.protocol).toBe(protocol);
+}
+
 test("STRONG-16: a group accepts transactions once all its hubs can decode them", () => {
   const writes = [{ kind: "put", key: "k", value: "1", lease: null, newHolder: false }] as const;
   const transaction = { kind: "state-transaction", group: "east", conditions: [], writes } as const;
@@ -121,6 +132,7 @@ test("STRONG-16: a group accepts transactions once all its hubs can decode them"
   world.run(3_000);
   expect(ask("r-east", transaction)).toMatchObject(refusal);
   world.kill("l-east-2");
+  recordProtocol(4);
   world.run(30_000);
   expect(ask("r-east", transaction), "the old hub may return").toMatchObject(refusal);
   world.boot("l-east-2", EMPTY, 8);
@@ -131,13 +143,7 @@ test("STRONG-16: a group accepts transactions once all its hubs can decode them"
 });
 
 test("STRONG-15: a link's protocol version takes precedence over a relayed hub record", () => {
-  const { registry } = world.hubs.get("r-east") as Hub;
-  const store = registry.storeFor("east");
-  const upTo = store.completeTo("l-east-2");
-  const told = store.changesSince("l-east-2", 0, 65_536).rumors.find(({ key }) => key === "hub") as Rumor;
-  const body = { ...(told.body as HubRecord), protocol: 2 };
-  expect(store.apply({ ...told, seq: upTo + 1, body }, "l-east-1", world.now)).toBe("applied");
-  expect(registry.catalog.hub("l-east-2")?.record?.protocol).toBe(2);
+  recordProtocol(2);
   expect(inside(ask("r-east", { kind: "state-advance", group: "east", revision: 5_000 }))).toMatchObject({
     revision: 5_000,
   });

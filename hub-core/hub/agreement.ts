@@ -305,7 +305,7 @@ export class Agreement {
     }
   }
 
-  /** Returns the members that cannot read log entries of protocol version 3. */
+  /** Returns the members that cannot read log entries of the protocol version `needed`. */
   #behind(group: GroupId, needed: number | undefined, ctx: StepContext): HubId[] {
     if (needed === undefined) return [];
     const { catalog } = this.#o.registry;

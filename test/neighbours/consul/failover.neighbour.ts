@@ -55,7 +55,7 @@ describeWith(["prometheus", "traefik", "dig"], "tools that know only Consul", ()
           "shop.service.consul",
           "SRV",
         ]);
-        return stdout.split(" ")[2] === String(port);
+        return stdout.includes(` ${port} `) && (port === near.port || !stdout.includes(` ${near.port} `));
       },
       Traefik: async () => (await get(traefik, "/")).startsWith(name) && (await get(traefik, "/")).startsWith(name),
       "Prometheus' targets": async () => {
