@@ -2,6 +2,7 @@
 import { get as getPlain, type IncomingMessage } from "node:http";
 import { get as getSecure } from "node:https";
 import { json } from "node:stream/consumers";
+import { USER_AGENT } from "../../../client/user-agent.ts";
 import type { CredentialSource } from "./credentials.ts";
 
 /** Longer than any watch lasts, so silence means that the connection is lost. */
@@ -48,6 +49,7 @@ export class ApiServer {
   async #open(path: string): Promise<IncomingMessage> {
     const { server, token, tls } = await this.#credentials();
     const headers = {
+      "user-agent": USER_AGENT,
       accept: "application/json",
       "user-agent": "mpreg-agent",
       ...(token && { authorization: `Bearer ${token}` }),
