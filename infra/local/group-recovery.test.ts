@@ -91,7 +91,7 @@ test("where acknowledged writes may be lost, the operator is told, and nothing i
   const voters = ["g", "r", "s"];
   for (const id of voters) await store(id, 1, voters, [1, 1]);
   for (const id of ["g", "r"]) await truncate(databaseOf(storage, id), 0);
-  expect((await recover()).get("global")).toContain("1 of 3 can be read");
+  expect((await recover()).get("global")).toContain("readable hub databases: 1 of 3");
   expect(logAt("s")).toEqual({ entries: 2, term: 1 });
 });
 
@@ -100,7 +100,7 @@ test("an entry that cannot be read is damage as well", async () => {
   const database = new DatabaseSync(databaseOf(storage, "g"));
   database.exec("UPDATE raft_entries SET bytes = x'ffff' WHERE entry_index = 2");
   database.close();
-  expect((await recover()).get("global")).toContain("none can be read");
+  expect((await recover()).get("global")).toContain("readable hub databases: none");
   expect(lines).toEqual([
     expect.stringMatching(/the database of hub g is damaged: .* cannot be read \(entry 2 of global/),
   ]);

@@ -41,7 +41,7 @@ export async function recoverGroups(
       log(`group ${id} continues with the data of ${recovery.survivor}, which has every acknowledged write`);
     } else if (isForgotten || recovery.kind === "unsafe") {
       const left = recovery.kind === "unsafe" ? `${recovery.left} of ${recovery.voters}` : "none";
-      ended.set(id, `of its hubs' databases ${left} can be read. See "A damaged database" in docs/RUNBOOKS.md`);
+      ended.set(id, `readable hub databases: ${left}. See "A damaged database" in docs/RUNBOOKS.md`);
     }
   }
   return ended;

@@ -11,7 +11,7 @@ export interface MpregLine {
 }
 
 /** Up to where the shell, or the sentence, goes on with something else. */
-const COMMAND = /(?<![\w./-])mpreg(?<args>(?: +(?:'[^']*'|"[^"]*"|[^\s'"|&;()<>#`…]+)+)+)/g;
+const COMMAND = /(?<![\w./=-])mpreg(?<args>(?: +(?:'[^']*'|"[^"]*"|[^\s'"|&;()<>#`…]+)+)+)/g;
 const CONTINUED = /(?:.*\\\n)+.*/g;
 const WORD = /(?:'[^']*'|"[^"]*"|[^\s'"])+/g;
 

@@ -75,7 +75,7 @@ function drainTable(answers: readonly Drain[]): string {
       { title: "hub", value: ({ hub_id }) => hub_id },
       { title: "clusters", value: ({ clusters }) => clusters, align: "right" },
       { title: "coordinates", value: ({ coordinates }) => coordinates.join(" ") || "nothing" },
-      { title: "may go", value: (answer) => (hasHandedOver(answer) ? "yes" : "not yet") },
+      { title: "can stop", value: (answer) => (hasHandedOver(answer) ? "yes" : "not yet") },
     ],
     answers,
     terminalWidth(),

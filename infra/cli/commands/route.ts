@@ -109,8 +109,8 @@ export function decisionText(found: Decision, from: string | undefined): string 
     `  decision ${found.decision_id}`,
   ];
   const parts = lines.map((line) => wrapped(line, terminalWidth(), "    "));
-  if (found.alternatives.length > 0) parts.push("", "else", choices(found.alternatives));
-  if (found.explain) parts.push("", "why", candidates(found.explain.candidates));
+  if (found.alternatives.length > 0) parts.push("", "Alternatives", choices(found.alternatives));
+  if (found.explain) parts.push("", "All candidates", candidates(found.explain.candidates));
   return parts.join("\n");
 }
 

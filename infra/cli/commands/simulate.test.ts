@@ -35,7 +35,7 @@ test("simulate prints moved traffic, full clusters and unserved requests", async
     "mean 4 ms → 12 ms",
     "Clusters with nearly the same score share clients by weight and free capacity.",
     "full: par-1 40% → 97%",
-    "no room anywhere for 12 requests",
+    "with no cluster left: 12.",
   ])
     expect(out).toContain(words);
 });

@@ -90,8 +90,8 @@ function told({ moves, filled, unserved, latency_ms: { before, after } }: Conseq
             { title: "clients of", value: ({ from }) => from },
             { title: "service", value: ({ service }) => service },
             { title: "in flight", value: (move) => Math.round(move.in_flight), align: "right", spare: 1 },
-            { title: "go now to", value: (move) => shares(move.before) },
-            { title: "then to", value: (move) => shares(move.after) || "nowhere" },
+            { title: "now", value: (move) => shares(move.before) },
+            { title: "after", value: (move) => shares(move.after) || "nowhere" },
           ],
           moves,
           width,
@@ -107,7 +107,7 @@ function told({ moves, filled, unserved, latency_ms: { before, after } }: Conseq
     );
   if (unserved.after > unserved.before)
     lines.push(
-      `no room anywhere for ${Math.ceil(unserved.after - unserved.before)} requests in flight: add a cluster, or capacity`,
+      `requests in flight with no cluster left: ${Math.ceil(unserved.after - unserved.before)}. Add a cluster or raise a capacity.`,
     );
   return lines.join("\n");
 }

@@ -255,7 +255,7 @@ export function whatNext(
     `  curl '${state.url}/api/route?service=${service}&from=Nairobi&explain=1'`,
   ];
   const partition = [
-    "A partition, and its end:",
+    "Cut the network between two regions, then repair it:",
     line(`chaos cut ${first} ${near}`),
     line(`chaos heal ${first} ${near}`),
   ];
@@ -265,7 +265,7 @@ export function whatNext(
     "Try next:",
     line("status"),
     ...(service === undefined ? [line("register --help")] : routes),
-    "A region dies (ask again), and comes back:",
+    "Kill a region, check again, then restart it:",
     line(`chaos kill ${near}`),
     line(`chaos start ${near}`),
     ...(first === near ? [] : partition),

@@ -56,7 +56,7 @@ export function groupTable(agreement: Agreement, hubs: readonly NamedHub[]): str
       { title: "voters", value: ([, status]) => status?.voters.length, align: "right" },
       { title: "needed", value: ([, status]) => status?.required_votes, align: "right" },
       { title: "learners", value: ([, status]) => status?.learners.length, align: "right", spare: 3 },
-      { title: "may go", value: ([, status]) => status && mayGo(status), align: "right" },
+      { title: "can lose", value: ([, status]) => status && canLose(status), align: "right" },
     ],
     lines,
     width,
@@ -75,7 +75,7 @@ function groupLines(agreement: Agreement, hubs: readonly NamedHub[]): Line[] {
 }
 
 /** The number of hub failures that the group tolerates, or the reason why it cannot write. */
-function mayGo({ leader, quorum, survives }: GroupStatus): string | number | undefined {
+function canLose({ leader, quorum, survives }: GroupStatus): string | number | undefined {
   if (quorum && quorum.have < quorum.need) return "no quorum";
   if (leader === null) return quorum ? "no leader" : "no quorum";
   return survives?.may_lose;
@@ -83,7 +83,7 @@ function mayGo({ leader, quorum, survives }: GroupStatus): string | number | und
 
 function atRisk(group: string, status: GroupStatus | null): string | null {
   const regions = status?.survives?.regions_at_risk ?? [];
-  if (!status || regions.length === 0 || typeof mayGo(status) === "string") return null;
+  if (!status || regions.length === 0 || typeof canLose(status) === "string") return null;
   const which = regions.length === 1 ? regions[0] : `any one of ${regions.join(", ")}`;
   return `${group} cannot write without ${which}: too few votes would be left`;
 }

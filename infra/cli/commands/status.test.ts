@@ -64,7 +64,7 @@ test("status shows each group once, from the most current hub, including unreach
   const shown = await groupsShown(120);
   expect(edge.asked.map(({ url }) => url)).not.toContain("/hubs/r-ap/api/status");
   expect(shown).toEqual([
-    ["GROUP", "LEADER", "TERM", "COMMIT", "VOTERS", "NEEDED", "LEARNERS", "MAY GO"],
+    ["GROUP", "LEADER", "TERM", "COMMIT", "VOTERS", "NEEDED", "LEARNERS", "CAN LOSE"],
     ["global", "g", expect.anything(), "40", "3", "2", "0", "1"],
     ["ap", "no answer", "-", "-", "-", "-", "-", "-"],
     ["eu", "none", expect.anything(), "40", "3", "2", "0", "no quorum"],

@@ -93,7 +93,7 @@ function groupTable(lines: readonly GroupLine[], width: number): string {
       { title: "hubs", value: ({ members }) => members.length, align: "right" },
       { title: "voters", value: ({ voters }) => voters.length, align: "right" },
       { title: "needed", value: ({ required_votes }) => required_votes, align: "right" },
-      { title: "may go", value: ({ may_lose }) => may_lose, align: "right" },
+      { title: "can lose", value: ({ may_lose }) => may_lose, align: "right" },
       { title: "one region lost", value: ({ regions_at_risk }) => regionNote(regions_at_risk) },
     ],
     lines,
@@ -106,7 +106,7 @@ function sizeTable(lines: readonly SizeLine[], width: number): string {
     [
       { title: "voters", value: ({ voters }) => voters, align: "right" },
       { title: "needed", value: ({ required_votes }) => required_votes, align: "right" },
-      { title: "may go", value: ({ may_lose }) => may_lose, align: "right" },
+      { title: "can lose", value: ({ may_lose }) => may_lose, align: "right" },
     ],
     lines,
     width,
