@@ -51,7 +51,6 @@ export class ApiServer {
     const headers = {
       "user-agent": USER_AGENT,
       accept: "application/json",
-      "user-agent": "mpreg-agent",
       ...(token && { authorization: `Bearer ${token}` }),
     };
     const options = { ...tls, headers, signal: this.#stop, timeout: SILENCE_MS };
