@@ -154,7 +154,7 @@ test("a ticket opens one stream, in any region", async () => {
 
 test("a ticket opens a WebSocket with the permissions of its token", async () => {
   const opens = async (role: "viewer" | "operator") => {
-    const socket = new WebSocket(new URL(await ticketFor("/api/agent", role), eu.url));
+    const socket = new WebSocket(new URL(await ticketFor("/api/agent", role), eu.url).href);
     const { type } = await new Promise<Event>((resolve) => {
       socket.addEventListener("open", resolve);
       socket.addEventListener("error", resolve);

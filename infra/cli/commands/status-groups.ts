@@ -85,7 +85,7 @@ function atRisk(group: string, status: GroupStatus | null): string | null {
   const regions = status?.survives?.regions_at_risk ?? [];
   if (!status || regions.length === 0 || typeof canLose(status) === "string") return null;
   const which = regions.length === 1 ? regions[0] : `any one of ${regions.join(", ")}`;
-  return `${group} cannot write without ${which}: too few votes would be left`;
+  return `${group} would lose its quorum if ${which} failed`;
 }
 
 /** `atRisk` is null if the whole group is in one region. */

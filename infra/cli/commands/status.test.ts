@@ -69,7 +69,7 @@ test("status shows each group once, from the most current hub, including unreach
     ["ap", "no answer", "-", "-", "-", "-", "-", "-"],
     ["eu", "none", expect.anything(), "40", "3", "2", "0", "no quorum"],
     ["us", "g", expect.anything(), "40", "3", "2", "0", "0"],
-    ["global cannot write without us: too few votes would be left"],
+    ["global would lose its quorum if us failed"],
   ]);
 });
 
@@ -77,7 +77,7 @@ test("regions at risk are shown even in narrow terminals, except for groups with
   const risk = { may_lose: 0, regions_at_risk: ["us", "eu"] };
   const at = (more: object) => groupsShown(60, { "r-us": { global: group({ survives: risk, ...more }) } });
   const said = (await at({})).flat().join(" ").replace(/ +/g, " ");
-  expect(said).toContain("global cannot write without any one of us, eu: too few votes would be left");
+  expect(said).toContain("global would lose its quorum if any one of us, eu failed");
   const shown = await at({ quorum: { have: 1, need: 2 } });
   expect(shown.flat().join(" ")).not.toContain("cannot write");
   expect(shown[1]?.at(-1)).toBe("no quorum");
