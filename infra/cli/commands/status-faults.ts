@@ -8,10 +8,10 @@ import { wrapped } from "../table.ts";
 import type { Target, TargetOptions } from "../target.ts";
 
 /** A 503 of `GET /health` carries either the health or a problem, so every field may be missing. */
-export type ToldHealth = Partial<Health>;
+export type ReportedHealth = Partial<Health>;
 
 /** The first detail of each failing check. Hubs list faults before informational notes. */
-export function faultsOf({ checks }: ToldHealth): string[] {
+export function faultsOf({ checks }: ReportedHealth): string[] {
   const ill = Object.values(checks ?? {}).filter(({ status }) => status === "degraded" || status === "unhealthy");
   return [...new Set(ill.flatMap(({ details }) => details.split("; ").slice(0, 1)))];
 }
@@ -24,20 +24,20 @@ export function faultLines(
 }
 
 /** The health of the hub that answers at the target. A hub that could not join is in no other hub's tables. */
-export async function answeringHub(target: Target): Promise<ToldHealth | null> {
+export async function answeringHub(target: Target): Promise<ReportedHealth | null> {
   const answer = await call(target, ({ health }) => health.$get()).catch(() => null);
-  const health = answer?.body as ToldHealth | null | undefined;
+  const health = answer?.body as ReportedHealth | null | undefined;
   return health?.checks ? health : null;
 }
 
 /** The health of the other nodes in the state directory, because a hub that could not join reports the reason itself. */
-export async function otherNodes({ stateDir, token }: TargetOptions, target: Target): Promise<ToldHealth[]> {
+export async function otherNodes({ stateDir, token }: TargetOptions, target: Target): Promise<ReportedHealth[]> {
   const others = (await runningNodes(stateDir)).filter(({ url }) => url !== target.url);
-  const answers = await Promise.all(others.map((node) => askNode<ToldHealth>(node, "/health", token)));
+  const answers = await Promise.all(others.map((node) => askNode<ReportedHealth>(node, "/health", token)));
   return answers.filter((health) => health !== null);
 }
 
-export function hubFaultLines(hubs: readonly ToldHealth[]): string[] {
+export function hubFaultLines(hubs: readonly ReportedHealth[]): string[] {
   const lines = hubs.flatMap((health) => faultsOf(health).map((fault) => `${health.node_id}: ${fault}`));
   return section("not healthy", lines);
 }

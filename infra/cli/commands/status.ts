@@ -18,7 +18,7 @@ import {
   faultsOf,
   hubFaultLines,
   otherNodes,
-  type ToldHealth,
+  type ReportedHealth,
 } from "./status-faults.ts";
 import { type Agreement, agreementOf, groupTable } from "./status-groups.ts";
 
@@ -103,7 +103,7 @@ function regionLines(state: FederationState, { token }: Target): Promise<RegionL
           call({ url, token }, ({ health }) => health.$get()),
           call({ url, token }, ({ api }) => api.status.$get()),
         ]);
-        const told = body as ToldHealth;
+        const told = body as ReportedHealth;
         const memory = (status.ok && status.body.region_memory) || null;
         return { ...line, health: told.status ?? "?", faults: faultsOf(told), memory };
       } catch {
