@@ -51,7 +51,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     hub.audit.asked(asked, now);
     const own = withinNamespaces(request, caller);
     if (isConsensusRequest(own)) hub.agreement.request(id, own, ctx);
-    else if (own.kind === "mirror" && own.waitMs !== undefined) awaitNews(hub, id, own, own.waitMs, ctx);
+    else if (own.kind === "mirror" && own.waitMs !== undefined) awaitChanges(hub, id, own, own.waitMs, ctx);
     else {
       const reply = answerNow(hub, own, ctx);
       ctx.reply(id, isSynced ? reply : asFarAsKnown(hub.self.hubId, own, reply));
@@ -166,7 +166,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
   }
 }
 
-function awaitNews(
+function awaitChanges(
   hub: Pick<Hub, "catchUp" | "waits">,
   id: string,
   request: MirrorRequest,
