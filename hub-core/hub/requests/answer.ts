@@ -108,7 +108,7 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "config":
       return answered(configOf(hub));
     case "metrics":
-      return tellMetrics(hub, ctx);
+      return reportMetrics(hub, ctx);
     case "mirror":
       return answered(catalogUpdate(hub, request, now));
     case "edge-sync":
@@ -179,7 +179,7 @@ function awaitChanges(
 }
 
 /** Reads the metrics and then stores the counters. That write is counted in the next scrape. */
-function tellMetrics(hub: MetricsParts & Pick<Hub, "keptCounts">, ctx: Context): ReplyTo<"metrics"> {
+function reportMetrics(hub: MetricsParts & Pick<Hub, "keptCounts">, ctx: Context): ReplyTo<"metrics"> {
   const told = metricsOf(hub, ctx.now);
   hub.keptCounts.keep(ctx);
   return answered(told);
