@@ -22,7 +22,7 @@ interface Placed {
 type KnownHub = AnswerTo<"registry-status">["hubs"][number];
 
 /** The hubs in this region's catalog. `failure` is the error if the catalog could not be read. */
-interface Heard {
+interface KnownMembers {
   readonly known: readonly KnownHub[];
   readonly failure: Refusal | null;
   /** False if this region's hubs have not synced yet, so the list may be incomplete. */
@@ -122,7 +122,7 @@ function isGone({ state }: { readonly state: string }): boolean {
   return state === "failed" || state === "left";
 }
 
-async function knownHubs(hubs: Hubs): Promise<Heard> {
+async function knownHubs(hubs: Hubs): Promise<KnownMembers> {
   const { reply } = await hubs.ask({ kind: "registry-status" });
   if (!reply.ok) return { known: [], failure: reply, isComplete: false };
   return { known: reply.value.hubs, failure: null, isComplete: !isIncomplete(reply) };
