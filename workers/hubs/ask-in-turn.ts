@@ -47,7 +47,7 @@ export async function askInTurn<K extends RequestKind>(
   return turn.end();
 }
 
-type Standing =
+type Outcome =
   | "answer"
   /** The hub did not apply the request, and another hub may. */
   | "pass"
@@ -91,22 +91,22 @@ class Turn<K extends RequestKind> {
   }
 
   get #lacksQuorum(): boolean {
-    return this.#heard.some(({ reply }) => this.#standing(reply) === "no-quorum");
+    return this.#heard.some(({ reply }) => this.#outcomeOf(reply) === "no-quorum");
   }
 
   get over(): boolean {
     const strangers = this.#heard.filter(({ reply }) => this.#isAnothers(reply) || isIncomplete(reply)).length;
     if (this.#asked.length - strangers >= MAX_ASKED || Date.now() >= this.#deadline) return true;
-    const standings = this.#heard.map(({ reply }) => this.#standing(reply));
+    const outcomes = this.#heard.map(({ reply }) => this.#outcomeOf(reply));
     switch (this.#o.effect) {
       case "read":
         return false;
       // Stop on no quorum or unknown outcome. Another hub would wait in vain too, and would make "not applied"
       // uncertain.
       case "write":
-        return standings.includes("no-quorum") || this.#heard.some(({ reply }) => saysUnknown(reply));
+        return outcomes.includes("no-quorum") || this.#heard.some(({ reply }) => saysUnknown(reply));
       case "write-once":
-        return standings.some((standing) => standing !== "pass");
+        return outcomes.some((outcome) => outcome !== "pass");
       default:
         return unreachable(this.#o.effect);
     }
@@ -119,7 +119,7 @@ class Turn<K extends RequestKind> {
       const answer = await this.#listen(Infinity);
       if (answer) return answeredBy(this.#c, answer);
     }
-    const found = (wanted: Standing) => this.#heard.find(({ reply }) => this.#standing(reply) === wanted);
+    const found = (wanted: Outcome) => this.#heard.find(({ reply }) => this.#outcomeOf(reply) === wanted);
     const unknown = this.#heard.find(({ reply }) => saysUnknown(reply)) ?? found("unknown");
     const telling = found("no-quorum") ?? found("pass") ?? unknown;
     if (this.#o.effect !== "read" && unknown) return this.#outcomeUnknown(unknown.reply);
@@ -135,10 +135,10 @@ class Turn<K extends RequestKind> {
     this.#heard.push(first.asked);
     const { reply } = first.asked;
     if (!reply.ok && reply.problem.code === "region_unreachable") this.#silentRegions.add(reply.problem.extra?.region);
-    return this.#standing(reply) === "answer" ? first.asked : null;
+    return this.#outcomeOf(reply) === "answer" ? first.asked : null;
   }
 
-  #standing(reply: Reply): Standing {
+  #outcomeOf(reply: Reply): Outcome {
     if (reply.ok) return "answer";
     if (this.#isAnothers(reply)) return "pass";
     switch (reply.problem.code) {
