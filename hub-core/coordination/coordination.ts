@@ -20,7 +20,7 @@ export interface Led {
 }
 
 /** The last known coordinator of a group. */
-export interface Standing extends Led {
+export interface ElectionResult extends Led {
   readonly group: GroupId;
   /** The group's configured coordinator. */
   readonly parent: HubId;
@@ -38,7 +38,7 @@ export const LAPSE_MS: DurationMs = 10_000;
 export class Coordination {
   readonly #self: HubId;
   readonly #parents = new Map<GroupId, HubId>();
-  readonly #standings = new Map<GroupId, Standing>();
+  readonly #standings = new Map<GroupId, ElectionResult>();
 
   constructor(self: HubIdentity) {
     this.#self = self.hubId;
@@ -77,7 +77,7 @@ export class Coordination {
   }
 
   /** Returns the group's coordinator, or undefined before the first election result. */
-  standing(group: GroupId): Standing | undefined {
+  standing(group: GroupId): ElectionResult | undefined {
     return this.#standings.get(group);
   }
 
@@ -85,7 +85,7 @@ export class Coordination {
    * Returns the groups that this hub coordinates, including those that it led last and that have been leaderless for
    * less than `LAPSE_MS`.
    */
-  held(now: Millis): Standing[] {
+  held(now: Millis): ElectionResult[] {
     return [...this.#standings.values()].filter(
       (standing) => standing.leader === this.#self && !hasLapsed(standing, now),
     );
@@ -100,12 +100,12 @@ export class Coordination {
     return next;
   }
 
-  #put(standing: Standing, out: Outbox): void {
+  #put(standing: ElectionResult, out: Outbox): void {
     this.#standings.set(standing.group, standing);
     out.notify({ kind: "coordinator-changed", group: standing.group });
   }
 }
 
-function hasLapsed({ leaderlessSince }: Standing, now: Millis): boolean {
+function hasLapsed({ leaderlessSince }: ElectionResult, now: Millis): boolean {
   return leaderlessSince !== null && now >= leaderlessSince + LAPSE_MS;
 }

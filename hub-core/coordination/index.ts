@@ -1,1 +1,1 @@
-export { Coordination, type Led, type Standing } from "./coordination.ts";
+export { Coordination, type ElectionResult, type Led } from "./coordination.ts";

@@ -6,7 +6,7 @@
 
 import type { DurationMs, HubIdentity, Millis } from "../common/types.ts";
 import { upGroupOf } from "../common/types.ts";
-import type { Standing } from "../coordination/index.ts";
+import type { ElectionResult } from "../coordination/index.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { ARRIVAL_MS } from "./catch-up.ts";
 import type { StepContext } from "./effects.ts";
@@ -147,7 +147,7 @@ export class ActingCoordinator {
   }
 
   /** Publishes our coordinator roles in the hub record. An acting role is published only once it is in service. */
-  #publishRoles(held: readonly Standing[], ctx: StepContext): void {
+  #publishRoles(held: readonly ElectionResult[], ctx: StepContext): void {
     const leads = held.flatMap((standing) => leadershipOf(this.#hub, standing) ?? []);
     const standing = (each: Leadership) => each.parent === this.#hub.self.hubId || each.above === null;
     this.#hub.registry.setLeads(
@@ -160,7 +160,7 @@ export class ActingCoordinator {
 /** Returns undefined while the parent's identity is unknown. */
 function leadershipOf(
   hub: Pick<Hub, "find" | "self">,
-  { group, parent, term, since }: Standing,
+  { group, parent, term, since }: ElectionResult,
 ): Leadership | undefined {
   const leader: HubIdentity | undefined = parent === hub.self.hubId ? hub.self : hub.find(parent);
   return leader && { group, parent, above: leader.parent, term, since };
