@@ -73,7 +73,7 @@ async function update(topology: string | undefined, typed: RollingUpdateOptions)
     });
   const outcomes = await oneAtATime(options.stateDir, "rolling-update", run);
   endSteps();
-  tell(outcomes, installer.build, options);
+  printOutcomes(outcomes, installer.build, options);
 }
 
 const SAID: Readonly<Record<Outcome["result"], string>> = {
@@ -134,7 +134,7 @@ async function plan(regions: readonly UpdatedRegion[], build: string, options: R
   );
 }
 
-function tell(outcomes: readonly Outcome[], build: string, options: RollingUpdateOptions): void {
+function printOutcomes(outcomes: readonly Outcome[], build: string, options: RollingUpdateOptions): void {
   const body = { build, regions: outcomes };
   const left = outcomes.filter(({ result }) => result !== "updated" && result !== "current");
   if (left.length === 0) {
