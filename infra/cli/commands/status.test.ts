@@ -79,7 +79,7 @@ test("regions at risk are shown even in narrow terminals, except for groups with
   const said = (await at({})).flat().join(" ").replace(/ +/g, " ");
   expect(said).toContain("global would lose its quorum if any one of us, eu failed");
   const shown = await at({ quorum: { have: 1, need: 2 } });
-  expect(shown.flat().join(" ")).not.toContain("cannot write");
+  expect(shown.flat().join(" ")).not.toContain("would lose");
   expect(shown[1]?.at(-1)).toBe("no quorum");
   expect((await at({ leader: null, quorum: { have: 2, need: 2 } }))[1]?.at(-1)).toBe("no leader");
 });
