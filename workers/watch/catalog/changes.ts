@@ -3,7 +3,7 @@ import type { HubId } from "../../../hub-core/common/types.ts";
 import type { CatalogEntry } from "./shown.ts";
 
 /** A position in one hub's catalog. */
-export interface Standing {
+export interface HubVersion {
   readonly hubId: HubId;
   readonly version: number;
 }
@@ -13,12 +13,12 @@ export interface Change {
   readonly name: string;
   readonly before: CatalogEntry | null | "unknown";
   readonly after: CatalogEntry | null;
-  readonly standing: Standing;
+  readonly standing: HubVersion;
 }
 
 /** A section of the history during which one hub was followed. */
 interface Stretch {
-  readonly from: Standing;
+  readonly from: HubVersion;
   /** Index of the section's first change. */
   readonly begins: number;
 }
@@ -32,14 +32,14 @@ export class Changes {
   #forgotten = 0;
   #stretches: Stretch[];
   /** The catalog position after the latest change. */
-  standing: Standing;
+  standing: HubVersion;
 
-  constructor(from: Standing) {
+  constructor(from: HubVersion) {
     this.standing = from;
     this.#stretches = [{ from, begins: 0 }];
   }
 
-  add(changes: readonly Omit<Change, "standing">[], standing: Standing): void {
+  add(changes: readonly Omit<Change, "standing">[], standing: HubVersion): void {
     if (standing.hubId !== this.standing.hubId) {
       // After a failover, `changes` is the difference between the old and the new hub's catalog.
       this.#stretches.push({ from: standing, begins: this.#end });
@@ -54,7 +54,7 @@ export class Changes {
   }
 
   /** The changes after the given position, or null if the history does not cover it. */
-  since({ hubId, version }: Standing): readonly Change[] | null {
+  since({ hubId, version }: HubVersion): readonly Change[] | null {
     const at = this.#stretches.findLastIndex(({ from }) => from.hubId === hubId && from.version <= version);
     const stretch = this.#stretches[at];
     if (!stretch) return null;

@@ -10,7 +10,7 @@ import type { ClusterRecord } from "../../../hub-core/wire/catalog.ts";
 import { DecodeError } from "../../../hub-core/wire/codec.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import { isolateLog } from "../../telemetry/index.ts";
-import { type Change, Changes, type Standing } from "./changes.ts";
+import { type Change, Changes, type HubVersion } from "./changes.ts";
 import { type CatalogEntry, put } from "./shown.ts";
 
 /** Hub access of the current request. Workers cannot share stubs between requests. */
@@ -55,7 +55,7 @@ export class CatalogFeed {
   }
 
   /** The current catalog position, or null before the first reply. */
-  get standing(): Standing | null {
+  get standing(): HubVersion | null {
     return this.#changes?.standing ?? null;
   }
 
@@ -65,7 +65,7 @@ export class CatalogFeed {
   }
 
   /** The changes after the given position, or null if this feed does not cover it. */
-  since(standing: Standing): readonly Change[] | null {
+  since(standing: HubVersion): readonly Change[] | null {
     return this.#changes?.since(standing) ?? null;
   }
 
@@ -73,7 +73,7 @@ export class CatalogFeed {
    * The old and new records of the clusters that changed after the given position, or null if they are unknown. Unlike
    * `since`, it includes registrations that changed only fields which the mirror omits, such as metadata.
    */
-  recordsChangedSince(standing: Standing): readonly ClusterRecord[] | null {
+  recordsChangedSince(standing: HubVersion): readonly ClusterRecord[] | null {
     const mirror = this.#mirror;
     const changes = this.since(standing);
     const touched = mirror?.hubId === standing.hubId ? mirror.changedSince(standing.version) : null;

@@ -1,6 +1,6 @@
 /** This isolate's catalog feeds: usually one, plus one for each hub that a client addresses or resumes from. */
 import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
-import type { Standing } from "./changes.ts";
+import type { HubVersion } from "./changes.ts";
 import { CatalogFeed } from "./feed.ts";
 
 /** How long an unused feed is kept, so that a reconnecting client can resume from memory. */
@@ -10,7 +10,7 @@ export class CatalogFeeds {
   #feeds: CatalogFeed[] = [];
 
   /** Finds a feed whose history covers the position. */
-  knowing(standing: Standing): CatalogFeed | undefined {
+  knowing(standing: HubVersion): CatalogFeed | undefined {
     return this.#feeds.find((feed) => feed.since(standing) !== null);
   }
 

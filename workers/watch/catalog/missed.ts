@@ -3,19 +3,19 @@ import type { Namespaces } from "../../../hub-core/common/namespaces.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
 import { decodeItems, type Item } from "../../../hub-core/mirror/index.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
-import type { Change, Standing } from "./changes.ts";
+import type { Change, HubVersion } from "./changes.ts";
 import type { Hubs } from "./feed.ts";
 import { isVisible } from "./shown.ts";
 
 export interface Missed {
   readonly changes: readonly Change[];
-  readonly standing: Standing;
+  readonly standing: HubVersion;
 }
 
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
 /** Returns null if the hub no longer has the changes, or if they cannot be safely filtered by `namespaces`. */
-export async function missedSince(since: Standing, hubs: Hubs, namespaces: Namespaces): Promise<Missed | null> {
+export async function missedSince(since: HubVersion, hubs: Hubs, namespaces: Namespaces): Promise<Missed | null> {
   const question = { kind: "mirror", standing: since, protocolVersion: NEWEST_VERSION } as const;
   const reply = await hubs.ask(since.hubId, question, ANSWER_WITHIN_MS);
   if (!reply.ok) return null;
@@ -30,7 +30,7 @@ export async function missedSince(since: Standing, hubs: Hubs, namespaces: Names
   return namespaces === null || missed.every(isClear) ? { changes: missed, standing } : null;
 }
 
-function changeOf(item: Item, standing: Standing): Change | undefined {
+function changeOf(item: Item, standing: HubVersion): Change | undefined {
   switch (item.kind) {
     case "hub": {
       const { hubId: name } = item;

@@ -7,7 +7,7 @@ import { revocationOf } from "../../auth/index.ts";
 import type { EdgeEnv } from "../../edge-env.ts";
 import type { CatalogPosition, Kind } from "../position.ts";
 import { type EventBatch, MAX_BATCH_BYTES, type Source, type WatchEvent } from "../source.ts";
-import type { Change, Standing } from "./changes.ts";
+import type { Change, HubVersion } from "./changes.ts";
 import { type CatalogFeed, type Hubs, WAIT_MS } from "./feed.ts";
 import { missedSince } from "./missed.ts";
 import { type CatalogEntry, deleted, isVisible, put } from "./shown.ts";
@@ -19,7 +19,7 @@ const MAX_QUESTIONS = 500;
 /** The position that requests a full snapshot. */
 const BEGINNING = "0";
 
-const textOf = ({ hubId, version }: Standing): string => `${version}@${hubId}`;
+const textOf = ({ hubId, version }: HubVersion): string => `${version}@${hubId}`;
 
 /** Fails with 410 `compacted` if the changes after `since` are no longer available. */
 export async function watchCatalog(
@@ -65,7 +65,7 @@ interface Beginning {
   readonly hubs: CountedHubs;
   readonly feed: CatalogFeed;
   readonly from: string;
-  readonly standing: Standing;
+  readonly standing: HubVersion;
   /** The initial snapshot, if the client requested one. */
   readonly whole: readonly CatalogEntry[] | null;
 }
@@ -76,7 +76,7 @@ class CatalogWatch implements Source {
   readonly #kinds: readonly Kind[];
   readonly #o: Beginning;
   /** The client's position once `#changes` has been sent. */
-  #standing: Standing;
+  #standing: HubVersion;
   /** Changes waiting to be sent. */
   #changes: readonly Change[];
   /** The position up to which all events have been sent. */
@@ -153,7 +153,7 @@ class CatalogWatch implements Source {
    */
   #nextChanges(): EventBatch {
     const changes = this.#changes;
-    const found: { readonly event: string; readonly data: string; readonly standing: Standing }[] = [];
+    const found: { readonly event: string; readonly data: string; readonly standing: HubVersion }[] = [];
     let bytes = 0;
     let end = 0;
     for (; end < changes.length && bytes < MAX_BATCH_BYTES; end++) {
