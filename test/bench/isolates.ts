@@ -1,6 +1,6 @@
 /**
  * Measures the calls that busy edge isolates make to the hubs of their region, and how long a change takes to reach them.
- * `npm run bench -- isolates [--isolates=1000 --hubs=3 --rps=2 --quick --json]`
+ * `npm run bench -- isolates [--isolates=1000 --hubs=3 --rps=1 --quick --json]`
  */
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -13,7 +13,7 @@ const { values } = parseArgs({
   options: {
     isolates: { type: "string", default: "1000" },
     hubs: { type: "string", default: "3" },
-    rps: { type: "string", default: "2" },
+    rps: { type: "string", default: "1" },
     quick: { type: "boolean", default: false },
     json: { type: "boolean", default: false },
   },

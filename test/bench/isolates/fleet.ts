@@ -26,6 +26,7 @@ export interface Observed {
 }
 
 const TICK_MS: DurationMs = 20;
+const MAX_CATCH_UP_MS: DurationMs = 100;
 
 export class Fleet {
   readonly #isolates: readonly Env[];
@@ -46,10 +47,10 @@ export class Fleet {
     this.#observed = observed;
     this.#startedAt = Date.now();
     let due = 0;
-    for (let at = 0; at < forMs; at = Date.now() - this.#startedAt) {
+    for (let before = -TICK_MS, at = 0; at < forMs; before = at, at = Date.now() - this.#startedAt) {
       const tick = sleep(TICK_MS);
       const busy = Math.ceil(this.#isolates.length * Math.min(1, (at + 1) / rampMs));
-      for (due += (busy * rps * TICK_MS) / 1_000; due >= 1; due--) {
+      for (due += (busy * rps * Math.min(at - before, MAX_CATCH_UP_MS)) / 1_000; due >= 1; due--) {
         this.#next = (this.#next + 1) % busy;
         const request = new Request(`https://edge.example${path}`, { headers });
         void handle(request, this.#isolates[this.#next] as Env, this.#ctx).then(({ status }) => {

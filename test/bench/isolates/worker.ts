@@ -23,6 +23,7 @@ export interface Result {
 
 const RAMP_MS = 20_000;
 const SETTLE_MS = 10_000;
+const CHANGE_EVERY_MS = 3_000;
 const LONGEST_DELAY_MS = 8_000;
 
 export default {
@@ -35,22 +36,23 @@ export default {
 async function measure({ isolates, rps, seconds }: Setup, env: Env, ctx: ExecutionContext): Promise<Result> {
   const fleet = new Fleet(isolates, env, ctx);
   const traffic = { path: "/api/route?service=shop", rps };
-  for (let i = 0; i < 10; i++) await register(env, `first-${i}`);
+  for (let i = 0; i < 10; i++) await register(env, `first-${i}`, "shop");
   const starting = await fleet.run({ ...traffic, rampMs: RAMP_MS, forMs: RAMP_MS + SETTLE_MS });
   const steady = fleet.run({ ...traffic, forMs: seconds * 1_000 + LONGEST_DELAY_MS });
   const delays: Promise<number[]>[] = [];
   for (const until = Date.now() + seconds * 1_000; Date.now() < until; ) {
     const cluster = `later-${delays.length}`;
     delays.push(fleet.delaysUntil(cluster, LONGEST_DELAY_MS));
-    await Promise.all([register(env, cluster), sleep(1_000)]);
+    // A change of the routed service would make all isolates rank its clusters again, and here they share one thread.
+    await Promise.all([register(env, cluster, "other"), sleep(CHANGE_EVERY_MS)]);
   }
   return { starting, steady: await steady, delays: await Promise.all(delays) };
 }
 
 /** Registers at the lowest hub, so that the change must also reach the region's other hubs. */
-async function register(env: Env, clusterId: string): Promise<void> {
+async function register(env: Env, clusterId: string, name: string): Promise<void> {
   const { deployment, widest } = isolateOf(env);
-  const cluster = { clusterId, endpoints: [{ url: `https://${clusterId}.example` }], services: [{ name: "shop" }] };
+  const cluster = { clusterId, endpoints: [{ url: `https://${clusterId}.example` }], services: [{ name }] };
   const hub = namespaceStubs(env.HUB, deployment.region)(widest.at(-1) as string);
   const reply = await hub.ask({ kind: "cluster-register", cluster, assigned: true });
   if (!reply.ok) throw new Error(reply.problem.detail);
