@@ -2,6 +2,7 @@
 import { problemOf, UnreachableError } from "./errors.ts";
 import { isTransient, mayRepeat, type Sent, waitBefore, wasNotSent } from "./retry.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
+import { EdgeSession, suitsSession, type Transport } from "./transport.ts";
 import { fetchAsMpreg } from "./user-agent.ts";
 
 type Token = string | null | undefined;
@@ -18,6 +19,11 @@ export interface EdgesOptions {
   readonly timeoutMs?: number;
   /** Maximum attempts per request. Default: 4. */
   readonly attempts?: number;
+  /**
+   * With `auto`, the default, keys, leases, proposals and watches share one WebSocket where that is possible. `session`
+   * adds routes. `http` never opens a WebSocket.
+   */
+  readonly transport?: Transport;
 }
 
 export interface SendOptions {
@@ -39,6 +45,7 @@ const BACK_AFTER_MS = 30_000;
 export class Edges {
   readonly #edges: readonly string[];
   readonly #o: EdgesOptions;
+  readonly #sessions: readonly EdgeSession[];
   #first = 0;
   #since = 0;
 
@@ -47,6 +54,7 @@ export class Edges {
     for (const url of options.edges)
       if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
     this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
+    this.#sessions = this.#edges.map((url) => new EdgeSession(url, options.transport ?? "auto"));
     this.#o = options;
   }
 
@@ -58,10 +66,12 @@ export class Edges {
     const headers = new Headers(init.headers);
     const { method = "GET", body = null } = init;
     const sent: Sent = { method: method.toUpperCase(), path, headers, body };
-    const { attempts = 4 } = this.#o;
+    const { attempts = 4, transport = "auto" } = this.#o;
     for (let attempt = 1; ; attempt++) {
       const edge = this.#preferred();
-      const outcome = await this.#attempt(this.#edges[edge] as string, sent, init, options);
+      // Retries use HTTP, because the session's hub may be the cause of the failure.
+      const session = attempt === 1 && suitsSession(transport, sent, init) ? this.#sessions[edge] : undefined;
+      const outcome = await this.#attempt(this.#edges[edge] as string, session, sent, init, options);
       const isDone = outcome.kind === "answered" && !(await this.#isTransient(outcome.response, options));
       const isRepeatable = mayRepeat(sent) || (outcome.kind === "silent" && wasNotSent(outcome.error));
       const wait = isDone || attempt >= attempts || !isRepeatable ? null : this.#waitAfter(outcome, attempt);
@@ -83,25 +93,39 @@ export class Edges {
     return waitBefore(round, response?.headers.get("retry-after") ?? null, Math.random);
   }
 
-  async #attempt(edge: string, sent: Sent, init: RequestInit, options: SendOptions): Promise<Outcome> {
+  async #attempt(
+    edge: string,
+    session: EdgeSession | undefined,
+    sent: Sent,
+    init: RequestInit,
+    options: SendOptions,
+  ): Promise<Outcome> {
     const { token = null, timeoutMs = options.withinMs ?? ANSWER_WITHIN_MS } = this.#o;
     const { signal } = init;
-    const headers = new Headers(sent.headers);
     const bearer = typeof token === "function" ? await token() : token;
+    const headers = new Headers(sent.headers);
     if (bearer && !headers.has("authorization")) headers.set("authorization", `Bearer ${bearer}`);
     const late = new AbortController();
     const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
     const uploadingMs = uploadMs(sent.body);
     const clock = uploadingMs === null ? undefined : setTimeout(giveUp, timeoutMs + uploadingMs);
     try {
+      const ended = signal ? AbortSignal.any([signal, late.signal]) : late.signal;
+      const authorization = headers.get("authorization") ?? undefined;
+      const answer = session && (await session.send(sent, authorization, timeoutMs + (uploadingMs ?? 0), ended));
+      if (answer) return { kind: "answered", response: answer };
+      // The session may have applied the write under a key that it added.
+      const key = sent.headers.get("idempotency-key");
+      if (key !== null) headers.set("idempotency-key", key);
       const response = await fetchAsMpreg(`${edge}${sent.path}`, {
         ...init,
         method: sent.method,
         headers,
-        signal: signal ? AbortSignal.any([signal, late.signal]) : late.signal,
+        signal: ended,
         // Node requires `duplex` for a streaming body.
         ...(sent.body instanceof ReadableStream && { duplex: "half" }),
       });
+      session?.observe(response);
       if (options.isStream) return { kind: "answered", response };
       const whole = response.body === null ? null : await response.arrayBuffer();
       return { kind: "answered", response: new Response(whole, response) };

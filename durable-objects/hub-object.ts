@@ -7,7 +7,7 @@ import { type Reply, refused } from "../hub-core/common/problem.ts";
 import type { HubIdentity, Millis, Tier } from "../hub-core/common/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
 import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
-import { HubProcess } from "./hub-process.ts";
+import { HubProcess, type HubProcessOptions } from "./hub-process.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import type { Redemption } from "./used-tickets.ts";
@@ -16,7 +16,7 @@ export class HubObject extends DurableObject<Env> {
   /** Null if the object is not a hub of this deployment. It then stores nothing and rejects all requests. */
   #process: HubProcess | null = null;
 
-  constructor(ctx: DurableObjectState, env: Env) {
+  constructor(ctx: DurableObjectState, env: Env, sessionApi: HubProcessOptions["sessionApi"]) {
     super(ctx, env);
     ctx
       .blockConcurrencyWhile(async () => {
@@ -28,7 +28,7 @@ export class HubObject extends DurableObject<Env> {
         const { settings } = deployment.federation;
         const log = logFor(config.hub.hubId, env, config.hub.tier, settings.monitoring.logLevel);
         const alarmAt = await ctx.storage.getAlarm();
-        this.#process = new HubProcess({ ctx, env, deployment, config, alarmAt, log });
+        this.#process = new HubProcess({ ctx, env, deployment, config, alarmAt, log, sessionApi });
         this.#process.start();
       })
       // Log the error here, because the platform resets the object without recording the cause.
@@ -36,15 +36,15 @@ export class HubObject extends DurableObject<Env> {
   }
 
   /** RPC entry point for one request. Names such as `fetch`, `connect` and `queue` are reserved by the platform. */
-  async ask(question: RpcMessage<Question>): Promise<RpcMessage<Reply>> {
-    const [reply] = await this.askAll([question]);
+  async ask(question: RpcMessage<Question>, depth?: number): Promise<RpcMessage<Reply>> {
+    const [reply] = await this.askAll([question], depth);
     return reply as RpcMessage<Reply>;
   }
 
   /** Handles a batch of requests. Resolves when all are answered, with the replies in request order. */
-  async askAll(questions: readonly RpcMessage<Question>[]): Promise<RpcMessage<Reply>[]> {
+  async askAll(questions: readonly RpcMessage<Question>[], depth?: number): Promise<RpcMessage<Reply>[]> {
     if (!this.#process) return questions.map(() => this.#unknown());
-    this.#process.calls.invokedByEdge();
+    this.#process.calls.invokedByEdge(depth);
     return (await this.#process.ask(questions.map(received<Question>))).map(sent);
   }
 
@@ -70,16 +70,19 @@ export class HubObject extends DurableObject<Env> {
   override async fetch(request: Request): Promise<Response> {
     if (!this.#process) return Response.json({ code: "hub_unknown" }, { status: 404 });
     this.#process.calls.invokedByFetch(request.headers);
-    return this.#process.agents.accept(request) ?? this.#process.links.accept(request);
+    const { sessions, agents, links } = this.#process;
+    return sessions.accept(request) ?? agents.accept(request) ?? links.accept(request);
   }
 
   override webSocketMessage(socket: WebSocket, data: ArrayBuffer | string): void {
     this.#process?.calls.invokedBySocket();
+    if (this.#process?.sessions.received(socket, data)) return;
     if (!this.#process?.agents.received(socket, data)) this.#process?.links.received(socket, data);
   }
 
   override webSocketClose(socket: WebSocket): void {
     this.#process?.calls.invokedBySocket();
+    if (this.#process?.sessions.ended(socket)) return;
     if (!this.#process?.agents.ended(socket)) this.#process?.links.ended(socket);
   }
 

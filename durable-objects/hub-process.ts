@@ -22,7 +22,9 @@ import {
   ReplayGuard,
 } from "./links/index.ts";
 import { type Log, recentLinesOf } from "./logs/index.ts";
+import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import { Runner, type World } from "./runner.ts";
+import { RequestBatcher, type SessionApi, type SessionHost, SessionSockets } from "./sessions/index.ts";
 import { FreeSpace, Store } from "./storage/index.ts";
 import { HubTimers } from "./timers/index.ts";
 import { UsedTickets, withoutTickets } from "./used-tickets.ts";
@@ -41,12 +43,14 @@ export interface HubProcessOptions {
   /** Time of the alarm that was set before this start, if any. */
   readonly alarmAt: Millis | null;
   readonly log: Log;
+  readonly sessionApi: (host: SessionHost) => SessionApi;
 }
 
 export class HubProcess {
   readonly links: PeerLinks;
   readonly tickets: UsedTickets;
   readonly agents: AgentSockets;
+  readonly sessions: SessionSockets;
   readonly calls = new CallBudget(() => this.#timers.ringSoon());
   readonly #timers: HubTimers;
   readonly #o: HubProcessOptions;
@@ -92,6 +96,7 @@ export class HubProcess {
       metrics,
       ask: async (question) => (await this.ask([question]))[0] as Reply,
     });
+    this.sessions = this.#openSessions();
     this.#timers = this.#openTimers();
     this.#checks = new CheckQueue(
       (check, done) => void this.#awake.during(httpCheck(check, connect)).then(done),
@@ -104,11 +109,11 @@ export class HubProcess {
     // Take over the sockets that survived hibernation.
     const sockets = this.#o.ctx.getWebSockets();
     this.#runner.feed({ kind: "start", kept: PeerLinks.peersOf(sockets) });
-    for (const socket of sockets) this.agents.adopt(socket) || this.links.adopt(socket);
+    for (const socket of sockets) this.sessions.adopt(socket) || this.agents.adopt(socket) || this.links.adopt(socket);
   }
 
-  /** Returns one reply per request, in request order. */
-  async ask(questions: readonly Question[]): Promise<Reply[]> {
+  /** Returns one reply per request, in request order. `replied` gets each reply without waiting for the others. */
+  async ask(questions: readonly Question[], replied?: (at: number, reply: Reply) => void): Promise<Reply[]> {
     if (questions.some((question) => question.kind === "health" || needsRoom(question))) await this.#checkFreeSpace();
     if (this.#hub.departure.state === "left" && questions.some((each) => this.#restartsHub(each))) this.#restart();
     const asked = questions.map(({ caller, ...request }) => {
@@ -124,11 +129,15 @@ export class HubProcess {
         allowed.ok ? answered(recentLinesOf(this.#hub.self.hubId).read(request)) : allowed,
       );
     });
+    if (replied) for (const [at, reply] of replies.entries()) void reply.then((value) => replied(at, value));
     // A pending request keeps the object awake.
     const all = this.#awake.during(Promise.all(replies));
     this.#runner.feed({ kind: "requests", asked });
     // Checking here is enough, because the caller of a shutdown polls until the hub has left.
-    if (this.#hub.departure.state === "left") this.agents.dismiss();
+    if (this.#hub.departure.state === "left") {
+      this.agents.dismiss();
+      this.sessions.dismiss();
+    }
     return all;
   }
 
@@ -148,6 +157,25 @@ export class HubProcess {
 
   introduce(hubs: readonly HubIdentity[]): void {
     this.#runner.feed({ kind: "introduce", hubs });
+  }
+
+  #openSessions(): SessionSockets {
+    const { ctx, env, config, sessionApi } = this.#o;
+    const { hubId } = config.hub;
+    const { metrics } = this.#hub;
+    const batcher = new RequestBatcher((questions, replied) => void this.ask(questions, replied));
+    const ask: SessionHost["ask"] = (hub, question) =>
+      hub === hubId ? batcher.ask(question) : this.#askSibling(hub, question);
+    return new SessionSockets(ctx, metrics, sessionApi({ env, hubId, metrics, ask }));
+  }
+
+  async #askSibling(hub: HubId, question: Question): Promise<Reply> {
+    // The cast is needed because the platform's RPC types cannot express our reply types.
+    const sibling = hubObject(this.#o.env.HUB, this.#o.deployment.region, hub) as unknown as {
+      ask(question: RpcMessage<Question>, depth: number): Promise<RpcMessage<Reply>>;
+    };
+    const reply = this.calls.run("stub", null, (depth) => sibling.ask(sent(question), depth));
+    return received(await this.#awake.during(reply));
   }
 
   #openLinks(now: Millis): PeerLinks {

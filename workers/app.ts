@@ -46,6 +46,7 @@ import { revocationRoutes } from "./revocations/index.ts";
 import { routingRoutes } from "./routing/index.ts";
 import { servicesRoutes } from "./services/index.ts";
 import { sessionRoutes } from "./session/index.ts";
+import { advertiseSessions } from "./session/upgrade.ts";
 import { shutdownRoutes } from "./shutdown/index.ts";
 import { stateRoutes, transactionRoutes } from "./state/index.ts";
 import { consoleInstead, staticRoutes } from "./static/index.ts";
@@ -61,6 +62,7 @@ base.use(warnWhenAuthIsOff);
 // The proxy comes before the remaining middleware, because it streams bodies and keeps the service's own headers.
 base.route("/", proxyRoutes);
 base.use(securityHeaders);
+base.use(advertiseSessions);
 base.use(crossOrigin);
 base.use(requestLimits);
 const usualBodies = bodyLimit(MAX_BODY_BYTES);

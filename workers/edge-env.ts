@@ -2,6 +2,7 @@
 
 import type { Context } from "hono";
 import type { Deployment, Env } from "../durable-objects/deployment/index.ts";
+import type { Refusal } from "../hub-core/common/problem.ts";
 import type { ClusterId, HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
 import type { LatencyObservation, Position, RouteQuestion } from "../hub-core/routing/index.ts";
@@ -38,6 +39,8 @@ export interface HubAccess {
   /** Forwarding metadata from the previous edge. `FROM_CLIENT` if the request was not forwarded. */
   readonly handover: Handover;
   readonly handovers: Handovers;
+  /** Replaces forwarding to another edge for the requests of a client session. */
+  readonly refuseForwarding?: () => Refusal;
   /** Fallback for requests while this region's hubs are still starting. */
   readonly otherRegions: OtherRegions;
 }

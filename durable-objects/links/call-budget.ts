@@ -39,7 +39,7 @@ interface WaitingCall {
 
 export class CallBudget {
   readonly #requestAlarm: () => void;
-  /** Bounded, because each link and each dial makes one call at a time, with a timeout. */
+  /** Bounded, because each link and each dial makes one call at a time, and sessions limit their open requests. */
   readonly #waiting = new Set<WaitingCall>();
   /** Null in the object's constructor. The invocation that created the object follows it. */
   #invocation: Invocation | null = null;
@@ -55,8 +55,9 @@ export class CallBudget {
     this.#begin(1);
   }
 
-  invokedByEdge(): void {
-    this.#begin(EDGE_CALL_DEPTH);
+  /** A hub that acts as the edge of a client session knows the depth of its call. */
+  invokedByEdge(depth: number = EDGE_CALL_DEPTH): void {
+    this.#begin(depth);
   }
 
   /** Without the header the chain may have any length, because the caller may be an older build. */
@@ -73,19 +74,24 @@ export class CallBudget {
   /** Wraps `send`, so that each request waits until it fits into the budget or its signal is aborted. */
   limit(transport: Transport, send: Dialler): Dialler {
     return (request) =>
-      new Promise((resolve, reject) => {
-        const { signal } = request;
-        signal.throwIfAborted();
-        const call: WaitingCall = {
-          transport,
-          start: (invocation) => resolve(this.#send(request, send, transport, invocation)),
-        };
-        signal.addEventListener("abort", () => {
-          if (this.#waiting.delete(call)) reject(signal.reason);
-        });
-        this.#waiting.add(call);
-        this.#startWaiting();
+      this.run(transport, request.signal, (depth) => {
+        request.headers.set(DEPTH_HEADER, String(depth));
+        request.headers.set("user-agent", USER_AGENT);
+        return send(request);
       });
+  }
+
+  /** Makes a call as soon as it fits into the budget. `send` must pass the depth to the callee. */
+  run<T>(transport: Transport, signal: AbortSignal | null, send: (depth: number) => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const call: WaitingCall = { transport, start: (invocation) => resolve(this.#send(send, transport, invocation)) };
+      signal?.addEventListener("abort", () => {
+        if (this.#waiting.delete(call)) reject(signal.reason);
+      });
+      this.#waiting.add(call);
+      this.#startWaiting();
+    });
   }
 
   #begin(depth: number): void {
@@ -106,13 +112,11 @@ export class CallBudget {
     this.#isAlarmRequested = needsAlarm;
   }
 
-  async #send(request: Request, send: Dialler, transport: Transport, invocation: Invocation): Promise<Response> {
+  async #send<T>(send: (depth: number) => Promise<T>, transport: Transport, invocation: Invocation): Promise<T> {
     const { depth, connections } = COSTS[transport];
-    request.headers.set(DEPTH_HEADER, String(invocation.depth + depth));
-    request.headers.set("user-agent", USER_AGENT);
     invocation.connections += connections;
     try {
-      return await send(request);
+      return await send(invocation.depth + depth);
     } finally {
       invocation.connections -= connections;
       this.#startWaiting();

@@ -2,11 +2,14 @@
 import type { Context } from "hono";
 import { bearerToken } from "../../durable-objects/links/index.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
+import type { Federation } from "../../hub-core/config/index.ts";
+import type { Caller } from "../../hub-core/hub/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 import { identified } from "./caller.ts";
 import { refuseRemoteWhenAuthIsOff } from "./off.ts";
 import { includes, type Role, roleWithin, verbOf } from "./roles.ts";
+import type { TokenKeys } from "./token-keys.ts";
 import { identify, type User } from "./user-token.ts";
 
 /**
@@ -46,6 +49,25 @@ export async function refusalFor(
   if (role === "admin")
     await c.env.hubs.ask({ kind: "audit-note", action: "refused", target: `${c.req.method} ${c.req.path}` });
   return challenge(c, { status: 403, code: "forbidden", detail: lacking }, "insufficient_scope");
+}
+
+/**
+ * The check of `refusalFor` for a key request in a session, whose upgrade has passed the checks of host and origin.
+ * Returns null instead of an explanation.
+ */
+export async function permittedCaller(
+  anonymous: Caller,
+  token: string | null,
+  role: Role,
+  keys: TokenKeys,
+  security: Federation["settings"]["security"],
+): Promise<Caller | null> {
+  if (security.method === "none") return { ...anonymous, role: "admin" };
+  const who = token === null ? null : await identify(token, keys, security);
+  if (!who?.ok) return null;
+  const held = security.rbacEnabled ? who.role : "admin";
+  if (missingPermission({ ...who, role: held }, role, "namespace")) return null;
+  return identified(anonymous, { ...who, role: roleWithin(held, who.verbs) });
 }
 
 function missingPermission({ role: held, verbs, namespaces }: User, needed: Role, reach: Reach): string | null {

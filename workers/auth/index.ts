@@ -1,4 +1,4 @@
-export { refusalFor } from "./admission.ts";
+export { permittedCaller, refusalFor } from "./admission.ts";
 export { anyone } from "./caller.ts";
 export { withPermissions } from "./described.ts";
 export { keysOutside, prefixOutside } from "./keys-within.ts";

@@ -6,7 +6,7 @@ export { clientOf, clientRefusal } from "./client-rate.ts";
 export { crossOrigin } from "./cross-origin.ts";
 export { DEFECT, failed, notFound } from "./errors.ts";
 export { invalid, invalidInput, refuseInvalid } from "./invalid-input.ts";
-export { type BodyVariables, exactBody, jsonBody } from "./json-body.ts";
+export { type BodyVariables, exactBody, jsonBody, plainJson } from "./json-body.ts";
 export { mayBeEmpty, mustNotBeEmpty } from "./no-body.ts";
 export {
   body,

@@ -6,6 +6,7 @@ import type { Context, MiddlewareHandler } from "hono";
 import { decodeText } from "../../hub-core/common/decode-text.ts";
 import { jsonFacts, parseExactly } from "../../hub-core/common/exact-json.ts";
 import { type JsonMistake, jsonMistake, repeatedName } from "../../hub-core/common/json-mistake.ts";
+import { jsonFault, MAX_DEPTH } from "../../hub-core/common/json-value.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
 import type { Json } from "../../hub-core/common/types.ts";
 import type { EdgeEnv } from "../edge-env.ts";
@@ -30,6 +31,19 @@ export const jsonBody: MiddlewareHandler<EdgeEnv> = async (c, next) => {
 /** The body with the exact digits of its numbers (see `exact-json.ts`). Undefined if there was no body. */
 export function exactBody(c: Context<EdgeEnv>): Json | undefined {
   return c.get("exactBody");
+}
+
+/** Parses a body that needs no special treatment. Undefined if it is invalid or has numbers that would lose digits. */
+export function plainJson(text: string): Json | undefined {
+  try {
+    const value = JSON.parse(text) as Json;
+    const { names, losesDigits } = jsonFacts(text);
+    // Each level of nesting takes two characters.
+    const isShallow = text.length <= 2 * MAX_DEPTH || jsonFault(value, Infinity) === null;
+    return isShallow && !losesDigits && names === namesIn(value) && text.isWellFormed() ? value : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 function read(c: Context<EdgeEnv>, bytes: Uint8Array): unknown {

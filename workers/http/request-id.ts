@@ -4,7 +4,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 
 export const REQUEST_ID_HEADER = "x-request-id";
 
-export function requestIdOf(headers: Headers): string {
+export function requestIdOf(headers: Pick<Headers, "get">): string {
   const given = headers.get(REQUEST_ID_HEADER);
   return given !== null && /^[A-Za-z0-9._:-]{1,64}$/.test(given) ? given : crypto.randomUUID();
 }

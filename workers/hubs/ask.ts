@@ -151,6 +151,7 @@ export async function handOn(
   redirects: number,
   { withinMs, idempotencyKey, instead }: AskOptions = {},
 ): Promise<Response | Refusal> {
+  if (c.env.refuseForwarding) return c.env.refuseForwarding();
   const { deployment, hubs, network: client, handovers, telemetry, caller } = c.env;
   const to = redirects > MAX_REDIRECTS ? null : await locateHub(hub, deployment, hubs);
   if (!to) return unsettled(hub).reply;

@@ -4,6 +4,7 @@ import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
 import { refusalOfRevoked, requires } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { json, problems, refuseInvalid } from "../http/index.ts";
+import { upgradeToSession } from "./upgrade.ts";
 
 const sessionSchema = z
   .looseObject({
@@ -25,7 +26,10 @@ const getSession = createRoute({
   path: "/api/session",
   tags: ["Health"],
   summary: "Get the caller's identity and permissions",
-  middleware: requires("viewer"),
+  description:
+    "With `Upgrade: websocket`, this opens a session instead. A session carries many concurrent requests for keys, leases, proposals, watches and routes. " +
+    "Send frames of the form `[{id, method, path, headers?, body?, timeout_ms?}]`, and receive `[{id, status, headers, body}]`.",
+  middleware: [requires("viewer"), upgradeToSession] as const,
   responses: { 200: json(sessionSchema, "The token's subject and role, and the federation's name"), ...problems },
 });
 

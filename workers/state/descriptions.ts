@@ -20,7 +20,7 @@ import {
 } from "./schemas.ts";
 
 /** The key is the rest of the path, including slashes. */
-const KEY_PATH = "/api/state/:key{[^]+}";
+export const KEY_PATH = "/api/state/:key{[^]+}";
 
 const params = z.object({ key: keySchema });
 const read = { tags: ["State"], middleware: requires("viewer") };

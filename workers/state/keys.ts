@@ -7,7 +7,7 @@ import type { EdgeEnv } from "../edge-env.ts";
 import { invalid, sendProblem } from "../http/index.ts";
 
 /** This key would collide with the route `GET /api/state/conflicts`. */
-const RESERVED = "conflicts";
+export const RESERVED_KEY = "conflicts";
 
 const bytesOf = (text: string): number => new TextEncoder().encode(text).length;
 
@@ -21,8 +21,8 @@ export const keySchema = wellFormed
   .refine((key) => key !== "", "must not be empty")
   .refine((key) => key !== "." && key !== "..", "cannot be used in a URL path: choose another key")
   .refine(
-    (key) => key !== RESERVED,
-    `${RESERVED} is reserved for the conflict report: choose another key, such as ${RESERVED}/…`,
+    (key) => key !== RESERVED_KEY,
+    `${RESERVED_KEY} is reserved for the conflict report: choose another key, such as ${RESERVED_KEY}/…`,
   )
   .openapi({ description: `At most ${KEY_BYTES} bytes of UTF-8; may contain /, encoded or not` });
 

@@ -20,7 +20,7 @@ function asVersion00(given: string): string {
 }
 
 /** Returns a `traceparent` with a new span id for this edge. A trace that starts here is not sampled. */
-export function continued(headers: Headers): string {
+export function continued(headers: Pick<Headers, "get">): string {
   const given = headers.get(TRACEPARENT);
   const trace = given === null ? null : traceOf(asVersion00(given));
   return `00-${trace?.traceId ?? hex(32)}-${hex(16)}${trace?.sampled ? SAMPLED : "-00"}`;

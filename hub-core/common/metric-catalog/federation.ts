@@ -52,7 +52,7 @@ export const LINK_METRICS = {
   federation_clones_detected_total: counter("Detections of another running instance with this hub's id"),
   federation_peer_requests_total: counter("Billable requests from peers, which open a link or post frames"),
   federation_socket_messages_total: counter(
-    "Messages received over sockets of peers and agents, billed as a twentieth of a request each",
+    "Messages received over sockets of peers, agents and clients, billed as a twentieth of a request each",
   ),
   federation_frames_sent_total: counter("Frames sent on peer links"),
   federation_frames_received_total: counter("Frames received on peer links"),

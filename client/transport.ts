@@ -1,0 +1,98 @@
+/**
+ * Chooses between an edge's session and HTTP for each request. No request waits for a session to open, and a request
+ * that a session does not answer is repeated over HTTP.
+ */
+import {
+  MAX_FRAME_LENGTH,
+  MAX_TIMEOUT_MS,
+  REQUEST_HEADERS,
+  SESSION_HEADER,
+  SESSION_ROUTES,
+  SESSION_VERSION,
+  USE_HTTP,
+} from "../workers/session/protocol.ts";
+import { canOpenSockets } from "./node-socket.ts";
+import { mayRepeat, type Sent } from "./retry.ts";
+import { Session } from "./session.ts";
+
+export type Transport = "auto" | "session" | "http";
+
+const FIRST_REOPEN_MS = 1_000;
+const LONGEST_REOPEN_MS = 60_000;
+/** JSON may need six characters to escape one. */
+const MAX_REQUEST_LENGTH = MAX_FRAME_LENGTH / 8;
+/** The hub's timeout comes after the caller's, so that a late request fails in the same way as over HTTP. */
+const TIMEOUT_MARGIN_MS = 1_000;
+/** Other options, such as `dispatcher`, have a meaning only for `fetch`. */
+const PLAIN_OPTIONS = ["method", "headers", "body", "signal"];
+const PLAIN_VALUE = /^[ -~]{0,8192}$/;
+
+/** Whether the request may use a session. It must be safe to repeat, because a session can end at any time. */
+export function suitsSession(transport: Transport, sent: Sent, init: RequestInit): boolean {
+  const { method, path, body } = sent;
+  if (transport === "http" || !SESSION_ROUTES.test(path) || !mayRepeat(sent) || !canOpenSockets()) return false;
+  // The edge decides routes without a hub, and is often nearer.
+  if (transport === "auto" && path.startsWith("/api/route")) return false;
+  // A vote has no idempotency key that the whole group recognises.
+  if (path.startsWith("/api/consensus/") && path.includes("/votes")) return false;
+  if (method === "GET" ? body !== null : !["PUT", "POST", "DELETE"].includes(method)) return false;
+  if (body !== null && (typeof body !== "string" || !sent.headers.has("content-type"))) return false;
+  const isSmall = path.length + (body?.length ?? 0) <= MAX_REQUEST_LENGTH;
+  return isSmall && Object.keys(init).every((option) => PLAIN_OPTIONS.includes(option));
+}
+
+/** Keeps at most one session to an edge. */
+export class EdgeSession {
+  readonly #edge: string;
+  #session: Session | null = null;
+  #isAdvertised: boolean;
+  #openAfter = 0;
+  #failures = 0;
+
+  constructor(edge: string, transport: Transport) {
+    this.#edge = edge;
+    this.#isAdvertised = transport === "session";
+  }
+
+  /** Learns from an HTTP response whether the edge offers sessions. */
+  observe({ headers }: Response): void {
+    this.#isAdvertised ||= headers.get(SESSION_HEADER) === SESSION_VERSION;
+  }
+
+  /**
+   * Returns null if the caller must use HTTP. Adds an Idempotency-Key to a write's headers, so that all later attempts
+   * carry it too.
+   */
+  async send(
+    sent: Sent,
+    authorization: string | undefined,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<Response | null> {
+    const session = this.#session;
+    if (!session?.isOpen) {
+      if (this.#isAdvertised && Date.now() >= this.#openAfter) void this.#open(authorization);
+      return null;
+    }
+    const { method, path, body } = sent;
+    if (method !== "GET" && !sent.headers.has("idempotency-key"))
+      sent.headers.set("idempotency-key", crypto.randomUUID());
+    const headers: Record<string, string> = Object.fromEntries(sent.headers);
+    if (authorization !== session.authorization) headers.authorization = authorization ?? "";
+    if (!Object.entries(headers).every(([name, value]) => REQUEST_HEADERS.has(name) && PLAIN_VALUE.test(value)))
+      return null;
+    const timeout_ms = Math.min(MAX_TIMEOUT_MS, Math.ceil(timeoutMs) + TIMEOUT_MARGIN_MS);
+    const request = { method, path, headers, timeout_ms, ...(typeof body === "string" && { body }) };
+    const response = await session.request(request, signal);
+    if (response === null || response.status === USE_HTTP) return null;
+    return new Response(response.body || null, response);
+  }
+
+  async #open(authorization: string | undefined): Promise<void> {
+    this.#openAfter = Infinity;
+    this.#session = await Session.open(this.#edge, authorization);
+    this.#failures = this.#session ? 0 : this.#failures + 1;
+    const delayMs = Math.min(LONGEST_REOPEN_MS, FIRST_REOPEN_MS * 2 ** this.#failures);
+    this.#openAfter = Date.now() + delayMs * (0.5 + Math.random() / 2);
+  }
+}

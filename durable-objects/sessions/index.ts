@@ -1,0 +1,8 @@
+export { RequestBatcher } from "./request-batcher.ts";
+export {
+  type Handshake,
+  type SessionApi,
+  type SessionHost,
+  SessionSockets,
+  sessionRequest,
+} from "./session-sockets.ts";

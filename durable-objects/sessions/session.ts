@@ -1,0 +1,181 @@
+/** The hub's end of one client session: open requests, their timeouts, and flow control. */
+import type { Problem } from "../../hub-core/common/problem.ts";
+import {
+  type ClientMessage,
+  FrameWriter,
+  type HubMessage,
+  INITIAL_CREDIT,
+  MAX_OPEN_REQUESTS,
+  type SessionRequest,
+  type SessionResponse,
+  USE_HTTP,
+  WINDOW_LENGTH,
+} from "../../hub-core/common/session-protocol.ts";
+import type { Millis } from "../../hub-core/common/types.ts";
+import { parseFrame } from "./frames.ts";
+
+/** The runtime buffers unsent frames without a bound, so a client that does not read must be disconnected. */
+const MAX_UNACKNOWLEDGED = 4 * WINDOW_LENGTH;
+const POLICY_VIOLATION = 1008;
+
+export interface SessionOptions {
+  readonly send: (frame: string) => void;
+  readonly close: (code: number, reason: string) => void;
+  /** Never rejects. */
+  readonly serve: (request: SessionRequest) => Promise<SessionResponse>;
+  readonly refuse: (problem: Problem) => SessionResponse & { readonly body: string };
+  /** Requests that the hub can still take. All its sessions share this object. */
+  readonly capacity: { free: number };
+}
+
+interface OpenRequest {
+  readonly method: string;
+  deadline: Millis;
+  credit: number;
+  /** Continues a stream that waits for credit. */
+  resume?: () => void;
+}
+
+export class Session {
+  readonly #o: SessionOptions;
+  readonly #out = new FrameWriter<HubMessage>(
+    (frame) => this.#send(frame),
+    (flush) => void Promise.resolve().then(flush),
+  );
+  readonly #open = new Map<number, OpenRequest>();
+  /** Includes cancelled and timed-out requests, because the hub still works on them. */
+  #running = 0;
+  #unacknowledged = 0;
+  /** One timer serves all requests, because the runtime's timers are expensive. */
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #timerAt: Millis = Infinity;
+  #isClosed = false;
+
+  constructor(options: SessionOptions) {
+    this.#o = options;
+  }
+
+  received(data: ArrayBuffer | string): void {
+    const messages = parseFrame(data);
+    if (typeof messages === "string") return this.close(POLICY_VIOLATION, messages);
+    const now = Date.now();
+    for (const message of messages) if (!this.#isClosed) this.#handle(message, now);
+  }
+
+  close(code: number, reason: string): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const id of this.#open.keys()) this.#forget(id);
+    this.#o.close(code, reason);
+  }
+
+  #handle(message: ClientMessage, now: Millis): void {
+    // The count restarts at zero after hibernation, so the client may acknowledge more than it shows.
+    if ("ack" in message) this.#unacknowledged = Math.max(0, this.#unacknowledged - message.ack);
+    else if ("cancel" in message) this.#forget(message.id);
+    else if ("credit" in message) this.#grant(message.id, message.credit);
+    else if (this.#open.has(message.id)) this.close(POLICY_VIOLATION, `request ${message.id} is still open`);
+    else {
+      const overload = this.#overload();
+      if (overload === null) return void this.#run(message.id, message, now);
+      const detail = `${overload} Send this request later, or over HTTP.`;
+      this.#out.write({ id: message.id, ...this.#o.refuse({ status: USE_HTTP, code: "session_busy", detail }) });
+    }
+  }
+
+  #overload(): string | null {
+    if (this.#running >= MAX_OPEN_REQUESTS) return `A session may have ${MAX_OPEN_REQUESTS} open requests.`;
+    if (this.#unacknowledged > WINDOW_LENGTH) return `More than ${WINDOW_LENGTH} characters wait for an ack.`;
+    return this.#o.capacity.free > 0 ? null : "The hub's sessions have too many open requests.";
+  }
+
+  async #run(id: number, request: SessionRequest, now: Millis): Promise<void> {
+    const { method, timeout_ms: timeoutMs = Infinity } = request;
+    const open: OpenRequest = { method, deadline: now + timeoutMs, credit: INITIAL_CREDIT };
+    this.#open.set(id, open);
+    if (open.deadline < this.#timerAt) this.#setTimer(open.deadline);
+    this.#running += 1;
+    this.#o.capacity.free -= 1;
+    const { status, headers, body } = await this.#o.serve(request);
+    if (typeof body === "string") this.#finish(open, { id, status, headers, body });
+    else {
+      open.deadline = Infinity;
+      if (this.#open.get(id) === open) this.#out.write({ id, status, headers });
+      // A failed stream ends like any other, and the client resumes from its last event.
+      await this.#relay(id, open, body).catch(() => undefined);
+      this.#finish(open, { id, end: true });
+    }
+    this.#running -= 1;
+    this.#o.capacity.free += 1;
+  }
+
+  async #relay(id: number, open: OpenRequest, stream: ReadableStream<Uint8Array>): Promise<void> {
+    const decoder = new TextDecoder();
+    const isOpen = (): boolean => this.#open.get(id) === open;
+    for await (const bytes of stream) {
+      if (!isOpen()) return;
+      this.#out.write({ id, chunk: decoder.decode(bytes, { stream: true }) });
+      open.credit -= 1;
+      while (open.credit === 0 && isOpen())
+        await new Promise<void>((resolve) => {
+          open.resume = resolve;
+        });
+      if (!isOpen()) return;
+    }
+  }
+
+  #grant(id: number, credit: number): void {
+    const open = this.#open.get(id);
+    // The hub may have hibernated while the stream waited for credit.
+    if (!open) return this.#out.write({ id, end: true });
+    open.credit += credit;
+    open.resume?.();
+  }
+
+  #finish(open: OpenRequest, last: HubMessage): void {
+    if (this.#open.get(last.id) !== open) return;
+    this.#out.write(last);
+    this.#forget(last.id);
+  }
+
+  #forget(id: number): void {
+    this.#open.get(id)?.resume?.();
+    this.#open.delete(id);
+    // A pending timer would keep the hub from hibernating.
+    if (this.#open.size === 0) this.#setTimer(Infinity);
+  }
+
+  #setTimer(at: Millis): void {
+    clearTimeout(this.#timer);
+    this.#timerAt = at;
+    this.#timer = at === Infinity ? undefined : setTimeout(() => this.#expire(at), at - Date.now());
+  }
+
+  #expire(now: Millis): void {
+    let next = Infinity;
+    for (const [id, open] of this.#open) {
+      if (open.deadline > now) next = Math.min(next, open.deadline);
+      else this.#finish(open, { id, ...this.#o.refuse(timedOut(open.method)) });
+    }
+    this.#setTimer(next);
+  }
+
+  #send(frame: string): void {
+    if (this.#unacknowledged > MAX_UNACKNOWLEDGED) this.close(POLICY_VIOLATION, "too much output waits for an ack");
+    if (this.#isClosed) return;
+    this.#unacknowledged += frame.length;
+    try {
+      this.#o.send(frame);
+    } catch {
+      // `send` throws on a closing socket, whose close event may never arrive.
+      this.close(1011, "the frame could not be sent");
+    }
+  }
+}
+
+function timedOut(method: string): Problem {
+  const late = "The request was not answered within its timeout_ms.";
+  if (method === "GET") return { status: 504, code: "deadline_exceeded", detail: late };
+  const detail = `${late} The write may still be applied. Check the result, or retry with the same Idempotency-Key.`;
+  return { status: 504, code: "outcome_unknown", detail };
+}

@@ -1,0 +1,235 @@
+/**
+ * Serves the requests of client sessions inside a hub's object. They run through the same routes as HTTP requests,
+ * except for the successful key operations that `direct.ts` recognises.
+ */
+import { bearerToken } from "../../durable-objects/links/index.ts";
+import { received, sent } from "../../durable-objects/rpc-message.ts";
+import type { Handshake, SessionApi, SessionHost } from "../../durable-objects/sessions/index.ts";
+import { coversKey } from "../../hub-core/common/namespaces.ts";
+import { type Problem, type Reply, refused } from "../../hub-core/common/problem.ts";
+import type { GroupId, HubId } from "../../hub-core/common/types.ts";
+import type { Caller, Question } from "../../hub-core/hub/index.ts";
+import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
+import { app } from "../app.ts";
+import { anyone, permittedCaller } from "../auth/index.ts";
+import { bindingsOf } from "../bindings.ts";
+import {
+  clientOf,
+  clientRefusal,
+  DEFECT,
+  invalid,
+  PROBLEM_TYPE,
+  problemBody,
+  REQUEST_ID_HEADER,
+  requestIdOf,
+  retryAfter,
+  usualHeaders,
+} from "../http/index.ts";
+import {
+  FROM_CLIENT,
+  HUB_HEADER,
+  Hubs,
+  hostedMembers,
+  namespaceStubs,
+  OtherRegions,
+  type StubOf,
+} from "../hubs/index.ts";
+import { type Isolate, isolateOf } from "../isolate.ts";
+import { openRequests } from "../open-requests.ts";
+import { etagOf, KEY_PATH } from "../state/index.ts";
+import { continued, count, type Telemetry, telemetryOf } from "../telemetry/index.ts";
+import { CatalogFeeds } from "../watch/catalog/feeds.ts";
+import { EVENT_STREAM_TYPE } from "../watch/event-stream.ts";
+import { type KeyRequest, keyRequestOf } from "./direct.ts";
+import {
+  type HeaderMap,
+  REQUEST_HEADERS,
+  SESSION_HEADER,
+  SESSION_ROUTES,
+  type SessionRequest,
+  type SessionResponse,
+  USE_HTTP,
+} from "./protocol.ts";
+
+/** Calls to other regions would use up the few connections that the hub has for its peers and health checks. */
+const OTHER_REGION = refused(
+  USE_HTTP,
+  "use_http",
+  "This request needs a hub behind another edge. Send it over HTTP, with the same Idempotency-Key.",
+);
+const OTHER_ROUTE: Problem = {
+  status: USE_HTTP,
+  code: "use_http",
+  detail:
+    "A session carries /api/state, /api/leases, /api/consensus, /api/watch and /api/route. Use HTTP for this path.",
+};
+const HEADER_VALUE = /^[ -~]{0,8200}$/;
+/** An object needs no `waitUntil`, because its work outlives the event that started it. */
+const CONTEXT = { waitUntil: (_work: Promise<unknown>): void => undefined } as ExecutionContext;
+
+interface Call {
+  readonly request: SessionRequest;
+  readonly handshake: Handshake;
+  readonly caller: Caller;
+  readonly telemetry: Telemetry;
+  readonly startedAt: number;
+}
+
+/** A direct request that failed. The routes continue from its reply, so that the hub does not handle it twice. */
+interface Attempt {
+  readonly question: KeyRequest;
+  readonly reply: Reply;
+}
+
+export function sessionApi(host: SessionHost): SessionApi {
+  let server: Server | undefined;
+  return (handshake) => {
+    server ??= new Server(host);
+    return { serve: server.handlerFor(handshake), refuse };
+  };
+}
+
+class Server {
+  readonly #host: SessionHost;
+  readonly #isolate: Isolate;
+  /** The groups for which an edge would ask this hub first. */
+  readonly #groups: readonly GroupId[];
+
+  constructor(host: SessionHost) {
+    this.#host = host;
+    // The edge must not wait for work of this object, which the platform can reset at any time.
+    this.#isolate = { ...isolateOf(host.env), catalogFeeds: new CatalogFeeds(), otherRegions: new OtherRegions() };
+    const { deployment } = this.#isolate;
+    const groups = [GLOBAL_GROUP, deployment.region.id];
+    this.#groups = groups.filter((group) => hostedMembers(group, deployment)[0] === host.hubId);
+  }
+
+  handlerFor(handshake: Handshake): (request: SessionRequest) => Promise<SessionResponse> {
+    const headers = new Headers(handshake.headers);
+    const client = clientOf(headers) === null ? null : headers;
+    return (request) => openRequests.during(() => this.#serve(request, handshake, client));
+  }
+
+  async #serve(given: SessionRequest, handshake: Handshake, client: Headers | null): Promise<SessionResponse> {
+    const { env, metrics } = this.#host;
+    const { limits, monitoring } = this.#isolate.deployment.federation.settings;
+    const { headers, problem: badHeader } = readHeaders(given.headers);
+    const request = { ...given, headers };
+    const lookup = { get: (name: string): string | null => headers[name] ?? null };
+    const caller = anyone(requestIdOf(lookup), continued(lookup));
+    const telemetry = { log: telemetryOf(env, caller, monitoring.logLevel).log, metrics };
+    const call: Call = { request, handshake, caller, telemetry, startedAt: Date.now() };
+    try {
+      const problem = (client && (await clientRefusal(client, limits, env.CLIENT_RATE))) ?? badHeader;
+      if (problem) return counted(call, "none", refuse(problem));
+      const question = keyRequestOf(request);
+      const isDirect = question !== null && this.#groups.includes(question.group);
+      return await (isDirect ? this.#direct(call, question) : this.#routed(call, null));
+    } catch (error) {
+      telemetry.log("error", "edge_failed", { path: request.path, error: String(error) });
+      return counted(call, "none", refuse(DEFECT));
+    }
+  }
+
+  async #direct(call: Call, question: KeyRequest): Promise<SessionResponse> {
+    const { hubId, ask } = this.#host;
+    const { tokenKeys, deployment } = this.#isolate;
+    const token = bearerToken(call.request.headers?.authorization ?? call.handshake.headers.authorization);
+    const role = question.kind === "state-get" ? "viewer" : "operator";
+    const caller = await permittedCaller(call.caller, token, role, tokenKeys, deployment.federation.settings.security);
+    if (!caller || !coversKey(caller.namespaces ?? null, question.key)) return this.#routed(call, null);
+    const reply = await ask(hubId, { ...question, caller });
+    if (!reply.ok) return this.#routed(call, { question, reply });
+    const headers = {
+      "content-type": "application/json",
+      [HUB_HEADER]: hubId,
+      [REQUEST_ID_HEADER]: caller.requestId,
+      ...(caller.trace && { traceparent: caller.trace }),
+      ...(question.kind !== "state-delete" && etagOf((reply.value as { version: number }).version)),
+    };
+    return counted(call, KEY_PATH, { status: reply.status, headers, body: JSON.stringify(reply.value) });
+  }
+
+  async #routed(call: Call, attempt: Attempt | null): Promise<SessionResponse> {
+    const { request, handshake, caller, telemetry, startedAt } = call;
+    const url = new URL(handshake.origin + request.path);
+    if (!SESSION_ROUTES.test(url.pathname)) return counted(call, "none", refuse(OTHER_ROUTE));
+    const { env, hubId, ask } = this.#host;
+    const isolate = this.#isolate;
+    let isMisdirected = false;
+    let unused = attempt;
+    const askHub = async (hub: HubId, question: Question): Promise<Reply> => {
+      // The client is going to repeat the request, so nothing more may be applied here.
+      if (isMisdirected) return OTHER_REGION;
+      if (hub !== hubId) return ask(hub, question);
+      // A copy, as from a call between objects, because a reply may refer to the hub's live state.
+      if (unused?.question.kind !== question.kind) return received(structuredClone(sent(await ask(hub, question))));
+      const { reply } = unused;
+      unused = null;
+      return reply;
+    };
+    const stubs = namespaceStubs(env.HUB, isolate.deployment.region);
+    const stubOf: StubOf = (hub) => ({ ...stubs(hub), ask: (question) => askHub(hub, question) });
+    const hubClient = { hubs: new Hubs({ candidates: isolate.widest, stubOf, telemetry }), keep: CONTEXT.waitUntil };
+    const scope = { env, isolate, ctx: CONTEXT, startedAt, caller, telemetry, stubOf, hubClient };
+    const bindings = Object.assign(bindingsOf(scope, { ...handshake, handover: FROM_CLIENT }, url.search), {
+      // Hubs decide routes from their own catalogs, so the object needs no mirror.
+      decider: null,
+      refuseForwarding: () => {
+        isMisdirected = true;
+        return OTHER_REGION;
+      },
+    });
+    const response = await app.fetch(httpRequest(url, call, attempt?.question), bindings, CONTEXT);
+    if (!isMisdirected) return sessionResponse(response, url);
+    await response.body?.cancel();
+    return refuse(OTHER_REGION.problem);
+  }
+}
+
+/** Normalises names and values as HTTP does. */
+function readHeaders(given: HeaderMap = {}): { readonly headers: HeaderMap; readonly problem: Problem | null } {
+  const headers: Record<string, string> = {};
+  for (const [spelling, value] of Object.entries(given)) {
+    const name = spelling.toLowerCase();
+    if (!REQUEST_HEADERS.has(name) || !HEADER_VALUE.test(value)) {
+      const message = REQUEST_HEADERS.has(name)
+        ? "expected at most 8,200 printable ASCII characters"
+        : `a request in a session may only have ${[...REQUEST_HEADERS].join(", ")}`;
+      return { headers, problem: invalid([{ path: `header.${name}`, message }]) };
+    }
+    headers[name] = value.trim();
+  }
+  return { headers, problem: null };
+}
+
+function httpRequest(url: URL, { request, handshake }: Call, attempted: KeyRequest | undefined): Request {
+  const body = request.body === undefined ? null : new TextEncoder().encode(request.body);
+  const key = attempted?.kind === "state-get" ? undefined : attempted?.idempotencyKey;
+  const headers = {
+    ...handshake.headers,
+    ...(body && { "content-type": "application/json", "content-length": String(body.length) }),
+    ...(key !== undefined && { "idempotency-key": key }),
+    ...request.headers,
+  };
+  return new Request(url, { method: request.method, headers, body });
+}
+
+async function sessionResponse(response: Response, url: URL): Promise<SessionResponse> {
+  const forBrowsers = usualHeaders(url.href);
+  const relevant = [...response.headers].filter(([name]) => !(name in forBrowsers) && name !== SESSION_HEADER);
+  const headers = Object.fromEntries(relevant);
+  const stream = headers["content-type"] === EVENT_STREAM_TYPE ? response.body : null;
+  return { status: response.status, headers, body: stream ?? (await response.text()) };
+}
+
+function refuse(problem: Problem): SessionResponse & { readonly body: string } {
+  const headers = { "content-type": PROBLEM_TYPE, ...retryAfter(problem) };
+  return { status: problem.status, headers, body: JSON.stringify(problemBody(problem)) };
+}
+
+function counted(call: Call, route: string, response: SessionResponse): SessionResponse {
+  const { telemetry, caller, request, startedAt } = call;
+  count(telemetry, caller, { method: request.method, route, status: response.status, startedAt });
+  return response;
+}
