@@ -5,6 +5,7 @@ import { ProblemError, problemOf } from "./errors.ts";
 import { type FollowOptions, follow, type ReadOptions } from "./event-stream.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
 import { SERVICE_WITHIN_MS } from "./timeouts.ts";
+import type { Transport } from "./transport.ts";
 import { type BodyOf, type Decision, type EdgeApi, PATHS_ONLY, typed } from "./typed.ts";
 
 /** Query parameters of `GET /api/route`. */
@@ -58,6 +59,11 @@ export interface ConnectOptions extends EdgesOptions {
    * @example (digits) => (/^-?\d+$/.test(digits) ? BigInt(digits) : digits)
    */
   readonly exactNumber?: ExactNumber;
+  /**
+   * With `auto`, the default, keys, leases, proposals and watches share one WebSocket where that is possible. `session`
+   * adds routes. `http` never opens a WebSocket.
+   */
+  readonly transport?: Transport;
 }
 
 export interface Client {
@@ -77,7 +83,7 @@ export interface Client {
 /** @example const mpreg = connect({ edges: ["https://us-east.example.com", "https://eu-west.example.com"] }); */
 export function connect(options: ConnectOptions): Client {
   const { exactNumber } = options;
-  const edges = new Edges(options);
+  const edges = new Edges(options, options.transport ?? "auto");
   const api = typed((input, init) => edges.send(String(input).slice(PATHS_ONLY.length), withKey(init)));
   const call: Client["call"] = async (made) => {
     const response = await made(api);

@@ -19,11 +19,6 @@ export interface EdgesOptions {
   readonly timeoutMs?: number;
   /** Maximum attempts per request. Default: 4. */
   readonly attempts?: number;
-  /**
-   * With `auto`, the default, keys, leases, proposals and watches share one WebSocket where that is possible. `session`
-   * adds routes. `http` never opens a WebSocket.
-   */
-  readonly transport?: Transport;
 }
 
 export interface SendOptions {
@@ -46,15 +41,17 @@ export class Edges {
   readonly #edges: readonly string[];
   readonly #o: EdgesOptions;
   readonly #sessions: readonly EdgeSession[];
+  readonly #transport: Transport;
   #first = 0;
   #since = 0;
 
-  constructor(options: EdgesOptions) {
+  constructor(options: EdgesOptions, transport: Transport = "http") {
     if (options.edges.length === 0) throw new TypeError("name at least one edge");
     for (const url of options.edges)
       if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
     this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
-    this.#sessions = this.#edges.map((url) => new EdgeSession(url, options.transport ?? "auto"));
+    this.#sessions = this.#edges.map((url) => new EdgeSession(url, transport));
+ this.#transport = transport;
     this.#o = options;
   }
 
@@ -66,11 +63,11 @@ export class Edges {
     const headers = new Headers(init.headers);
     const { method = "GET", body = null } = init;
     const sent: Sent = { method: method.toUpperCase(), path, headers, body };
-    const { attempts = 4, transport = "auto" } = this.#o;
+    const { attempts = 4 } = this.#o;
     for (let attempt = 1; ; attempt++) {
       const edge = this.#preferred();
       // Retries use HTTP, because the session's hub may be the cause of the failure.
-      const session = attempt === 1 && suitsSession(transport, sent, init) ? this.#sessions[edge] : undefined;
+      const session = attempt === 1 && suitsSession(this.#transport, sent, init) ? this.#sessions[edge] : undefined;
       const outcome = await this.#attempt(this.#edges[edge] as string, session, sent, init, options);
       const isDone = outcome.kind === "answered" && !(await this.#isTransient(outcome.response, options));
       const isRepeatable = mayRepeat(sent) || (outcome.kind === "silent" && wasNotSent(outcome.error));

@@ -75,7 +75,9 @@ export class EdgeSession {
       return null;
     }
     const { method, path, body } = sent;
-    if (method !== "GET" && !sent.headers.has("idempotency-key"))
+    // Lease renewals are idempotent and frequent, so the group should not store keys for them.
+    const needsKey = method === "DELETE" || (method === "PUT" && path.startsWith("/api/state/"));
+    if (needsKey && !sent.headers.has("idempotency-key"))
       sent.headers.set("idempotency-key", crypto.randomUUID());
     const headers: Record<string, string> = Object.fromEntries(sent.headers);
     if (authorization !== session.authorization) headers.authorization = authorization ?? "";

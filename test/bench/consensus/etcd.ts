@@ -11,6 +11,7 @@ export interface Etcd {
   readonly version: string;
   /** The leader's first. */
   readonly urls: readonly string[];
+  readonly pids: readonly number[];
   stop(): Promise<void>;
 }
 
@@ -50,7 +51,8 @@ export async function startEtcd(): Promise<Etcd | null> {
       return leader !== "";
     });
     const [, version = "unknown"] = /Version: (\S+)/.exec(stdout) ?? [];
-    return { version, urls: [leader, ...urls.filter((url) => url !== leader)], stop };
+    const pids = processes.flatMap(({ pid }) => pid ?? []);
+ return { version, pids, urls: [leader, ...urls.filter((url) => url !== leader)], stop };
   } catch (error) {
     await stop();
     throw error;

@@ -90,6 +90,10 @@ export class Lab {
     return this.#nodes.filter((node) => node.process !== null).map(({ url }) => url);
   }
 
+  get pids(): number[] {
+    return this.#nodes.flatMap((node) => node.process?.pid ?? []);
+  }
+
   urlOf(id: string): string {
     return this.#node(id).url;
   }
@@ -223,6 +227,7 @@ export class Lab {
       `node: { id: ${id}, region: region-${at}, hub_tier: ${at === 0 ? "global" : "regional, parent_hub: global-hub"}, coordinates: { latitude: ${place.latitude}, longitude: ${place.longitude} } }`,
       ...(timing === "responsive" ? ["profile: responsive"] : []),
       `network: { ${network} }`,
+      "limits: { max_writes_per_second: 100000 }",
       "monitoring: { metrics_enabled: false }",
       `security: { tls_enabled: false, authentication: { method: jwt, secret_key: "\${JWT_SECRET_KEY}", issuer: ${ISSUER} } }`,
     ].join("\n");

@@ -1,0 +1,155 @@
+/**
+ * Compares strong writes and linearizable reads over sessions with HTTP and with etcd. Both systems have three members
+ * on loopback. The contenders take turns, so that a disturbance affects all of them. Needs Linux.
+ *   node test/bench/sessions.ts [--rounds 2] [--rtt MS] [--only REGEXP] [--quick] [--json]
+ */
+import { readdirSync, readFileSync } from "node:fs";
+import { loadavg } from "node:os";
+import { parseArgs } from "node:util";
+import { type Etcd, startEtcd } from "./consensus/etcd.ts";
+import { Lab } from "./consensus/lab.ts";
+import { failuresOf, Generator, type Job, type JobResult } from "./consensus/load.ts";
+import { edgesOf, type Row } from "./consensus/measure.ts";
+import type { Via } from "./consensus/multiplexed.ts";
+import { median, printReport, quantile, span, thisMachine } from "./table.ts";
+
+const { values } = parseArgs({
+  options: {
+    rounds: { type: "string", default: "2" },
+    rtt: { type: "string", default: "0" },
+    only: { type: "string", default: "" },
+    quick: { type: "boolean", default: false },
+    json: { type: "boolean", default: false },
+  },
+});
+const rttMs = Number(values.rtt);
+const WARM_UP_MS = 2_000;
+const MS_PER_TICK = 10;
+
+interface Workload {
+  readonly what: "put" | "get";
+  readonly clients: number;
+  readonly at: "all" | "leader" | "follower";
+  readonly measureMs: number;
+}
+
+const ON_LOOPBACK: readonly Workload[] = [
+  { what: "put", clients: 64, at: "all", measureMs: 1_800 },
+  { what: "put", clients: 1, at: "leader", measureMs: 500 },
+  { what: "get", clients: 64, at: "all", measureMs: 1_000 },
+];
+const WITH_LATENCY: readonly Workload[] = [
+  { what: "get", clients: 64, at: "leader", measureMs: 1_500 },
+  { what: "get", clients: 64, at: "follower", measureMs: 1_500 },
+];
+
+interface Servers {
+  readonly urls: Readonly<Record<Workload["at"], readonly string[]>>;
+  readonly pids: readonly number[];
+  /** Null for etcd. */
+  readonly token: string | null;
+}
+
+interface Contender extends Servers {
+  readonly name: string;
+  readonly via?: Via;
+}
+
+interface Sample extends JobResult {
+  readonly serverMs: number;
+}
+
+const loadBefore = loadavg()[0] ?? 0;
+const lab = await Lab.start({ voters: 3, rttMs, timing: "responsive" });
+const generator = new Generator();
+let etcd: Etcd | null = null;
+try {
+  // Only the hubs have proxies that add latency.
+  etcd = rttMs === 0 ? await startEtcd() : null;
+  const all = [...(etcd ? etcdContenders(etcd) : []), ...(await ownContenders())];
+  const contenders = all.filter(({ name }) => new RegExp(values.only).test(name));
+  for (const contender of contenders) await sample(contender, { what: "put", clients: 64, at: "all", measureMs: WARM_UP_MS });
+  const rows: Row[] = [];
+  for (const workload of rttMs === 0 ? ON_LOOPBACK : WITH_LATENCY) rows.push(...(await compare(contenders, workload)));
+  const notes = [
+    etcd ? `etcd ${etcd.version}` : "etcd is measured only on loopback, and only if it is on the PATH",
+    "ratios are relative to the first row of each workload; CPU times are per operation",
+    `load average ${loadBefore.toFixed(1)} before, ${(loadavg()[0] ?? 0).toFixed(1)} after`,
+  ];
+  const columns = ["workload", "through", "per s", "rate ratio", "median", "median ratio", "p99", "servers' CPU", "client's CPU", "failed"];
+  const title = `Sessions, HTTP and etcd: 3 members, ${rttMs} ms apart`;
+  printReport({ title, machine: thisMachine(), columns, rows, notes }, values.json);
+} finally {
+  generator.stop();
+  await Promise.all([lab.stop(), etcd?.stop()]);
+}
+
+function etcdContenders({ urls, pids }: Etcd): Contender[] {
+  const servers: Servers = { urls: { all: urls, leader: urls.slice(0, 1), follower: urls.slice(1, 2) }, pids, token: null };
+  return [
+    { ...servers, name: "etcd, JSON gateway" },
+    { ...servers, name: "etcd, gRPC", via: "grpc" },
+  ];
+}
+
+async function ownContenders(): Promise<Contender[]> {
+  const { leader, follower } = await edgesOf(lab);
+  const servers: Servers = { urls: { all: lab.urls, leader: [leader], follower: [follower] }, pids: lab.pids, token: lab.token };
+  return [
+    { ...servers, name: "HTTP" },
+    { ...servers, name: "shared session", via: "session" },
+    { ...servers, name: "session per client", via: "own-session" },
+    { ...servers, name: "connect(), http", via: "client-http" },
+    { ...servers, name: "connect(), default", via: "client" },
+  ];
+}
+
+async function compare(contenders: readonly Contender[], workload: Workload): Promise<Row[]> {
+  const runs = contenders.map((contender) => ({ contender, samples: [] as Sample[] }));
+  for (let round = 0; round < (values.quick ? 1 : Number(values.rounds)); round++)
+    for (const { contender, samples } of runs) samples.push(await sample(contender, workload));
+  let first: { readonly rate: number; readonly middle: number } | undefined;
+  return runs.map(({ contender, samples }) => {
+    const sum = (part: (one: Sample) => number): number => samples.reduce((total, one) => total + part(one), 0);
+    const latencies = samples.flatMap((one) => one.latencies);
+    const perOperation = (ms: number): string => `${Math.round((1_000 * ms) / latencies.length)} µs`;
+    const rate = (1_000 * latencies.length) / sum((one) => one.elapsedMs);
+    const middle = median(latencies);
+    first ??= { rate, middle };
+    return [
+      `${workload.what} × ${workload.clients} at ${workload.at}`,
+      contender.name,
+      Math.round(rate),
+      (rate / first.rate).toFixed(2),
+      span(middle),
+      (middle / first.middle).toFixed(2),
+      span(quantile(latencies, 0.99)),
+      perOperation(sum((one) => one.serverMs)),
+      perOperation(sum((one) => one.cpuMs)),
+      sum(failuresOf),
+    ];
+  });
+}
+
+async function sample({ urls, pids, token, via }: Contender, { what, clients, at, measureMs }: Workload): Promise<Sample> {
+  const job: Job = { what: token === null ? `etcd-${what}` : what, ...(via && { via }), urls: urls[at], token, clients, pauseMs: 0, warmUpMs: 0, measureMs, most: null };
+  const before = cpuMsOf(pids);
+  const result = await generator.run(job);
+  return { ...result, serverMs: cpuMsOf(pids) - before };
+}
+
+/** User and system time of the processes and their descendants. The fields are described in proc_pid_stat(5). */
+function cpuMsOf(roots: readonly number[]): number {
+  const processes = readdirSync("/proc").flatMap((name) => {
+    try {
+      const fields = readFileSync(`/proc/${Number(name)}/stat`, "utf8").replace(/^.*\) /s, "").split(" ");
+      return [{ pid: Number(name), parent: Number(fields[1]), ticks: Number(fields[11]) + Number(fields[12]) }];
+    } catch {
+      // The entry is not a process, or the process has ended.
+      return [];
+    }
+  });
+  const family = new Set(roots);
+  for (const member of family) for (const { pid, parent } of processes) if (parent === member) family.add(pid);
+  return MS_PER_TICK * processes.reduce((sum, { pid, ticks }) => sum + (family.has(pid) ? ticks : 0), 0);
+}
