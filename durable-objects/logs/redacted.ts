@@ -6,8 +6,10 @@ const SECRETS: readonly (readonly [RegExp, string])[] = [
   [/\b(bearer|basic)\s+[^\s"',]+/gi, "$1 [redacted]"],
   [/\/\/[^\s/@]+@/g, "//[redacted]@"],
 ];
+/** Every write logs a line, and one search is much cheaper than three replacements. */
+const ANY_SECRET = new RegExp(SECRETS.map(([secret]) => secret.source).join("|"), "i");
 
 export function redacted<T>(value: T): T | string {
-  if (typeof value !== "string") return value;
+  if (typeof value !== "string" || !ANY_SECRET.test(value)) return value;
   return SECRETS.reduce<string>((text, [secret, instead]) => text.replace(secret, instead), value);
 }

@@ -28,6 +28,8 @@ export class IdempotencyKeys {
   /** Insertion order is oldest first, because log time is monotonic. */
   #outcomes = new Map<string, Outcome>();
   #bytes = 0;
+  /** The next outcomes to evict, oldest last. Finding the first entry of a Map is slow after many deletions. */
+  #evictable: Outcome[] = [];
 
   get size(): number {
     return this.#outcomes.size;
@@ -56,7 +58,7 @@ export class IdempotencyKeys {
     const outcome = { key, request, reply: json, at };
     this.#outcomes.set(key, outcome);
     this.#bytes += sizeOf(outcome);
-    for (const oldest of this.#outcomes.values()) {
+    for (let oldest = this.#oldest(); oldest; oldest = this.#oldest()) {
       if (!this.#isFull() && at - oldest.at < IDEMPOTENCY_TTL_MS) return;
       this.#forget(oldest.key);
     }
@@ -70,8 +72,18 @@ export class IdempotencyKeys {
     const outcomes = stored.read(reader);
     return () => {
       this.#outcomes = new Map(outcomes.map((outcome) => [outcome.key, outcome]));
+      this.#evictable = [];
       this.#bytes = outcomes.reduce((sum, outcome) => sum + sizeOf(outcome), 0);
     };
+  }
+
+  #oldest(): Outcome | undefined {
+    for (let next = this.#evictable.at(-1); next; next = this.#evictable.at(-1)) {
+      if (this.#outcomes.get(next.key) === next) return next;
+      this.#evictable.pop();
+    }
+    this.#evictable = [...this.#outcomes.values()].reverse();
+    return this.#evictable.at(-1);
   }
 
   #isFull(): boolean {
