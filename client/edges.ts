@@ -51,7 +51,7 @@ export class Edges {
       if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
     this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
     this.#sessions = this.#edges.map((url) => new EdgeSession(url, transport));
- this.#transport = transport;
+    this.#transport = transport;
     this.#o = options;
   }
 

@@ -23,7 +23,10 @@ interface Channels {
 
 /** Declared here, because the client also compiles without Node's types. */
 const node = globalThis as unknown as {
-  readonly process?: { getBuiltinModule?(name: "node:diagnostics_channel"): Channels };
+  readonly process?: {
+    readonly versions?: { readonly node?: string };
+    getBuiltinModule?(name: "node:diagnostics_channel"): Channels;
+  };
   readonly WebSocket: new (url: string, init: { headers: Record<string, string> }) => WebSocket;
   readonly setImmediate: (task: () => void) => void;
 };
@@ -31,7 +34,10 @@ const node = globalThis as unknown as {
 /** False in other runtimes, and if the program has replaced `fetch`, which must then see every request. */
 export function canOpenSockets(): boolean {
   const isNodeFetch = Function.prototype.toString.call(fetch).includes("internal/deps/undici");
-  return isNodeFetch && typeof node.WebSocket === "function" && node.process?.getBuiltinModule !== undefined;
+  const isRecent = Number.parseInt(node.process?.versions?.node ?? "", 10) >= 22;
+  return (
+    isNodeFetch && isRecent && typeof node.WebSocket === "function" && node.process?.getBuiltinModule !== undefined
+  );
 }
 
 /** Runs the task after all I/O of the current turn of the event loop. Bound early, because tests may fake timers. */

@@ -89,7 +89,10 @@ test("a timeout and an abort raise the same errors as over HTTP, and cancel the 
   const errors = Promise.all([send(PATH).catch(String), send(PATH, { signal: stop.signal }).catch(String)]);
   stop.abort(new Error("enough"));
   await vi.advanceTimersByTimeAsync(15_010);
-  expect(await errors).toEqual(["UnreachableError: no answer from http://edge.example (no answer in time)", "Error: enough"]);
+  expect(await errors).toEqual([
+    "UnreachableError: no answer from http://edge.example (no answer in time)",
+    "Error: enough",
+  ]);
   expect(socket.messages).toContainEqual({ id: 1, cancel: true });
 });
 

@@ -77,8 +77,7 @@ export class EdgeSession {
     const { method, path, body } = sent;
     // Lease renewals are idempotent and frequent, so the group should not store keys for them.
     const needsKey = method === "DELETE" || (method === "PUT" && path.startsWith("/api/state/"));
-    if (needsKey && !sent.headers.has("idempotency-key"))
-      sent.headers.set("idempotency-key", crypto.randomUUID());
+    if (needsKey && !sent.headers.has("idempotency-key")) sent.headers.set("idempotency-key", crypto.randomUUID());
     const headers: Record<string, string> = Object.fromEntries(sent.headers);
     if (authorization !== session.authorization) headers.authorization = authorization ?? "";
     if (!Object.entries(headers).every(([name, value]) => REQUEST_HEADERS.has(name) && PLAIN_VALUE.test(value)))

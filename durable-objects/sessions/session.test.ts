@@ -1,5 +1,12 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type HubMessage, INITIAL_CREDIT, MAX_FRAME_LENGTH, MAX_OPEN_REQUESTS, type SessionResponse, WINDOW_LENGTH } from "../../hub-core/common/session-protocol.ts";
+import {
+  type HubMessage,
+  INITIAL_CREDIT,
+  MAX_FRAME_LENGTH,
+  MAX_OPEN_REQUESTS,
+  type SessionResponse,
+  WINDOW_LENGTH,
+} from "../../hub-core/common/session-protocol.ts";
 import { Session } from "./session.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -62,7 +69,10 @@ test("unacknowledged output stops new requests, and finally closes the session",
 test("a stream is read only as far as its credit allows, and is cancelled when the session closes", async () => {
   const pull = vi.fn((controller: ReadableStreamDefaultController) => controller.enqueue(Uint8Array.of(97)));
   const cancel = vi.fn();
-  const { session, send, after, capacity } = sessionWith(() => new ReadableStream({ pull, cancel }, { highWaterMark: 0 }), 1);
+  const { session, send, after, capacity } = sessionWith(
+    () => new ReadableStream({ pull, cancel }, { highWaterMark: 0 }),
+    1,
+  );
   await send(get(1, { timeout_ms: 10 }));
   expect(await after(100)).toEqual([]);
   expect(pull).toHaveBeenCalledTimes(INITIAL_CREDIT);

@@ -68,7 +68,8 @@ try {
   etcd = rttMs === 0 ? await startEtcd() : null;
   const all = [...(etcd ? etcdContenders(etcd) : []), ...(await ownContenders())];
   const contenders = all.filter(({ name }) => new RegExp(values.only).test(name));
-  for (const contender of contenders) await sample(contender, { what: "put", clients: 64, at: "all", measureMs: WARM_UP_MS });
+  for (const contender of contenders)
+    await sample(contender, { what: "put", clients: 64, at: "all", measureMs: WARM_UP_MS });
   const rows: Row[] = [];
   for (const workload of rttMs === 0 ? ON_LOOPBACK : WITH_LATENCY) rows.push(...(await compare(contenders, workload)));
   const notes = [
@@ -76,7 +77,18 @@ try {
     "ratios are relative to the first row of each workload; CPU times are per operation",
     `load average ${loadBefore.toFixed(1)} before, ${(loadavg()[0] ?? 0).toFixed(1)} after`,
   ];
-  const columns = ["workload", "through", "per s", "rate ratio", "median", "median ratio", "p99", "servers' CPU", "client's CPU", "failed"];
+  const columns = [
+    "workload",
+    "through",
+    "per s",
+    "rate ratio",
+    "median",
+    "median ratio",
+    "p99",
+    "servers' CPU",
+    "client's CPU",
+    "failed",
+  ];
   const title = `Sessions, HTTP and etcd: 3 members, ${rttMs} ms apart`;
   printReport({ title, machine: thisMachine(), columns, rows, notes }, values.json);
 } finally {
@@ -85,7 +97,11 @@ try {
 }
 
 function etcdContenders({ urls, pids }: Etcd): Contender[] {
-  const servers: Servers = { urls: { all: urls, leader: urls.slice(0, 1), follower: urls.slice(1, 2) }, pids, token: null };
+  const servers: Servers = {
+    urls: { all: urls, leader: urls.slice(0, 1), follower: urls.slice(1, 2) },
+    pids,
+    token: null,
+  };
   return [
     { ...servers, name: "etcd, JSON gateway" },
     { ...servers, name: "etcd, gRPC", via: "grpc" },
@@ -94,7 +110,11 @@ function etcdContenders({ urls, pids }: Etcd): Contender[] {
 
 async function ownContenders(): Promise<Contender[]> {
   const { leader, follower } = await edgesOf(lab);
-  const servers: Servers = { urls: { all: lab.urls, leader: [leader], follower: [follower] }, pids: lab.pids, token: lab.token };
+  const servers: Servers = {
+    urls: { all: lab.urls, leader: [leader], follower: [follower] },
+    pids: lab.pids,
+    token: lab.token,
+  };
   return [
     { ...servers, name: "HTTP" },
     { ...servers, name: "shared session", via: "session" },
@@ -131,8 +151,21 @@ async function compare(contenders: readonly Contender[], workload: Workload): Pr
   });
 }
 
-async function sample({ urls, pids, token, via }: Contender, { what, clients, at, measureMs }: Workload): Promise<Sample> {
-  const job: Job = { what: token === null ? `etcd-${what}` : what, ...(via && { via }), urls: urls[at], token, clients, pauseMs: 0, warmUpMs: 0, measureMs, most: null };
+async function sample(
+  { urls, pids, token, via }: Contender,
+  { what, clients, at, measureMs }: Workload,
+): Promise<Sample> {
+  const job: Job = {
+    what: token === null ? `etcd-${what}` : what,
+    ...(via && { via }),
+    urls: urls[at],
+    token,
+    clients,
+    pauseMs: 0,
+    warmUpMs: 0,
+    measureMs,
+    most: null,
+  };
   const before = cpuMsOf(pids);
   const result = await generator.run(job);
   return { ...result, serverMs: cpuMsOf(pids) - before };
@@ -142,7 +175,9 @@ async function sample({ urls, pids, token, via }: Contender, { what, clients, at
 function cpuMsOf(roots: readonly number[]): number {
   const processes = readdirSync("/proc").flatMap((name) => {
     try {
-      const fields = readFileSync(`/proc/${Number(name)}/stat`, "utf8").replace(/^.*\) /s, "").split(" ");
+      const fields = readFileSync(`/proc/${Number(name)}/stat`, "utf8")
+        .replace(/^.*\) /s, "")
+        .split(" ");
       return [{ pid: Number(name), parent: Number(fields[1]), ticks: Number(fields[11]) + Number(fields[12]) }];
     } catch {
       // The entry is not a process, or the process has ended.

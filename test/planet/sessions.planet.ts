@@ -32,7 +32,9 @@ beforeAll(async () => {
   token = await userToken("admin", "test");
   for (const scope of ["global", "region:us-east", "region:eu-west"]) await writable(us, scope);
   await eventually("all hubs have caught up", async () => {
-    const answers = await Promise.all(["regional-us", "local-nyc", "global-hub"].map((hub) => call(us, `/hubs/${hub}/health`)));
+    const answers = await Promise.all(
+      ["regional-us", "local-nyc", "global-hub"].map((hub) => call(us, `/hubs/${hub}/health`)),
+    );
     return answers.every(({ body }) => (body as { synced?: boolean }).synced) || undefined;
   });
   subscribe("undici:request:create", note);
@@ -58,7 +60,10 @@ async function oneRegion(settings: string): Promise<Region> {
 }
 
 async function open(bearer = token, region = us) {
-  const session = await eventually("a session", async () => (await Session.open(region.url.origin, `Bearer ${bearer}`)) ?? undefined);
+  const session = await eventually(
+    "a session",
+    async () => (await Session.open(region.url.origin, `Bearer ${bearer}`)) ?? undefined,
+  );
   onTestFinished(() => session.close());
   return async (method: string, path: string, more: Partial<SessionRequest> = {}) => {
     const response = await session.request({ method, path, ...more });
@@ -75,7 +80,8 @@ function isAccepted(region: Region, headers: HeaderMap, prefix = ""): Promise<bo
   }).finally(() => socket.close());
 }
 
-const get = (mpreg: Client, key: string, query = {}) => mpreg.call(({ api }) => api.state[KEY].$get({ param: { key }, query }));
+const get = (mpreg: Client, key: string, query = {}) =>
+  mpreg.call(({ api }) => api.state[KEY].$get({ param: { key }, query }));
 const put = (mpreg: Client, key: string, json: number, query = {}) =>
   mpreg.call(({ api }) => api.state[KEY].$put({ param: { key }, query, header: {}, json }));
 
@@ -87,7 +93,8 @@ async function usesSession(mpreg: Client): Promise<Client> {
   });
 }
 
-const connected = (options: Partial<ConnectOptions> = {}): Promise<Client> => usesSession(connect({ edges: [us.url.origin], token, ...options }));
+const connected = (options: Partial<ConnectOptions> = {}): Promise<Client> =>
+  usesSession(connect({ edges: [us.url.origin], token, ...options }));
 
 test("a session answers like HTTP, for ordinary, unusual and invalid requests", async () => {
   const ask = await open();
@@ -101,8 +108,28 @@ test("a session answers like HTTP, for ordinary, unusual and invalid requests", 
     ["PUT", "", "3", { "if-match": "1" }],
     ["PUT", "", "3", { "idempotency-key": "k".repeat(129) }],
     ["PUT", "", "3", { "content-type": "text/plain" }],
-    ...["{", '{"a":1,"a":2}', "1e999", '"\\ud800"', '{"__proto__":1}', `${"[".repeat(33)}${"]".repeat(33)}`, `"${"x".repeat(70_000)}"`, `"${"x".repeat(300_000)}"`, "[2.10,1234567890123456789]"].map((body): [string, string, string] => ["PUT", "", body]),
-    ...["", "?consistency=stale", "?consistency=strong", "?scope=region:global", "?scope=region:mars", "?scope=global&scope=global", "/x/../y", "/%ff", "x".repeat(513)].map((suffix): [string, string] => ["GET", suffix]),
+    ...[
+      "{",
+      '{"a":1,"a":2}',
+      "1e999",
+      '"\\ud800"',
+      '{"__proto__":1}',
+      `${"[".repeat(33)}${"]".repeat(33)}`,
+      `"${"x".repeat(70_000)}"`,
+      `"${"x".repeat(300_000)}"`,
+      "[2.10,1234567890123456789]",
+    ].map((body): [string, string, string] => ["PUT", "", body]),
+    ...[
+      "",
+      "?consistency=stale",
+      "?consistency=strong",
+      "?scope=region:global",
+      "?scope=region:mars",
+      "?scope=global&scope=global",
+      "/x/../y",
+      "/%ff",
+      "x".repeat(513),
+    ].map((suffix): [string, string] => ["GET", suffix]),
     ["PUT", "?scope=region%3Aus-east", "4"],
     ["GET", "?scope=region:us-east"],
     ["PUT", "/a%20b", "5"],
@@ -113,17 +140,28 @@ test("a session answers like HTTP, for ordinary, unusual and invalid requests", 
     ["DELETE", ""],
     ["DELETE", ""],
   ];
-  const neutral = (text: string): string => text.replace(/by-(http|sock)/g, "KEY").replace(/(revision|token|version)(":| )\d+|^"\d+"$/g, "N");
+  const neutral = (text: string): string =>
+    text.replace(/by-(http|sock)/g, "KEY").replace(/(revision|token|version)(":| )\d+|^"\d+"$/g, "N");
   const etags = { http: "", session: "" };
   for (const [method, suffix, body, given] of script) {
-    const headers = (etag: string): HeaderMap => ({ "content-type": "application/json", ...given, ...(given?.["if-match"] === CURRENT && { "if-match": etag }) });
+    const headers = (etag: string): HeaderMap => ({
+      "content-type": "application/json",
+      ...given,
+      ...(given?.["if-match"] === CURRENT && { "if-match": etag }),
+    });
     const init = { method, body: body ?? null, headers: { ...headers(etags.http), authorization: `Bearer ${token}` } };
     const http = await fetch(`${us.url.origin}/api/state/by-http${suffix}`, init);
-    const own = await ask(method, `/api/state/by-sock${suffix}`, { headers: headers(etags.session), ...(body !== undefined && { body }) });
+    const own = await ask(method, `/api/state/by-sock${suffix}`, {
+      headers: headers(etags.session),
+      ...(body !== undefined && { body }),
+    });
     etags.http = http.headers.get("etag") ?? etags.http;
     etags.session = own.headers.etag ?? etags.session;
     const names = ["etag", "content-type", "allow"];
-    expect([own.status, neutral(own.body), names.map((name) => neutral(own.headers[name] ?? ""))], `${method} ${suffix}`).toEqual([http.status, neutral(await http.text()), names.map((name) => neutral(http.headers.get(name) ?? ""))]);
+    expect(
+      [own.status, neutral(own.body), names.map((name) => neutral(own.headers[name] ?? ""))],
+      `${method} ${suffix}`,
+    ).toEqual([http.status, neutral(await http.text()), names.map((name) => neutral(http.headers.get(name) ?? ""))]);
   }
 });
 
@@ -134,11 +172,19 @@ test("a session carries leases, proposals, eventual keys and routes, and leaves 
   expect(await ask("PUT", `/api/leases/${lease.lease_id}`)).toMatchObject({ status: 200 });
   expect(await ask("DELETE", `/api/leases/${lease.lease_id}`)).toMatchObject({ status: 204 });
   expect(await ask("GET", "/api/state/leased")).toMatchObject({ status: 404 });
-  const proposal = await ask("POST", "/api/consensus/proposals", { body: '{"kind":"write","key":"proposed","value":1}' });
+  const proposal = await ask("POST", "/api/consensus/proposals", {
+    body: '{"kind":"write","key":"proposed","value":1}',
+  });
   expect(proposal.status, proposal.body).toBeLessThan(300);
   const body = '{"type":"counter","op":"increment"}';
   expect((await ask("PUT", "/api/state/visits?consistency=eventual", { body })).json).toMatchObject({ value: 1 });
-  const cluster = { cluster_id: "shop-1", services: [{ name: "shop" }], endpoints: [{ url: us.url.origin }], ttl_ms: 600_000, coordinates: { latitude: 40, longitude: -74 } };
+  const cluster = {
+    cluster_id: "shop-1",
+    services: [{ name: "shop" }],
+    endpoints: [{ url: us.url.origin }],
+    ttl_ms: 600_000,
+    coordinates: { latitude: 40, longitude: -74 },
+  };
   const registered = await call(us, "/api/clusters", { method: "POST", role: "admin", body: cluster });
   expect(registered.body).toMatchObject({ cluster_id: "shop-1" });
   const mpreg = await connected({ transport: "session" });
@@ -164,7 +210,12 @@ test("writes of one frame share a log entry, and an idempotency key is valid on 
   expect(new Set(written.map(({ json }) => json.version)).size).toBe(200);
   // The group may also commit entries of its own.
   expect((await index()) - before).toBeLessThan(10);
-  const again = await call(us, "/api/state/batch", { method: "PUT", body: 1, role: "admin", headers: { "idempotency-key": "b7" } });
+  const again = await call(us, "/api/state/batch", {
+    method: "PUT",
+    body: 1,
+    role: "admin",
+    headers: { "idempotency-key": "b7" },
+  });
   expect(again.body).toMatchObject({ version: written[7]?.json.version });
 });
 
@@ -189,10 +240,13 @@ test("each request is checked for role, verbs, namespace, expiry and revocation"
 
 test("the limits on a client's requests and a caller's writes apply to each message", async () => {
   const ask = await open(token, await oneRegion("limits: { max_requests_per_client: 100, max_writes_per_second: 2 }"));
-  const burst = (length: number, ...request: Parameters<typeof ask>) => Promise.all(Array.from({ length }, async () => (await ask(...request)).json));
+  const burst = (length: number, ...request: Parameters<typeof ask>) =>
+    Promise.all(Array.from({ length }, async () => (await ask(...request)).json));
   const forged = await ask("GET", "/api/state/ready", { headers: { "cf-connecting-ip": "192.0.2.1" } });
   expect(forged.status).toBe(400);
-  expect(await burst(40, "PUT", "/api/state/k", { body: "1" })).toContainEqual(expect.objectContaining({ status: 429, limit: 2 }));
+  expect(await burst(40, "PUT", "/api/state/k", { body: "1" })).toContainEqual(
+    expect.objectContaining({ status: 429, limit: 2 }),
+  );
   expect(await burst(200, "GET", "/api/state/k")).toContainEqual(expect.objectContaining({ status: 429, limit: 100 }));
 });
 
@@ -207,7 +261,9 @@ test("a session stays open while its hub hibernates", async () => {
   const ask = await open(token, region);
   await ask("PUT", "/api/state/k", { body: "7", timeout_ms: 600_000 });
   await region.evict("regional-us", "hibernate");
-  expect(await eventually("a read", async () => (await ask("GET", "/api/state/k?consistency=stale")).json.value)).toBe(7);
+  expect(await eventually("a read", async () => (await ask("GET", "/api/state/k?consistency=stale")).json.value)).toBe(
+    7,
+  );
 });
 
 test("the client writes and watches without HTTP requests, and uses the current token", async () => {
@@ -252,7 +308,9 @@ test.each([
     for await (const _ of mpreg.watch({ kinds: ["hubs"], since: "0" })) break;
     console.log(requests < calls ? "session" : "HTTP");`;
   // The timeout is shorter than the time after which the client closes an idle session.
-  const ended = promisify(execFile)(process.execPath, [...flags, "--input-type=module", "-e", program], { timeout: 45_000 });
+  const ended = promisify(execFile)(process.execPath, [...flags, "--input-type=module", "-e", program], {
+    timeout: 45_000,
+  });
   expect((await ended).stdout.trim()).toBe(transport);
 });
 
@@ -262,7 +320,12 @@ test("when the session's hub leaves, each write is applied once, the watch resum
   const interrupted = vi.fn();
   const seen: unknown[] = [];
   const watching = (async () => {
-    for await (const change of mpreg.watch({ kinds: ["state"], prefix: "moving/", since: String(revision), interrupted })) {
+    for await (const change of mpreg.watch({
+      kinds: ["state"],
+      prefix: "moving/",
+      since: String(revision),
+      interrupted,
+    })) {
       if ("key" in change && change.key === "moving/end") return;
       seen.push("version" in change && change.version);
     }

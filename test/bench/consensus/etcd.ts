@@ -52,7 +52,7 @@ export async function startEtcd(): Promise<Etcd | null> {
     });
     const [, version = "unknown"] = /Version: (\S+)/.exec(stdout) ?? [];
     const pids = processes.flatMap(({ pid }) => pid ?? []);
- return { version, pids, urls: [leader, ...urls.filter((url) => url !== leader)], stop };
+    return { version, pids, urls: [leader, ...urls.filter((url) => url !== leader)], stop };
   } catch (error) {
     await stop();
     throw error;

@@ -7,7 +7,6 @@ const ANSWER_WITHIN_MS = 15_000;
 /** After a failure, so that a hub that refuses at once is not flooded. */
 const REST_MS = 5;
 
-
 process.on("message", (job: Job) => {
   void run(job).then((result) => process.send?.(result));
 });
@@ -31,7 +30,7 @@ async function run(job: Job): Promise<JobResult> {
       const from = performance.now();
       const measured = from >= measuredFrom;
       const sent = sentOf(job, index, n);
- const failure = await (channel ? channel.ask(sent) : ask(agent, url, sent, job.token));
+      const failure = await (channel ? channel.ask(sent) : ask(agent, url, sent, job.token));
       const now = performance.now();
       if (measured) {
         if (failure !== null) failures[failure] = (failures[failure] ?? 0) + 1;
