@@ -128,6 +128,7 @@ export class Edges {
       return { kind: "answered", response: new Response(whole, response) };
     } catch (error) {
       signal?.throwIfAborted();
+      if (late.signal.aborted) session?.abandon();
       return { kind: "silent", error };
     } finally {
       clearTimeout(clock);

@@ -83,7 +83,7 @@ test.each<[string, (socket: FakeSocket) => void]>([
   expect(repeated.get("idempotency-key")).toBe(socket.messages[0]?.headers?.["idempotency-key"]);
 });
 
-test("a timeout and an abort raise the same errors as over HTTP, and cancel the request", async () => {
+test("a timeout and an abort raise the same errors as over HTTP, and a timeout ends the session", async () => {
   const { socket, send } = await warmedUp();
   const stop = new AbortController();
   const errors = Promise.all([send(PATH).catch(String), send(PATH, { signal: stop.signal }).catch(String)]);
@@ -93,7 +93,8 @@ test("a timeout and an abort raise the same errors as over HTTP, and cancel the 
     "UnreachableError: no answer from http://edge.example (no answer in time)",
     "Error: enough",
   ]);
-  expect(socket.messages).toContainEqual({ id: 1, cancel: true });
+  expect(socket.messages).toContainEqual({ id: 2, cancel: true });
+  expect(await send(PATH)).toBe("http");
 });
 
 test("the client acknowledges what it has received", async () => {

@@ -89,6 +89,11 @@ export class EdgeSession {
     return new Response(response.body || null, response);
   }
 
+  /** Closes the session after a timeout, so that the edge selects a responsive hub for the next one. */
+  abandon(): void {
+    this.#session?.close();
+  }
+
   async #open(authorization: string | undefined): Promise<void> {
     this.#openAfter = Infinity;
     this.#session = await Session.open(this.#edge, authorization);

@@ -1,6 +1,7 @@
 /** Client sessions on the real runtime, with the platform's limits: the protocol, and the TypeScript client. */
 import { execFile } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { once } from "node:events";
 import { promisify } from "node:util";
 import { WebSocket } from "undici";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -49,7 +50,10 @@ afterAll(async () => {
 
 async function writable(region: Region, scope = "global"): Promise<void> {
   const write = () => call(region, `/api/state/ready?scope=${scope}`, { method: "PUT", body: 1, role: "admin" });
-  await vi.waitFor(async () => expect(JSON.stringify((await write()).body)).toContain('"version"'), 60_000);
+  await vi.waitFor(async () => expect(JSON.stringify((await write()).body)).toContain('"version"'), {
+    timeout: 60_000,
+    interval: 500,
+  });
 }
 
 async function oneRegion(settings: string): Promise<Region> {
@@ -236,6 +240,18 @@ test("each request is checked for role, verbs, namespace, expiry and revocation"
   await eventually("the token expires", async () => (await write("a/1", brief)) === 401 || undefined);
   await call(us, "/admin/revocations", { method: "POST", role: "admin", body: { subject: "tenant" } });
   await eventually("the token is revoked", async () => (await write("a/1")) === 401 || undefined);
+});
+
+test("a browser opens a session with a ticket, and has the permissions of its token", async () => {
+  const { body } = await call(us, "/api/tickets", { method: "POST", role: "viewer", body: { path: "/api/session" } });
+  const socket = new WebSocket(`ws://${us.url.host}${(body as { path: string }).path}`);
+  onTestFinished(() => socket.close());
+  await once(socket, "open");
+  for (const [method, status] of Object.entries({ GET: 200, DELETE: 403 })) {
+    socket.send(JSON.stringify({ id: 1, method, path: "/api/state/ready" }));
+    const [{ data }] = await once(socket, "message");
+    expect(JSON.parse(data)).toMatchObject([{ id: 1, status }]);
+  }
 });
 
 test("the limits on a client's requests and a caller's writes apply to each message", async () => {

@@ -209,5 +209,7 @@ function shouldPublish({ record, awaited }: Entry): boolean {
 }
 
 function cut(text: string, bytes = NAME_BYTES): string {
+  // A UTF-16 code unit takes at most three bytes.
+  if (text.length * 3 <= bytes) return text;
   return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
 }
