@@ -1,4 +1,4 @@
-/** Deploys one region: uploads the code, sets missing secrets and waits until its hubs are healthy. */
+/** Deploys one region: uploads the code together with missing secrets, and waits until its hubs are healthy. */
 import { awaitRegion, type Wanted } from "../rollout/region-health.ts";
 import { secretValues } from "./secrets.ts";
 import type { RegionStep } from "./survey.ts";
@@ -16,14 +16,10 @@ export interface DeployOptions {
 
 export async function deployRegion(region: RegionStep, options: DeployOptions): Promise<void> {
   const { wanted, withinMs, env, renewSecrets, progress } = options;
-  progress("deploying");
-  await wrangler(options.wrangler, region.id, DEPLOY);
-  const values = secretValues([...new Set([...region.missingSecrets, ...renewSecrets])], env);
-  const names = Object.keys(values);
-  if (names.length > 0) {
-    progress(`setting ${names.join(", ")}`);
-    await wrangler(options.wrangler, region.id, ["secret", "bulk"], JSON.stringify(values));
-  }
+  const secrets = secretValues([...new Set([...region.missingSecrets, ...renewSecrets])], env);
+  const names = Object.keys(secrets);
+  progress(names.length === 0 ? "deploying" : `deploying with ${names.join(", ")}`);
+  await wrangler(options.wrangler, region.id, DEPLOY, secrets);
   await awaitRegion(region, wanted, {
     withinMs,
     progress: (well, hubs) => progress(`${well} of ${hubs} hubs are healthy`),

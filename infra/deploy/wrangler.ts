@@ -1,6 +1,9 @@
 /** Runs `wrangler` for one region. Secrets are passed on standard input and removed from its environment. */
 import { spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { closeSync, openSync, unlinkSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
+import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { REPOSITORY } from "./repository-files.ts";
 
@@ -27,22 +30,23 @@ export async function wrangler(
   { config, hidden }: Wrangler,
   region: string,
   command: readonly string[],
-  input = "",
+  secrets: Readonly<Record<string, string>> = {},
 ): Promise<string> {
-  const child = spawn("wrangler", [...command, "--config", config, "--env", region], {
+  const input = Object.keys(secrets).length > 0 ? namelessFile(JSON.stringify(secrets)) : null;
+  const withSecrets = input === null ? [] : ["--secrets-file", "/dev/stdin"];
+  const child = spawn("wrangler", [...command, ...withSecrets, "--config", config, "--env", region], {
     cwd: REPOSITORY,
     env: environment(hidden),
+    stdio: [input ?? "ignore", "pipe", "pipe"],
   });
+  if (input !== null) closeSync(input);
   const said: Buffer[] = [];
   const out: Buffer[] = [];
-  child.stdout.on("data", (chunk: Buffer) => {
+  child.stdout?.on("data", (chunk: Buffer) => {
     said.push(chunk);
     out.push(chunk);
   });
-  child.stderr.on("data", (chunk: Buffer) => said.push(chunk));
-  // Ignore EPIPE if wrangler exits without reading its input. The exit code reports the failure.
-  child.stdin.on("error", () => undefined);
-  child.stdin.end(input);
+  child.stderr?.on("data", (chunk: Buffer) => said.push(chunk));
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once("error", (error) =>
       reject(new WranglerFailed(`wrangler does not start (${error.message}): run npm install`)),
@@ -52,6 +56,18 @@ export async function wrangler(
   if (code === 0) return Buffer.concat(out).toString();
   const lines = Buffer.concat(said).toString().trimEnd().split("\n").slice(-TOLD_LINES);
   throw new WranglerFailed([`wrangler ${command.join(" ")} --env ${region} ended with ${code}:`, ...lines].join("\n"));
+}
+
+/**
+ * Returns a descriptor of a file that is already deleted, so that no crash leaves secrets behind. A pipe would not do,
+ * because Node's pipes are sockets, which wrangler cannot open as /dev/stdin.
+ */
+function namelessFile(text: string): number {
+  const path = join(tmpdir(), `mpreg-${randomUUID()}`);
+  const descriptor = openSync(path, "wx+", 0o600);
+  unlinkSync(path);
+  writeSync(descriptor, text, 0);
+  return descriptor;
 }
 
 /** The installed wrangler comes last on PATH, so that `npx` or the operator can choose another. */

@@ -94,9 +94,9 @@ test("a first deployment begins with the global hub; secrets go in by standard i
   const { code, told, calls } = await deploy({ regions: {} }, KEYS, "--yes");
   expect(told).toMatch(/3 regions run build \w{12}/);
   expect(code).toBe(0);
-  expect(did(calls)).toEqual(["center", "small", "large"].flatMap((at) => [`deploy ${at}`, `secret bulk ${at}`]));
+  expect(did(calls)).toEqual(["center", "small", "large"].map((at) => `deploy ${at}`));
   for (const { arguments: given, input, environment } of calls) {
-    expect(input === "" ? {} : JSON.parse(input)).toEqual(given[1] === "bulk" ? KEYS : {});
+    expect(input === "" ? {} : JSON.parse(input)).toEqual(given[0] === "deploy" ? KEYS : {});
     for (const value of Object.values(KEYS)) expect(JSON.stringify([given, environment])).not.toContain(value);
   }
   for (const value of Object.values(KEYS)) expect(told).not.toContain(value);
@@ -141,7 +141,8 @@ test("nothing is deployed while a secret is neither there nor here, or too short
 
 test("one region alone, and its secrets anew", async () => {
   const { code, calls } = await deploy({ regions: ALL_OLD }, KEYS, "--yes", "--region", "large", "--renew-secrets");
-  expect([code, did(calls)]).toEqual([0, ["deploy large", "secret bulk large"]]);
+  expect([code, did(calls)]).toEqual([0, ["deploy large"]]);
+  expect(JSON.parse(calls.at(-1)?.input ?? "")).toEqual(KEYS);
 });
 
 test("where /health is closed it is asked with a token, signed with the key that the regions have", async () => {

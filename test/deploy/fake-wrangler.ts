@@ -1,11 +1,10 @@
 /** Stands in for `wrangler`: writes down what it was given, and does to the fake platform what the real one would. */
 import { readFileSync } from "node:fs";
-import { text } from "node:stream/consumers";
 import { readState, record, writeState } from "./fake-platform.ts";
 
 const given = process.argv.slice(2);
 const after = (flag: string): string => given[given.indexOf(flag) + 1] as string;
-const input = await text(process.stdin);
+const input = given.includes("--secrets-file") ? readFileSync(after("--secrets-file"), "utf8") : "";
 record({ arguments: given, input, environment: process.env as Record<string, string> });
 
 const region = after("--env");
@@ -18,11 +17,10 @@ const [command, part] = given;
 if (command === "secret" && part === "list") {
   if (!there) fail(`Worker "mpreg-${region}" (env: ${region}) not found.`);
   else console.log(JSON.stringify(there.secrets.map((name) => ({ name, type: "secret_text" }))));
-} else if (command === "secret" && part === "bulk") {
-  keep(there?.build ?? "", [...new Set([...(there?.secrets ?? []), ...Object.keys(JSON.parse(input) as object)])]);
 } else if (command === "deploy") {
+  const secrets = new Set([...(there?.secrets ?? []), ...Object.keys(JSON.parse(input || "{}") as object)]);
   if (state.refuses?.includes(region)) fail("A request to the Cloudflare API failed.");
-  else keep(/MPREG_BUILD = "(\w+)"/.exec(readFileSync(after("--config"), "utf8"))?.[1] ?? "", there?.secrets ?? []);
+  else keep(/MPREG_BUILD = "(\w+)"/.exec(readFileSync(after("--config"), "utf8"))?.[1] ?? "", [...secrets]);
 } else if (command === "deployments" && part === "status") {
   console.log(JSON.stringify({ versions: [{ version_id: `version-${there?.build}`, percentage: 100 }] }));
 } else if (command === "rollback") {
