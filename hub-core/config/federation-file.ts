@@ -5,6 +5,7 @@ import type { Parsed } from "./config-error.ts";
 import { platformUrl } from "./edge-address.ts";
 import { federationContradictions } from "./federation-contradictions.ts";
 import { federationWarnings } from "./ineffective-keys.ts";
+import { observabilitySchema, type WrittenObservability } from "./observability.ts";
 import { federationOverrides } from "./overrides.ts";
 import { readFile } from "./read-file.ts";
 import { resolveSettings } from "./resolve-settings.ts";
@@ -79,6 +80,7 @@ export const federationFileSchema = z.strictObject({
   hubs: z.array(hub).min(1).max(2_000),
   clusters: z.array(cluster).max(20_000).optional(),
   latency: z.array(latency).max(2_500).optional(),
+  observability: observabilitySchema.optional(),
   ...sections,
 });
 
@@ -128,6 +130,8 @@ export interface Federation {
   /** Round trips between regions, each pair once. */
   readonly latency: readonly { readonly between: readonly [RegionId, RegionId]; readonly rttMs: number }[];
   readonly settings: Settings;
+  /** Only deployments use it. `resolveObservability` applies the defaults. */
+  readonly observability?: WrittenObservability;
   /** Warnings about keys that have no effect. Absent if there are none. */
   readonly warnings?: readonly string[];
 }
@@ -185,6 +189,7 @@ function resolveFederation(input: FederationFileInput): Federation {
     })),
     latency: (input.latency ?? []).map((pair) => ({ between: pair.between, rttMs: pair.rtt_ms })),
     settings: settingsOf(input),
+    ...(input.observability && { observability: input.observability }),
     ...(warnings.length > 0 && { warnings }),
   };
 }

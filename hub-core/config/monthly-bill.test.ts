@@ -38,8 +38,8 @@ test("CONFIG-25: a bill has the plan and every meter, and only what is over the 
   expect(monthly).toBe(6);
 });
 
-test("CONFIG-25: the free allowance applies to the sum of all hubs", () => {
+test("CONFIG-25: the free allowance applies to the sum of all hubs, and the excess duration is rounded up", () => {
   const hub = { hub_gb_seconds: 331_776 };
   expect(monthlyBill(hub).monthly).toBe(5);
-  expect(monthlyBill(summedUsage([hub, hub])).monthly).toBe(8.29);
+  expect(monthlyBill(summedUsage([hub, hub])).monthly).toBe(17.5);
 });

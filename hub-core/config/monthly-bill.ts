@@ -65,9 +65,11 @@ export interface Bill {
 /** Computes the bill of an account that runs nothing else, so that the full free allowances apply. */
 export function monthlyBill(usage: Usage): Bill {
   const lines = METERS.map((meter): BillLine => {
-    const { item, included }: Price = PRICES[meter];
+    const { item, included, per, roundsUp }: Price = PRICES[meter];
     const used = usage[meter] ?? 0;
-    return { item, per_month: rounded(used), included, usd: cents(usdOf(meter, Math.max(0, used - included))) };
+    const excess = Math.max(0, used - included);
+    const billed = roundsUp ? Math.ceil(excess / per) * per : excess;
+    return { item, per_month: rounded(used), included, usd: cents(usdOf(meter, billed)) };
   });
   const all = [{ item: "Workers Paid plan", per_month: 1, included: 0, usd: PLAN_USD }, ...lines];
   const monthly = cents(all.reduce((sum, { usd }) => sum + usd, 0));

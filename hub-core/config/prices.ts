@@ -1,6 +1,6 @@
 /** List prices of Cloudflare's Workers Paid plan in USD per 30 days. All cost estimates use them. */
 
-export const PRICES_AS_OF = "2026-11";
+export const PRICES_AS_OF = "2026-12";
 export const MONTH_MS = 30 * 24 * 3_600_000;
 /** Monthly base fee of the plan. */
 export const PLAN_USD = 5;
@@ -17,16 +17,22 @@ export interface Price {
   readonly per: number;
   /** Free units per month and account. */
   readonly included: number;
+  /** Billable usage is rounded up to a multiple of `per`. */
+  readonly roundsUp?: true;
 }
 
 export const PRICES = {
   edge_requests: { item: "edge requests", usd: 0.3, per: 1e6, included: 10e6 },
   edge_cpu_ms: { item: "edge CPU, ms", usd: 0.02, per: 1e6, included: 30e6 },
-  hub_requests: { item: "hub requests, alarms and messages/20", usd: 0.15, per: 1e6, included: 1e6 },
-  hub_gb_seconds: { item: "hubs awake, GB-s", usd: 12.5, per: 1e6, included: 400_000 },
+  hub_requests: { item: "hub requests, alarms and messages/20", usd: 0.15, per: 1e6, included: 1e6, roundsUp: true },
+  hub_gb_seconds: { item: "hubs awake, GB-s", usd: 12.5, per: 1e6, included: 400_000, roundsUp: true },
   rows_read: { item: "rows read", usd: 0.001, per: 1e6, included: 25e9 },
   rows_written: { item: "rows written", usd: 1, per: 1e6, included: 50e6 },
   stored_gb: { item: "stored, GB", usd: 0.2, per: 1, included: 5 },
+  log_gb: { item: "logs and traces, GB", usd: 0.25, per: 1, included: 50 },
+  log_stored_gb: { item: "logs and traces stored, GB", usd: 0.1, per: 1, included: 12 },
+  exported_logs: { item: "log lines exported", usd: 0.05, per: 1e6, included: 10e6 },
+  exported_spans: { item: "spans exported", usd: 0.05, per: 1e6, included: 10e6 },
 } as const satisfies Record<string, Price>;
 
 export type Meter = keyof typeof PRICES;

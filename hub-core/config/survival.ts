@@ -8,6 +8,8 @@ import type { FederationHub } from "./federation-file.ts";
 export interface GroupMember extends Electable {
   /** True if the member is up and able to vote. */
   readonly alive: boolean;
+  /** The region with which the member fails. Defaults to its own. Voters are still chosen by `region`. */
+  readonly failureDomain?: RegionId | undefined;
 }
 
 export interface RegionLoss {
@@ -45,6 +47,7 @@ export function survivalOf(
   const up = members.filter(({ hubId, alive }) => alive && voting.has(hubId));
   const needed = requiredVotes(voters.length, threshold);
   const regions = [...new Set(members.map(({ region }) => region))];
+  const domains = [...new Set(members.map(domainOf))];
   return {
     group,
     members: members.map(({ hubId }) => hubId),
@@ -54,12 +57,16 @@ export function survivalOf(
     votes: up.length,
     mayLose: Math.max(0, up.length - needed),
     inOneRegion: regions.length === 1,
-    atRisk: regions.length === 1 ? [] : regions.map((region) => lossOf(region, up)).filter(({ left }) => left < needed),
+    atRisk: regions.length === 1 ? [] : domains.map((region) => lossOf(region, up)).filter(({ left }) => left < needed),
   };
 }
 
+function domainOf({ failureDomain, region }: GroupMember): RegionId {
+  return failureDomain ?? region;
+}
+
 function lossOf(region: RegionId, up: readonly GroupMember[]): RegionLoss {
-  const voters = up.filter((member) => member.region === region).map(({ hubId }) => hubId);
+  const voters = up.filter((member) => domainOf(member) === region).map(({ hubId }) => hubId);
   return { region, voters, left: up.length - voters.length };
 }
 
@@ -72,7 +79,7 @@ export interface PlannedGroup {
 }
 
 /** The groups that these hubs make up, in the order of their parents. */
-export function plannedGroups(hubs: readonly PlacedHub[]): PlannedGroup[] {
+export function plannedGroups(hubs: readonly PlacedHub[], domains?: ReadonlyMap<RegionId, RegionId>): PlannedGroup[] {
   return hubs.flatMap((parent) => {
     const id = downGroupOf(parent);
     if (id === null) return [];
@@ -85,6 +92,7 @@ export function plannedGroups(hubs: readonly PlacedHub[]): PlannedGroup[] {
           region,
           isParent: hubId === parent.id,
           alive: true,
+          failureDomain: domains?.get(region),
         })),
       },
     ];

@@ -2,17 +2,25 @@
 import {
   type Bill,
   type Federation,
+  type HubWork,
   hubUsage,
   monthlyBill,
+  resolveObservability,
   summedUsage,
   type Usage,
 } from "../../hub-core/config/index.ts";
 import { type ClientTraffic, hubCalls } from "./hub-calls.ts";
 import { type BilledProfile, idleWork } from "./idle-work.ts";
 import measured from "./measured.json" with { type: "json" };
+import { telemetryUsage } from "./telemetry-usage.ts";
 
 const HOUR_MS = 3_600_000;
-const MONTH_SECONDS = 30 * 24 * 3_600;
+const MONTH_HOURS = 30 * 24;
+const MONTH_SECONDS = MONTH_HOURS * 3_600;
+/** A cautious assumption. The call itself is short, but the gossip that it causes can hold timers and sockets. */
+const AWAKE_MS_PER_CALL = 1_000;
+/** Also an assumption. Hubs log changes, but not their periodic work. */
+const LINES_PER_HUB_HOUR = 60;
 /** Cron invocations per month (see `crons` in wrangler.toml). Each one calls every hub of the region. */
 const WAKING_CALLS = MONTH_SECONDS / 300;
 
@@ -23,19 +31,41 @@ export interface Traffic extends ClientTraffic {
 }
 
 export function expectedBill(federation: Federation, profile: BilledProfile, traffic: Traffic): Bill {
-  const { regions, hubs } = federation;
-  const idle = federation.hubs.map((hub): Usage => {
-    const work = idleWork(federation, hub, profile);
-    // Requests from other regions pass through the edge. A local hub has no peers in other regions.
-    const outside = hub.tier === "local" ? 0 : (work.requests * MONTH_SECONDS) / 3_600;
-    return { ...hubUsage(work, HOUR_MS), edge_requests: outside };
-  });
-  const others = [
+  return monthlyBill(expectedUsage(federation, profile, traffic));
+}
+
+export function expectedUsage(federation: Federation, profile: BilledProfile, traffic: Traffic): Usage {
+  const { regions, hubs, observability } = federation;
+  const calls = new Map(hubCalls(federation, traffic).map(({ hub, calls_per_second }) => [hub, calls_per_second]));
+  const usages = [
     waking(regions.length, hubs.length),
     scraped(regions.length, hubs.length, traffic.scrapeInterval),
-    asked(federation, traffic),
+    asked(traffic),
   ];
-  return monthlyBill(summedUsage([...idle, ...others]));
+  let invocations = usages.reduce(
+    (sum, { edge_requests = 0, hub_requests = 0 }) => sum + edge_requests + hub_requests,
+    0,
+  );
+  for (const hub of hubs) {
+    const idle = idleWork(federation, hub, profile);
+    const work = withCalls(idle, calls.get(hub.id) ?? 0);
+    // Requests from other regions pass through the edge. A local hub has no peers in other regions.
+    const outside = hub.tier === "local" || regions.length === 1 ? 0 : idle.requests * MONTH_HOURS;
+    usages.push({ ...hubUsage(work, HOUR_MS), edge_requests: outside });
+    invocations += outside + (work.requests + work.alarmsRung + work.messagesReceived) * MONTH_HOURS;
+  }
+  const lines = hubs.length * LINES_PER_HUB_HOUR * MONTH_HOURS + (traffic.hubRps ?? 0) * MONTH_SECONDS;
+  return summedUsage([...usages, telemetryUsage(resolveObservability(observability), lines, invocations)]);
+}
+
+/** Adds the calls of edges to an idle hour. */
+function withCalls(idle: HubWork, perSecond: number): HubWork {
+  const calls = perSecond * 3_600;
+  return {
+    ...idle,
+    requests: idle.requests + calls,
+    awakeMs: Math.min(HOUR_MS, idle.awakeMs + calls * AWAKE_MS_PER_CALL),
+  };
 }
 
 function waking(regions: number, hubs: number): Usage {
@@ -48,12 +78,11 @@ function scraped(regions: number, hubs: number, interval: number): Usage {
   return { edge_requests: regions * times, hub_requests: hubs * times, rows_written: hubs * times };
 }
 
-function asked(federation: Federation, traffic: ClientTraffic): Usage {
-  const calls = hubCalls(federation, traffic).reduce((sum, hub) => sum + hub.calls_per_second, 0);
-  const questions = traffic.rps * MONTH_SECONDS;
+function asked({ rps, hubRps = 0 }: ClientTraffic): Usage {
+  const requests = rps * MONTH_SECONDS;
   return {
-    edge_requests: questions,
-    edge_cpu_ms: questions * measured.edgeCpuMsPerRequest,
-    hub_requests: calls * MONTH_SECONDS,
+    edge_requests: requests,
+    edge_cpu_ms: requests * measured.edgeCpuMsPerRequest,
+    rows_written: hubRps * MONTH_SECONDS,
   };
 }

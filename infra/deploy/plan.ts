@@ -4,6 +4,7 @@ import type { Deployable } from "./deployable.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";
 import { type HubCalls, hubCalls, isolatesOf } from "./hub-calls.ts";
 import type { BilledProfile } from "./idle-work.ts";
+import { paidPlanReasons } from "./paid-plan.ts";
 import { inOrder } from "./roll-out-order.ts";
 import { type Secret, secretStates } from "./secrets.ts";
 
@@ -41,6 +42,8 @@ export interface Plan {
   /** Busy edge isolates in each region. */
   readonly isolates: number;
   readonly hub_calls: readonly HubCalls[];
+  /** The limits of the free plan that the federation exceeds. */
+  readonly paid_plan_reasons: readonly string[];
   readonly bills: Readonly<Partial<Record<BilledProfile, Bill>>>;
 }
 
@@ -75,6 +78,7 @@ export function planOf(
     scrape_interval: traffic.scrapeInterval,
     isolates: isolatesOf(federation, traffic),
     hub_calls: hubCalls(federation, traffic),
+    paid_plan_reasons: paidPlanReasons(federation, traffic),
     bills: Object.fromEntries(profiles.map((profile) => [profile, expectedBill(federation, profile, traffic)])),
   };
 }

@@ -5,11 +5,13 @@ import { join } from "node:path";
 import { buildConsole } from "../console/build.ts";
 import { bundleWorker } from "../local/bundle.ts";
 import type { Deployable } from "./deployable.ts";
+import { withOwnSettings } from "./own-settings.ts";
+import { readEditedConfig } from "./repository-files.ts";
 import { renderWranglerToml } from "./wrangler-toml.ts";
 
 export interface Workspace {
   readonly config: string;
-  /** Hash of the code, the console and the federation. */
+  /** Hash of the code, the console, the federation and the user's wrangler.toml. */
   readonly build: string;
 }
 
@@ -19,8 +21,19 @@ export async function writeWorkspace(deployable: Deployable, stateDir: string): 
   const directory = join(stateDir, "deploy", deployable.federation.name);
   const [{ hash }, { page }] = await Promise.all([bundleWorker(directory), buildConsole()]);
   const json = JSON.stringify(deployable.bundled, null, 2);
-  const build = createHash("sha256").update(hash).update(page).update(json).digest("hex").slice(0, BUILD_LENGTH);
-  const toml = renderWranglerToml(deployable, { directory, federation: "federation.json", build });
+  const edited = await readEditedConfig(deployable);
+  // Another federation must not take over these routes or this account.
+  const own = edited?.federation === deployable.federation.name ? edited : null;
+  const identity = createHash("sha256")
+    .update(hash)
+    .update(page)
+    .update(json)
+    .update(JSON.stringify(own?.edited ?? null));
+  const build = identity.digest("hex").slice(0, BUILD_LENGTH);
+  const toml = withOwnSettings(
+    renderWranglerToml(deployable, { directory, federation: "federation.json", build }),
+    own,
+  );
   const config = join(directory, "wrangler.toml");
   await Promise.all([writeFile(join(directory, "federation.json"), `${json}\n`), writeFile(config, toml)]);
   return { config, build };

@@ -1,7 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { parse } from "smol-toml";
 import { expect, test } from "vitest";
 import { deployable } from "./deployable.ts";
+import { withOwnSettings } from "./own-settings.ts";
 import { repositoryFiles } from "./repository-files.ts";
 import { isWrittenByMpreg, renderWranglerToml } from "./wrangler-toml.ts";
 
@@ -43,4 +45,46 @@ test.each([
   ['name = "mpreg"', false],
 ])("%s marks a generated file: %s", (toml, expected) => {
   expect(isWrittenByMpreg(toml)).toBe(expected);
+});
+
+test("invocation logs and traces are off unless the federation file asks for them", () => {
+  expect(parse(rendered("")).observability).toMatchObject({
+    logs: { invocation_logs: false },
+    traces: { enabled: false },
+  });
+  const exported =
+    "observability: { logs: { otlp_destinations: [loki], persist: false }, traces: { otlp_destinations: [tempo] } }";
+  expect(parse(rendered("", exported)).observability).toMatchObject({
+    logs: { destinations: ["loki"], persist: false },
+    traces: { enabled: true, head_sampling_rate: 0.01, destinations: ["tempo"] },
+  });
+  expect(() => rendered("", exported.replace("loki", '"https://loki.test"'))).toThrow(/not its URL/);
+});
+
+test("the user's settings survive a change of the federation file, and outdated ones do not", () => {
+  const before = rendered(', url: "https://old.acme.test"');
+  const after = rendered(', url: "https://new.acme.test"', "limits: { max_requests_per_client: 500 }");
+  const rewritten = (edited: string, base = before) =>
+    withOwnSettings(after, { base: parse(base), edited: parse(edited) });
+  expect(rewritten(before)).toBe(after);
+  const edited = `logpush = true\n${before}tail_consumers = [{ service = "tail" }]\n`
+    .replace("routes = [", 'routes = ["acme.test/api/*", ')
+    .replace("invocation_logs = false", 'invocation_logs = true\ndestinations = ["mine"]')
+    .replace(/limit = \d+/, "limit = 7")
+    .replace(/compatibility_date = ".*"/, 'compatibility_date = "2020-01-01"');
+  const result = rewritten(edited);
+  expect(parse(result)).toMatchObject({
+    logpush: true,
+    compatibility_date: parse(after).compatibility_date,
+    observability: { logs: { invocation_logs: true, destinations: ["mine"] } },
+    env: {
+      "eu-west": {
+        routes: ["acme.test/api/*", { pattern: "new.acme.test" }],
+        tail_consumers: [{ service: "tail" }],
+        ratelimits: [{ simple: { limit: 500 } }],
+      },
+    },
+  });
+  expect(isWrittenByMpreg(result)).toBe(true);
+  expect(rewritten(result, after)).toBe(result);
 });

@@ -1,7 +1,7 @@
 /** Renders wrangler.toml for a federation: one environment per region, each with its own script, hubs and blast radius. */
 
 import { relative } from "node:path";
-import { scriptOf } from "../../hub-core/config/index.ts";
+import { type Observability, resolveObservability, type Signal, scriptOf } from "../../hub-core/config/index.ts";
 import { CONSOLE_FILES } from "../console/build.ts";
 import { DEVELOPMENT_ENTRY, IS_BUILT, WORKER_ENTRY } from "../package/layout.ts";
 import type { BundledFederation, Deployable } from "./deployable.ts";
@@ -90,12 +90,37 @@ function address(url: string | undefined): string {
   return `workers_dev = false\nroutes = [{ pattern = "${host}", custom_domain = true }]\n`;
 }
 
+function observability({ logs, traces, invocationLogs }: Observability): string {
+  return `[observability]
+enabled = ${logs.samplingRate + traces.samplingRate > 0}
+# Queries can contain tickets, tokens and sticky keys.
+redact_query_string = true
+
+[observability.logs]
+invocation_logs = ${invocationLogs}${signal(logs, true)}
+
+[observability.traces]${signal(traces, false)}`;
+}
+
+/** Omits Cloudflare's defaults, which would override what the user sets directly under `[observability]`. */
+function signal({ samplingRate, destinations, persist }: Signal, isOnByDefault: boolean): string {
+  if (samplingRate === 0) return "\nenabled = false";
+  return [
+    "",
+    ...(isOnByDefault && destinations.length === 0 ? [] : ["enabled = true"]),
+    ...(samplingRate === 1 ? [] : [`head_sampling_rate = ${samplingRate}`]),
+    ...(destinations.length === 0 ? [] : [`destinations = ${JSON.stringify(destinations)}`]),
+    ...(persist ? [] : ["persist = false"]),
+  ].join("\n");
+}
+
 const head = (
-  { file }: Deployable,
+  { file, federation }: Deployable,
   placed: Placed,
 ): string => `# One environment per region: npx wrangler deploy --env us-east
 # ${WRITTEN_BY} from ${file}, which also names each region's URL. Two secrets per
 # environment: MPREG_PEER_KEY (hubs know each other by it) and JWT_SECRET_KEY (users' tokens are signed with it).
+# Settings that you add here are kept when the file is written again. Comments are not.
 name = "mpreg"
 compatibility_date = "2026-11-01"
 # Regions are scripts of one account: without it the platform refuses to fetch from one to another (error 1042).
@@ -110,8 +135,7 @@ ${development(placed)}
 [triggers]
 crons = ["*/5 * * * *"]
 
-[observability]
-enabled = true
+${observability(resolveObservability(federation.observability))}
 
 [alias]
 "./federation.json" = ${JSON.stringify(`./${placed.federation}`)}

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { deployable } from "../../infra/deploy/deployable.ts";
+import { DEPLOY, wrangler } from "../../infra/deploy/wrangler.ts";
 import { renderWranglerToml } from "../../infra/deploy/wrangler-toml.ts";
 import { DEFAULT_TOPOLOGY } from "../../infra/local/topology.ts";
 import { ROOT } from "../../infra/package/layout.ts";
@@ -21,6 +22,10 @@ const LACKS_REGION = { code: 1, prints: /Nothing was uploaded. Without --env/ };
 const topology = parseDocument(readFileSync(DEFAULT_TOPOLOGY, "utf8"));
 const { federation, obstacles } = deployable(String(topology), DEFAULT_TOPOLOGY);
 topology.setIn(["federation", "workers_subdomain"], "acme");
+topology.set("observability", {
+  logs: { otlp_destinations: ["logs"] },
+  traces: { otlp_destinations: ["traces"], persist: false },
+});
 const addressed = deployable(String(topology), DEFAULT_TOPOLOGY);
 const directory = mkdtempSync(join(tmpdir(), "mpreg-deploy-"));
 const config = join(directory, "wrangler.toml");
@@ -52,6 +57,11 @@ for (const { name, command, code, prints } of checks) {
   console.log(`${isPassed ? "ok    " : "FAILED"}  ${name.padEnd(16)}  ${isPassed ? printed : stdout + stderr}`);
   if (!isPassed) failed += 1;
 }
+Object.assign(process.env, OFFLINE);
+const bindings = await wrangler({ config, hidden: [] }, regions[0] ?? "", [...DEPLOY, "--dry-run"], { A_SECRET: "x" });
+const hasSecret = bindings.includes("env.A_SECRET");
+console.log(hasSecret ? "ok      --secrets-file" : `FAILED  --secrets-file  ${bindings}`);
+if (!hasSecret) failed += 1;
 rmSync(directory, { recursive: true });
-console.log(`${checks.length - failed} passed, ${failed} failed`);
+console.log(`${checks.length + 1 - failed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);

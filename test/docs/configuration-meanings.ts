@@ -26,6 +26,16 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "clusters[].services[].capacity": "The number of concurrent requests that the service can handle.",
   "clusters[].namespace": "The namespace of the demo cluster.",
   "clusters[].jurisdiction": "A label, such as `eu`, that routing requests can require.",
+  "observability.logs.sampling_rate":
+    "The share of invocations whose log lines Cloudflare collects. The default is 1, and 0 turns logs off.",
+  "observability.logs.otlp_destinations":
+    "The destinations to which Cloudflare [exports](MONITORING.md#export-logs-and-traces) logs.",
+  "observability.logs.persist": "Whether Cloudflare also stores the logs. The default is true.",
+  "observability.logs.invocations": "Adds a line for every request, alarm and socket message. The default is false.",
+  "observability.traces.sampling_rate":
+    "The share of requests that Cloudflare traces. The default is 0.01 if the file has a `traces` section, and otherwise 0.",
+  "observability.traces.otlp_destinations": "The destinations to which Cloudflare exports traces.",
+  "observability.traces.persist": "Whether Cloudflare also stores the traces. The default is true.",
   "latency[].between": "The ids of two regions.",
   "latency[].rtt_ms": "The round-trip time between the two regions, which a local planet emulates.",
 

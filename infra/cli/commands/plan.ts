@@ -3,6 +3,7 @@ import { relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
 import { type Deployable, readDeployable } from "../../deploy/deployable.ts";
 import type { BilledProfile } from "../../deploy/idle-work.ts";
+import { paidPlanLines } from "../../deploy/paid-plan.ts";
 import { type Plan, planOf } from "../../deploy/plan.ts";
 import { REPOSITORY, writeRepositoryFiles } from "../../deploy/repository-files.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../local/topology.ts";
@@ -66,6 +67,8 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
       ...hubCallLines(planned),
       "",
       billTable(planned),
+      "",
+      ...paidPlanLines(planned.paid_plan_reasons),
       "",
       ...nextLines(planned, topology),
     ].join("\n"),

@@ -2,7 +2,9 @@
 import { inMillionths } from "../../../hub-core/common/required-votes.ts";
 import {
   type Federation,
+  failureDomains,
   type NodeFile,
+  placementWarnings,
   plannedGroups,
   survivalBySize,
   survivalOf,
@@ -40,9 +42,9 @@ export interface Survives {
 /** The empty report, used for invalid files. */
 export const NOTHING_SURVIVES: Survives = { survives: null, survives_by_size: null, warnings: [] };
 
-export function survivesOfFederation({ hubs, settings, warnings = [] }: Federation): Survives {
+export function survivesOfFederation({ regions, hubs, settings, warnings = [] }: Federation): Survives {
   const { threshold } = settings.consensus;
-  const groups = plannedGroups(hubs);
+  const groups = plannedGroups(hubs, failureDomains(regions));
   return {
     survives: groups.map(({ id, members }) => {
       const survival = survivalOf(id, members, inMillionths(threshold));
@@ -56,7 +58,11 @@ export function survivesOfFederation({ hubs, settings, warnings = [] }: Federati
       };
     }),
     survives_by_size: null,
-    warnings: [...groups.flatMap((group) => survivalWarnings(group, threshold)), ...warnings],
+    warnings: [
+      ...groups.flatMap((group) => survivalWarnings(group, threshold)),
+      ...placementWarnings(regions),
+      ...warnings,
+    ],
   };
 }
 

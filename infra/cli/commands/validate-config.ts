@@ -11,6 +11,7 @@ import {
   parseFederationFile,
   parseNodeFile,
 } from "../../../hub-core/config/index.ts";
+import { paidPlanLines, paidPlanReasons } from "../../deploy/paid-plan.ts";
 import { readText, UnusablePath } from "../../local/files.ts";
 import { readCertificates } from "../../node/certificates.ts";
 import { EXIT } from "../errors.ts";
@@ -25,6 +26,8 @@ interface Verdict extends Survives {
   readonly kind: FileKind | null;
   readonly summary: string;
   readonly errors: readonly ConfigError[];
+  /** Set for a valid federation file. */
+  readonly paid_plan_reasons?: readonly string[];
 }
 
 interface ValidateOptions {
@@ -71,7 +74,15 @@ async function judge(file: string): Promise<Verdict> {
     if (!parsed.ok) return { file, valid: false, kind, summary: "", errors: parsed.errors, ...NOTHING_SURVIVES };
     const { name, regions, hubs, clusters } = parsed.value;
     const summary = `federation ${name}: ${regions.length} regions, ${hubs.length} hubs, ${clusters.length} clusters`;
-    return { file, valid: true, kind, summary, errors: [], ...survivesOfFederation(parsed.value) };
+    return {
+      file,
+      valid: true,
+      kind,
+      summary,
+      errors: [],
+      ...survivesOfFederation(parsed.value),
+      paid_plan_reasons: paidPlanReasons(parsed.value),
+    };
   }
   if (kind === "cluster") {
     const parsed = parseClusterFile(text, process.env);
@@ -101,7 +112,9 @@ async function judge(file: string): Promise<Verdict> {
 
 function lines(verdict: Verdict): string {
   const caveat = verdict.warnings.length > 0 ? ", with warnings below" : "";
-  if (verdict.valid) return [`${verdict.file}: ok (${verdict.summary})${caveat}`, ...survivalLines(verdict)].join("\n");
+  const plan = verdict.paid_plan_reasons ? ["", ...paidPlanLines(verdict.paid_plan_reasons)] : [];
+  if (verdict.valid)
+    return [`${verdict.file}: ok (${verdict.summary})${caveat}`, ...survivalLines(verdict), ...plan].join("\n");
   const count = verdict.errors.length === 1 ? "1 error" : `${verdict.errors.length} errors`;
   return [...verdict.errors.map((error) => formatError(error, verdict.file)), `${verdict.file}: ${count}`].join("\n");
 }

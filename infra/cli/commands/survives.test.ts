@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { deployable } from "../../deploy/deployable.ts";
+import { survivesOfFederation } from "./survives.ts";
+
+/** With a fourth region, there are five voters. The first region has two, and a write needs three. */
+function survives(...hints: string[]) {
+  const regions = [...hints, "oc"].map((location_hint, i) => ({
+    id: `r${i}`,
+    coordinates: { latitude: i, longitude: 0 },
+    location_hint,
+  }));
+  const hubs = [
+    { id: "top", region: "r0", hub_tier: "global" },
+    ...regions.map(({ id }) => ({ id: `hub-${id}`, region: id, hub_tier: "regional", parent_hub: "top" })),
+  ];
+  return survivesOfFederation(deployable(JSON.stringify({ federation: { name: "f" }, regions, hubs }), "f").federation);
+}
+
+test.each([
+  [["enam", "enam", "apac"], []],
+  [["enam", "sam", "apac"], ["r0"]],
+  [["afr", "enam", "weur"], ["r2"]],
+  [["me", "me", "enam"], ["r0"]],
+  [["wnam", "sam", "apac"], []],
+])("with the hints %j, writes stop without %j", (hints, atRisk) => {
+  expect(survives(...hints).survives?.[0]?.regions_at_risk).toEqual(atRisk);
+});
+
+test("a hint at which no objects run causes a warning", () => {
+  expect(survives("wnam", "sam", "apac").warnings).toEqual([expect.stringMatching(/r1: .* in sam, .* in enam$/)]);
+});

@@ -1,0 +1,56 @@
+/** Carries the user's edits of wrangler.toml into a newly generated one, with a three-way merge. */
+import { isDeepStrictEqual } from "node:util";
+import { parse, stringify, type TomlTable, type TomlValue } from "smol-toml";
+
+/** The user's file, and what MPREG generates for the federation from which that file was written. */
+export interface EditedConfig {
+  readonly edited: TomlTable;
+  readonly base: TomlTable;
+}
+
+/** The code depends on these keys. A difference in them may also come from an earlier version of MPREG. */
+const MANAGED =
+  /^(env\.[^.]+\.)?(name|main|build|compatibility_date|alias|assets|rules|migrations|durable_objects|vars\.MPREG_(REGION|BUILD))$/;
+
+type Value = TomlValue | undefined;
+
+export function withOwnSettings(generated: string, own: EditedConfig | null): string {
+  if (own === null) return generated;
+  const fresh = parse(generated);
+  const settings = stringify(merged(own.base, own.edited, fresh, []));
+  if (settings === stringify(fresh)) return generated;
+  const [heading = ""] = /^(#.*\n)*/.exec(generated) ?? [];
+  return heading + settings;
+}
+
+function merged(base: Value, edited: Value, fresh: Value, path: readonly string[]): Value {
+  if (edited === undefined || isDeepStrictEqual(base, edited) || MANAGED.test(path.join("."))) return fresh;
+  if (base === undefined && fresh === undefined) return edited;
+  if (Array.isArray(edited)) return mergedList(listOf(base), edited, listOf(fresh));
+  if (isTable(edited) && isTable(fresh)) {
+    const entries = Object.keys({ ...fresh, ...edited }).map((key) => [
+      key,
+      merged(isTable(base) ? base[key] : undefined, edited[key], fresh[key], [...path, key]),
+    ]);
+    return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+  }
+  // If both changed, the federation file wins.
+  return isDeepStrictEqual(base, fresh) ? edited : fresh;
+}
+
+/** Applies the federation file's additions and removals to the user's list. */
+function mergedList(base: TomlValue[], edited: TomlValue[], fresh: TomlValue[]): TomlValue[] {
+  const has = (list: TomlValue[], item: TomlValue): boolean => list.some((each) => isDeepStrictEqual(each, item));
+  const nameOf = (item: TomlValue): TomlValue => (isTable(item) ? (item.name ?? item.pattern ?? item) : item);
+  const added = fresh.filter((item) => !has(base, item));
+  const kept = edited.filter((item) => (has(fresh, item) || !has(base, item)) && !has(added.map(nameOf), nameOf(item)));
+  return [...kept, ...fresh.filter((item) => !has(kept.map(nameOf), nameOf(item)))];
+}
+
+function listOf(value: Value): TomlValue[] {
+  return Array.isArray(value) ? value : [];
+}
+
+function isTable(value: Value): value is TomlTable {
+  return typeof value === "object" && !Array.isArray(value) && !(value instanceof Date);
+}

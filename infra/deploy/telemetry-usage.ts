@@ -1,0 +1,25 @@
+/** Estimates the volume of logs and traces. The sizes are assumptions, because only Cloudflare can measure them. */
+import type { Observability, Usage } from "../../hub-core/config/index.ts";
+
+/** A line of MPREG has 200 to 400 bytes, and Cloudflare adds the invocation's metadata. */
+const GB_PER_EVENT = 1e-6;
+/** One for the handler, and one for a call or a storage operation. */
+const SPANS_PER_INVOCATION = 2;
+const RETENTION_MONTHS = 7 / 30;
+
+/** `lines` counts MPREG's own log lines in a month, and `invocations` all requests, alarms and socket messages. */
+export function telemetryUsage(
+  { logs, traces, invocationLogs }: Observability,
+  lines: number,
+  invocations: number,
+): Usage {
+  const logEvents = (lines + (invocationLogs ? invocations : 0)) * logs.samplingRate;
+  const spans = invocations * SPANS_PER_INVOCATION * traces.samplingRate;
+  const ingested = ((logs.persist ? logEvents : 0) + (traces.persist ? spans : 0)) * GB_PER_EVENT;
+  return {
+    log_gb: ingested,
+    log_stored_gb: ingested * RETENTION_MONTHS,
+    exported_logs: logEvents * logs.destinations.length,
+    exported_spans: spans * traces.destinations.length,
+  };
+}
