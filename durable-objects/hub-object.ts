@@ -7,14 +7,17 @@ import { type Reply, refused } from "../hub-core/common/problem.ts";
 import type { HubIdentity, Millis, Tier } from "../hub-core/common/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
 import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
+import { dataCentreOf, isDiagnostic, ScratchObject } from "./diagnostics/index.ts";
 import { HubProcess, type HubProcessOptions } from "./hub-process.ts";
+import { closeQuietly } from "./links/index.ts";
 import { consoleLog, type Log, logLevelOf, recentLinesOf } from "./logs/index.ts";
 import { type RpcMessage, received, sent } from "./rpc-message.ts";
 import type { Redemption } from "./used-tickets.ts";
 
 export class HubObject extends DurableObject<Env> {
-  /** Null if the object is not a hub of this deployment. It then stores nothing and rejects all requests. */
+  /** Null if the object is not a hub of this deployment. It then stores nothing and serves only diagnostics. */
   #process: HubProcess | null = null;
+  readonly #scratch = new ScratchObject(this.ctx, this.env);
 
   constructor(ctx: DurableObjectState, env: Env, sessionApi: HubProcessOptions["sessionApi"]) {
     super(ctx, env);
@@ -68,8 +71,9 @@ export class HubObject extends DurableObject<Env> {
 
   /** Handles WebSocket upgrades and POSTs from peers. All other requests arrive through `ask`. */
   override async fetch(request: Request): Promise<Response> {
-    if (!this.#process) return Response.json({ code: "hub_unknown" }, { status: 404 });
+    if (!this.#process) return this.#scratch.fetch(request);
     this.#process.calls.invokedByFetch(request.headers);
+    if (isDiagnostic(request, "location")) return Response.json(await dataCentreOf(readDeployment(this.env)));
     const { sessions, agents, links } = this.#process;
     return sessions.accept(request) ?? agents.accept(request) ?? links.accept(request);
   }
@@ -81,6 +85,7 @@ export class HubObject extends DurableObject<Env> {
   }
 
   override webSocketClose(socket: WebSocket): void {
+    if (!this.#process) closeQuietly(socket, 1000, "done");
     this.#process?.calls.invokedBySocket();
     if (this.#process?.sessions.ended(socket)) return;
     if (!this.#process?.agents.ended(socket)) this.#process?.links.ended(socket);
@@ -91,7 +96,7 @@ export class HubObject extends DurableObject<Env> {
   }
 
   override alarm(): void {
-    this.#process?.alarm();
+    (this.#process ?? this.#scratch).alarm();
   }
 
   #unknown(): Reply {

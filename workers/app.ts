@@ -11,6 +11,7 @@ import { backupRoutes, MAX_BACKUP_BYTES } from "./backup/index.ts";
 import { consensusRoutes } from "./consensus/index.ts";
 import { consulRoutes } from "./consul/index.ts";
 import { decisionsRoutes } from "./decisions/index.ts";
+import { diagnosticRoutes } from "./diagnostics/index.ts";
 import { discoveryRoutes } from "./discovery/index.ts";
 import { dnsRoutes } from "./dns/index.ts";
 import { DOCS_STYLE, renderDocs, withExamples } from "./docs/index.ts";
@@ -99,6 +100,7 @@ const routes = base
   .route("/", auditRoutes)
   .route("/", logRoutes)
   .route("/", backupRoutes)
+  .route("/", diagnosticRoutes)
   .route("/", peerRoutes)
   .route("/", doubtRoutes);
 

@@ -6,6 +6,7 @@ export {
   type FederationCluster,
   type FederationHub,
   type FederationRegion,
+  LOCATION_HINTS,
   parseFederationFile,
   writtenFederation,
 } from "./federation-file.ts";

@@ -14,6 +14,7 @@ export const EXAMPLES: readonly string[] = [
   "mpreg watch --only clusters",
   "mpreg audit --action cluster --since 12h",
   "mpreg topology --clusters",
+  "mpreg verify https://us-east.example.com https://eu-west.example.com",
   "mpreg network-test --target https://eu-west.example.com",
   "mpreg clusters list --service checkout --state critical",
   "mpreg clusters show london-1",

@@ -59,6 +59,10 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       description: "Show the nodes and edges of the routing graph.",
       load: async () => (await import("./commands/topology.ts")).topologyCommand,
     },
+    verify: {
+      description: "Test a deployed federation from end to end.",
+      load: async () => (await import("./commands/verify.ts")).verifyCommand,
+    },
     "network-test": {
       description: "Test DNS, TCP, HTTP and WebSocket access to an edge.",
       load: async () => (await import("./commands/network-test.ts")).networkTestCommand,

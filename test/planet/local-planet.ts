@@ -97,10 +97,10 @@ export class LocalPlanet {
   }
 
   /** Returns when all hubs and clusters are healthy. */
-  async start(): Promise<PlanetState> {
+  async start(...flags: readonly string[]): Promise<PlanetState> {
     const port = await freePort();
     const { code, stdout, stderr } = await this.mpreg(
-      ...["start", "--detach", "--json", "--topology", this.topology, "--port", String(port)],
+      ...["start", "--detach", "--json", "--topology", this.topology, "--port", String(port), ...flags],
     );
     if (code !== 0) throw new Error(`mpreg start ended with ${code}:\n${stderr}${stdout}`);
     this.#state = JSON.parse(stdout) as PlanetState;

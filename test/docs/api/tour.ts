@@ -148,6 +148,11 @@ async function administration(api: Recorder, address: string): Promise<void> {
   const coordinates = { latitude: 53.35, longitude: -6.26 };
   const hub = { hub_id: "regional-eu", tier: "regional", region: "eu-west", parent: "global-hub" };
   await api.call("introduceHubs", {}, [{ ...hub, coordinates, address }]);
+  await api.call("listConfiguredHubs");
+  await api.call("getHubLocation");
+  await api.call("testUpgrade", { to: hub.hub_id });
+  await api.call("testCallChain", { to: hub.hub_id });
+  await api.call("testHibernation");
   await api.call("drainHub");
   await api.call("undrainHub");
   await api.call("shutDownHub", {}, { timeout_ms: 10_000 });

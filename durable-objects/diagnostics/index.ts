@@ -1,0 +1,12 @@
+export {
+  CALLEE,
+  CALLER,
+  type ChainResult,
+  type ChainStep,
+  diagnosticRequest,
+  diagnosticTokens,
+  isDiagnostic,
+  SCRATCH_OBJECTS,
+} from "./contract.ts";
+export { dataCentreOf } from "./data-centre.ts";
+export { IDLE_MS, ScratchObject } from "./scratch-object.ts";

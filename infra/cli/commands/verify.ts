@@ -1,0 +1,112 @@
+/** `mpreg verify`: tests a running federation for what only its platform can show. */
+import { writeFile } from "node:fs/promises";
+import type { Command } from "commander";
+import { readFederationState } from "../../local/federation-state.ts";
+import {
+  CHECK_NAMES,
+  type CheckName,
+  type CheckResult,
+  type Report,
+  type VerifyOptions,
+  verify,
+} from "../../verify/verify.ts";
+import { EXIT, usageError } from "../errors.ts";
+import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
+import { knownName, separateNames } from "../parse-name.ts";
+import { durationMs } from "../parse-time.ts";
+import { onStopSignal } from "../stop-signals.ts";
+import { wrapped } from "../table.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
+import { edgeUrl, webAddress } from "../web-address.ts";
+
+/** Leaves time for the last call and the cleanup within five minutes. */
+const TIME_LIMIT_MS = 210_000;
+
+interface Flags extends TargetOptions {
+  readonly only?: readonly string[];
+  readonly clusterUrl?: string;
+  readonly wait: string;
+  readonly report: string;
+}
+
+export function verifyCommand(command: Command): Command {
+  return withTarget(command)
+    .argument("[urls...]", "edges of the federation (default: those of the local planet or node)")
+    .option("--only <check...>", `run only these checks: ${CHECK_NAMES.join(", ")}`, separateNames)
+    .option("--cluster-url <url>", "a page to health-check and proxy to (default: /health of the last edge)")
+    .option("--wait <seconds>", "how long a check waits for links, routes or a health check", "20")
+    .option("--report <file>", "where to write the report", "mpreg-verify.json")
+    .action(run);
+}
+
+async function run(urls: readonly string[], flags: Flags): Promise<void> {
+  const report = await verify({
+    only: flags.only?.map(checkNamed) ?? CHECK_NAMES,
+    waitMs: durationMs(flags.wait, "--wait", { unit: "s" }),
+    clusterUrl: flags.clusterUrl === undefined ? undefined : webAddress(flags.clusterUrl, "--cluster-url"),
+    edges: await edgesOf(urls, flags),
+    signal: stopSignal(),
+    onStart: (check) => {
+      if (process.stderr.isTTY) step(`checking ${check}`);
+    },
+    onResult: (result) => {
+      endSteps();
+      if (!flags.json) print(false, null, () => resultText(result));
+    },
+  });
+  print(flags.json, report, () => summary(report));
+  await writeFile(flags.report, `${JSON.stringify(report, null, 2)}\n`).catch((error: Error) => {
+    throw usageError(`the report was not written (${error.message}): choose another file with --report`);
+  });
+  progress(`wrote ${flags.report}`);
+  if (!report.passed) process.exitCode = EXIT.failed;
+}
+
+function checkNamed(typed: string): CheckName {
+  const name = knownName(typed, CHECK_NAMES);
+  if (name === undefined) throw usageError(`--only ${typed}: expected one of ${CHECK_NAMES.join(", ")}`);
+  return name as CheckName;
+}
+
+async function edgesOf(urls: readonly string[], flags: Flags): Promise<VerifyOptions["edges"]> {
+  const [first, ...others] = urls.map((url) => ({ url: edgeUrl(url, "URL"), token: flags.token ?? null }));
+  if (first) return [first, ...others];
+  const target = await resolveTarget(flags, "admin");
+  const planet = (flags.url ?? flags.region) === undefined ? await readFederationState(flags.stateDir) : null;
+  const [entry = target, ...rest] = planet?.regions.map(({ url }) => ({ ...target, url })) ?? [];
+  return [entry, ...rest];
+}
+
+/** Aborts the checks instead of ending the process, so that the cleanup still runs. */
+function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  setTimeout(() => stop.abort(new Error("the time limit was reached")), TIME_LIMIT_MS).unref();
+  onStopSignal(
+    () => {
+      progress("stopping after the cleanup");
+      stop.abort(new Error("interrupted"));
+    },
+    () => process.exit(EXIT.failed),
+  );
+  return stop.signal;
+}
+
+function resultText({ check, status, expected, findings }: CheckResult): string {
+  const line = (label: string, text: string): string =>
+    wrapped(`  ${`${label}:`.padEnd(10)}${text}`, terminalWidth(), " ".repeat(12));
+  return [
+    `${check}: ${status}`,
+    line("expected", expected),
+    ...findings.map(({ status, found }) => line(status === "ok" ? "found" : status, found)),
+    ...new Set(findings.flatMap(({ advice }) => (advice ? [line("to do", advice)] : []))),
+    "",
+  ].join("\n");
+}
+
+function summary({ federation, passed, checks, took_ms }: Report): string {
+  const statuses = checks.map(({ status }) => status);
+  const counts = [...new Set(statuses)].map(
+    (status) => `${statuses.filter((each) => each === status).length} ${status}`,
+  );
+  return `${federation} ${passed ? "passed" : "failed"} in ${Math.round(took_ms / 1_000)} s: ${counts.join(", ")}`;
+}

@@ -1,0 +1,1 @@
+export { diagnosticRoutes } from "./routes.ts";
