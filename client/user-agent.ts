@@ -3,7 +3,7 @@
 /** The version must match package.json, which a test verifies. */
 export const USER_AGENT = "mpreg/0.1.0";
 
-/** A browser sends its own header. Setting another would need the edge's permission in a CORS preflight. */
+/** Browsers keep their own `User-Agent`, because a custom one would have to be allowed in a CORS preflight. */
 const IS_BROWSER = typeof navigator !== "undefined" && /^Mozilla\//.test(navigator.userAgent);
 
 /** Like `fetch`, with our `User-Agent` unless the caller has set one. */
