@@ -104,7 +104,7 @@ export class HubObject extends DurableObject<Env> {
   }
 }
 
-/** The tier is "unknown" until the deployment has been read. */
+/** Creates a hub's logger. The tier is "unknown" until the deployment has been read. */
 function logFor(hubId = "(unnamed)", env: Env, tier: Tier | "unknown" = "unknown", level?: LogLevel): Log {
   const context = { node_id: hubId, region: env.MPREG_REGION, hub_tier: tier };
   return consoleLog(logLevelOf(env.MPREG_LOG_LEVEL, level), context, recentLinesOf(hubId));

@@ -30,9 +30,9 @@ import { HubTimers } from "./timers/index.ts";
 import { UsedTickets, withoutTickets } from "./used-tickets.ts";
 import { SOFTWARE_VERSION } from "./version.ts";
 
-/** Allows a cluster's agent and its replacement to be connected at the same time. */
+/** Agent sockets allowed per cluster, so that an agent and its replacement can be connected at the same time. */
 const AGENTS_PER_CLUSTER = 2;
-/** Leaves room for sockets that are in the handshake, being replaced or closing. */
+/** Sockets allowed per configured connection. The extra ones may be in the handshake, being replaced or closing. */
 const SOCKETS_PER_CONNECTION = 4;
 
 export interface HubProcessOptions {
@@ -133,7 +133,8 @@ export class HubProcess {
     // A pending request keeps the object awake.
     const all = this.#awake.during(Promise.all(replies));
     this.#runner.feed({ kind: "requests", asked });
-    // Checking here is enough, because the caller of a shutdown polls until the hub has left.
+    // Disconnect the agents once the hub has left. A shutdown is polled until it completes, so a request always gets
+    // here afterwards.
     if (this.#hub.departure.state === "left") {
       this.agents.dismiss();
       this.sessions.dismiss();
@@ -151,7 +152,7 @@ export class HubProcess {
   alarm(): void {
     this.#hub.metrics.count("storage_alarms_rung_total");
     this.#timers.rang();
-    // After the timers, which would overwrite an alarm that the budget requests.
+    // This must follow `rang()`, which sets the next alarm and would overwrite one that the call budget requests.
     this.calls.invokedByAlarm();
   }
 
@@ -200,7 +201,10 @@ export class HubProcess {
     });
   }
 
-  /** Hubs of the same deployment are reached through their stubs, because a Worker cannot fetch its own URL. */
+  /**
+   * Returns the URL and transport for calling `peer`. Hubs of the same deployment are reached through their stubs,
+   * because a Worker cannot fetch its own URL.
+   */
   #reach(peer: HubIdentity): PeerRoute | null {
     const { env, deployment } = this.#o;
     if (deployment.hosted.includes(peer.hubId)) {

@@ -22,7 +22,10 @@ export class UsedTickets {
     this.#remember = remember;
   }
 
-  /** Expiry is checked here, by the same clock that later forgets the ticket. */
+  /**
+   * Marks a ticket as used. Expiry is checked with this hub's clock, so that a ticket cannot be accepted again after
+   * the hub has forgotten it.
+   */
   redeem(ticketId: string, expiresAt: Millis, now: Millis): Redemption {
     const id = PREFIX + ticketId;
     if (expiresAt <= now) return "expired";

@@ -9,7 +9,10 @@ import type { Caller, Question } from "../../hub-core/hub/index.ts";
 import { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "../../hub-core/registry/index.ts";
 import { closeQuietly } from "../links/index.ts";
 
-/** Peer requests never have this path, so only the edge in front of this hub can open an agent socket. */
+/**
+ * Internal URL that marks a request as an agent's. Peer requests never have this path, so only the edge in front of
+ * this hub can open an agent socket.
+ */
 const AGENT_URL = "https://hub/agent";
 const CALLER_HEADER = "x-mpreg-caller";
 
@@ -50,7 +53,7 @@ export class AgentSockets {
     options.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair("ping", "pong"));
   }
 
-  /** Returns null if the request is not from an agent. */
+  /** Accepts an agent's WebSocket upgrade. Returns null if the request is not from an agent. */
   accept(request: Request): Response | null {
     const header = request.url === AGENT_URL ? request.headers.get(CALLER_HEADER) : null;
     if (header === null) return null;
@@ -69,7 +72,7 @@ export class AgentSockets {
     return true;
   }
 
-  /** Returns false if the socket does not belong to an agent. */
+  /** Handles this event for an agent's socket. Returns false if the socket does not belong to an agent. */
   received(socket: WebSocket, data: ArrayBuffer | string): boolean {
     const known = this.#agents.get(socket);
     if (!known) return false;
@@ -79,7 +82,7 @@ export class AgentSockets {
     return true;
   }
 
-  /** Returns false if the socket does not belong to an agent. */
+  /** Handles this event for an agent's socket. Returns false if the socket does not belong to an agent. */
   ended(socket: WebSocket): boolean {
     const known = this.#agents.get(socket);
     if (!known) return false;

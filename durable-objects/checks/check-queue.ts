@@ -6,9 +6,7 @@
 import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
 import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
 
-/**
- * Enough for a hub's own and adopted clusters. When the queue is full, a check is reported as timed out immediately.
- */
+/** Maximum number of queued health checks. When the queue is full, a new check is reported as timed out. */
 export const MAX_CHECKS_WAITING = 1_024;
 
 /** Calls `done` exactly once. It takes a callback so that the simulator can run the queue on virtual time. */

@@ -6,8 +6,8 @@ import type { Env } from "./env.ts";
 export type HubStub = ReturnType<Env["HUB"]["get"]>;
 
 /**
- * The location hint applies only when the object is first created. The jurisdiction is part of the object's id, so
- * changing it yields a different object with empty storage.
+ * Returns the stub of a hub's Durable Object. The location hint applies only when the object is first created. The
+ * jurisdiction is part of the object's id, so changing it yields a different object with empty storage.
  */
 export function hubObject(
   all: Env["HUB"],

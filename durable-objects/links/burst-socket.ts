@@ -10,7 +10,10 @@ import { closeQuietly } from "./socket-table.ts";
 
 const END = "end";
 export const IDLE_CHECK_MS: DurationMs = 2_000;
-/** Batches per check, in both directions together. A probe and its answer must not keep the socket open. */
+/**
+ * The socket is released if it carries fewer batches than this between two idle checks. A probe and its reply make two,
+ * which must not keep it open.
+ */
 const MIN_BATCHES = 3;
 export const END_TIMEOUT_MS: DurationMs = 10_000;
 

@@ -11,14 +11,23 @@ import type { Dialler } from "./dial.ts";
 /** Depth of the invocation that a request causes at the receiving hub. */
 export const DEPTH_HEADER = "x-mpreg-depth";
 
-/** Half of the platform's limit. A call that waits for a storage write may be attributed to a deeper invocation than we assume. */
+/**
+ * Maximum length of a chain of hubs calling each other. It is only half of the platform's limit, because our count can
+ * be too low: a call that waits for a storage write may be charged to a later, deeper invocation.
+ */
 export const MAX_CALL_DEPTH = 8;
 /** Upper bound for a call from an edge: the client's edge, three forwards, and the hub. */
 const EDGE_CALL_DEPTH = 5;
-/** The platform allows six. Health checks must not time out in a queue behind calls to unreachable peers. */
+/**
+ * Maximum concurrent requests to peers. The platform allows six connections, and one stays free so that health checks
+ * do not queue behind requests to unreachable peers.
+ */
 export const MAX_PEER_CONNECTIONS = 5;
 
-/** A call over the network invokes the peer's edge and then the peer. */
+/**
+ * The call depth and connections that one call uses, by transport. A call over the network invokes the peer's edge and
+ * then the peer.
+ */
 const COSTS = {
   stub: { depth: 1, connections: 0 },
   network: { depth: 2, connections: 1 },
@@ -41,7 +50,7 @@ export class CallBudget {
   readonly #requestAlarm: () => void;
   /** Bounded, because each link and each dial makes one call at a time, and sessions limit their open requests. */
   readonly #waiting = new Set<WaitingCall>();
-  /** Null in the object's constructor. The invocation that created the object follows it. */
+  /** The invocation that calls are charged to. Null until the Durable Object receives its first event. */
   #invocation: Invocation | null = null;
   #isAlarmRequested = false;
 
@@ -60,13 +69,19 @@ export class CallBudget {
     this.#begin(depth);
   }
 
-  /** Without the header the chain may have any length, because the caller may be an older build. */
+  /**
+   * Starts the budget for an incoming request. Older builds send no depth header, so their requests count as maximally
+   * deep.
+   */
   invokedByFetch(headers: Headers): void {
     const depth = Number(headers.get(DEPTH_HEADER));
     this.#begin(Number.isInteger(depth) && depth > 0 ? depth : MAX_CALL_DEPTH);
   }
 
-  /** An event on a hibernated socket can create the object. Its depth is not documented. */
+  /**
+   * Starts the budget if a WebSocket event is the object's first event. The platform does not document the call depth
+   * of such an event, so assume the maximum.
+   */
   invokedBySocket(): void {
     if (!this.#invocation) this.#begin(MAX_CALL_DEPTH);
   }

@@ -37,7 +37,7 @@ const ONLY_SOCKETS: ReadonlySet<number> = new Set([404, 405, 426]);
 
 const UNPROVEN: Verified = { ok: false, reason: "unauthenticated" };
 
-/** Never throws; failures are returned as outcomes. */
+/** Opens a link to a peer. A failure is returned as an outcome and never thrown. */
 export async function dial(options: DialOptions): Promise<Dialled> {
   // Avoid AbortSignal.timeout, which would later close the established socket.
   const { attempt, timeoutMs } = options;
@@ -74,7 +74,7 @@ async function connect(options: DialOptions, signal: AbortSignal): Promise<Diall
   return { kind: "open", socket, proof: verified.claims };
 }
 
-/** Returns null if the peer accepts only WebSockets. */
+/** Opens a link over HTTP POST. Returns null if the peer accepts only WebSockets. */
 async function connectByPosts(options: DialOptions, signal: AbortSignal): Promise<Dialled | null> {
   const { peer, url, tokens, through } = options;
   const { token, jti } = await tokens.issue(peer, crypto.randomUUID(), Date.now());

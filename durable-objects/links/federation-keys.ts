@@ -6,7 +6,7 @@ import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify, type SignJWT
 
 /** "~" is legal in a bearer token (RFC 9110 §11.2) but never occurs in a JWT, so it can separate two JWTs. */
 const SEPARATOR = "~";
-/** The current and the previous key, each verbatim and trimmed. */
+/** Maximum number of signing keys: the current and the previous key, each with and without surrounding white space. */
 const MAX_KEYS = 4;
 
 export class FederationKeys {

@@ -200,7 +200,9 @@ export class PeerLinks {
     this.#release(this.#sockets.close(link, code, reason));
   }
 
-  /** Closes the link if the peer sends a text message or an oversized frame. */
+  /**
+   * Handles a WebSocket message from a peer. Closes the link if the peer sends a text message or an oversized frame.
+   */
   received(socket: WebSocket, data: unknown): void {
     this.#o.metrics.count("federation_socket_messages_total");
     const open = this.#sockets.find(socket);
@@ -264,7 +266,10 @@ export class PeerLinks {
   }
 }
 
-/** This socket does not hibernate, because its link exists only in memory. */
+/**
+ * Accepts a temporary WebSocket for a busy HTTP link. The socket must not hibernate, because the link's state exists
+ * only in memory.
+ */
 function acceptBurst(link: PostedLink, request: Request): Response {
   if (!isUpgrade(request)) return upgradeRequired();
   const { 0: client, 1: server } = new WebSocketPair();

@@ -54,7 +54,7 @@ export class PeerTokens {
     this.#keys = new FederationKeys(options.keys);
   }
 
-  /** The accepting side passes the `jti` of the dialler's token as `answers`. */
+  /** Signs a peer token for the hub `to`. The accepting side passes the `jti` of the dialler's token as `answers`. */
   async issue(to: HubId, jti: string, now: Millis, answers?: string): Promise<IssuedToken> {
     const issuedAt = Math.floor(now / 1_000);
     const { self, region, tier, federation } = this.#options;

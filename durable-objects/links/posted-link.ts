@@ -17,7 +17,10 @@ import type { Socket } from "./socket-table.ts";
 export const LINK_HEADER = "x-mpreg-link";
 /** Header with the link's random session id, which only its two ends know. */
 export const SESSION_HEADER = "x-mpreg-session";
-/** Response header that offers burst sockets. An older build would log the upgrade as a failed authentication. */
+/**
+ * Response header with which a hub announces that it accepts a `BurstSocket`. We upgrade only after seeing it, because
+ * older builds would log the attempt as a failed authentication.
+ */
 const BURST_HEADER = "x-mpreg-burst";
 
 /** Maximum frame bytes per request, below the edge's body limit of 256 KiB. A larger frame is sent alone. */
@@ -121,7 +124,8 @@ export class PostedLink implements Socket {
     this.#answering = true;
     listen();
     this.#answering = false;
-    // Our request in flight must still find the link at the peer, so leave the close to the next request.
+    // Do not close the link in this response while our own POST is in flight, because the peer would reject that POST.
+    // The next request closes it.
     const posted = { batch: this.#nextBatch(), isLast: this.#isDrained && !this.#posting };
     const headers = { "content-type": "application/octet-stream", [BURST_HEADER]: "1", ...headersOf(posted) };
     if (posted.isLast) this.#end();
@@ -176,7 +180,10 @@ export class PostedLink implements Socket {
     }
   }
 
-  /** Only the dialler upgrades, so that the two ends do not open a socket each. */
+  /**
+   * Counts a request, and upgrades to a WebSocket if the link is busy. Only the dialling hub upgrades, so that the two
+   * ends do not open a socket each.
+   */
   #countRequest(): void {
     if (!this.#isDialler || !this.#peerOffersBurst || this.#burst || this.#isUpgrading || this.#closing) return;
     const now = Date.now();
@@ -197,7 +204,7 @@ export class PostedLink implements Socket {
       if (response.webSocket) this.attach(response.webSocket);
       else await response.body?.cancel();
     } catch {
-      // The link goes on with requests, which also reveal whether the peer is gone.
+      // A failed upgrade is harmless. The link keeps using POSTs, which also detect a dead peer.
     } finally {
       this.#isUpgrading = false;
     }

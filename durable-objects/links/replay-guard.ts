@@ -1,4 +1,4 @@
-/** A peer token is valid once and expires after a minute. A hub accepts far fewer dials than this in that time. */
+/** Remembers used peer tokens until they expire, so that each token is accepted only once. */
 import type { Millis } from "../../hub-core/common/types.ts";
 
 export const MAX_REMEMBERED_TOKENS = 4_096;

@@ -40,7 +40,9 @@ export class SocketTable<S extends Socket> {
     return this.#bySocket.get(socket);
   }
 
-  /** Returns false if the link is unknown or the send fails. The caller then reports the link as closed. */
+  /**
+   * Sends a frame. Returns false if the link is unknown or the send fails. The caller then reports the link as closed.
+   */
   send(link: LinkId, bytes: Uint8Array<ArrayBuffer>): boolean {
     const open = this.#byLink.get(link);
     if (!open) return false;

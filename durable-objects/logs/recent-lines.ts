@@ -51,7 +51,7 @@ export class RecentLines {
 
 const byHub = new Map<HubId, RecentLines>();
 
-/** The isolate keeps the lines, so that a hub can still show why its previous run crashed. */
+/** Returns a hub's log buffer. It lives in the isolate, so that a restarted hub can still show why it crashed. */
 export function recentLinesOf(hub: HubId): RecentLines {
   const lines = byHub.get(hub) ?? new RecentLines();
   byHub.set(hub, lines);

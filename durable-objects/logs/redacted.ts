@@ -1,4 +1,6 @@
-/** A second line of defence: no secret is logged on purpose, but an error's text may quote one. */
+/**
+ * Patterns of secrets, each with its replacement. No secret is logged on purpose, but an error message may quote one.
+ */
 
 const SECRETS: readonly (readonly [RegExp, string])[] = [
   // A JWT: three parts in base64url, the first of which is JSON.

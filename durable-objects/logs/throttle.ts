@@ -14,7 +14,7 @@ interface Span {
 export class Throttle {
   readonly #spans = new Map<string, Span>();
 
-  /** Returns null if the line must be suppressed. */
+  /** Counts a log line. Returns null if it must be dropped, otherwise the number of dropped lines to report with it. */
   admit(key: string, now: Millis): { readonly suppressed: number } | null {
     const span = this.#spans.get(key);
     if (span && now < span.until) {

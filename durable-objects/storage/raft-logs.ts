@@ -12,7 +12,10 @@ const PART_BYTES = 1_048_576;
 type RaftWrite = Extract<StoredWrite, { table: `raft-${string}` }>;
 type EntryRow = typeof raftEntries.$inferSelect;
 
-/** Every replica runs this statement for every write, and building it takes longer than running it. */
+/**
+ * Prepares the statement that stores a log entry. It runs for every write, and building it takes longer than running
+ * it.
+ */
 function preparePutEntry(db: DrizzleSqliteDODatabase): (row: EntryRow) => void {
   const { placeholder } = sql;
   const excluded = ({ name }: Column): SQL => sql`excluded.${sql.identifier(name)}`;

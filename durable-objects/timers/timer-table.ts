@@ -6,7 +6,7 @@ export interface DueTimer {
   readonly token: number;
 }
 
-/** A hub uses one or two timers per state machine. Exceeding this limit indicates a bug and throws. */
+/** Maximum number of timers. A hub needs one or two per state machine, so exceeding it indicates a bug. */
 export const MAX_TIMERS = 256;
 
 export class TimerTable {

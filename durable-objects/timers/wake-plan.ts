@@ -12,8 +12,9 @@ import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 export const SAFETY_NET_MS: DurationMs = 60_000;
 
 /**
- * Staying awake for this long (12.50 USD per million GB-s) costs as much as one alarm, which is billed as a written row
- * (1 USD per million) and a request (0.15 USD per million).
+ * Waits up to this length use an in-memory timer instead of the alarm. Staying awake for this long (12.50 USD per
+ * million GB-s) costs as much as one alarm, which is billed as a written row (1 USD per million) and a request (0.15
+ * USD per million).
  */
 export const NEAR_MS: DurationMs = 750;
 /** An existing alarm is kept if it fires at most this much too late. */
