@@ -11,7 +11,10 @@ export function isHttp(url: string): boolean {
   return /^https?:/i.test(url);
 }
 
-/** `url` has passed `endpointUrlSchema`, so only HTTP and HTTPS may lack a port. */
+/**
+ * Splits an endpoint URL into scheme, host and port. `url` has passed `endpointUrlSchema`, so only HTTP and HTTPS may
+ * lack a port.
+ */
 export function addressOf(url: string): EndpointAddress {
   const { protocol, hostname, port } = new URL(url);
   return {

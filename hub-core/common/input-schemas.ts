@@ -8,7 +8,10 @@ export const idSchema = z
   .max(128)
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:@-]*$/, "letters, digits and . _ : @ - only, beginning with a letter or digit");
 
-/** Wider than an id, because Traefik and Fabio read their routing rules from tags: `urlprefix-/shop strip=/shop`. */
+/**
+ * A tag allows more characters than an id, because Traefik and Fabio read their routing rules from tags:
+ * `urlprefix-/shop strip=/shop`.
+ */
 export const tagSchema = z
   .string()
   .min(1)

@@ -6,7 +6,7 @@ export function covers(limit: Namespaces, namespace: string): boolean {
   return limit.some((name) => (name.endsWith("*") ? namespace.startsWith(name.slice(0, -1)) : namespace === name));
 }
 
-/** The namespace of a key is its first segment. */
+/** True if `limit` allows the key's namespace, which is the part before its first slash. */
 export function coversKey(limit: Namespaces, key: string): boolean {
   return covers(limit, key.split("/", 1)[0] as string);
 }

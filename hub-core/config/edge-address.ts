@@ -5,7 +5,7 @@ export function scriptOf(region: RegionId): string {
   return `mpreg-${region}`;
 }
 
-/** `subdomain` is the account's workers.dev subdomain. */
+/** Returns a region's URL under the account's workers.dev `subdomain`. */
 export function platformUrl(region: RegionId, subdomain: string): string {
   return `https://${scriptOf(region)}.${subdomain}.workers.dev`;
 }

@@ -11,7 +11,10 @@ export interface Read {
   readonly fault?: string;
 }
 
-/** `isOutside` means that the text comes from a variable or flag, and may therefore encode a list or mapping. */
+/**
+ * Converts `text` to the type that `schema` expects. `isOutside` means that the text comes from a variable or flag, and
+ * may therefore encode a list or mapping.
+ */
 export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: string, isOutside: boolean): Read {
   if (schema === undefined) return { value: text };
   // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.

@@ -13,7 +13,7 @@ const SCHEMAS: Readonly<Record<FileKind, z.ZodType>> = {
 
 export const FILE_KINDS = Object.keys(SCHEMAS) as FileKind[];
 
-/** The result is more permissive than the parser, because JSON Schema cannot express every rule. */
+/** Returns the JSON Schema of a file kind. It accepts more than the parser, because it cannot express every rule. */
 export function jsonSchemaOf(kind: FileKind): object {
   return z.toJSONSchema(SCHEMAS[kind], { io: "input", unrepresentable: "any" });
 }

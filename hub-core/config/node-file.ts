@@ -56,7 +56,10 @@ export interface NodeFile {
 const DEFAULT_PORT = 8_080;
 const DEFAULT_HOST = "127.0.0.1";
 
-/** `env` provides `${NAME}` variables and `MPREG_*` overrides. `flags` take precedence over both. */
+/**
+ * Parses and validates a node file. `env` provides `${NAME}` variables and `MPREG_*` overrides. `flags` take precedence
+ * over both.
+ */
 export function parseNodeFile(text: string, env: Environment, flags: NodeOverrides = {}): Parsed<NodeFile> {
   const read = readFile(text, env, "node", nodeFileSchema, nodeOverrides(env, flags), nodeContradictions);
   return read.ok ? { ok: true, value: resolveNode(read.value) } : read;

@@ -29,7 +29,7 @@ function isOptional(root: z.core.$ZodType, path: Path): boolean {
   return (parent.shape as Record<string, z.core.$ZodType>)[String(path.at(-1))] instanceof z.ZodOptional;
 }
 
-/** `name` makes the placeholders of different holes distinct. */
+/** Makes up a value that satisfies `schema`. `name` keeps the placeholders of different fields distinct. */
 function placeholder(schema: z.core.$ZodType, filling: number, name: string): unknown {
   if (schema instanceof z.ZodNumber) {
     const { minValue: least, maxValue: most } = schema;

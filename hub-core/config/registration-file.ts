@@ -12,7 +12,10 @@ import type { Parsed } from "./config-error.ts";
 import type { Environment } from "./variables.ts";
 import { readYaml } from "./yaml-source.ts";
 
-/** Used only to convert values to their types. The edge validates them, because it may run a different release. */
+/**
+ * This schema only converts the file's values to their types. Validation is left to the edge, which may run a release
+ * with different rules.
+ */
 const types = z.looseObject({
   cluster_id: idSchema,
   region: idSchema,

@@ -4,7 +4,10 @@ import type { Contradiction } from "./read-file.ts";
 import type { Sections } from "./sections.ts";
 import type { Settings } from "./settings.ts";
 
-/** `urls` are the file's region and hub URLs, which are not part of the sections. */
+/**
+ * Returns all contradictions between settings. `urls` are the file's region and hub URLs, which are not part of the
+ * sections.
+ */
 export function sectionContradictions(
   written: Sections,
   settings: Settings,
@@ -78,7 +81,7 @@ function health({ registry }: Settings): Contradiction[] {
 
 export function isLoopback(host: string): boolean {
   const address = host.replace(/^\[(.*)\]$/, "$1");
-  // Resolvers disagree about short and octal forms of IPv4, so they do not count.
+  // Accept IPv4 only as four decimal parts, because resolvers disagree about short and octal forms.
   const isAddress = ipaddr.IPv6.isValid(address) || ipaddr.IPv4.isValidFourPartDecimal(host);
   return isAddress ? ipaddr.parse(address).range() === "loopback" : host.toLowerCase() === "localhost";
 }

@@ -31,7 +31,7 @@ function remedies(group: PlannedGroup, threshold: number, good: (then: Survival)
     ...(lower === null ? [] : [`set consensus.threshold to ${lower} or less`]),
     ...(more === null ? [] : [`add ${addition(group, more)}`]),
   ];
-  // A majority is always required, so neither change may be enough on its own.
+  // If neither a lower threshold nor more hubs would be enough alone, advise both.
   return ways.length > 0 ? ways.join(", or ") : "lower consensus.threshold and add hubs in further regions";
 }
 

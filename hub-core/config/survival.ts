@@ -36,7 +36,10 @@ export interface Survival {
   readonly atRisk: readonly RegionLoss[];
 }
 
-/** `threshold` is in millionths. `voters` defaults to the voters that the group would choose. */
+/**
+ * Computes which failures a group tolerates. `threshold` is in millionths. `voters` defaults to the voters that the
+ * group would choose.
+ */
 export function survivalOf(
   group: GroupId,
   members: readonly GroupMember[],

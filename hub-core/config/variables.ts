@@ -37,7 +37,10 @@ const REFERENCE = /^([A-Za-z_][A-Za-z0-9_]*)(?:(:?[-?])(.*))?$/s;
 const BARE = /\$([A-Za-z_][A-Za-z0-9_]*)/y;
 const PASS_AS_IS = "to use this text literally, pass it in an environment variable";
 
-/** `isFreeText` marks a secret, in which a dollar sign followed by letters can be literal text. */
+/**
+ * Substitutes the variables in `text`. `isFreeText` marks a secret, in which a dollar sign followed by letters can be
+ * literal text.
+ */
 export function fillVariables(text: string, env: Environment, isFreeText = false, nesting = 0): Filled {
   const faults: VariableFault[] = [];
   let filled = "";

@@ -6,8 +6,8 @@ interface Authentication {
 }
 
 /**
- * `earlier` holds secrets as the first release parsed them, by path. They are added as previous keys, because existing
- * tokens and hubs that are not updated yet still use them.
+ * Returns `file` with its signing keys normalized. `earlier` holds secrets as the first release parsed them, by path.
+ * They are added as previous keys, because existing tokens and hubs that are not updated yet still use them.
  */
 export function withNormalizedKeys(file: unknown, earlier: ReadonlyMap<string, string>): unknown {
   const { security, ...rest } = (file ?? {}) as { readonly security?: { readonly authentication?: Authentication } };

@@ -45,7 +45,9 @@ const MAX_CHARACTERS = 1_048_576;
 /** Protects the recursive traversal. Valid files are less than half as deep. */
 const MAX_DEPTH = 32;
 
-/** If `env` is null, variables are not substituted. */
+/**
+ * Parses a YAML file and converts its values to the types of `schema`. If `env` is null, variables are not substituted.
+ */
 export function readYaml(text: string, env: Environment | null, schema: z.core.$ZodType): YamlSource {
   if (text.length > MAX_CHARACTERS)
     return refusedWhole(`the file has ${text.length} characters`, `at most ${MAX_CHARACTERS}`);
@@ -97,7 +99,7 @@ interface ParsedText {
   readonly errors: readonly { readonly offset: number; readonly reason: string }[];
 }
 
-/** Returns null if the document exceeds MAX_DEPTH. */
+/** Parses YAML. Returns null if the document is nested deeper than MAX_DEPTH. */
 function parse(text: string, lineCounter: LineCounter): ParsedText | null {
   try {
     // Pretty errors are off because they quote the source line, which may hold a secret. Warnings are off because they

@@ -27,7 +27,7 @@ export interface Values {
   readonly earlier: ReadonlyMap<string, string>;
 }
 
-/** If `env` is null, variables are not substituted. */
+/** Converts a parsed YAML document to plain values. If `env` is null, variables are not substituted. */
 export function valuesOf(
   root: unknown,
   structure: YamlStructure,

@@ -10,7 +10,7 @@ export const BATCH_BYTES = 393_216;
 
 /** Upper bound on the encoded size of a command's non-string fields. */
 const REST_BYTES = 1_024;
-/** The same bound for each further condition or write of a transaction. */
+/** Upper bound on the encoded size of the non-string fields of each further condition or write in a transaction. */
 const PART_BYTES = 16;
 const UTF8_BYTES_PER_UNIT = 3;
 

@@ -203,7 +203,8 @@ export class Consensus {
     const { now } = ctx;
     this.#begin(ctx);
     const missed = this.#startupLiveness.missed(now);
-    // A leader skips this, because check-quorum already detects silent followers.
+    // Suspect the peers that have been silent since startup. A leader need not, because check-quorum detects silent
+    // followers.
     if (!this.raft.leadership) for (const hubId of missed) this.raft.setSuspected(hubId, true, ctx);
     if (this.raft.nextDeadline() <= now) this.raft.tick(ctx);
     const quorum = this.raft.quorum(now);
@@ -358,8 +359,8 @@ export class Consensus {
   }
 
   /**
-   * After a restart, entries at the tail of the log may be committed without this hub knowing, so a stale read must not
-   * answer 404.
+   * Replaces a stale read's 404 with an error while this restarted hub does not know whether its last log entries are
+   * committed. They may contain the key.
    */
   #guardStaleNotFound(reply: Reply, now: Millis): Reply {
     const { unsettled } = this.raft.state;

@@ -50,7 +50,9 @@ export interface Publication {
 export interface Origin {
   readonly node: ConsulNode;
   readonly namespace: string;
-  /** Hubs run the checks of a service that was registered at an edge. */
+  /**
+   * The component that runs the service's health checks. It is a hub if the service was registered without an agent.
+   */
   readonly checkedBy: "agent" | "hub";
 }
 
@@ -95,7 +97,7 @@ export function publicationOf(service: Service, origin: Origin): Publication {
   const healthy = reported.every(({ status }) => status !== "critical");
   const offered = {
     name,
-    // Consul's clients still see all tags, because they are in the metadata too.
+    // Drop the tags that MPREG does not allow. Consul's clients still see them, because the metadata has all tags.
     tags: service.tags.filter((tag) => tagSchema.safeParse(tag).success).slice(0, MAX_TAGS),
     version: versionSchema.safeParse(meta.version).data,
     weight: service.weights.Passing,
@@ -123,14 +125,14 @@ function endpointOf({ address, port, meta }: Service, node: ConsulNode): string 
 }
 
 function metadataOf({ name: _, checks, ...service }: Service, { node, checkedBy }: Origin): Json {
-  // The output of a check must not prevent its status from being published.
+  // If the metadata is too large, try again without the checks' output, so that their status is still published.
   for (const hasOutput of [true, false]) {
     const stored = checks.map(({ id, name, type, status, notes, output }) => {
       return { id, name, type, status, notes, output: hasOutput ? output : "" };
     });
     const consul = { ...service, node: { name: node.name, address: node.address }, checked_by: checkedBy };
     const metadata = { consul: { ...consul, checks: stored } };
-    // "critical" is one character longer than the other statuses.
+    // Reserve a byte per check, so that the metadata still fits when a status changes to the longer word "critical".
     const reserve = checks.filter(({ status }) => status !== "critical").length;
     if (jsonBytes(metadata) + reserve <= METADATA_BYTES) return metadata;
   }
@@ -159,7 +161,10 @@ export function instancesOf(cluster: Cluster): Instance[] {
   ];
 }
 
-/** A cluster of MPREG's own API is a node, with one instance for each service and endpoint. */
+/**
+ * Presents a cluster that was registered through MPREG's own API as a Consul node, with one instance per service and
+ * endpoint.
+ */
 function nativeInstances(cluster: Cluster): Instance[] {
   const endpoints = cluster.endpoints.map(({ url, weight }) => ({ ...addressOf(url), weight }));
   const node = { name: cluster.cluster_id, address: endpoints[0]?.host ?? "", datacenter: cluster.region };

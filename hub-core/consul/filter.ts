@@ -80,7 +80,7 @@ class Parser {
     throw this.#expected('"==", "!=", "in", "contains" or "is empty"');
   }
 
-  /** Returns the segments of a selector. Joined with dots, they are the operand's meaning as a value. */
+  /** Parses a selector or a value into its dot-separated segments. A caller that needs a value joins them again. */
   #operand(): string[] {
     if (!/^[\w"`./-]/.test(this.#tokens[0] ?? "")) throw this.#expected("a selector or a value");
     const token = this.#tokens.shift() as string;

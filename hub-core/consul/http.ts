@@ -76,7 +76,7 @@ export function responseOf({ status = 200, body, index }: ConsulAnswer, { query 
   const headers = new Headers();
   if (index !== undefined) {
     if (index > 0) headers.set("x-consul-index", String(index));
-    // The Go client rejects an answer without these.
+    // Consul's Go client rejects a response without these two headers.
     headers.set("x-consul-knownleader", "true");
     headers.set("x-consul-lastcontact", "0");
   }

@@ -9,7 +9,9 @@ const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 
 const DURATION_PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)/gy;
 const DEFAULT_WAIT_MS: DurationMs = 300_000;
 const LONGEST_WAIT_MS: DurationMs = 600_000;
-/** Shutdowns and rolling updates wait 30 s for open requests, so an edge must end a blocking query sooner. */
+/**
+ * Longest time that an edge holds a blocking query. It is below the 30 s for which a shutdown waits for open requests.
+ */
 export const EDGE_WAIT_MS: DurationMs = 20_000;
 
 /** Parses Go's syntax, such as `1m30s`. Returns NaN for anything else. */
@@ -25,7 +27,7 @@ export function duration(): z.ZodType<DurationMs> {
   const error = "expected a duration such as 10s or 1m30s, and at most 500h";
   const inMs = (value: unknown): number =>
     typeof value === "number" ? Math.round(value / NANOSECONDS_PER_MS) : durationMs(String(value));
-  // Timers overflow after 596 hours.
+  // Allow at most 500 hours, because `setTimeout` overflows after 596.
   return z.preprocess(
     inMs,
     z
@@ -45,7 +47,10 @@ export function fields<Shape extends z.ZodRawShape>(shape: Shape): z.ZodType<z.o
   }, z.object(shape));
 }
 
-/** Ignores the content type, because `curl -d` and many clients send a wrong one. An empty body counts as `{}`. */
+/**
+ * Parses and validates a JSON body. Ignores the content type, because `curl -d` and many clients send a wrong one. An
+ * empty body counts as `{}`.
+ */
 export function parseBody<T>(body: Uint8Array, schema: z.ZodType<T>, parse: (text: string) => unknown = JSON.parse): T {
   const invalid = (reason: string): ConsulError => new ConsulError(400, `Request decode failed: ${reason}`);
   const decoded = decodeText(body);
@@ -62,7 +67,7 @@ export function parseBody<T>(body: Uint8Array, schema: z.ZodType<T>, parse: (tex
   return data as T;
 }
 
-/** A parameter without a value counts as true. */
+/** Reads a boolean query parameter. One without a value, such as `?passing`, counts as true. */
 export function booleanParameter(query: URLSearchParams, name: string): boolean {
   const value = query.get(name) ?? "false";
   if (/^(|1|t|true)$/i.test(value)) return true;
@@ -70,7 +75,7 @@ export function booleanParameter(query: URLSearchParams, name: string): boolean 
   throw new ConsulError(400, `Invalid value for ?${name}: expected true or false`);
 }
 
-/** Returns the digits, because a JavaScript number cannot hold 64 bits. */
+/** Validates an unsigned 64-bit integer. Returns it as a string, because a JavaScript number cannot hold 64 bits. */
 export function uint64(text: string, name: string): string {
   if (/^\d{1,20}$/.test(text) && BigInt(text) < 2n ** 64n) return String(BigInt(text));
   throw new ConsulError(400, `Invalid ${name}: expected a whole number from 0 to 2^64 - 1`);

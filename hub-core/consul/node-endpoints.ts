@@ -28,7 +28,7 @@ export type NodeEffect =
   | { readonly kind: "remove"; readonly serviceId: string };
 
 export interface NodeCommand {
-  /** If one of these is set, `run` needs only the service that it identifies. */
+  /** If `serviceId` or `checkId` is set, `run` needs only the matching service instead of all services of the node. */
   readonly serviceId?: string;
   readonly checkId?: string;
   run(services: readonly Service[], node: ConsulNode): NodeEffect;
@@ -58,7 +58,7 @@ const ENDPOINTS: Endpoints<(name: string, request: ConsulRequest) => NodeCommand
   },
 };
 
-/** Returns null if the request is for another endpoint. */
+/** Parses a request about a node's own services and checks. Returns null for any other endpoint. */
 export function nodeCommand(request: ConsulRequest): NodeCommand | null {
   const found = findEndpoint(ENDPOINTS, request);
   return found?.handler(found.name, request) ?? null;

@@ -8,7 +8,7 @@ export function indexes(index: number): View {
   return { CreateIndex: index, ModifyIndex: index };
 }
 
-/** Clients expect a UUID that stays the same. */
+/** Derives a node's id from its datacenter and name, because Consul's clients expect a stable UUID. */
 export function nodeId({ name, datacenter }: ConsulNode): string {
   const words = [0, 1, 2, 3].map((seed) => hash32(`${datacenter}/${name}`, seed).toString(16).padStart(8, "0"));
   return words.join("").replace(/(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
@@ -34,7 +34,7 @@ export function serviceView({ id, name, tags, meta, port, address, weights }: Se
   };
 }
 
-/** The catalog adds the empty settings of the service mesh. */
+/** A service as Consul's catalog returns it, which includes empty service mesh fields. */
 export function catalogServiceView(service: Service): View {
   return { ...serviceView(service), Proxy: { MeshGateway: {}, Expose: {} }, Connect: {} };
 }

@@ -5,12 +5,14 @@ import { type DnsRecord, type Question, RCODE, type Resolution } from "./records
 export const MAX_MESSAGE_BYTES = 65_535;
 const HEADER_BYTES = 12;
 const PLAIN_UDP_BYTES = 512;
-/** The smallest MTU of IPv6, less the IP and UDP headers. Longer datagrams may be fragmented. */
+/**
+ * Maximum size of a UDP response. It is IPv6's smallest MTU less the IP and UDP headers, which avoids fragmentation.
+ */
 const EDNS_UDP_BYTES = 1_232;
 const RESPONSE_FLAG = 0x8000;
 const OPCODE_MASK = 0x7800;
 const ECHOED_FLAGS = OPCODE_MASK | packets.RECURSION_DESIRED | packets.CHECKING_DISABLED;
-/** The question, an OPT record and a signature. */
+/** Maximum number of entries in a DNS query: the question, an OPT record and a signature. */
 const MAX_QUERY_ENTRIES = 3;
 
 export type Query = {
@@ -31,7 +33,10 @@ interface Opt {
   readonly ednsVersion: number;
 }
 
-/** Null for bytes that must get no response. Responding to a response could start an endless exchange. */
+/**
+ * Parses a DNS query. Returns null if the packet must be ignored: it is too short, or it is itself a response, and
+ * answering could start an endless exchange.
+ */
 export function readQuery(bytes: Uint8Array): Query | null {
   if (bytes.length < HEADER_BYTES) return null;
   const header = new DataView(bytes.buffer, bytes.byteOffset, HEADER_BYTES);
@@ -56,7 +61,8 @@ function decode(bytes: Uint8Array): { question: packets.Question; opt: Opt | und
     const [question] = questions;
     const opts = additionals.filter(({ type }) => type === "OPT");
     if (question === undefined || questions.length > 1 || opts.length > 1) return null;
-    // The library accepts a question that is cut short, and cannot tell a dot inside a label from one between labels.
+    // Encode the question again and compare the bytes, because the library silently accepts a truncated question or a
+    // dot inside a label.
     const isIntact = packets
       .encode({ questions })
       .subarray(HEADER_BYTES)
@@ -67,7 +73,10 @@ function decode(bytes: Uint8Array): { question: packets.Question; opt: Opt | und
   }
 }
 
-/** Additional records are dropped first. Only missing answers set the TC flag, which sends clients to TCP (RFC 2181 §9). */
+/**
+ * Encodes a response of at most `maxBytes`, dropping additional records first. If answers must be dropped too, it sets
+ * the TC flag, which makes clients retry over TCP (RFC 2181 §9).
+ */
 export function writeResponse(query: Query, resolution: Resolution, maxBytes: number): Uint8Array {
   const { rcode } = resolution;
   const opt = { name: ".", type: "OPT", udpPayloadSize: EDNS_UDP_BYTES, extendedRcode: rcode >> 4, options: [] };

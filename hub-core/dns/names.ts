@@ -6,7 +6,7 @@ export interface ServiceName {
   readonly zone: string;
   /** `SERVICE` or `TAG.SERVICE`. Both parts may contain dots, so only the catalog can separate them. */
   readonly subject: string;
-  /** Preferred among the endpoints of each cluster. */
+  /** The URL scheme to prefer if a cluster has several endpoints. */
   readonly scheme: string | null;
   readonly namespace: string | null;
   readonly region: string | null;
@@ -17,7 +17,10 @@ export interface ServiceName {
 /** A name whose records do not depend on the catalog. */
 export type FixedName =
   | { readonly kind: "address"; readonly zone: string; readonly address: string }
-  /** `parent`: has no records, but names below it may. NXDOMAIN would deny those too (RFC 8020). */
+  /**
+   * A `parent` name has no records, but names below it may. It must not get NXDOMAIN, which would deny the names below
+   * it too (RFC 8020).
+   */
   | { readonly kind: "apex" | "parent" | "unknown"; readonly zone: string }
   | { readonly kind: "foreign" };
 
@@ -29,7 +32,7 @@ const KEYWORD = "(?<keyword>service|nearest)";
 const SERVICE_FORMS = [
   // RFC 2782, where the protocol may be a tag: _checkout._gpu.service
   new RegExp(String.raw`^_(?<subject>[^.]+)\._(?:tcp|(?<tag>[^.]+))(?:\.${KEYWORD})?${SCOPE}$`),
-  // gpu.checkout.service. nginx puts _http._tcp in front.
+  // Matches `gpu.checkout.service`, also with the prefix `_http._tcp.` that nginx adds.
   new RegExp(String.raw`^(?:_(?<scheme>[a-z]+)\._tcp\.)?(?<subject>.+)\.${KEYWORD}${SCOPE}$`),
 ];
 const ADDRESS = /^([\da-f]{8}|[\da-f]{32})\.addr$/;

@@ -1,7 +1,7 @@
 /** The records that answer a question. */
 import { type FixedName, nameOfAddress } from "./names.ts";
 
-/** Short, because clients follow a failover only when their copy has expired. */
+/** TTL of DNS records. It is short, because clients notice a failover only when their cached record expires. */
 export const TTL_S = 2;
 export const RCODE = { ok: 0, formErr: 1, servFail: 2, nxDomain: 3, notImp: 4, refused: 5, badVers: 16 } as const;
 const MAX_TXT_BYTES = 255;
@@ -70,7 +70,7 @@ export function fixedRecords(question: Question, name: FixedName): Resolution {
   }
 }
 
-/** For the target of an SRV record that is outside the zones. */
+/** Answers an address query for an external host name that one of our SRV records points to. */
 export function hostRecords(question: Question, addresses: readonly string[]): Resolution {
   const rcode = addresses.length === 0 ? RCODE.nxDomain : RCODE.ok;
   return { rcode, answers: addressRecords(question, addresses, TTL_S), authorities: [], additionals: [] };
@@ -148,13 +148,13 @@ function inZone(zone: string, answers: readonly DnsRecord[], rcode: number = RCO
 }
 
 function soaOf(zone: string): DnsRecord {
-  // Only secondary servers read these, and the zones cannot be transferred.
+  // These SOA fields are arbitrary. They matter only for zone transfers, which we do not support.
   const transfers = { serial: 1, refresh: 3_600, retry: 600, expire: 86_400 };
   const data = { mname: `ns.${zone}`, rname: `hostmaster.${zone}`, ...transfers, minimum: TTL_S };
   return { name: zone, ttl: TTL_S, type: "SOA", data };
 }
 
-/** For hosts that the URL parser has normalised. */
+/** True if `host` is an IP address. The host must have been normalised by the URL parser. */
 function isAddress(host: string): boolean {
   return /^[\d.]+$|:/.test(host);
 }

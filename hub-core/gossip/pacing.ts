@@ -7,14 +7,19 @@ import type { DurationMs, Millis } from "../common/types.ts";
 import type { GossipConfig } from "../config/hub-config.ts";
 import type { Priority } from "../wire/catalog.ts";
 
-/** A leaky bucket counts the moments at which new rumors appear. It loses one every `LEAK_MS`. */
+/**
+ * A leaky bucket detects busy gossip. Its level rises by one when new rumors appear, and falls by one per `LEAK_MS`.
+ */
 const LEAK_MS: DurationMs = 250;
 const BUSY_LEVEL = 12;
 const MAX_LEVEL = 20;
 
 const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 40, normal: 80, bulk: 160 };
 
-/** Announcements wait until the tree has delivered most rumors, so that fewer are needed. */
+/**
+ * Announcements are delayed by this multiple of `coalesceMs`. Most rumors reach the peer in that time and need no
+ * announcement.
+ */
 const ANNOUNCE_FACTOR = 8;
 const MIN_ANNOUNCE_MS: DurationMs = 10;
 const BUSY_ANNOUNCE_MS: DurationMs = 500;
@@ -43,12 +48,18 @@ export class Pacing {
     return Math.max(ANNOUNCE_FACTOR * this.#config.coalesceMs, this.#isBusy ? BUSY_ANNOUNCE_MS : MIN_ANNOUNCE_MS);
   }
 
-  /** At most half a gossip interval, because the sender asks for an acknowledgement after a whole one. */
+  /**
+   * How long an acknowledgement may be delayed. A busy hub waits up to half a gossip interval, because the sender asks
+   * again after a whole one.
+   */
   get ackDelayMs(): DurationMs {
     return Math.max(ACK_DELAY_MS, this.#isBusy ? Math.min(BUSY_ACK_MS, this.#config.intervalMs / 2) : 0);
   }
 
-  /** The time that batching can add until a peer has confirmed a rumor. */
+  /**
+   * The extra time to allow for a peer's confirmation of a rumor, because announcements and acknowledgements are
+   * batched.
+   */
   get confirmDelayMs(): DurationMs {
     return this.#isBusy ? 2 * this.announceDelayMs + this.ackDelayMs : 2 * ACK_DELAY_MS;
   }

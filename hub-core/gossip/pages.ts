@@ -16,9 +16,12 @@ const MESSAGE_ID_BYTES = 64;
 
 const fitting = (bytes: number): number => Math.floor((LEAST_MESSAGE_BYTES - OVERHEAD_BYTES) / bytes);
 
-/** The extra byte is the length of the per-origin list of sequence numbers in an announcement. */
+/**
+ * Maximum rumor ids per message. The extra byte is the length of the per-origin list of sequence numbers in an
+ * announcement.
+ */
 export const IDS_PER_MESSAGE = fitting(ID_AND_NUMBER + 1);
-/** A receipt contains one message id, two hub ids and three numbers. */
+/** Maximum receipts per message. A receipt contains one message id, two hub ids and three numbers. */
 export const RECEIPTS_PER_MESSAGE = fitting(PREFIX_BYTES + MESSAGE_ID_BYTES + 2 * ID_AND_NUMBER + NUMBER_BYTES);
 
 export function* pages<T>(items: readonly T[], size: number = IDS_PER_MESSAGE): IterableIterator<readonly T[]> {

@@ -67,7 +67,7 @@ export class ActingCoordinator {
     return this.#place && (group === undefined || group === this.#place.group) ? this.#place.leadership : null;
   }
 
-  /** Call whenever a group's coordinator changes. */
+  /** Takes up or gives up this hub's coordinator duties. Call whenever a group's coordinator changes. */
   review(ctx: StepContext): void {
     const held = this.#hub.coordination.held(ctx.now);
     this.#held = held.length;
@@ -90,7 +90,7 @@ export class ActingCoordinator {
     );
   }
 
-  /** Called in every step. Returns quickly if nothing is due. */
+  /** Advances a takeover or handover in progress. It runs in every step and returns quickly if nothing is due. */
   tick(ctx: StepContext): void {
     const { now } = ctx;
     if (this.#hub.coordination.held(now).length !== this.#held) this.review(ctx);
@@ -157,7 +157,10 @@ export class ActingCoordinator {
   }
 }
 
-/** Returns undefined while the parent's identity is unknown. */
+/**
+ * Converts an election result to the coordinator claim that this hub publishes. Returns undefined while the parent's
+ * identity is unknown.
+ */
 function leadershipOf(
   hub: Pick<Hub, "find" | "self">,
   { group, parent, term, since }: ElectionResult,

@@ -316,7 +316,8 @@ export class Agreement {
         .groups()
         .find(({ id }) => id === group)
         ?.membership.members() ?? [];
-    // A failed hub may return with the same build. Only records since version 3 state which one that is.
+    // Count failed hubs too, because they may return with their old build. Hub records state their protocol version
+    // only since version 3.
     const mayReturn = (hubId: HubId, state: string): boolean => state === "failed" && versionOf(hubId) >= 3;
     return members
       .filter(
@@ -339,7 +340,10 @@ export class Agreement {
     return refused(421, "redirect", detail, { hub_id: member.hubId, region: member.region });
   }
 
-  /** A hub that has just started may lack entries of the group's log, and has not met all of the group. */
+  /**
+   * Marks a reply as possibly incomplete until this hub is synced, because it may still lack log entries or members of
+   * the group.
+   */
   #asFarAsKnown(request: ConsensusRequest, reply: Reply): Reply {
     return this.#o.isSynced() ? reply : asFarAsKnown(this.#o.config.hub.hubId, request, reply);
   }

@@ -55,7 +55,10 @@ type ImmediateRequest = Exclude<Request, ConsensusRequest>;
 
 interface Shutdown {
   readonly withinMs?: DurationMs;
-  /** For a supervisor that restarts the process, which must not undo an operator's drain. */
+  /**
+   * If true, a drained hub stays drained after its next start, so that an automatic restart does not undo an operator's
+   * drain.
+   */
   readonly keepsDrain?: boolean;
 }
 

@@ -45,7 +45,10 @@ export function groupsToHandOver({ agreement }: Pick<Hub, "agreement">): GroupId
   return agreement.all().flatMap(({ isStillRequired, group }) => (isStillRequired ? [group] : []));
 }
 
-/** Clusters that fit on no other hub do not block the handover. */
+/**
+ * True once a draining hub has handed over its groups and clusters. Clusters that fit on no other hub do not block the
+ * handover.
+ */
 export function hasHandedOver(hub: Pick<Hub, "agreement" | "registry">): boolean {
   return groupsToHandOver(hub).length === 0 && !hub.registry.evacuates;
 }

@@ -7,7 +7,9 @@ import type { Hub } from "./hub.ts";
 
 export type { EventualState };
 
-/** Called before the registry exists, so it accesses the registry lazily. */
+/**
+ * Creates the state machine for eventual keys. It accesses the registry lazily, because the registry is created later.
+ */
 export function openEventual(
   hub: Pick<Hub, "config" | "metrics" | "registry" | "self">,
   replica: number,

@@ -43,7 +43,10 @@ export function openGroups(parts: GroupParts): Group[] {
   ];
 }
 
-/** An acting coordinator passes its claim as `standsIn` and the members to contact as `seeds`. */
+/**
+ * Creates the membership and gossip state machines of one group. An acting coordinator passes its claim as `standsIn`
+ * and the members to contact as `seeds`.
+ */
 export function openGroup(
   { id, role, parent }: Pick<Group, "id" | "role" | "parent">,
   parts: GroupParts,

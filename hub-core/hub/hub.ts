@@ -77,7 +77,10 @@ export class Hub {
   /** Set if this hub was restarted after a crash. */
   readonly crashed: Crash | null;
   readonly startedAt: Millis;
-  /** The global hub that was last introduced to this one, if this one is global too. The two can never link. */
+  /**
+   * Set if this global hub was introduced to a second global hub. That is a configuration error, because a federation
+   * has only one.
+   */
   otherGlobal: { readonly hubId: HubId; readonly at: Millis } | null = null;
 
   readonly #instance: number;

@@ -16,7 +16,7 @@ export class KeptCounts {
     if (stored) metrics.absorb(stored.counts);
   }
 
-  /** Runs within steps that happen anyway and never wakes the hub. */
+  /** Stores the counters if a save is due. It sets no timer, so it never wakes an idle hub. */
   tick(ctx: Context): void {
     if (ctx.now - this.#keptAt >= KEEP_COUNTS_EVERY_MS) this.keep(ctx);
   }

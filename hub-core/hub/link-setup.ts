@@ -8,7 +8,7 @@ import type { ActingCoordinator } from "./acting-coordinator.ts";
 import type { GroupLookup } from "./group-lookup.ts";
 import type { Identity } from "./identity.ts";
 
-/** Enough for the four intercontinental round trips of TCP, TLS and the WebSocket upgrade. */
+/** Minimum dial timeout. It covers the four intercontinental round trips of TCP, TLS and the WebSocket upgrade. */
 const SHORTEST_DIAL_MS = 2_000;
 
 export interface LinkSetup {
@@ -45,7 +45,10 @@ export function openLinks({ config, identity, groupLookup, actingCoordinator, ..
   });
 }
 
-/** The timeout is kept short, so that a dial stuck in a partition does not delay reconnecting after it heals. */
+/**
+ * Returns the dial timeout. It is short, so that a dial stuck in a partition does not delay reconnecting after the
+ * partition heals.
+ */
 export function dialTimeout({ network, membership }: HubConfig): DurationMs {
   return Math.min(network.connectionTimeoutMs, Math.max(SHORTEST_DIAL_MS, 4 * membership.probeTimeoutMs));
 }

@@ -2,8 +2,8 @@ import type { DurationMs, Millis } from "../common/types.ts";
 import type { StepContext } from "./effects.ts";
 
 /**
- * If the deadline is postponed by less than this, one early tick is cheaper than re-arming. For larger changes the
- * timer must move, or an answered probe would keep the hub awake until its timeout.
+ * The timer is re-armed only if its deadline is postponed by at least this much. Below that, one early tick is cheaper.
+ * Above it, an obsolete timer would keep the hub awake.
  */
 const WORTH_MOVING_MS: DurationMs = 100;
 

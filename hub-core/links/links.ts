@@ -27,7 +27,7 @@ import {
 
 /** An on-demand link stays open for this long after it was last requested. */
 const LINGER_MS = 30_000;
-/** Leaves room for sockets that are in the handshake or being replaced. */
+/** Links allowed per configured connection. The extra ones may be in the handshake or being replaced. */
 const MAX_LINKS_PER_CONNECTION = 4;
 const MAX_GARBAGE = 16;
 /** Maximum hellos sent per link. A repeat is needed only when the peer restarted behind a socket that stayed open. */
@@ -408,8 +408,8 @@ export class Links {
 
   #dismiss(link: Link, reason: GoodbyeReason, events: LinkEvent[], ctx: LinkContext): void {
     if (!this.#links.has(link.id)) return;
-    // Back off, because the overlay may keep asking for this link. The oldest protocol version cannot carry acting
-    // coordinator claims.
+    // Back off from a peer that we reject, or the overlay would redial it at once. This happens with an acting
+    // coordinator whose protocol version is too old to state its role.
     if (reason === "not-in-group" && !link.greeting) this.dials.refused(link.peer, ctx.now);
     link.queue.push({ kind: "goodbye", reason });
     sendQueued(link, this.#o, ctx);

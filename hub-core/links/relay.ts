@@ -104,7 +104,10 @@ export class Relay {
     return null;
   }
 
-  /** A linked peer uses a relay only if it receives nothing from us on the link. */
+  /**
+   * Marks the link to `from` as one-way if the peer reaches us only through relays. A linked peer does that only when
+   * our messages do not arrive.
+   */
   #detoured(from: HubId, ctx: Sender): void {
     const heardAt = this.#heardAt.get(from) ?? Number.NEGATIVE_INFINITY;
     if (ctx.connected(from) && ctx.now - heardAt > DETOUR_MS) this.#oneWay.add(from);

@@ -33,7 +33,8 @@ export class MirrorWaits<Context extends { readonly now: Millis }> {
 
   submit(request: MirrorRequest, waitMs: DurationMs, ctx: Context, finish: Waiting<Context>["finish"]): void {
     const answer = this.#source.since(request);
-    // The edge polls again as soon as it has an answer, so a busy hub holds changes back until the poll's slot.
+    // Delay the answer until the pacer's next free time slot. An edge polls again immediately, so this limits the rate
+    // of polls.
     const slotMs = Math.min(waitMs, this.#pacer.reserve(ctx.now));
     if ((hasChanges(answer) && slotMs < GATHER_MS) || this.#waiting.length >= MAX_WAITING) return finish(answer, ctx);
     this.#waiting.push({

@@ -58,7 +58,7 @@ export class Mirror implements CatalogView {
     }
   }
 
-  /** For what-if simulation only. Never call it on a shared mirror. */
+  /** Inserts a hypothetical cluster for a what-if simulation. Never call it on a mirror that serves real requests. */
   supposeCluster(view: ClusterView): void {
     this.#clusters.put(view);
     this.#version += 1;

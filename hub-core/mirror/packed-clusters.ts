@@ -15,7 +15,10 @@ import { RowList } from "./row-list.ts";
 import { SharedParts } from "./shared-parts.ts";
 import { SELF, SharedTexts, SharingReader, SharingWriter } from "./shared-texts.ts";
 
-/** These fields directly follow the cluster id, because every network change reads them from all records. */
+/**
+ * The fields that the latency model reads from every cluster. They come first in a record, so that the rest need not be
+ * decoded.
+ */
 const check = struct({ owner: id, coordinates, checkRttMs: nullable(rtt) });
 /** Fields that differ between otherwise identical clusters. The remaining fields are deduplicated. */
 const own = struct({ vouched: bool, incarnation: uint, stateSince: uint, updatedAt: uint, load });

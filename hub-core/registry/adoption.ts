@@ -52,7 +52,10 @@ export class Adoption {
     return this.#wakeAt;
   }
 
-  /** Call after every catalog change. Returns quickly if no hub or orphaned cluster has changed. */
+  /**
+   * Schedules the next adoptions. Call after every catalog change. Returns quickly if no hub or orphaned cluster has
+   * changed.
+   */
   review(now: Millis): void {
     const { orphansVersion, hubsVersion } = this.#o.catalog;
     if (orphansVersion === this.#seenOrphans && hubsVersion === this.#seenHubs) return;

@@ -122,8 +122,8 @@ export class AgentSessions {
   }
 
   /**
-   * A closed socket does not prove that the cluster is down. Returns a request to check the cluster, or null if there
-   * is none.
+   * Forgets a disconnected agent. If it had registered a cluster, returns a request to health-check that cluster, which
+   * may have failed together with its agent.
    */
   closed(agent: AgentId): ClusterWrite | null {
     const clusterId = this.#sessions.get(agent)?.clusterId ?? null;

@@ -164,7 +164,7 @@ function hubAnswer(hub: HubView, children: readonly HubId[]): HubAnswer {
   };
 }
 
-/** `form` says whether this hub has the full record or only the fields for routing. */
+/** Formats a cluster for the API. `form` says whether this hub has the full record or only the fields for routing. */
 export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Millis, form: RecordForm): ClusterAnswer {
   const { healthCheck, maintenance, coordinates } = record;
   return {

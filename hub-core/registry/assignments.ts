@@ -28,7 +28,9 @@ const MAX_TRIES = 4;
 const AVOID_MS = 10_000;
 /** An accepted cluster is not offered again for this long, while the new owner's record propagates. */
 const SETTLE_MS = 10_000;
-/** Local hubs of different regions are three hops apart. Twice as many indicate a forwarding loop. */
+/**
+ * Hop limit that stops forwarding loops. It is twice the longest normal path, between local hubs of different regions.
+ */
 const MAX_HOPS = 6;
 /** Maximum clusters in outstanding offers. */
 const MAX_PENDING = 200;

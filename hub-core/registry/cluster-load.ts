@@ -76,7 +76,10 @@ export class ClusterLoad {
     return this.#differs(published, far, farAsked);
   }
 
-  /** A load of 1 stops new clients (REG-91), so it cannot wait for a batch. */
+  /**
+   * True if a load has reached 1 since the last publication. That must be published at once, because it stops new
+   * clients (REG-91).
+   */
   hasBecomeFull(published: ClusterRecord): boolean {
     const filled: Differs = (was, is) => was < 1 && is >= 1;
     return this.#differs(published, filled, () => false);

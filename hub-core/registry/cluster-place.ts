@@ -18,8 +18,8 @@ interface Surroundings {
 }
 
 /**
- * A cluster must not change its region because of an outage. Failed hubs and the region of an earlier registration
- * (`former`) are therefore considered too.
+ * Fills in the region and coordinates that a registration omits. A cluster must not change its region because of an
+ * outage. Failed hubs and the region of an earlier registration (`former`) are therefore considered too.
  */
 export function placeOf(
   { region: named, coordinates }: Pick<ClusterRegistration, "region" | "coordinates">,

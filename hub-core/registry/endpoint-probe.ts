@@ -6,7 +6,7 @@
 import type { CheckOutcome } from "../common/outbox.ts";
 
 const LEAST_SILENCES = 2;
-/** Probing more endpoints in sequence would take too long. */
+/** Maximum endpoints probed per cluster. They are probed in sequence, so more would take too long. */
 const MAX_ENDPOINTS = 4;
 /** Statuses with which a gateway reports an unreachable backend. Cloudflare also uses 520 and above. */
 const GATEWAY_ERRORS: ReadonlySet<number> = new Set([502, 504]);

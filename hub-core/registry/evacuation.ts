@@ -42,7 +42,7 @@ export class Evacuation {
     );
   }
 
-  /** Call after every change. Returns quickly unless this hub is draining. */
+  /** Schedules the next batch of handovers if this hub is draining. Call after every catalog change. */
   review(now: Millis): void {
     const { owned, draining } = this.#o;
     if (!draining()) {

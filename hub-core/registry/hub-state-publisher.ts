@@ -36,7 +36,7 @@ export class HubStatePublisher {
     return this.#wakeAt;
   }
 
-  /** Call after every change to a hub's view. */
+  /** Publishes the member states that have changed. Call whenever a hub changes in the catalog. */
   review(ctx: Context): void {
     const { catalog } = this.#o;
     if (catalog.hubsVersion === this.#seenHubs) return;

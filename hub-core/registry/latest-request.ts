@@ -1,6 +1,6 @@
 /**
- * An offered record may be outdated. If our catalog has one with a later registration, drain or maintenance request,
- * this returns that one instead.
+ * When this hub takes over a cluster, the record that it is handed may be outdated. A record in our catalog with a
+ * later registration, drain or maintenance request is used instead.
  */
 import type { HubIdentity } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -12,7 +12,8 @@ export function withLatestRequest(record: ClusterRecord, catalog: Catalog, self:
   if (!later) return record;
   const asked = { ...later.body, incarnation: record.incarnation };
   if (formAt(self, catalog.hub(later.origin)) === "whole") return asked;
-  // We lack the later record's full metadata. Keep the old `directedAt`, so that the hub with the full record reclaims
-  // the cluster.
+  // Our copy of the newer record is in routing form, so keep the older record's metadata. Keep its request time
+  // (`directedAt`) too. The hub with the complete newer record then sees that ours is outdated and takes the cluster
+  // back.
   return { ...asked, metadata: record.metadata, directedAt: record.directedAt };
 }

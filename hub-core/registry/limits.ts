@@ -51,7 +51,10 @@ export function maxWithdrawals(config: HubConfig): number {
   return 3 * config.limits.maxClusters;
 }
 
-/** Twice the number of records that this hub could write itself, which allows for peers with higher limits. */
+/**
+ * Maximum records accepted from one origin. It is twice what this hub could write itself, because peers may have higher
+ * limits.
+ */
 export function maxRecordsPerOrigin(config: HubConfig): number {
   const clusters = config.limits.maxClusters + maxTombstones(config) + maxWithdrawals(config);
   const hubStates = config.limits.maxRegionalHubs + 2 * config.limits.maxChildHubs;

@@ -5,7 +5,10 @@
 import { Beat } from "../common/beat.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
 
-/** All hubs use the same full seconds, so that a relaying hub can combine the batches of several origins. */
+/**
+ * Batched loads are published on the full second. All hubs use the same times, so a relaying hub can combine their
+ * batches.
+ */
 const BATCHES = new Beat(1_000);
 /** A token bucket: this many changes are published at once, and one more for each `REFILL_MS`. */
 export const LOAD_BURST = 8;
@@ -18,7 +21,8 @@ export class LoadPacer {
   /** Counts one change, and returns the time at which to publish it. */
   schedule(now: Millis): Millis {
     const tokens = Math.min(LOAD_BURST, this.#tokens + (now - this.#countedAt) / REFILL_MS);
-    // Batched changes empty the bucket too. Otherwise a busy hub would send single loads between its batches.
+    // A batched change also costs a token. Otherwise the bucket would refill, and a busy hub would send single loads
+    // between its batches.
     this.#tokens = Math.max(0, tokens - 1);
     this.#countedAt = now;
     return tokens >= 1 ? now : BATCHES.from(now);

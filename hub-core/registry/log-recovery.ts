@@ -25,7 +25,10 @@ export interface LogRecoveryOptions {
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
 const MAX_ECHOES = 4_096;
 const GATHER_MS = 500;
-/** Makes the next tick start the recovery, because the store's callback has no timestamp. */
+/**
+ * A sentinel deadline that makes the next tick start the recovery. The callback that detects the loss does not know the
+ * current time.
+ */
 const START_AT_NEXT_TICK = 0;
 
 export class LogRecovery {

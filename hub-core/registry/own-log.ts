@@ -23,8 +23,8 @@ const UNPUBLISHED = 0;
 /** Wire version used for records on disk. The previous build must be able to read it, so that a rollback works. */
 const STORED_VERSION = 3;
 /**
- * A new log derives its first sequence number from the clock. No hub sustains this rate, even with the blocks that
- * restarts skip.
+ * A new log starts at the sequence number `now / MS_PER_NUMBER`. No hub uses numbers that fast, so the new log starts
+ * above any log that the hub has lost.
  */
 const MS_PER_NUMBER = 1;
 
@@ -71,7 +71,8 @@ export class OwnLog {
     this.#seq = Math.max(0, options.seqCeiling - 1);
     if (this.#seq === 0) return;
     options.store.completeOwn(this.#seq);
-    // Recompute the first number that `begin` chose. Logs that predate clock-based numbering are below it.
+    // Recompute the log's first sequence number, which `begin` derived from the clock. Skip logs from older builds,
+    // which did not use the clock.
     const beforeFirst = numberAt(options.firstStartedAt);
     if (this.#seq > beforeFirst) options.store.beginOwn(beforeFirst + 1);
   }
@@ -95,8 +96,8 @@ export class OwnLog {
   }
 
   /**
-   * Starts an empty log at a number derived from the clock, which exceeds any number used before a loss of storage. A
-   * peer that has lower numbers thereby reveals the loss.
+   * Starts an empty log at a sequence number derived from the clock, above any number that this hub used before. If a
+   * peer has our records with lower numbers, we know that we lost our storage.
    */
   begin(now: Millis): void {
     if (this.#ceiling > 0) return;
@@ -121,7 +122,7 @@ export class OwnLog {
     return [...this.#o.store.rumorsOf(this.#o.self)];
   }
 
-  /** @returns false when the log has no room for another record of this kind. */
+  /** Appends a record to the log. Returns false if the limit for this kind of record is reached. */
   publish(publication: Publication, ctx: Context): boolean {
     const { key, body, priority, expiresAt, durable } = publication;
     const draft: Rumor = { origin: this.#o.self, seq: Number.MAX_SAFE_INTEGER, key, priority, expiresAt, body };

@@ -34,7 +34,7 @@ interface Maintenance {
 
 /** Small load changes are published once the last publication is this old. */
 const LOAD_REFRESH_MS = 30_000;
-/** Reasons that alternate are published no more often than this. */
+/** Minimum interval between publications when only the reason for a cluster's unhealthy state has changed. */
 const REASON_REFRESH_MS = 10_000;
 /** Delay of the next check while the state is about to change. It is shorter after a refused connection. */
 const RECHECK_MS = 1_000;
@@ -314,7 +314,10 @@ export class OwnedCluster {
     );
   }
 
-  /** A restart does not reset the deregistration timer, but a recovered cluster gets time to report back. */
+  /**
+   * Resumes a critical cluster's deregistration timer after the hub restarts. The cluster may have recovered in the
+   * meantime, so it first gets time to send a heartbeat.
+   */
   #stayCritical(now: Millis): void {
     const { deregisterAfterMs } = this.#config;
     const { stateSince } = this.record;
@@ -463,7 +466,7 @@ function sameWindow(a: Maintenance | null, b: Maintenance | null): boolean {
   return a?.startsAt === b?.startsAt && a?.endsAt === b?.endsAt;
 }
 
-/** Hubs check only over HTTP (REG-79). */
+/** Returns the cluster's HTTP endpoints, because hubs cannot probe other protocols (REG-79). */
 function probedUrls({ endpoints }: ClusterRecord): string[] {
   return endpoints.map(({ url }) => url).filter(isHttp);
 }

@@ -17,7 +17,8 @@ interface Records {
 }
 
 /**
- * True if a cluster that is missing from the catalog was withdrawn recently, so that a new owner's record is expected.
+ * True if the cluster is probably moving between hubs: its former owner has just withdrawn its record, and it was not
+ * deleted. Call it for a cluster that is missing from the catalog.
  */
 export function isChangingOwner(id: ClusterId, { catalog, store, withdrawnTtlMs }: Records, now: Millis): boolean {
   if (catalog.claims.winner(id)?.body.kind === "tombstone") return false;

@@ -19,7 +19,10 @@ export function placementCost(hub: Pick<HubView, "coordinates" | "tier">, at: Co
   return distanceMs(hub.coordinates, at) + tiersAboveLocal * TIER_PENALTY_MS;
 }
 
-/** `claimed` is the number of clusters offered to the hub that its record does not include yet. */
+/**
+ * True if the hub can take another cluster. `claimed` is the number of clusters offered to the hub that its record does
+ * not include yet.
+ */
 export function hasRoom({ state, record }: HubView, claimed = 0): boolean {
   return state === "alive" && record !== null && !record.draining && record.clusters + claimed < record.capacity;
 }
@@ -69,7 +72,10 @@ export interface Within {
 /** Clusters assigned to each hub so far in the current batch. */
 export type Offers = ReadonlyMap<HubId, readonly ClusterRecord[]>;
 
-/** Prefers hubs in `region` over other peers. `roomHere` says whether this hub is a candidate itself. */
+/**
+ * Returns the nearest hub that can take the cluster, preferably in `region`. `roomHere` says whether this hub is a
+ * candidate itself.
+ */
 export function newOwnerOf(
   { coordinates }: ClusterRecord,
   region: RegionId,
@@ -90,7 +96,7 @@ export function newOwnerOf(
   return nearestFirst(near.length > 0 ? near : open, coordinates)[0];
 }
 
-// Explains why no hub can take another cluster, from this hub's live count and the other hubs' published counts.
+// This hub's current cluster count and limit, for the error that explains why no hub can take a cluster.
 
 interface Here {
   readonly used: number;

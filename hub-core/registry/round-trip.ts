@@ -6,7 +6,7 @@
 import type { DurationMs, Millis } from "../common/types.ts";
 import { asCarried, type ClusterRecord } from "../wire/catalog.ts";
 
-/** The sample window is long enough to outlast a few seconds of high load. */
+/** Number of recent samples kept. They must span more than a few seconds of high load. */
 const SAMPLES = 16;
 /** Minimum number of samples for an estimate. */
 const ENOUGH = 4;

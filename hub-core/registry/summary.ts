@@ -4,7 +4,10 @@ import type { Millis, RegionId } from "../common/types.ts";
 import { isGone, type OfferedService, type SummaryRecord } from "../wire/catalog.ts";
 import { carries } from "./owned-cluster.ts";
 
-/** With names of at most 128 bytes, this keeps a summary below the record size limit. */
+/**
+ * Maximum services in a region's summary. With names of at most 128 bytes, this keeps a summary below the record size
+ * limit.
+ */
 const MAX_SUMMARY_SERVICES = 128;
 
 export interface ServiceTotals {

@@ -33,7 +33,7 @@ export class Upkeep {
     this.#o = options;
   }
 
-  /** Call after every change to a hub's view. */
+  /** Tracks which hubs are gone, and since when. Call whenever a hub changes in the catalog. */
   review(ctx: Context): void {
     const { now } = ctx;
     const { catalog, store, config, self } = this.#o;

@@ -16,7 +16,7 @@ export interface MadeDecision {
   readonly synced: boolean;
 }
 
-/** Each decision takes a few hundred bytes. */
+/** Maximum decisions kept for replay. Each takes a few hundred bytes. */
 const MAX_DECISIONS = 4_096;
 const MAX_GRAPH_CACHE = 100;
 

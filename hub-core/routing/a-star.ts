@@ -25,7 +25,7 @@ export function greatCircleBound(graph: Graph, goal: number, perKm: number): Heu
   return (node) => arcKm(graph.positions[node] as UnitVector, to) * perKm;
 }
 
-/** Null when the goal cannot be reached. */
+/** Returns the shortest path to `goal`, or null if it cannot be reached. */
 export function shortestPath(
   graph: Graph,
   from: number,

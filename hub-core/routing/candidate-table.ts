@@ -79,7 +79,7 @@ const UNLIMITED = 2 ** 30;
 /** Floor for the free fraction. Without it, traffic would oscillate between nearly full clusters. */
 const LEAST_FREE = 0.25;
 
-/** Null when no cluster offers the service. */
+/** Builds the table of the clusters that offer `service`. Returns null if there are none. */
 export function buildCandidateTable(view: CatalogView, service: string): CandidateTable | null {
   const candidates: Candidate[] = [];
   for (const cluster of view.clustersOffering(service)) {

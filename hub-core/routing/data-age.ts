@@ -7,7 +7,10 @@ import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { ClusterRecord, MemberState } from "../wire/catalog.ts";
 
-/** After a start, the first checks are spread over 2 s, and a failed one is retried 1 s later. */
+/**
+ * Time that a restarted hub needs to check all its clusters. The checks are spread over 2 s, and a failed one is
+ * retried 1 s later.
+ */
 const FIRST_CHECKS_MS: DurationMs = 3_000;
 
 /** Returns the last time at which the cluster's record was known to be current. Never later than `now`. */

@@ -45,7 +45,7 @@ export interface Ranking {
   readonly spill: Spill | null;
 }
 
-/** Most requests ask for few clusters. They get a shorter ranking, which is cheaper to compute. */
+/** Length of the short ranking, which is cheaper to compute and is enough for most requests. */
 const FEW = 8;
 /** Strategies that spill traffic. `nearest` ignores load, and `least_loaded` already ranks by it. */
 const SPILLING: ReadonlySet<Strategy> = new Set(["best", "weighted"]);
@@ -121,7 +121,7 @@ function nextWithin(scan: Scan, fixed: Float32Array, from: number, threshold: nu
   return fixed.length;
 }
 
-/** Null when nothing is eligible. */
+/** Chooses a cluster and its alternatives from the ranking. Returns null if no cluster is eligible. */
 export function decide(table: CandidateTable, ranking: Ranking, choice: Choice, now: Millis): Decision | null {
   const { best } = ranking;
   if (best.length === 0) return null;
@@ -145,7 +145,7 @@ export function decide(table: CandidateTable, ranking: Ranking, choice: Choice, 
   };
 }
 
-/** Returns the tied rows, without the unavailable clusters that a spill counts among the nearest. */
+/** Returns the table rows of the available clusters whose scores tie with the best. */
 function equalOf({ tied, stickyTied, spill }: Ranking, sticky: boolean): readonly number[] {
   if (!spill) return sticky ? stickyTied : tied;
   return (sticky ? spill.stickyHomes : spill.homes).filter((row) => !spill.lost.has(row));

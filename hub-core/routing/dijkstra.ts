@@ -56,7 +56,7 @@ export function shortestPathTree(graph: Graph, source: number, search: Search = 
   return { source, distance, via, previous };
 }
 
-/** Null when the goal cannot be reached. */
+/** Returns the shortest path to `goal`, or null if it cannot be reached. */
 export function pathTo(graph: Graph, tree: PathTree, goal: number): NodePath | null {
   if (!Number.isFinite(tree.distance[goal] as number)) return null;
   const nodes = [goal];

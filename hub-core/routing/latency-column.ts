@@ -37,7 +37,10 @@ export function columnKey(position: Position, strategy: Strategy): string {
   return `${STRATEGY_WEIGHTS[strategy].latency}/${vantageKey(position)}`;
 }
 
-/** `sites` are the table's locations, prepared with `model.site`. */
+/**
+ * Predicts the latency from one client to every candidate. `sites` are the table's locations, prepared with
+ * `model.site`.
+ */
 export function buildLatencyColumn(
   table: CandidateTable,
   sites: readonly Site[],

@@ -21,7 +21,10 @@ const MAX_PLACES = 128;
 /** Requests per probe. The minimum is used, because connection setup and queueing only add delay. */
 const SAMPLES = 3;
 const GRACE_MS: DurationMs = 1_000;
-/** Avoids collisions with the tokens of health checks, which count up from zero. */
+/**
+ * Latency probes are numbered from here, so that their tokens cannot collide with those of health checks, which start
+ * at zero.
+ */
 const FIRST_TOKEN = 2 ** 40;
 
 interface Probe {

@@ -41,7 +41,7 @@ export interface RouteTarget {
   readonly region: string;
   /** Null when the cluster has registered no endpoint. */
   readonly url: string | null;
-  /** Only for a cluster with both kinds of endpoints: those that are not HTTP. */
+  /** The cluster's non-HTTP endpoints. Set only if it also has an HTTP endpoint, which is then in `url`. */
   readonly other_urls?: readonly string[];
   readonly expected_latency_ms: number;
   readonly latency_source: LatencySource;
@@ -63,7 +63,7 @@ export interface RouteAnswer {
   readonly selection: Selection;
   /** Set if the client's preferred cluster could not take it. */
   readonly spilled?: { readonly from: string; readonly because: SpillReason };
-  /** The client's arm, if the service has a traffic split. */
+  /** The version or tags that a traffic split assigned to this client, if the service has a split. */
   readonly split?: SplitAnswer;
   readonly explain?: Explanation;
 }
@@ -241,7 +241,9 @@ export class Router {
     return path ? { path: hubIdsOf(graph, path), path_latency_ms: path.ms } : { path: [], path_latency_ms: null };
   }
 
-  /** The explanation reads the table lazily, so the table must be copied before its next update. */
+  /**
+   * Builds a decision's explanation. It reads the candidate table lazily, so `lend` makes later updates go to a copy.
+   */
   #explain(basis: Basis, equal: readonly number[] = []): Explanation {
     this.#tables.table(basis.table.service).lend();
     return explain(basis, equal);
@@ -269,7 +271,8 @@ function target({ table, latency, strategy }: Basis, key: string, row: number): 
   const { cluster } = table.candidates[row] as CandidateTable["candidates"][number];
   const slot = slotAt(table, latency, row);
   const { endpoints } = cluster.record;
-  // The proxy and HTTP clients must not be handed another protocol at random.
+  // If a cluster has both HTTP and other endpoints, choose `url` among the HTTP ones, because the proxy and HTTP
+  // clients rely on it.
   const isMixed = endpoints.length > 1 && endpoints.some(speaksHttp) && !endpoints.every(speaksHttp);
   const ranked = {
     cluster_id: cluster.record.clusterId,

@@ -88,7 +88,10 @@ export class RoutingTables {
     return this.#graph;
   }
 
-  /** The table's rows are updated in place when the catalog changes, unless `lend` was called. */
+  /**
+   * Returns the cached candidate table of a service. The table's rows are updated in place when the catalog changes,
+   * unless `lend` was called.
+   */
   table(service: string): ServiceTable {
     const key = `table/${service}`;
     const cached = this.#cache.get(key);
@@ -98,7 +101,7 @@ export class RoutingTables {
     return table;
   }
 
-  /** Null when no cluster offers the service. */
+  /** Returns the candidates and their ranking for a request, or null if no cluster offers the service. */
   basis(question: RouteQuestion, now: Millis): Basis | null {
     const { service, position, strategy, limit } = question;
     const source = this.table(service);

@@ -27,7 +27,7 @@ export interface Selection {
   };
 }
 
-/** The list is truncated, because thousands of clusters can tie. */
+/** Maximum number of tied clusters listed in a response. Thousands can tie. */
 const MOST_NAMED = 10;
 
 export function selectionOf(table: CandidateTable, decision: Decision): Selection {

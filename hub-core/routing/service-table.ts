@@ -65,7 +65,10 @@ export class ServiceTable {
     return this.#sites.sites;
   }
 
-  /** Returns null if a rebuild is needed, because the journal is too short or a change cannot be applied in place. */
+  /**
+   * Returns the candidates that changed since the last update, by row. Returns null if a rebuild is needed, because the
+   * journal is too short or a change cannot be applied in place.
+   */
   #changedRows(): ReadonlyMap<number, Candidate> | null {
     const table = this.#table;
     const ids = table && this.#view.changedSince(this.#version);

@@ -15,8 +15,8 @@ export type SpillReason = "nearly_full" | "returning" | "owner_away" | RuleName;
 
 export interface Spill {
   /**
-   * The tied nearest rows, including unavailable ones, without and with a sticky key. A client's preferred cluster is
-   * one of them.
+   * Table rows of the clusters that are equally near to the client, including unavailable ones. The client prefers one
+   * of them. `stickyHomes` is the same for requests with a sticky key.
    */
   readonly homes: readonly number[];
   readonly stickyHomes: readonly number[];
@@ -26,7 +26,10 @@ export interface Spill {
   readonly lost: ReadonlyMap<number, SpillReason>;
   /** Rows that may receive spilled clients, best first. */
   readonly others: readonly number[];
-  /** Concurrent requests that need another cluster, excluding those of the `returning` rows. */
+  /**
+   * Number of concurrent requests that must go to another cluster. It excludes clusters that are ramping up
+   * (`returning`).
+   */
   readonly displaced: number;
   readonly returning: readonly number[];
 }
@@ -43,8 +46,8 @@ const STAYS = 0x5bd1e995;
 const TAKES = 0x1b873593;
 
 /**
- * Returns null if the nearest clusters can accept all their clients. `widely` returns a longer ranking of spill
- * targets.
+ * Computes how much traffic the client's nearest clusters must shed, and which clusters can take it. Returns null if
+ * they shed none. `widely` supplies a ranking that also includes more distant clusters.
  */
 export function spillOf(
   table: CandidateTable,

@@ -39,7 +39,7 @@ export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestio
   return { ...question, side: { arms, arm: arm < 0 ? null : arm } };
 }
 
-/** True if a cluster with these traits belongs to the client's arm. */
+/** True if a cluster's version and tags match the part of the traffic split that the client was assigned to. */
 export function isOn({ arms, arm }: Side, traits: Traits): boolean {
   const found = arms.findIndex(({ version, tags }) => {
     if (version !== null && !versionRange(version)?.(traits.version)) return false;

@@ -64,7 +64,10 @@ export function* flow(
   }
 }
 
-/** `changed` is true when simulating the state after the hypothetical change. */
+/**
+ * Estimates a cluster's demand for the next round. `changed` is true when simulating the state after the hypothetical
+ * change.
+ */
 function nextDemand(load: number, demand: number, changed: boolean): number {
   // After the change, additional load is overflow from other clusters and does not count as demand.
   if (changed && load <= 1) return Math.max(demand, LEAST_DEMAND);

@@ -29,7 +29,7 @@ export interface Supposition {
   readonly add: readonly AddedCluster[];
 }
 
-/** Returns the ids that match no hub, cluster or region. */
+/** Applies the hypothetical changes to `view`. Returns the ids that match no hub, cluster or region. */
 export function suppose(view: Mirror, { fail, drain, add }: Supposition): string[] {
   const unknown = [
     ...drain.filter((id) => !take(view, id, "draining")),

@@ -50,7 +50,7 @@ const MOVED = 0.05;
  * Maximum clusters listed per stream, before and after. Without a limit, the response could reach tens of megabytes.
  */
 const MOST_NAMED = 10;
-/** Each move adds a few hundred bytes to the response. */
+/** Maximum number of traffic shifts in a result. Each adds a few hundred bytes to the response. */
 const MOST_MOVES = 20_000;
 /** Shares below 0.1 % of the largest share are omitted from the report. */
 const NEGLIGIBLE = 0.001;
@@ -58,7 +58,10 @@ const NEGLIGIBLE = 0.001;
 const LATENCY_STEPS = 10;
 /** Maximum clusters examined per round. It limits a simulation to a few seconds. */
 const MOST_EFFORT = 2_500_000;
-/** About 10,000 clusters. The simulation decodes two copies, each ten times this size, and an isolate has 128 MB. */
+/**
+ * Largest encoded catalog that can be simulated, about 10,000 clusters. The simulation decodes two copies, each ten
+ * times this size, and an isolate has 128 MB.
+ */
 const MOST_CATALOG_BYTES = 2_000_000;
 
 /**

@@ -240,8 +240,8 @@ const testRecord = variant(8, { messageId: id, payload: json(METADATA_BYTES), st
 /** Marks that the origin has withdrawn its record under this key. */
 const withdrawn = variant(9, {
   /**
-   * For a cluster record, the first incarnation of the claim that supersedes it, so that older claims are ignored until
-   * that one arrives. Otherwise 0.
+   * If a cluster has moved to another hub, the lowest incarnation that the new owner's record can have. Hubs ignore
+   * older records until it arrives. Otherwise 0.
    */
   incarnation: since(2, uint, 0),
 });

@@ -92,7 +92,10 @@ function zoneIdOf(region: string): string {
   return region.replace(/north|south|east|west|central|gov/g, (word) => word[0] ?? "").replaceAll("-", "");
 }
 
-/** Azure's ids have no hyphens, and people write their words in any order: `West US 2`, `uswest2`. */
+/**
+ * Finds the places of the regions whose id has the same words as `written`, in any order. `West US 2` and `uswest2`
+ * both match Azure's `westus2`.
+ */
 function inAnyOrder(regions: Readonly<Record<string, string>>, written: string): string[] {
   const wanted = wordsOf(written);
   return Object.entries(regions).flatMap(([id, place]) => (wordsOf(id) === wanted ? place : []));

@@ -58,7 +58,7 @@ export function areasCalled(text: string): string[] {
   return key === "" ? [] : linesOf(areas(), key, keyOfName).map((line) => line.slice(key.length + 1));
 }
 
-/** `area` is a value returned by `areasCalled`. */
+/** True if the city lies in `area`, a country or province code from `areasCalled`. */
 export function isWithin(city: City, area: string): boolean {
   return area === city.country || area === `${city.country}.${city.area}`;
 }
@@ -77,12 +77,12 @@ const keyOfCity = (line: string): string => nameKey(line.slice(0, line.indexOf("
 
 const keyOfName = (line: string): string => line.slice(0, line.search(/[ !]/));
 
-/** The line of the city that a line of `names` or `codes` refers to. */
+/** Follows an entry of the `names` or `codes` index to its line in the list of cities. */
 function cityAt(line: string): string {
   return lineAt(cities(), Number.parseInt(line.slice(line.search(/[ !]/) + 1), 36));
 }
 
-/** `name` is a country, state or province, such as `Germany` or `Ontario`. */
+/** Returns the largest city of a country, state or province, such as `Germany` or `Ontario`. */
 export function largestCityIn(name: string): City | undefined {
   const [area = ""] = areasCalled(name);
   if (area === "") return undefined;

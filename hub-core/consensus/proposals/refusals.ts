@@ -18,7 +18,7 @@ export function proposalExists(proposalId: string): Reply<never> {
   return refused(409, "proposal_exists", `Proposal "${proposalId}" already exists. Use another id.`);
 }
 
-/** `freesAt` is when the next pending proposal expires, or Infinity if none is pending. */
+/** Builds the 429 reply. `freesAt` is when the next pending proposal expires, or Infinity if none is pending. */
 export function tooManyProposals(
   limits: Readonly<Record<string, { used: number; max: number }>>,
   freesAt: Millis,

@@ -44,7 +44,7 @@ export class Following {
     this.#assembly.clear();
   }
 
-  /** @returns whether a snapshot was installed. */
+  /** Handles a Raft message. Returns true if it completed the installation of a snapshot. */
   receive(from: HubId, message: MessageOf<"raft-append"> | MessageOf<"raft-snapshot">, ctx: Context): boolean {
     this.wake(ctx.now);
     if (message.kind === "raft-snapshot") return this.#install(from, message, ctx);

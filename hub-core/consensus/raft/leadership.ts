@@ -121,8 +121,8 @@ export class Leadership {
   }
 
   /**
-   * Returns false during another change or a transfer, and before this term's first commit (Raft thesis §4.1 and its
-   * 2015 correction).
+   * Appends a configuration change to the log. Returns false during another change or a transfer, and before this
+   * term's first commit (Raft thesis §4.1 and its 2015 correction).
    */
   changeConfiguration(to: Configuration, ctx: Context): boolean {
     const s = this.#s;
@@ -184,8 +184,8 @@ export class Leadership {
   }
 
   /**
-   * Returns `step-down` if no majority has responded, because another leader may exist by now (check-quorum, Raft
-   * thesis §6.2).
+   * Runs the leader's timers. Returns `step-down` if no majority has responded, because another leader may exist by now
+   * (check-quorum, Raft thesis §6.2).
    */
   tick(ctx: Context): "lead" | "step-down" {
     const { now } = ctx;

@@ -59,7 +59,7 @@ export class Progress {
     this.state.inFlight.push({ last: this.next - 1, bytes });
   }
 
-  /** @returns whether the match index advanced. */
+  /** Records that the follower has stored the log up to `match`. Returns true if its match index advanced. */
   acknowledged(match: number): boolean {
     const advanced = match > this.match;
     this.match = Math.max(this.match, match);

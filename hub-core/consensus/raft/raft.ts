@@ -93,7 +93,7 @@ export class Raft {
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** @returns whether a snapshot was installed. */
+  /** Handles a Raft message. Returns true if it completed the installation of a snapshot. */
   receive(from: HubId, message: RaftMessage, ctx: Context): boolean {
     if (message.term > MAX_TERM) return false;
     if (!KINDS_THAT_KEEP_OUR_TERM.has(message.kind) && message.term > this.state.term) {

@@ -23,7 +23,10 @@ export class DecidedKeys {
     return this.#keys;
   }
 
-  /** A lower revision than before means that the log was replaced. */
+  /**
+   * True if a key under `mpreg/` may have changed since the last read. A lower revision than before means that the log
+   * was replaced.
+   */
   #hasChanged(keyValues: KeyValues): boolean {
     if (this.#seen < 0 || keyValues.revision < this.#seen) return true;
     const changes = keyValues.changes({ prefix: RESERVED, since: this.#seen, limit: 1 });

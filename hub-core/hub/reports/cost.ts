@@ -14,7 +14,10 @@ export interface CostEstimate {
   readonly lines: readonly Omit<BillLine, "included">[];
 }
 
-/** Uses list prices. Free allowances apply to the whole account, so only `mpreg plan` includes them. */
+/**
+ * Estimates the hub's monthly cost at list prices. Free allowances apply to the whole account, so only `mpreg plan`
+ * includes them.
+ */
 export function estimateCost(observedMs: DurationMs, work: HubWork): CostEstimate {
   const usage = Object.entries(hubUsage(work, observedMs)) as [Meter, number][];
   const lines = usage.map(([meter, amount]) => ({

@@ -17,7 +17,9 @@ const RECORD = { own: 450, shared: 1_000 };
 const STRONG_KEY = { own: 160, shared: 300 };
 export const BYTES_PER_RECORD = RECORD.own + RECORD.shared;
 
-/** `kept` holds the usage of each limit. */
+/**
+ * Estimates a hub's memory from the numbers of records, keys and bytes that it holds. `kept` has these by limit name.
+ */
 export function estimateMemory(kept: Readonly<Record<string, Usage>>): MemoryEstimate {
   let own = 0;
   let shared = 0;

@@ -28,7 +28,10 @@ import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 
 type TestStart = Extract<Request, { kind: "test-message-start" }>;
 
-/** Consensus requests and long polls reply in a later step. Everything else replies immediately. */
+/**
+ * Handles a batch of client requests. Consensus requests and long polls reply in a later step. Everything else replies
+ * immediately.
+ */
 export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void {
   const { now } = ctx;
   const isSynced = hub.catchUp.done(now);

@@ -30,7 +30,10 @@ interface Answers extends ConsensusAnswers, GossipAnswers, RegistryAnswers, Rout
 export type AnswerTo<Kind extends RequestKind> = Answers[Kind];
 export type ReplyTo<Kind extends RequestKind> = Reply<AnswerTo<Kind>>;
 
-/** As a parameter type, it lets the compiler infer `Kind` and still reject unknown fields. */
+/**
+ * The request of one kind. It is an intersection, so that the compiler can infer `Kind` from an argument and still
+ * reject unknown fields.
+ */
 export type RequestOf<Kind extends RequestKind> = Request & { readonly kind: Kind };
 
 /** The caller as authenticated by the edge. */
@@ -79,7 +82,10 @@ export type HubRequest =
   | ({ readonly kind: "audit-list" } & AuditFilter)
   /** Writes one audit record for an edge operation that takes several hub requests, or none. Returns null. */
   | { readonly kind: "audit-note"; readonly action: NotedAction; readonly target: string }
-  /** The hub only checks the caller, and answers `null`. The runner keeps the lines, and answers with a `LogPage`. */
+  /**
+   * Reads recent log lines. The core only authorizes the caller and returns null. The runner, which stores the lines,
+   * replaces that with a `LogPage`.
+   */
   | ({ readonly kind: "log-read" } & LogQuery)
   /** Returns a hub's region and address, or 404 `hub_unknown`. */
   | { readonly kind: "locate"; readonly hubId: HubId };

@@ -6,7 +6,9 @@ import type { DurationMs, Millis } from "../../common/types.ts";
 import type { LimitsConfig } from "../../config/hub-config.ts";
 import type { Caller, Request } from "./requests.ts";
 
-/** The burst is large enough for a deployment that registers all its clusters at once. */
+/**
+ * A caller may use the write allowance of this period in one burst, for example to register all its clusters at once.
+ */
 const BURST_MS: DurationMs = 10_000;
 
 /** Writes are limited because they cost storage and traffic. Reads, drains and shutdowns never are. */

@@ -21,7 +21,7 @@ export function add(
   return replacing(before, made, dots[0]);
 }
 
-/** @returns the delta. */
+/** Returns the delta that removes `values` from the set. */
 export function remove(state: KeyState, slot: SetSlot, field: string, values: readonly string[], dot: Dot): KeyState {
   const unwanted = new Set(values);
   return replacing(

@@ -26,7 +26,7 @@ export function fieldType(state: KeyState, field: string): FieldType | null {
   return versions(state, "field", field).length > 0 ? "register" : null;
 }
 
-/** @returns the delta. */
+/** Returns the delta that removes a field from the map. */
 export function removeField(state: KeyState, field: string, dot: Dot): KeyState {
   const seen = [...state.entries.values()].filter(
     (entry) => (entry.slot === "field" || entry.slot === "field-set") && entry.field === field,

@@ -18,7 +18,7 @@ export function count(state: KeyState, field: string, by: number, dot: Dot): Key
   return stateOf(new CausalContext([], [dot]), [], [{ ...before, added, taken }]);
 }
 
-/** @returns the delta. */
+/** Returns the delta that resets one counter, or all counters of the key if `field` is null. */
 export function clear(state: KeyState, field: string | null, dot: Dot): KeyState {
   const seen = field === null ? [...state.tallies.values()] : talliesOf(state, field);
   const gone = seen.map((tally) => ({ ...tally, addedGone: tally.added, takenGone: tally.taken }));
