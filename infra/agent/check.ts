@@ -9,7 +9,7 @@ import { fetchFault, socketFault } from "./fetch-fault.ts";
 import { grpcHealthProblem } from "./grpc-health.ts";
 
 export interface CheckResult {
-  /** Null when the check has passed. Worded like the checks of hubs. */
+  /** Why the check failed, in the same words that hubs use. Null if it passed. */
   readonly problem: string | null;
   /** The body of an HTTP answer. Empty for other protocols. */
   readonly text: string;
@@ -21,7 +21,7 @@ export interface CheckOptions {
 
 const TIMEOUT_MS = 2_000;
 
-/** Never rejects for a URL that has passed `endpointUrlSchema`. */
+/** Runs one health check. Never rejects for a URL that has passed `endpointUrlSchema`. */
 export async function check(url: string, { timeoutMs = TIMEOUT_MS }: CheckOptions = {}): Promise<CheckResult> {
   if (!isHttp(url)) return { problem: await socketProblem(url, timeoutMs), text: "" };
   const { outcome, text } = await request(url, timeoutMs);

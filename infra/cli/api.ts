@@ -59,14 +59,14 @@ export async function call<R>(
   }
 }
 
-/** The body of a successful answer. A refusal response. Throws `CommandError` its reason. */
+/** Makes an API call and returns the response body. Throws `CommandError` for an error response. */
 export async function callOk<R>(target: Target, made: ApiCall<R>, options?: CallOptions): Promise<BodyOf<R>> {
   const answer = await call(target, made, options);
   if (answer.ok) return answer.body;
   throw problemError(answer);
 }
 
-/** Every page of a list. `read` passes `page` on that holds its query. */
+/** Fetches all pages of a list. `read` must add `page` to the query of its request. */
 export async function allPages<Page extends { readonly next_cursor: string | null }>(
   read: (page: { readonly limit: string; readonly cursor: string | undefined }) => Promise<Page>,
 ): Promise<Page[]> {

@@ -12,7 +12,10 @@ interface Ballot {
   readonly expect?: { readonly version: number };
 }
 
-/** Longer than the default `consensus.proposal_timeout`, after which a ballot expires. */
+/**
+ * How long to wait for a ballot's result. It exceeds the default `consensus.proposal_timeout`, after which a ballot
+ * expires.
+ */
 const DECIDED_WITHIN_MS = 15_000;
 const POLL_MS = 200;
 

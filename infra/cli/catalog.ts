@@ -41,7 +41,10 @@ export async function nameOf(target: Target, noun: Noun, typed: string, stateDir
   throw new CommandError(detail, EXIT.failed, { status: 404, code: `${noun}_unknown`, detail });
 }
 
-/** Tries the name as it was typed first, because listing a large catalog takes many requests. */
+/**
+ * Fetches a cluster or service by name. It searches for other spellings only if the exact name is unknown, because
+ * listing a large catalog takes many requests.
+ */
 export async function recordOf<R>(
   target: Target,
   noun: "cluster" | "service",

@@ -1,6 +1,6 @@
 /** Every command accepts `--json`, so users also type it before the command's name. */
 
-/** Words after `--` are values, or the flags of the command that `mpreg lock` runs. */
+/** True if `--json` occurs before any `--`. Later words are values, or belong to the command that `mpreg lock` runs. */
 export function asksForJson(args: readonly string[]): boolean {
   return args.slice(0, args.includes("--") ? args.indexOf("--") : undefined).includes("--json");
 }

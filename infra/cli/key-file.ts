@@ -18,7 +18,7 @@ interface PrivateKey {
   readonly kid?: string | undefined;
 }
 
-/** `command` is the mpreg command that takes the file. Error messages quote it. */
+/** Reads a private key. `command` is the mpreg command to quote in error messages. */
 export async function readKeyFile(file: string, command: string): Promise<KeyFile> {
   const text = await readText(file);
   const { key, kid: named } = text.trimStart().startsWith("{") ? fromJwk(text, file) : fromPem(text, file, command);

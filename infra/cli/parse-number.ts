@@ -48,7 +48,7 @@ const DEGREES = {
   "--lon": { most: 180, sides: "EW", example: "-0.12" },
 } as const;
 
-/** Undefined when neither is given. */
+/** Parses `--lat` and `--lon`. Returns undefined if neither is given. */
 export function coordinates(
   lat: string | undefined,
   lon: string | undefined,

@@ -8,7 +8,7 @@ export interface OfferedService {
 
 export const SERVICE_FORM = "name, name@version, name:capacity or name@version:capacity, as in orders@2.1.0:500";
 
-/** Returns null for invalid syntax. An omitted capacity means unlimited. */
+/** Parses `NAME[@VERSION][:CAPACITY]`. Returns null for invalid syntax. An omitted capacity means unlimited. */
 export function offeredService(text: string): OfferedService | null {
   const [, name, version, capacity] = /^\s*([^@:\s]+)\s*(?:@\s*([^:\s]+)\s*)?(?::\s*([1-9]\d*)\s*)?$/.exec(text) ?? [];
   if (name === undefined) return null;

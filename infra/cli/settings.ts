@@ -13,7 +13,7 @@ export interface Setting {
   readonly name: string;
   readonly value: unknown;
   readonly unit: "s" | null;
-  /** `file` includes the defaults of the profile. */
+  /** `agreed` if a ballot set the value. `file` if it comes from the configuration file or the profile's defaults. */
   readonly source: "agreed" | "file";
   readonly changeable: boolean;
 }
@@ -23,7 +23,7 @@ export const CHANGEABLE: readonly string[] = knownKeys(hotSettings, []).flatMap(
   knownKeys(hotSettings, [section]).map((key) => `${section}.${key}`),
 );
 
-/** The API reports this setting in another section than the file has it in. */
+/** Maps a setting's name in the API to its name in the configuration file, where the two differ. */
 const NAME_IN_FILE: Readonly<Record<string, string>> = {
   "registry.health_check_interval": "monitoring.health_check_interval",
 };

@@ -48,7 +48,10 @@ function originOf(typed: string, flag: string, variable: string): string {
   return process.env[variable] === typed && !process.argv.some((arg) => arg.startsWith(flag)) ? variable : flag;
 }
 
-/** In a list, `--region` is expected to filter. The action must not pass it to `resolveTarget`, because that region may be down. */
+/**
+ * Adds the target options to a list command, where `--region` filters the results. The command must not use it to
+ * choose the edge, because that region may be down.
+ */
 export function withRegionFilter(command: Command): Command {
   return withTarget(command, "only those in this region");
 }
@@ -76,7 +79,10 @@ export async function resolveTarget(options: TargetOptions, role: Role): Promise
   return { url: regionOf(state, options.region).url, token };
 }
 
-/** Null when a planet is meant, or no node has run from the state directory. */
+/**
+ * Returns the URL and token of a local node. Returns null if the command addresses a planet, or if no node has run from
+ * the state directory.
+ */
 async function nodeTarget({ stateDir, region, token }: TargetOptions, role: Role): Promise<Target | null> {
   if (region !== undefined || (await readFederationState(stateDir))) return null;
   const node = await localNode(stateDir, token);

@@ -60,8 +60,8 @@ export async function readDeployable(file: string): Promise<Deployable> {
 }
 
 /**
- * Throws `InvalidTopology`. Variables in the file are substituted at run time, so they need not be set here. A variable
- * with a default is deployed only if it is set.
+ * Parses a federation file for deployment. Throws `InvalidTopology`. Variables in the file are substituted at run time,
+ * so they need not be set here. A variable with a default is deployed only if it is set.
  */
 export function deployable(text: string, file: string, env: Environment = {}): Deployable {
   const whole = writtenFederation(text);

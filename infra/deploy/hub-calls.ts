@@ -26,9 +26,9 @@ export interface HubCalls {
   readonly sync_interval_ms: number;
 }
 
-/** Cloudflare runs at least one isolate in each data centre that has traffic. */
+/** Approximate number of Cloudflare data centres. Each one that has traffic runs at least one isolate. */
 const DATA_CENTRES = 300;
-/** A single request causes one sync before its decision, and one that reports it. */
+/** At low traffic, each request causes two syncs: one to refresh the mirror and one to report the decision. */
 const SYNCS_PER_REQUEST = 2;
 const RANK: Readonly<Record<Tier, number>> = { global: 0, regional: 1, local: 2 };
 

@@ -18,7 +18,9 @@ const MOST_LINKS = 7;
 const SAFETY_NETS = 60;
 /** Average cost of one link renewal at each end. Only one end stores the token, hence the fractions. */
 const RENEWAL = { requests: 2.5, rows: 1.5 } as const;
-/** Share of those ends that need an alarm to start a new call chain (REST-4). The alarm for the beat is then set again. */
+/**
+ * Fraction of link renewals in which a hub reaches its call depth limit and needs an extra alarm to continue (REST-4).
+ */
 const ALARMS_PER_RENEWAL = 0.15;
 /** Processing time of one exchange between two hubs, excluding network latency. */
 const TURN_MS: DurationMs = 20;
@@ -27,7 +29,10 @@ const CHECK_MS: DurationMs = 50;
 /** Round trips per request to another region: one to reopen the idle connection, and one for the request. */
 const TRIPS = 2;
 
-/** `clusters` is the number of clusters that the hub health-checks, at the profile's interval. */
+/**
+ * Estimates an idle hub's billable work per hour. `clusters` is the number of clusters that the hub health-checks, at
+ * the profile's interval.
+ */
 export function idleWork(
   federation: Federation,
   hub: FederationHub,

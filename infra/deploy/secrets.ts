@@ -9,7 +9,10 @@ export interface Secret {
   readonly state: "set" | "missing" | "too short";
 }
 
-/** `keys` names the secrets that sign tokens, which have a minimum length. */
+/**
+ * Reports each secret as set, missing or too short. `keys` names the secrets that sign tokens, which have a minimum
+ * length.
+ */
 export function secretStates(names: readonly string[], keys: readonly string[], env: Environment): Secret[] {
   const stateOf = (name: string, value: string): Secret["state"] =>
     value === "" ? "missing" : keys.includes(name) && value.length < LEAST_KEY_LENGTH ? "too short" : "set";

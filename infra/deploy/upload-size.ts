@@ -12,7 +12,7 @@ export async function uploadSize(tool: Wrangler, region: string): Promise<string
   return /Total Upload: (.*)/.exec(output)?.[1] ?? "unknown";
 }
 
-/** Uses the bundler that wrangler uses, which also runs on an older Node. */
+/** Measures the script with esbuild, wrangler's own bundler, when this Node is too old for wrangler. */
 async function withoutWrangler(workspace: string): Promise<string> {
   const federation: Plugin = {
     name: "federation",

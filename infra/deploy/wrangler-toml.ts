@@ -19,7 +19,7 @@ export interface Placed {
 
 const WRITTEN_BY = "Written by `npx --no-install mpreg plan --write`";
 
-/** Earlier versions wrote the line without `--no-install`. */
+/** True if the file has mpreg's marker comment. Earlier versions wrote that comment without `--no-install`. */
 export function isWrittenByMpreg(toml: string): boolean {
   return toml.includes(WRITTEN_BY) || toml.includes(WRITTEN_BY.replace(" --no-install", ""));
 }

@@ -12,13 +12,16 @@ export interface Bundle {
   readonly hash: string;
 }
 
-/** The prebuilt worker is copied too, so that a runtime restarts with the same code after the package was updated. */
+/**
+ * Writes the Worker's bundle into `directory`. Even a prebuilt bundle is copied, so that updating the package does not
+ * change the code that a runtime restarts with.
+ */
 export async function bundleWorker(directory: string, entry = WORKER_ENTRY): Promise<Bundle> {
   const code = IS_BUILT && entry === WORKER_ENTRY ? await readFile(BUILT.worker) : await compileWorker(entry);
   const hash = createHash("sha256").update(code).digest("hex").slice(0, 12);
   await makeDirectory(directory);
   const file = join(directory, `worker-${hash}.mjs`);
-  // A runtime that starts meanwhile reads the old bundle or the new one, never half of one.
+  // Write atomically, so that a runtime that starts concurrently never reads a partial bundle.
   await writeWhole(file, code);
   return { file, bytes: code.length, hash };
 }

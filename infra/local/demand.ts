@@ -24,7 +24,10 @@ const CPU_MS_PER_PROBE = 15;
 const BASE_MB = 300;
 const REGION_MB = 190;
 const HUB_MB = 14;
-/** A start of 22 hubs took 15 s of processor time, and one of 211 hubs 640 s: each hub learns of each other one. */
+/**
+ * Startup CPU time per pair of hubs, because each hub learns about every other. Starting 22 hubs took 15 s, and 211
+ * hubs took 640 s.
+ */
 const START_CPU_MS_PER_PAIR = 15;
 
 /** Usable fraction of the machine. The rest is headroom for other programs and for peaks. */

@@ -18,7 +18,10 @@ const POLL_MS = 250;
 const CHECKS_PER_ROUND = 4;
 const ZEROS = Buffer.alloc(MIB);
 
-/** The directory that runtimes get as their `DISK` binding. `home` is the state directory of the planet or node. */
+/**
+ * Returns the directory of the reserve file under the state directory `home`. Hubs access it through their `DISK`
+ * binding to detect a full disk.
+ */
 export const diskDirectory = (home: string): string => join(home, "disk");
 
 export class DiskReserve {

@@ -70,7 +70,7 @@ export async function allocatePorts(
   return given;
 }
 
-/** @throws `UnusablePort` */
+/** Throws `UnusablePort` if the port cannot be bound or browsers block it. */
 export async function refuseUnusable(port: number, machine: Pick<Machine, "faultOf"> = thisMachine()): Promise<void> {
   const fault = BLOCKED.has(port) ? "is one that browsers do not connect to" : await machine.faultOf(port);
   if (fault !== null) throw new UnusablePort(port, fault);

@@ -52,7 +52,10 @@ export class Region {
   #pids = { runtime: 0, backend: 0 };
   #peerKey = "";
   #deployed: Deployed | null = null;
-  /** Applies to the next start only, because hubs that were not running start with the new code. */
+  /**
+   * The previous build, which hubs keep running for a while after an update, as on Cloudflare. It applies to the next
+   * start only.
+   */
   #deferred: Deferred | null = null;
 
   constructor(plan: RegionPlan) {

@@ -19,7 +19,7 @@ const FIRST_RETRY_MS = 250;
 const LAST_RETRY_MS = 2_000;
 const POLL_MS = 5_000;
 const CHECK_INTERVAL_MS = 2_000;
-/** Generous, because responses are slow while all regions start on one machine. */
+/** Health check timeout. It is generous, because responses are slow while all regions start on one machine. */
 const CHECK_TIMEOUT_MS = 2_000;
 /** Registrations are spread over this period, which also staggers their later health checks. */
 const ARRIVE_WITHIN_MS = 1_000;

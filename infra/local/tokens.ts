@@ -26,7 +26,7 @@ export type Signer = string | { readonly key: KeyObject; readonly alg: string; r
 
 export type TokenSettings = Pick<SecurityConfig, "issuer" | "audience" | "adminRoles" | "operatorRoles">;
 
-/** `security` provides the configured names of the operator and admin roles. */
+/** Signs a user token. `security` provides the configured names of the operator and admin roles. */
 export function issueToken(signer: Signer, security: TokenSettings, request: TokenRequest): Promise<string> {
   const { role, subject, expiresInMs, namespaces = [], verbs = [] } = request;
   const audience = request.audience ?? security.audience;

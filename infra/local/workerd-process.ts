@@ -29,7 +29,7 @@ export function workerdBinary(): string {
   return workerd.default;
 }
 
-/** `output` is the file to which the log is appended, or a function that receives each line. */
+/** Starts workerd. `output` is the file to which the log is appended, or a function that receives each line. */
 export async function startWorkerd(
   configFile: string,
   secrets: Readonly<Record<string, string>>,

@@ -8,13 +8,13 @@ import { readText, UnusablePath } from "../local/files.ts";
 import type { TopicLog } from "./node-log.ts";
 import { pause } from "./pause.ts";
 
-/** PEM text. */
+/** A node's certificate, private key and trusted authorities, as PEM text. */
 export interface Certificates {
   readonly keyPair: { readonly cert: string; readonly key: string } | null;
   readonly authorities: readonly string[];
 }
 
-/** Paths are relative to the node file. Throws `UnusablePath`. */
+/** Reads the node's TLS files. Paths are relative to the node file. Throws `UnusablePath`. */
 export async function readCertificates({ keyPair, ca }: TlsFiles, nodeFile: string): Promise<Certificates> {
   const path = (file: string): string => resolve(dirname(nodeFile), file);
   return {

@@ -50,7 +50,8 @@ export class Introducer {
       const local = await neighbours(directory, hub.hubId);
       const all = [...seeds, ...local.map(({ hub_id, address }) => ({ hubId: hub_id, url: address }))];
       for (const url of this.#contacts.keys()) if (!all.some((seed) => seed.url === url)) this.#contacts.delete(url);
-      // Not awaited: an address that hangs must not delay the others. All nodes may share one list of seeds.
+      // Contact the seeds concurrently, so that one that hangs delays no other. Skip our own address, which a shared
+      // seed list may contain.
       for (const seed of all) if (seed.url !== hub.address) void this.#contact(seed, local, signal);
     } while (await pause(RETRY_MS, signal));
   }

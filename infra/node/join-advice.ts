@@ -32,7 +32,7 @@ export async function adviseUntilJoined({ node, status, findings, log, signal }:
   }
 }
 
-/** Empty when the hub has joined. */
+/** Returns sentences that explain why the hub has not joined, or none if it has. */
 function joinAdvice({ hub }: Pick<NodeFile, "hub">, status: HubStatus, findings: readonly string[]): string[] {
   const { status: verdict, details } = status.checks.membership_protocol;
   // The first detail is the most specific fault, such as a capacity limit or a second global hub.

@@ -67,7 +67,7 @@ export async function nodeToken({ key, security }: LocalNode, role: Role): Promi
   return key === null ? null : await ownToken({ key, security }, role);
 }
 
-/** Null if the node does not answer, or refuses the token. */
+/** Sends a GET request to a local node. Returns null if the node does not answer or refuses the token. */
 export function askNode<T>(node: LocalNode, path: string, token?: string): Promise<T | null> {
   const api = hubApi(async (role) => token ?? (await nodeToken(node, role)) ?? "", []);
   return api<T>(node.url, path).catch(() => null);
@@ -76,7 +76,8 @@ export function askNode<T>(node: LocalNode, path: string, token?: string): Promi
 interface Condition {
   readonly isLinked: boolean;
   /**
-   * True also for a degraded hub, so that a transient fault does not send a write and the next read to different hubs.
+   * True if the hub is healthy or degraded. Including degraded hubs keeps consecutive commands on the same node during
+   * a brief fault.
    */
   readonly isServing: boolean;
 }

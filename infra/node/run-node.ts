@@ -58,7 +58,9 @@ export async function runNode(options: NodeOptions): Promise<Ending> {
   }
 }
 
-/** Runs once, so that a restart for certificate renewal keeps the same build and keys. */
+/**
+ * Prepares the node's directories, build and keys. It runs once, so that a restart for certificate renewal keeps them.
+ */
 async function prepare({ node, stateDir, log }: NodeOptions): Promise<RuntimeOptions> {
   const { hub, settings } = node;
   const home = homeOf(stateDir, hub.hubId);

@@ -142,7 +142,7 @@ async function stop(workerd: WorkerdProcess, access: Access, hubId: string, log:
   return inOrder && isAnswered && isSent;
 }
 
-/** If the hub cannot announce its departure, the others detect it as a failure. */
+/** Shuts the hub down gracefully. If that fails, the other hubs will detect its absence as a failure. */
 async function leave(access: Access, hubId: string, log: TopicLog): Promise<boolean> {
   try {
     const { told, ...rest } = await departed(access, hubId, {

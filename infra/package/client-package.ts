@@ -39,7 +39,7 @@ export async function writeClientPackage(): Promise<void> {
     bin: { "mpreg-agent": "agent.js" },
     // With `./client`, a project that installs this under the name `mpreg` keeps its imports.
     exports: { ".": client, "./client": client },
-    // The client's type declarations import it.
+    // The client's type declarations import hono.
     dependencies: { hono: dependencies.hono },
   };
   await writeFile(join(folder, "package.json"), `${JSON.stringify(own, null, 2)}\n`);

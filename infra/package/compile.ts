@@ -53,7 +53,7 @@ export async function compileClient(): Promise<void> {
   });
 }
 
-/** One file, so that users can copy it to a machine that has nothing but Node. */
+/** Bundles the agent into one file, so that users can copy it to a machine that has nothing but Node. */
 export async function compileAgent(): Promise<void> {
   await build({
     ...FOR_NODE,
@@ -63,7 +63,7 @@ export async function compileAgent(): Promise<void> {
   });
 }
 
-/** A planet starts many of these, and they use nothing that Node 20 lacks. */
+/** Programs that skip the Node 20 polyfills to start faster. They need none, and a planet starts many of them. */
 const WITHOUT_POLYFILLS: readonly string[] = ["backend", "front-door", "wan"] satisfies Program[];
 
 /** Split into chunks, so that a command loads only its own code. */
@@ -80,7 +80,8 @@ export async function compilePrograms(): Promise<void> {
     splitting: true,
     banner: { js: REQUIRE },
     alias: { "node:sqlite": "./infra/package/sqlite.js" },
-    // esbuild has a native part. Only a clone loads vite. undici would slow down every start on Node 20.
+    // Do not bundle these: esbuild has a native binary, vite is needed only in a git clone, and undici would slow down
+    // every start on Node 20.
     external: ["esbuild", "vite", "undici"],
   });
 }

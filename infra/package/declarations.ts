@@ -9,8 +9,8 @@ import { DIST, ROOT } from "./layout.ts";
 const SOURCES = ["client/index.ts", "infra/testing/index.ts", "durable-objects/text-modules.d.ts"];
 
 /**
- * The compiler's exit code is ignored. It cannot write declarations for some modules of the edge, and the client does not need them
- * because its types are written out in full. `npm run test:install` compiles a program against the result.
+ * Generates the `.d.ts` files. It ignores the compiler's exit code, because tsc fails on some edge modules whose
+ * declarations the client does not need. `npm run test:install` verifies the result.
  */
 export async function writeDeclarations(): Promise<void> {
   const types = await mkdtemp(join(tmpdir(), "mpreg-types-"));

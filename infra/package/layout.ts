@@ -29,7 +29,7 @@ export const BUILT = {
   console: join(DIST, "console"),
   /** The complete bundle, which workerd runs directly. */
   worker: join(DIST, "worker/complete.js"),
-  /** Still imports `./federation.json`, which each deployment supplies. */
+  /** The bundle for deployments. It imports `./federation.json`, which each deployment supplies. */
   workerEntry: join(DIST, "worker/index.js"),
   developmentEntry: join(DIST, "worker/development.js"),
   platformWrapper: join(DIST, "worker/platform-wrapper.js"),

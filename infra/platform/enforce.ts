@@ -9,23 +9,29 @@ import type { Enforcement, LimitMode } from "./limits.ts";
 export interface Deployed {
   /** File of the Worker's bundle. */
   readonly bundle: string;
-  /** Includes the secrets. */
+  /** The Worker's environment variables, including secrets. */
   readonly variables: Readonly<Record<string, string>>;
 }
 
-/** The deployment that objects keep running until the given time. */
+/** A previous deployment, which Durable Objects keep running until the time `until`, as they do on Cloudflare. */
 export type Deferred = Deployed & { readonly until: number };
 
 export interface Enforced {
   /** Files of the runtime's modules by name, the main module first. */
   readonly modules: Readonly<Record<string, string>>;
-  /** Additional variables. They can contain previous secrets, so keep them out of files. */
+  /**
+   * Environment variables for the wrapper. They can contain the previous deployment's secrets, so keep them out of
+   * files.
+   */
   readonly secrets: Readonly<Record<string, string>>;
 }
 
 let wrapper: Promise<Uint8Array> | undefined;
 
-/** Writes the additional modules into `directory`. */
+/**
+ * Wraps the Worker in code that enforces Cloudflare's limits. Writes the wrapper's files into `directory`, and returns
+ * the modules and variables to run workerd with.
+ */
 export async function enforceLimits(
   mode: LimitMode,
   directory: string,
@@ -38,7 +44,8 @@ export async function enforceLimits(
     main: join(directory, "platform-main.mjs"),
     wrapper: join(directory, "platform-wrapper.mjs"),
     worker: current.bundle,
-    // A module of its own even if the code is the same, because the Worker caches its configuration in globals.
+    // Load the previous deployment as a separate module even if its code is the same, because the Worker caches its
+    // configuration in globals.
     ...(previous && { previous: previous.bundle }),
   };
   await writeWhole(modules.wrapper, await wrapper);

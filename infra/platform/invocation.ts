@@ -2,17 +2,26 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { LIMITS } from "./limits.ts";
 
-/** Owner of the running code. A request to the edge has one invocation. In an object, the newest one replaces the last. */
+/**
+ * Holds the invocation that outgoing calls are charged to. An edge request keeps one invocation. In a Durable Object,
+ * each new event replaces it.
+ */
 export interface Scope {
   invocation: Invocation;
 }
 
 export const scopes = new AsyncLocalStorage<Scope>();
 
-/** An overloaded object would otherwise log thousands of lines a second. */
+/**
+ * Minimum interval between log lines about the same exceeded limit. An overloaded object would otherwise log thousands
+ * a second.
+ */
 const LOG_EVERY_MS = 1_000;
 const loggedAt = new Map<string, number>();
-/** Starts at the depth of an edge's call to its hub, which is not worth a line. */
+/**
+ * The greatest call depth logged so far. It starts at 2, so that an ordinary call from an edge to its hub is not
+ * logged.
+ */
 let deepest = 2;
 
 /** A request is turned into text only when it is logged. */
@@ -87,7 +96,10 @@ export class Invocation {
   }
 }
 
-/** The runtime calls some callbacks, such as those of streams, outside of any scope. */
+/**
+ * Returns the invocation of the running code, or a new one in callbacks that lose the async context, such as those of
+ * streams.
+ */
 export function currentInvocation(): Invocation {
   return scopes.getStore()?.invocation ?? new Invocation("unknown", "callback", 1);
 }

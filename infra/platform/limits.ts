@@ -8,7 +8,10 @@ export const LIMITS = {
   code_update_delay_ms: 300_000,
 } as const;
 
-/** `on` only logs an outside client without a `User-Agent`, and `strict` refuses it. Both refuse a Worker without one. */
+/**
+ * `on` and `strict` both enforce the limits. They differ only for an outside client without a `User-Agent`, which `on`
+ * logs and `strict` refuses.
+ */
 export const LIMIT_MODES = ["on", "strict", "off"] as const;
 
 export type LimitMode = (typeof LIMIT_MODES)[number];

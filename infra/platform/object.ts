@@ -8,7 +8,10 @@ import { limitRows } from "./rows.ts";
 
 export type ObjectClass = new (ctx: DurableObjectState, env: Bindings) => object;
 
-/** The constructor does not learn who called. At least one invocation came before. */
+/**
+ * Call depth assumed in a Durable Object's constructor, which cannot see its caller. At least one Worker invocation
+ * precedes it.
+ */
 const CONSTRUCTOR_DEPTH = 2;
 
 /** Ids of the objects that have run. An object that starts again after hibernating gets the new code. */
@@ -63,7 +66,10 @@ export function limitObject(Current: ObjectClass, Previous: ObjectClass): Object
       return this.#socketEvent("webSocketError", args);
     }
 
-    /** Keeps the depth, because the platform does not promise that a socket event starts a new chain. */
+    /**
+     * Runs a WebSocket handler at the previous event's call depth, because the platform does not promise to reset the
+     * depth.
+     */
     #socketEvent(method: string, args: unknown[]): Promise<void> {
       return this.#run(new Invocation(this.#name, method, this.#scope.invocation.depth), method, args);
     }
@@ -78,7 +84,7 @@ export function limitObject(Current: ObjectClass, Previous: ObjectClass): Object
     }
 
     #run<T>(invocation: Invocation, method: string, args: unknown[]): T {
-      // Checked on each event, because a timer would keep the object from hibernating.
+      // Check for a due code update on each event, because a timer would keep the object from hibernating.
       if (this.#updateAt !== null && Date.now() >= this.#updateAt) {
         invocation.exceeded("code_update_delay_ms");
         this.ctx.abort("Durable Object reset because its code was updated");

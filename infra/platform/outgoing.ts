@@ -32,7 +32,7 @@ function withDepth(request: Request, depth: number): Request {
 
 export function limitGlobals(): void {
   const send = globalThis.fetch.bind(globalThis);
-  // Only the callee can refuse a chain that is too deep, because a server that is no Worker does not count.
+  // Pass the call depth on and let the receiver enforce the limit, which applies only if the receiver is a Worker.
   globalThis.fetch = async (input: RequestInfo | URL, init?: RequestInit): Promise<Response> => {
     const invocation = currentInvocation();
     return invocation.connect(withDepth(new Request(input, init), invocation.depth + 1), send);

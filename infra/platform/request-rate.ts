@@ -2,7 +2,7 @@
 import { LIMITS } from "./limits.ts";
 
 const INTERVAL_MS = 1_000 / LIMITS.object_requests_per_second;
-/** The platform documents neither the burst nor the queue. Each holds the requests of one second here. */
+/** Cloudflare does not document its burst allowance or queue length. We assume one second of requests for each. */
 const BURST_MS = 1_000;
 const QUEUE_MS = 1_000;
 

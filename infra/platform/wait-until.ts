@@ -10,7 +10,7 @@ export function limitWaitUntil(ctx: Pick<ExecutionContext, "waitUntil">, exceede
   let timer: ReturnType<typeof setTimeout> | null = null;
   let expiry: PromiseWithResolvers<void> | null = null;
 
-  // Most requests leave no work behind and need no timer.
+  // Arm the timer only if background work is still pending after the response, which is rare.
   const updateTimer = (): void => {
     if (timer !== null) clearTimeout(timer);
     if (pending === 0 || !hasResponded) return;

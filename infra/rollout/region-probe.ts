@@ -16,7 +16,10 @@ interface Question {
 }
 
 const isOk = (status: number): boolean => status === 200;
-/** Covers health, catalog, consensus and the proxy without sending traffic to a real service. */
+/**
+ * The smoke test requests. They cover health, catalog, consensus and the proxy without sending traffic to a real
+ * service.
+ */
 const QUESTIONS: readonly Question[] = [
   { path: "/health", isWell: isOk },
   { path: "/api/services", isWell: isOk },

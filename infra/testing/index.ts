@@ -33,7 +33,7 @@ export interface TestFederation {
 }
 
 const FOUR_REGIONS = join(ROOT, "infra/topologies/testing.yaml");
-/** Each stage of a start has a shorter limit of its own. */
+/** Overall startup timeout. Each startup stage also has its own, shorter timeout. */
 const READY_WITHIN_MS = 600_000;
 
 /**

@@ -3,7 +3,7 @@ import { Socket } from "node:net";
 import { breakOff } from "../local/break-off.ts";
 import { DelayQueue } from "./delay-queue.ts";
 
-/** A typical bandwidth-delay product: 1 Gbit/s × 32 ms. */
+/** Maximum bytes buffered per direction. It is a typical bandwidth-delay product: 1 Gbit/s × 32 ms. */
 const IN_FLIGHT_BYTES = 4 * 1024 * 1024;
 
 export interface TunnelOptions {

@@ -4,7 +4,7 @@ import { isLoopback } from "../../../hub-core/config/index.ts";
 import { ConsulError } from "../../../hub-core/consul/index.ts";
 import type { Upstream } from "./upstream.ts";
 
-/** Also the longest time for which a revoked token can still change this agent's services. */
+/** How long a verified token is cached. A revoked token can still change this agent's services for that long. */
 const VERIFIED_FOR_MS = 30_000;
 const MAX_VERIFIED = 1_000;
 
@@ -15,8 +15,8 @@ interface Grant {
 }
 
 /**
- * Programs on this machine may use the agent's own token. A web page in a local browser may not. It reveals itself by its
- * Origin, or by the Host that it has pointed at the loopback address.
+ * True for a request from a program on this machine, which may use the agent's own token. Web pages in a local browser
+ * are excluded: they send an Origin header or, with DNS rebinding, a foreign Host.
  */
 export function isLocalProgram(remoteAddress: string, headers: Headers): boolean {
   const host = (headers.get("host") ?? "").replace(/:\d+$/, "").toLowerCase();

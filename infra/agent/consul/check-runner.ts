@@ -8,7 +8,10 @@ export interface CheckListener {
   onAbandoned(): void;
 }
 
-/** Consul's minimum. A shorter time would remove services that are still starting. */
+/**
+ * Minimum time before a critical service is deregistered, as in Consul. A shorter time would remove services that are
+ * still starting.
+ */
 const SHORTEST_DEREGISTER_MS = 60_000;
 
 export class CheckRunner {
@@ -21,7 +24,7 @@ export class CheckRunner {
     this.#listener = listener;
   }
 
-  /** Call it after every change of the check. */
+  /** Updates the timers to match `check`. Call it whenever the check's definition or status changes. */
   follow(check: Check, isRenewed: boolean): void {
     const { ttlMs, probe, status, deregisterAfterMs } = check;
     const isRedefined = this.#check?.ttlMs !== ttlMs || this.#check?.probe !== probe;

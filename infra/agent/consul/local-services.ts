@@ -42,7 +42,10 @@ export class LocalServices {
     }
   }
 
-  /** Succeeds also while no edge is reachable. If the federation refuses the service, the change is undone. */
+  /**
+   * Adds or updates a service, even while no edge is reachable. If the federation refuses the service, the change is
+   * undone.
+   */
   async save(service: Service, renewed?: string): Promise<void> {
     const before = this.#services.get(service.id);
     if (!before && this.#services.size >= MAX_LOCAL_SERVICES)
@@ -76,7 +79,7 @@ export class LocalServices {
     const before = this.#services.get(service.id);
     this.#services.set(service.id, service);
     this.#runChecks(service, renewed);
-    // An output may change with every check, which is too often for the catalog.
+    // Do not publish if only a check's output text has changed, because that can happen on every run.
     if (before && withoutOutput(before) === withoutOutput(service)) return null;
     const own = { ttl_ms: TTL_MS, coordinates: context.coordinates ?? undefined };
     return this.#publisherOf(service.id).set({ registration: { ...registration, ...own }, heartbeat });
@@ -126,7 +129,7 @@ export class LocalServices {
     });
   }
 
-  /** After a restart, each check is critical until it has a new result. */
+  /** Saves the services to the file. Checks are saved as critical, so that they must pass again after a restart. */
   #store(): Promise<void> {
     const { file, context } = this.#o;
     // During a shutdown the services are no longer in memory.

@@ -16,9 +16,9 @@ export class Publisher {
   readonly #upstream: Upstream;
   readonly #context: AgentContext;
   readonly #clusterId: string;
-  /** Null stands for a service that is not in the catalog. */
+  /** The state that the catalog should have. Null if the service should not be registered. */
   #wanted: Publication | null = null;
-  /** Undefined if the state of the catalog is unknown. */
+  /** The state that an edge last confirmed. Undefined if it is unknown, as after a failed request. */
   #published: Publication | null | undefined;
   #hubId = "";
   #socket: HubSocket | null = null;
@@ -37,7 +37,10 @@ export class Publisher {
     return this.#wanted === null && this.#published === null;
   }
 
-  /** Returns the error if the federation refuses the service. A failed publication is retried. */
+  /**
+   * Publishes the service, or removes it if `publication` is null. Returns the error if the federation refuses the
+   * service. A failed publication is retried.
+   */
   set(publication: Publication | null): Promise<ConsulError | null> {
     this.#wanted = publication;
     return this.#enqueue(() => this.#sync(), 0);

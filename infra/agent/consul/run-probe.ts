@@ -11,7 +11,10 @@ export type Result = Pick<Check, "status" | "output">;
 
 const MAX_REDIRECTS = 10;
 
-/** Never rejects. The output omits the query and the body of the answer, because every viewer can read it. */
+/**
+ * Runs the check and never rejects. The output omits the URL's query and the response body, which may hold secrets that
+ * viewers must not see.
+ */
 export async function runProbe(probe: Probe): Promise<Result> {
   if (!isHttp(probe.url)) {
     const { problem } = await check(probe.url, { timeoutMs: probe.timeoutMs });

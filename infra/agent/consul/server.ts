@@ -27,7 +27,7 @@ export interface ConsulOptions {
   readonly stateDir: string;
 }
 
-/** The same limit as at an edge. */
+/** Maximum size of a request body, the same as at an edge. */
 const MAX_BODY_BYTES = 256 * 1_024;
 const RETRY_MS = 1_000;
 /** How long a request waits for an agent that has not reached an edge since its start. */
@@ -125,7 +125,7 @@ export class ConsulServer implements AgentPart {
     const request = consulRequest(incoming.method ?? "GET", url, await bodyOf(incoming));
     const command = nodeCommand(request);
     if (command) return responseOf(await this.#runHere(command, headers, request.method !== "GET"), request);
-    // Addresses end up in logs.
+    // Forward the token only in a header, because URLs end up in logs.
     url.searchParams.delete("token");
     if (request.method === "GET") return this.#upstream.read(url, { headers, signal });
     const response = await this.#upstream.write(url, {

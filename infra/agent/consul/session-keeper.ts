@@ -3,7 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { AGENT_SESSION_MS, ConsulError, durationMs } from "../../../hub-core/consul/index.ts";
 import type { Upstream } from "./upstream.ts";
 
-/** Call it for each new session. The first renewal shows whether the session has a TTL. Never rejects. */
+/**
+ * Keeps renewing a new session, unless the first renewal shows that it has a TTL and is the client's to renew. Never
+ * rejects.
+ */
 export async function keepSession(upstream: Upstream, id: string, headers: Headers, stop: AbortSignal): Promise<void> {
   while (!stop.aborted) {
     try {

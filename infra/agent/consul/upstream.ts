@@ -17,7 +17,7 @@ interface Self {
   readonly Meta: { readonly namespace: string };
 }
 
-/** Longer than an edge waits for a group to agree. */
+/** Timeout of a forwarded write. It exceeds the edge's consensus timeout, so that the edge can report the outcome. */
 const WRITE_WITHIN_MS = 30_000;
 const READ_WITHIN_MS = 15_000;
 

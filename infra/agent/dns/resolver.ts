@@ -18,9 +18,9 @@ import {
 import type { AgentContext } from "../part.ts";
 import { atMost, StaleCache } from "./stale-cache.ts";
 
-/** Leaves time for a second edge within the five seconds that stub resolvers wait. */
+/** Timeout per edge. It leaves time to try a second edge within the five seconds that DNS clients wait. */
 const EDGE_TIMEOUT_MS = 2_000;
-/** One host name that does not resolve must not hold back the addresses of the others. */
+/** Timeout for resolving one endpoint's host name, so that a slow lookup does not delay the other addresses. */
 const HOST_TIMEOUT_MS = 1_000;
 const LOG_FAILURE_EVERY_MS = 10_000;
 
@@ -40,7 +40,8 @@ export class Resolver {
     const key = canonical(question.name);
     const name = parseName(key);
     if (name.kind === "service") return this.#resolveService(question, name.zone);
-    // nginx sends the targets of SRV records to the same server. All other names outside the zones are refused.
+    // Resolve an external name only if one of our SRV records points to it, because nginx asks this server for those
+    // too.
     if (name.kind !== "foreign" || !this.#hosts.has(key)) return fixedRecords(question, name);
     const addresses = await this.#hosts.get(key);
     return addresses ? hostRecords(question, addresses.value) : failure(RCODE.servFail);

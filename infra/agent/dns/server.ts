@@ -9,7 +9,7 @@ import { Resolver } from "./resolver.ts";
 
 const MAX_CONNECTIONS = 512;
 const IDLE_MS = 30_000;
-/** Further datagrams are dropped, and their clients retry. */
+/** Maximum UDP queries in progress. Further ones are dropped, and their clients retry. */
 const MAX_WAITING_DATAGRAMS = 10_000;
 /** Over TCP, every message follows its length (RFC 1035 §4.2.2). */
 const LENGTH_BYTES = 2;
@@ -60,7 +60,7 @@ export async function serveDns(at: ListenAddress, context: AgentContext): Promis
   udp.on("error", logError);
   tcp.on("error", logError);
   context.log("dns_listening", `answering DNS for .mpreg and .consul on ${at.host}, port ${at.port}`, at);
-  // Ready also without an edge, because that is when clients need the cache.
+  // Report ready even if no edge is reachable, because clients then need the cached answers most.
   return { isReady: true, run: () => stopped(context.stop).then(close) };
 }
 

@@ -1,9 +1,11 @@
 /** A cache that serves expired values while their source is slow or unreachable, as RFC 8767 describes for resolvers. */
 import { TTL_S } from "../../../hub-core/dns/index.ts";
 
-/** Adds to the TTL in the time that clients need to follow a failover. */
+/** How long a cached value counts as fresh. Clients notice a failover within this time plus the DNS TTL. */
 const FRESH_MS = 1_000;
-/** Before the value expires, so that clients of a busy name rarely wait. */
+/**
+ * Age at which a value is refreshed in the background. It is below `FRESH_MS`, so that frequent queries rarely wait.
+ */
 const REFRESH_AFTER_MS = 800;
 /** How long a refresh may take before the expired value is served. HAProxy repeats a query after one second. */
 const WAIT_MS = 500;
@@ -14,7 +16,7 @@ export const MAX_LOADS = 256;
 
 export interface Cached<V> {
   readonly value: V;
-  /** The seconds for which a client may keep it. */
+  /** How long a client may cache the value, in seconds. */
   readonly ttl: number;
 }
 
@@ -46,7 +48,7 @@ export class StaleCache<V> {
     return this.#entries.has(key);
   }
 
-  /** Null if the source fails and no earlier value is known. */
+  /** Returns the value for `key`, loading it if necessary. Returns null if loading fails and nothing is cached. */
   async get(key: string): Promise<Cached<V> | null> {
     const before = this.#use(key);
     if (before === undefined) await this.#refresh(key)?.done;

@@ -18,7 +18,10 @@ const SCHEME_OF_PORT: Readonly<Record<number, Scheme>> = { 80: "http", 8080: "ht
 const whole = (least: number, most: number) =>
   z.string().regex(/^\d+$/, "expected a whole number").transform(Number).pipe(z.int().min(least).max(most));
 
-/** One item in each line, or else separated by commas. So an item may contain a comma. */
+/**
+ * Parses a list annotation. Multi-line text has one item per line, which may contain commas. A single line is split at
+ * commas.
+ */
 const list = (item: z.ZodType<string, string>, most: number) =>
   z
     .string()
@@ -64,7 +67,7 @@ export function settingsOf({ metadata, spec }: Service): Settings | { readonly m
   const written = Object.entries(metadata.annotations ?? {})
     // Helm charts write an empty string for a value that is not set.
     .filter(([key, value]) => key.startsWith(PREFIX) && value.trim() !== "")
-    // The line break after a single tag shows that its commas belong to it.
+    // Do not trim `tags`. A trailing line break keeps a single tag from being split at its commas.
     .map(([key, value]) => [key.slice(PREFIX.length), key === `${PREFIX}tags` ? value : value.trim()]);
   const parsed = annotationsSchema.safeParse({ service: metadata.name, ...Object.fromEntries(written) });
   if (!parsed.success) return { mistake: parsed.error.issues.map(describe).join("; ") };

@@ -5,7 +5,9 @@ import { json } from "node:stream/consumers";
 import { USER_AGENT } from "../../../client/user-agent.ts";
 import type { CredentialSource } from "./credentials.ts";
 
-/** Longer than any watch lasts, so silence means that the connection is lost. */
+/**
+ * Idle timeout of a connection. It is longer than a watch request lasts, so it fires only if the connection is lost.
+ */
 const SILENCE_MS = 75_000;
 
 /** The body of an error response, or the object of an `ERROR` event. */

@@ -26,7 +26,7 @@ import { type EdgeCall, ServiceCluster, type Wanted } from "./service-cluster.ts
 
 const GATEWAY_API = "/apis/gateway.networking.k8s.io/v1";
 const SERVICE_LABEL = "kubernetes.io/service-name";
-/** A rollout changes many objects at once. They are handled together. */
+/** Changes within this interval are handled together, because a rollout changes many objects at once. */
 const BATCH_MS = 200;
 const RETRY_MS = 2_000;
 const MAX_PARALLEL_CALLS = 32;
@@ -43,15 +43,19 @@ export interface KubernetesOptions {
   readonly kubeconfig: string | undefined;
 }
 
-/** Rejects if the API server cannot be reached or refuses the credentials. */
+/**
+ * Creates the part of the agent that registers Kubernetes Services. Rejects if the API server cannot be reached or
+ * refuses the credentials.
+ */
 export async function followKubernetes(
   { name, kubeconfig }: KubernetesOptions,
   context: AgentContext,
 ): Promise<AgentPart> {
-  // Every watch and every request to an edge listens to it.
+  // Lift Node's listener limit, because every watch and every request to an edge listens to the stop signal.
   setMaxListeners(0, context.stop);
   const api = new ApiServer(await findCredentials(kubeconfig, process.env), context.stop);
-  // Kubernetes has no cluster id. Every cluster has this Service, and reading it needs no further permission.
+  // Kubernetes has no cluster id, so use the UID of the built-in `kubernetes` Service. Reading it needs no further
+  // permission.
   const own = await api.get<{ items: Service[] }>(
     "/api/v1/namespaces/default/services?fieldSelector=metadata.name=kubernetes",
   );
@@ -64,7 +68,7 @@ export async function followKubernetes(
 class Controller implements AgentPart {
   isReady = false;
   readonly #context: AgentContext;
-  /** The agent owns all clusters whose id begins with it. */
+  /** Prefix of the cluster ids that this agent manages. */
   readonly #prefix: string;
   readonly #call: EdgeCall;
   readonly #informers;

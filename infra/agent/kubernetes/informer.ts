@@ -5,7 +5,7 @@ import { ApiError, type ApiServer, type Status } from "./api-server.ts";
 import { type KubernetesObject, keyOf } from "./objects.ts";
 
 const PAGE_SIZE = 500;
-/** Shorter than the silence after which `ApiServer` gives a connection up. */
+/** Duration of one watch request. It must be shorter than the idle timeout of `ApiServer`. */
 const WATCH_SECONDS = 60;
 const FIRST_PAUSE_MS = 250;
 const LONGEST_PAUSE_MS = 8_000;
@@ -30,7 +30,7 @@ type WatchEvent<T> =
   | { readonly type: "ERROR"; readonly object: Status };
 
 export class Informer<T extends KubernetesObject> {
-  /** By `keyOf`. */
+  /** The current objects, keyed by namespace and name (`keyOf`). */
   objects = new Map<string, T>();
   /** False until the first list is complete. */
   isSynced = false;
@@ -95,7 +95,8 @@ export class Informer<T extends KubernetesObject> {
     const { path, isOptional, log } = this.#options;
     const resource = path.slice(path.lastIndexOf("/") + 1);
     const status = error instanceof ApiError ? error.status : null;
-    // A broken connection resumes. After a refusal, the version may be too old, or too new for a restored etcd.
+    // After an error response, list everything again, because our resource version may no longer be valid. After a
+    // broken connection or a 429, the watch can resume.
     if (status !== null && status !== 429) this.#version = null;
     if (isOptional && (status === 404 || (status === 403 && this.objects.size === 0))) {
       if (status === 403 && !this.isSynced)

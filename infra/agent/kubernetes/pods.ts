@@ -18,7 +18,7 @@ export function podsOf(slices: readonly EndpointSlice[], settings: Settings): Po
   const scheme = health.startsWith("/") ? "http" : health.startsWith("grpc") ? "grpc" : "tcp";
   const path = health.replace(/^\w+/, "");
   const pods = slices
-    // kube-proxy ignores these too. They would let the author of a slice direct checks to any host.
+    // Ignore slices of host names, as kube-proxy does. They would let their author direct our checks to any host.
     .filter(({ addressType }) => addressType !== "FQDN")
     .flatMap(({ ports, endpoints }) => {
       const target = ports?.find(({ name = "" }) => name === (settings.port.name ?? ""))?.port;
@@ -40,7 +40,10 @@ export class PodChecker {
   #passed: string | undefined;
   #rounds = 0;
 
-  /** Null if a pod passes. `urls` is not empty. */
+  /**
+   * Checks the pods at `urls`, which must not be empty. Returns null if any pod passes, otherwise the reason for the
+   * failure.
+   */
   async problemOf(urls: readonly string[]): Promise<string | null> {
     if (this.#passed !== undefined && urls.includes(this.#passed) && (await check(this.#passed)).problem === null)
       return null;

@@ -36,12 +36,12 @@ export class PublicAddresses {
       ...[...httpRoutes].flatMap((route) => routeExposures(route, "http", gateways)),
       ...[...grpcRoutes].flatMap((route) => routeExposures(route, "grpc", gateways)),
     ];
-    // A wildcard or a regular expression is no address.
+    // Skip rules with a wildcard host or a path pattern, because they yield no concrete URL.
     const literal = exposures.filter(({ origin, path }) => !origin.includes("*") && /^(\/[\w.~/-]*)?$/.test(path));
     this.#exposures = Map.groupBy(literal, ({ service }) => service);
   }
 
-  /** Sorted, so that the same objects always give the same registration. */
+  /** Returns the Service's public URLs. They are sorted, so that the same objects always give the same registration. */
   of(service: Service, settings: Settings): string[] {
     const { endpoint = [], scheme, port } = settings;
     const direct = [...balancerHosts(service), ...(service.spec.externalIPs ?? [])].map((host) =>
@@ -60,7 +60,8 @@ export class PublicAddresses {
     return Array.from(
       Map.groupBy(secure.length > 0 ? secure : all, ({ origin }) => origin),
       ([origin, rules]) => {
-        // Endpoints must be interchangeable. Several paths are different parts of the service, which clients name themselves.
+        // If a host routes several paths to the Service, register only the host. The paths are different parts of the
+        // service, not interchangeable endpoints.
         const paths = new Set(rules.map(({ path }) => path.replace(/\/+$/, "")));
         return paths.size === 1 ? `${origin}${[...paths][0]}` : origin;
       },
@@ -101,7 +102,8 @@ function routeExposures(route: Route, scheme: "http" | "grpc", gateways: Entranc
   });
   return (route.spec.rules ?? []).flatMap(({ matches = [{}], backendRefs = [] }) =>
     backendRefs
-      // Otherwise a route in any namespace could attract the clients of this Service.
+      // Accept only Services in the route's own namespace. Otherwise a route in any namespace could attract their
+      // clients.
       .filter((backend) => (backend.kind ?? "Service") === "Service" && (backend.namespace ?? namespace) === namespace)
       .flatMap(({ name, port }) =>
         origins.flatMap((origin) =>

@@ -55,7 +55,7 @@ export class ServiceCluster {
     this.#options = options;
     this.#path = `/api/clusters/${encodeURIComponent(options.id)}`;
     this.#mayExist = options.found !== null;
-    // The state `maintenance` hides a drain.
+    // A cluster in maintenance may also be drained, but its state does not show that. Null means unknown.
     this.#isDrained = options.found?.state === "maintenance" ? null : options.found?.state === "draining";
   }
 
@@ -69,7 +69,7 @@ export class ServiceCluster {
     this.#changed.abort();
   }
 
-  /** Resolves when the cluster is removed, or when it is woken after `stop`. */
+  /** Reconciles the cluster in a loop until it is removed or the agent stops. */
   async run(): Promise<void> {
     const { stop, onRemoved } = this.#options;
     for (let failures = 0; !stop.aborted; ) {
@@ -91,11 +91,11 @@ export class ServiceCluster {
 
   async #reconcile(wanted: Wanted): Promise<void> {
     const { state, reason } = await this.#conditionOf(wanted);
-    // A new cluster gets traffic from the moment of its registration.
+    // Register a new cluster only once it is serving, because it gets traffic immediately.
     if (!this.#mayExist && state !== "serving") return this.#log("waiting", `is not registered yet: ${reason}`);
     await this.#register(wanted.registration);
     if (state === "draining") await this.#setDrained(true);
-    // A drained cluster stays healthy. Hubs delay the return of a cluster whose health changes often.
+    // Report a draining cluster as healthy. Otherwise hubs would treat rollouts as flapping and delay its return.
     await this.#sendHeartbeat(wanted.settings, state !== "unhealthy");
     if (state !== "draining") await this.#setDrained(false);
     this.#log(state, reason === undefined ? `is ${state}` : `is ${state}: ${reason}`);
@@ -105,7 +105,7 @@ export class ServiceCluster {
     if (settings.drain) return { state: "draining", reason: "it has the annotation mpreg.dev/drain" };
     if (pods.ready.length === 0) {
       if (!pods.hasUnready) return { state: "draining", reason: "its pods are terminating or gone" };
-      // After a drain, pods that are not ready are the next step of a rollout.
+      // If the cluster is already drained, unready pods are probably a rollout's new pods, so do not report a failure.
       return { state: this.#isDrained ? "draining" : "unhealthy", reason: "no pod is ready" };
     }
     const problem = settings.health === "none" ? null : await this.#checker.problemOf(pods.ready);
@@ -147,7 +147,8 @@ export class ServiceCluster {
   #forget(): void {
     this.#mayExist = false;
     this.#registration = null;
-    // A 404 can also come from a hub that is behind. Then the drain still holds and must be ended later.
+    // The 404 may have come from a lagging hub, so the cluster may still exist and be drained. Mark that as unknown, so
+    // that it is undrained later.
     if (this.#isDrained) this.#isDrained = null;
   }
 

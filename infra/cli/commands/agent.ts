@@ -109,7 +109,7 @@ async function run(options: AgentCommandOptions): Promise<void> {
   const parts: AgentPart[] = file === null ? [] : [new Agent({ ...context, file })];
   try {
     await addParts(parts, context, options).catch(async (error: unknown) => {
-      // The parts that already listen would keep the process alive.
+      // Stop the servers that have already started, because their sockets would keep the process alive.
       stop.abort();
       await runParts(parts, stop);
       throw error;
@@ -166,7 +166,10 @@ function coordinatesOf(name: string): Coordinates {
   throw usageError(`--place ${name} is not known${hint}: give a city, an airport or a cloud region`);
 }
 
-/** The token of a local planet is never sent to edges that the user has named. */
+/**
+ * Returns the function that supplies the agent's token. The token of a local planet is never sent to edges that the
+ * user has named.
+ */
 function tokenOf(
   file: ClusterFile | null,
   options: AgentCommandOptions,

@@ -29,7 +29,10 @@ type ClusterApi = EdgeApi["api"]["clusters"][":id"];
 type Input = InputOf<ClusterApi["$delete"]>;
 
 const STATES = ["passing", "warning", "critical", "draining", "maintenance"];
-/** A hub starts a requested check within a second, and its result needs a moment to reach other hubs. */
+/**
+ * Time to wait beyond the check's timeout. A hub starts a requested check within a second, and the result must then
+ * reach other hubs.
+ */
 const CHECK_DELAY_MS = 1_500;
 const POLL_MS = 250;
 

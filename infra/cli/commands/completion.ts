@@ -8,7 +8,7 @@ import { jsonOption } from "../target.ts";
 
 type ProgramFor = (args: readonly string[]) => Promise<Command>;
 
-/** The user's shell is blocked meanwhile, so an edge that does not answer is not waited for. */
+/** Timeout for fetching names to complete. It is short, because the user's shell is blocked until completion ends. */
 const NAMES_WITHIN_MS = 3_000;
 
 export function completionCommand(completion: Command, programFor: ProgramFor): Command {

@@ -81,7 +81,10 @@ async function change(typed: string, text: string | undefined, options: TargetOp
   );
 }
 
-/** All agreed settings are one key. Compare-and-set keeps a change that another operator makes at the same time. */
+/**
+ * Changes one setting by ballot. All such settings are stored in one key, so it uses compare-and-set to avoid
+ * overwriting another operator's change.
+ */
 async function agree(target: Target, name: string, value: unknown, stateDir: string): Promise<Sections> {
   let before = await readAgreed(target);
   for (let attempt = 1; ; attempt++) {

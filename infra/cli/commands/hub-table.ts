@@ -30,7 +30,10 @@ export function hubTable(hubs: readonly ListedHub[]): string {
   );
 }
 
-/** The last figures of a hub that is gone no longer hold, because other hubs have adopted its clusters. */
+/**
+ * Whether to show a hub's cluster count. That of a failed or departed hub is outdated, because other hubs have adopted
+ * its clusters.
+ */
 function hasFigures({ state, clusters }: ListedHub): boolean {
   return clusters !== null && state !== "failed" && state !== "left";
 }

@@ -92,7 +92,7 @@ async function scopesOf(target: Target, options: LeaseOptions): Promise<string[]
   return scope === undefined ? ["global", ...(await regionalScopes(target))] : [scope];
 }
 
-/** An id does not say which scope its lease belongs to. */
+/** Searches the scopes for a lease, because its id does not reveal its scope. */
 async function find(target: Target, typed: string, options: LeaseOptions): Promise<{ lease: Lease; input: Input }> {
   const id = typed.trim();
   if (!/^\w/.test(id)) throw usageError(`expected the id of a lease, not "${typed}"`);

@@ -37,7 +37,8 @@ export async function listKeys(prefix: string | undefined, options: ListOptions)
   const { answers, unavailable } = await readScopes(await otherScopes(target, options), (scope) =>
     scope === EVENTUAL ? read(undefined, EVENTUAL) : read(scope),
   );
-  // Scripts rely on `keys`, `revision` and `next_cursor` describing one scope, so the others have their own field.
+  // Scripts expect `keys`, `revision` and `next_cursor` to describe one scope, so further scopes go into
+  // `other_scopes`.
   print(options.json, { ...first, other_scopes: answers, unavailable }, () => {
     const pages = [first, ...answers];
     return [keyTable(pages, prefix), ...pages.flatMap(moreLine), ...unavailable.map(unavailableLine)].join("\n");

@@ -38,7 +38,7 @@ export function lockCommand(command: Command): Command {
 
 async function runLocked(key: string, words: readonly string[], flags: LockFlags): Promise<void> {
   if (process.platform === "win32") throw usageError("lock needs process groups: on Windows, run it in WSL");
-  // Otherwise a flag of the command, such as --region, would silently become one of mpreg.
+  // Require `--`. Without it, mpreg would silently take flags of the user's command, such as --region, as its own.
   if (process.argv.at(-words.length - 1) !== "--")
     throw usageError(`write -- before the command: lock ${key} -- ${words[0]} …`);
   if (words[0] === "") throw usageError("the command after -- is empty");
@@ -92,7 +92,8 @@ async function acquire(lock: Lock, key: string, waitMs: number, report: Report):
         throw usageError(`${key} is a key without a lease, so it never becomes free: delete it, or use another name`);
       obstacle = heldBy(key, holder);
     } catch (error) {
-      // A wrong address fails at once. An outage does not end a wait that has begun.
+      // Fail if the first attempt fails, which suggests a wrong address. Once we are waiting for the lock, retry
+      // transient errors.
       if (obstacle === null || !isTransient(error)) throw error;
       obstacle = error;
     }
@@ -108,7 +109,10 @@ function heldBy(key: string, holder: Holder | null): CommandError {
   return new CommandError(error, EXIT.lockHeld, { error, holder });
 }
 
-/** The handlers come first, because a signal between the job's start and theirs would end mpreg without releasing the lock. */
+/**
+ * Starts the command and forwards signals to it. The handlers are installed first, so that an early signal cannot end
+ * mpreg without releasing the lock.
+ */
 async function startJob(words: readonly string[], env: Readonly<Record<string, string>>): Promise<Job> {
   let job: Job | undefined;
   onStopSignal(

@@ -20,7 +20,7 @@ interface LogsOptions extends TargetOptions {
 
 const POLL_MS = 1_000;
 const DEFAULT_TAIL = 100;
-/** A hub that is down may come back while its log is followed. */
+/** Hubs in any state are included, because one that is down may come back while its log is followed. */
 const ANY_STATE = ["alive", "suspect", "failed", "left"];
 
 export function logsCommand(command: Command): Command {

@@ -76,7 +76,10 @@ async function addressOf(target: string): Promise<URL> {
   return portOf(secure) === 443 || (await servesTls(secure)) ? secure : new URL(edgeUrl(`http://${typed}`, "--target"));
 }
 
-/** Nothing is sent after the handshake. The later steps verify the certificate. */
+/**
+ * Tests whether the port speaks TLS. It skips certificate verification, which is safe because it sends no data. Later
+ * steps verify the certificate.
+ */
 function servesTls(url: URL): Promise<boolean> {
   const host = hostOf(url);
   const socket = connectTls({

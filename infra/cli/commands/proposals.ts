@@ -41,7 +41,7 @@ interface WithdrawOptions extends TargetOptions {
   readonly idempotencyKey?: string;
 }
 
-/** Longer than the hubs' default proposal timeout, within which a write commits or fails. */
+/** The request timeout exceeds the hubs' default proposal timeout, so that the result arrives first. */
 const UNTIL_DECIDED = { timeoutMs: 30_000 };
 
 export function proposalsCommand(proposals: Command): Command {

@@ -125,7 +125,10 @@ function replacing(body: Registration, options: Flags): Record<string, unknown> 
   };
 }
 
-/** Sets no timeout, so that the hub chooses one that fits the interval. */
+/**
+ * Builds the `health_check` field from the file and the flags. It adds no timeout, so that the hub chooses one that
+ * fits the interval.
+ */
 function healthCheck(written: unknown, endpoints: unknown, { healthUrl, healthInterval }: Flags): unknown {
   const before = typeof written === "object" && written !== null ? written : undefined;
   const interval =

@@ -88,7 +88,7 @@ function atRisk(group: string, status: GroupStatus | null): string | null {
   return `${group} would lose its quorum if ${which} failed`;
 }
 
-/** `atRisk` is null if the whole group is in one region. */
+/** Describes whether a group survives the loss of a region. `atRisk` is null if the whole group is in one region. */
 export function regionNote(atRisk: readonly string[] | null): string {
   if (atRisk === null) return "fails with it";
   return atRisk.length === 0 ? "survives any" : `not ${atRisk.join(", ")}`;

@@ -14,7 +14,7 @@ interface StopOptions {
   readonly json?: boolean;
 }
 
-/** Allows 30 s for requests in flight, plus time for the processes to exit. */
+/** How long to wait for the planet to stop: 30 s for requests in flight, plus time for the processes to exit. */
 const WITHIN_MS = 50_000;
 const TELLS_AFTER_MS = 2_000;
 /** How long to wait for the supervisor to exit after its children have. */

@@ -57,7 +57,9 @@ const DEFAULTS: Settings = {
   serviceTokenExpiryMs: null,
 };
 
-/** A node file may leave these to the flags of `start-node`. A token does not depend on them. */
+/**
+ * Dummy values for the settings that a node file may leave to the flags of `start-node`. They do not affect the token.
+ */
 const ANY_PLACE = { nodeId: "any", region: "any", hubTier: "local", parentHub: "parent", listenHost: "127.0.0.1" };
 
 const several = (value: string, previous: readonly string[]): string[] => [...previous, value];

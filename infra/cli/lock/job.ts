@@ -6,7 +6,10 @@ import type { Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { CommandError, EXIT } from "../errors.ts";
 
-/** Reads the job's process group, then a second line. If the pipe closes first, mpreg was killed, and nothing renews the lock. */
+/**
+ * A shell script that kills the job if mpreg dies and so stops renewing the lock. It reads the job's process group id,
+ * and kills that group if its input closes before a second line arrives.
+ */
 const WATCHDOG = 'read -r group && { read -r line || kill -s KILL -- "-$group"; }';
 const POLL_MS = 20;
 

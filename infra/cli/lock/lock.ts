@@ -37,7 +37,7 @@ export class Lock {
   holder(): Promise<Holder | null> {
     const param = keyParam(this.#o.key);
     const query = { scope: this.#o.scope, consistency: "linearizable" } as const;
-    // A linearizable read never returns an eventual key.
+    // The cast is safe, because a linearizable read returns only strong keys.
     return nullOn(
       "key_unknown",
       this.#call(({ api }) => api.state[":key{[^]+}"].$get({ param, query })) as Promise<Holder>,
@@ -61,7 +61,8 @@ export class Lock {
         throw new CommandError(`acquiring ${key} took more than half of --ttl: try again, or use a longer one`);
       return { lease, fencingToken: written.fencing_token, requestedAt };
     } catch (error) {
-      // A write without an answer may have been applied. If this fails too, the lease expires.
+      // Release the lease, because a write that timed out may still have acquired the lock. If the release fails too,
+      // the lease expires.
       await this.release(lease).catch(() => undefined);
       if (problemIn(error).code === "version_mismatch") return null;
       throw error;

@@ -67,11 +67,14 @@ export class Renewal {
     }
   }
 
-  /** A lease can still be renewed after an operator has deleted or overwritten its key. */
+  /**
+   * Checks that the lock's key is still ours. Renewals cannot show that, because they succeed even after an operator
+   * has deleted or overwritten the key.
+   */
   async #verify(): Promise<void> {
     const isTaken = await this.#lock.holder().then(
       (holder) => holder?.lease !== this.#grant.lease,
-      // A failed read proves nothing. In an outage the renewals fail too.
+      // A failed read does not mean that the lock is lost. Failing renewals will detect an outage.
       () => false,
     );
     if (isTaken) this.#lose("its key was deleted or replaced");

@@ -7,7 +7,10 @@ import { MalformedMessage, MessageReader, type MessageReceiver } from "./message
 import { Refusal } from "./refusal.ts";
 import { acceptable } from "./request-head.ts";
 
-/** Twice the edge's limit, so that clients normally get the edge's more specific error. */
+/**
+ * Size limit for request headers. It is twice the edge's limit, so that clients normally get the edge's more specific
+ * error.
+ */
 const MAX_HEAD_BYTES = 65_536;
 /** Buffer limit for pipelined requests. */
 const MAX_EARLY_BYTES = 65_536;

@@ -3,7 +3,7 @@ import { Socket } from "node:net";
 import { MessageReader } from "./message-reader.ts";
 
 const HOST = "127.0.0.1";
-/** Well below workerd's idle timeout of 5 s, so that we never reuse a connection that it is about to close. */
+/** How long an idle connection stays in the pool. workerd closes it after 5 s, and we must not reuse it just then. */
 const IDLE_MS = 2_000;
 /** Size limit for response headers. */
 const MAX_HEAD_BYTES = 262_144;
