@@ -17,7 +17,7 @@ import type { CatalogFeeds } from "./watch/catalog/feeds.ts";
 
 /** Sends the isolate's observations to hubs. */
 export interface Reporter {
-  /** Makes the cluster's hub check it at once. Runs in the background, like `latencyBounds`. */
+  /** Reports an unreachable cluster to its owner in the background. The owner then checks it immediately. */
   unreachable(cluster: ClusterId, owner: HubId): void;
   latencyBounds(observations: readonly LatencyObservation[]): void;
   /** Sends buffered metrics now, for a request that is about to read them. */

@@ -79,7 +79,8 @@ async function answer(request: Request, env: Env, isolate: Isolate, ctx: Executi
     isPeerTraffic = response.ok && askedOf(request.url).pathname.startsWith("/peer/");
     return response;
   } finally {
-    // An idle federation would pay for a call after every probe. Those counts go with the next report instead.
+    // Schedule sending this request's metrics to a hub. Metrics of hub-to-hub requests wait for the next sync instead,
+    // because otherwise every probe would cause an extra billed request.
     if (!isPeerTraffic) isolate.sync.reportSoon(hubClient);
   }
 }
@@ -123,7 +124,10 @@ function stubsFor({ HUB }: Env, { deployment, calls, arrivals, router }: Isolate
   return arrivals.through(router.writes.noted(calls.through(stubOf, keep)), keep);
 }
 
-/** Only the hub that a ticket names knows whether it was used, so that hub's edge serves the request. */
+/**
+ * Serves a request that carries a single-use ticket. Only the hub named in the ticket knows whether it was used, so the
+ * request goes to that hub's edge.
+ */
 async function answerTicket(
   request: Request,
   env: Env,

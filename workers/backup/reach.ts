@@ -14,7 +14,7 @@ import {
   type TurnOptions,
 } from "../hubs/index.ts";
 
-/** Generous, because a restore commits thousands of keys. */
+/** Timeout for backing up or restoring one group. It is long, because a restore commits thousands of keys. */
 const GROUP_WITHIN_MS: DurationMs = 600_000;
 
 export function isHere({ env }: HubContext, group: GroupId): boolean {

@@ -28,7 +28,7 @@ interface Plan {
   readonly surplus: readonly string[];
 }
 
-/** With `check`, reports what would be done without writing. */
+/** Restores one group's keys through this region's hubs. With `check`, reports what would be done without writing. */
 export async function restoreHere(
   c: HubContext,
   backup: GroupBackup,

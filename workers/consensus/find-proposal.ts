@@ -48,7 +48,7 @@ async function lookFor(c: HubContext, proposalId: string, addressed: HubId | nul
 /** This region's voters on the proposal, nearest first. Falls back to all its hubs, so that one returns the error. */
 export async function votersHere(c: HubContext, proposalId: string): Promise<readonly HubId[]> {
   const { candidates } = c.env.hubs;
-  // There is also only one candidate when the path names a hub.
+  // With a single candidate, as when the URL addresses one hub, there is nothing to choose.
   if (candidates.length === 1) return candidates;
   const known = await findProposal(c, proposalId);
   if (!known.ok) return candidates;

@@ -14,7 +14,7 @@ export type Link = Topology["edges"][number];
 
 export interface Since {
   readonly at: number;
-  /** False if the state may have begun earlier. */
+  /** False if `at` is only when the state was first observed, so that it may have begun earlier. */
   readonly isExact: boolean;
 }
 
@@ -51,7 +51,7 @@ export function usePlanet(): Live<Planet> {
   return { ...live, data };
 }
 
-/** Empty until the topology has loaded. */
+/** Returns for each group whether it accepts writes. The list is empty until the topology has loaded. */
 export function useWrites(): readonly GroupWrites[] {
   const { data } = usePlanet();
   return data ? writesOf(data.nodes, reports.value) : [];
@@ -66,7 +66,7 @@ function withEvent(node: PlanetNode): PlanetNode {
 
 async function readPlanet(): Promise<Planet> {
   const { nodes, edges } = await answer(api.topology.$get());
-  // A cluster keeps its last state while no hub checks it, although it may have failed with its hub.
+  // Show a passing cluster that no hub checks as `unverified`, because it may have failed together with its hub.
   const planet = {
     edges,
     nodes: nodes.map((node: PlanetNode) =>

@@ -17,7 +17,7 @@ effect(() => {
 });
 
 const darkQuery = matchMedia("(prefers-color-scheme: dark)");
-/** Styles follow the system by themselves, but a canvas must be drawn again. */
+/** Tracks the system's dark mode, so that charts can redraw their canvas. CSS follows it automatically. */
 export const isSystemDark = signal<boolean>(darkQuery.matches);
 darkQuery.addEventListener("change", ({ matches }) => {
   isSystemDark.value = matches;

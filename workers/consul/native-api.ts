@@ -50,7 +50,10 @@ export function ignoring(...codes: readonly string[]): (error: unknown) => null 
 
 let app: Hono<EdgeEnv> | undefined;
 
-/** Built at the first call, to keep the Worker's start short. It lacks the middleware that the outer request has passed. */
+/**
+ * Returns an app with MPREG's own routes, built lazily to keep startup fast. It omits the middleware that the Consul
+ * request has already passed.
+ */
 function nativeApp(): Hono<EdgeEnv> {
   if (app) return app;
   // A value may grow when it is escaped, so the limit on bodies applies again.

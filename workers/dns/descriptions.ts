@@ -50,7 +50,7 @@ const endpoint = z.object({
 
 const message = { [DNS_MESSAGE]: { schema: { type: "string", format: "binary" } } } as const;
 
-/** DNS reveals what routes reveal, so it is open exactly when they are. */
+/** The DNS routes expose the same data as `/api/route`, so they need a token exactly when it does. */
 const routing = { tags: ["Routing"], middleware: opens("/api/route") };
 
 export const getEndpoints = createRoute({

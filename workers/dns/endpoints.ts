@@ -21,9 +21,9 @@ interface Routing {
 
 export interface Client {
   readonly position: Position;
-  /** Keeps the client on one side of a traffic split. */
+  /** The client's IP address. It is hashed so that a traffic split always gives the client the same service version. */
   readonly address: string | null;
-  /** Used unless the DNS name has a namespace. */
+  /** The namespace to search if the DNS name does not specify one. */
   readonly namespace: string | null;
 }
 
@@ -110,7 +110,10 @@ function rankEverywhere(asked: RouteQuestion, { router, splits }: Routing, now: 
   };
 }
 
-/** The router has no rule for regions. Its explanation has the scores of all clusters, however far away the region is. */
+/**
+ * Ranks the clusters of one region. The router cannot filter by region, so this filters the decision's explanation,
+ * which has the scores of all clusters.
+ */
 function rankInRegion(region: string, question: RouteQuestion, { router, mirror }: Routing, now: Millis): Ranking {
   const reply = router.route({ ...question, limit: 1, explain: true }, now);
   const ranked = ((reply.ok && reply.value.explain?.candidates) || [])

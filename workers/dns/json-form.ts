@@ -33,7 +33,7 @@ function jsonRecord(record: DnsRecord): { name: string; type: number; TTL: numbe
   return { name: absolute(record.name), type: numberOf(record.type), TTL: record.ttl, data: textOf(record) };
 }
 
-/** As in a zone file (RFC 1035 §5.1). */
+/** Formats a record's data as in a zone file (RFC 1035 §5.1). */
 function textOf({ type, data }: DnsRecord): string {
   switch (type) {
     case "A":

@@ -73,7 +73,7 @@ async function resolve(c: Context<EdgeEnv>, question: Question, client: ClientQu
   const name = parseName(question.name);
   if (name.kind !== "service") return answered(fixedRecords(question, name));
   const reply = await endpointsOf(c, name, client);
-  // A failure of DNS is a successful HTTP exchange (RFC 8484 §4.2.1).
+  // Report a server error as SERVFAIL in an HTTP 200 response (RFC 8484 §4.2.1).
   if (!reply.ok) return reply.problem.status >= 500 ? answered(failure(RCODE.servFail)) : reply;
   return answered(
     serviceRecords(question, { zone: name.zone, endpoints: reply.value, hosts: null, ttl: TTL_S }, Math.random),

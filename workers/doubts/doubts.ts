@@ -9,13 +9,16 @@ const GATHER_MS: DurationMs = 50;
 /** Minimum interval between reports of one cluster. Its hub would not check it more often anyway. */
 const AGAIN_AFTER_MS: DurationMs = 1_000;
 const MAX_REPORTED = 1_024;
-/** All busy isolates notice a dead cluster together. About this many of a region report it. */
+/**
+ * Approximate number of isolates per region that report the same dead cluster. All of them notice it at once, so the
+ * others skip their report at random.
+ */
 const MAX_REPORTERS = 20;
 export const MAX_DOUBTS_AT_ONCE = 128;
 
 export type SendReport = (owner: HubId, clusters: readonly ClusterId[]) => Promise<unknown>;
 
-/** One instance per isolate. */
+/** Batches one isolate's reports of unreachable clusters. */
 export class Doubts {
   readonly #toldAt = new Map<ClusterId, Millis>();
   #waiting = new Map<ClusterId, HubId>();

@@ -17,7 +17,7 @@ export function jsonOf<T>() {
 
 type Without<Paths> = [Paths] extends [never] ? unknown : { readonly differsFromTypeAt: Paths };
 
-/** The paths at which `Documented` is untrue of `T`. */
+/** The paths of the fields in which the OpenAPI type `Documented` disagrees with the actual type `T`. */
 type Mismatch<T, Documented, Path extends string> = unknown extends Documented
   ? never
   : [Exclude<T, object>] extends [Documented]
@@ -48,8 +48,8 @@ export type ForClients<Routes> = {
 type WithWritableOutput<Endpoint> = { [K in keyof Endpoint]: K extends "output" ? Writable<Endpoint[K]> : Endpoint[K] };
 
 /**
- * The client's declaration files must not name types of the core, which is not published. The remapped keys and the tuple change no
- * type, but they make the compiler write it out.
+ * Removes `readonly` from `T` recursively. The one-element tuple and the key remapping force the compiler to inline the
+ * result in `.d.ts` files, which would otherwise refer to unpublished types of hub-core.
  */
 type Writable<T> = JSONValue extends T ? T : (T extends unknown ? [WritableMember<T>] : never)[0];
 type WritableMember<T> = T extends readonly (infer Item)[]

@@ -13,7 +13,7 @@ const ARRIVES_WITHIN_MS: DurationMs = 1_000;
 /** Probe timeout for a hub that has already missed the first deadline. */
 const LOOK_MS: DurationMs = 50;
 
-/** One instance per isolate. */
+/** Tracks which hubs have responded to this isolate. */
 export class Arrivals {
   readonly #arrived = new Set<HubId>();
   /** Time of the first probe of each hub. */

@@ -8,8 +8,8 @@ import { agreementWithin } from "./patience.ts";
 type GroupOptions = Omit<TurnOptions, "withinMs"> & { readonly withinMs?: TurnOptions["withinMs"] };
 
 /**
- * A write should carry `writeKey`, which makes failover to the next member safe. Fails with 404 `group_unknown`, or
- * with 504 `outcome_unknown` if no hub reported the result of a write.
+ * Sends a request to a member of `group`. A write should carry `writeKey`, which makes failover to the next member
+ * safe. Fails with 404 `group_unknown`, or with 504 `outcome_unknown` if no hub reported the result of a write.
  */
 export async function askGroup<K extends RequestKind>(
   c: HubContext,

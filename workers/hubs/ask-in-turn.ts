@@ -7,8 +7,8 @@ import { type AskOptions, answeredBy, askHub } from "./ask.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 
 /**
- * Enough attempts to get past a dead hub and a dead region without piling load on a struggling group. Starting hubs and
- * hubs of other groups do not count.
+ * Maximum hubs tried per request, not counting those that are starting or outside the group. Three get past a dead hub
+ * and a dead region without overloading the group.
  */
 const MAX_ASKED = 3;
 const PATIENCE_MS: DurationMs = 3_000;
@@ -101,8 +101,8 @@ class Turn<K extends RequestKind> {
     switch (this.#o.effect) {
       case "read":
         return false;
-      // Stop on no quorum or unknown outcome. Another hub would wait in vain too, and would make "not applied"
-      // uncertain.
+      // Stop after "no quorum" or "outcome unknown". Another hub would fail too, and its attempt could turn a definite
+      // failure into an unknown outcome.
       case "write":
         return outcomes.includes("no-quorum") || this.#heard.some(({ reply }) => saysUnknown(reply));
       case "write-once":

@@ -21,8 +21,8 @@ export interface SyncedOptions extends AskOptions {
 }
 
 /**
- * Waits while all reachable hubs are still starting. Other regions receive the client's HTTP request (or `instead`), so
- * it must be equivalent to `question`.
+ * Sends a request to a synced hub, in another region if necessary. Waits while all reachable hubs are still starting.
+ * Other regions receive the client's HTTP request (or `instead`), so it must be equivalent to `question`.
  */
 export async function askSynced<K extends RequestKind>(
   c: HubContext,

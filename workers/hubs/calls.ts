@@ -44,7 +44,7 @@ class Batch {
   }
 }
 
-/** One instance per isolate. */
+/** Batches one isolate's requests to hubs. */
 export class Calls {
   readonly #lanes = new Map<string, Lane>();
 

@@ -52,7 +52,10 @@ export class Handovers {
     headers.set(HANDOVER_HEADER, token);
   }
 
-  /** `to` is the addressed hub. Forwarded requests always address one, so null means a direct request. */
+  /**
+   * Verifies and returns a request's forwarding metadata. `to` is the addressed hub. Forwarded requests always address
+   * one, so null means a direct request.
+   */
   async read(headers: Headers, to: HubId | null, now: Millis = Date.now()): Promise<Handover> {
     const token = headers.get(HANDOVER_HEADER);
     if (token === null || to === null || token.length > MAX_TOKEN_BYTES) return FROM_CLIENT;

@@ -85,7 +85,10 @@ export class Hubs {
     return told.map(({ hubId, reply }) => ({ hubId, reply: reply ?? unreachable([hubId]) }));
   }
 
-  /** Types do not cross the call to an object. The core checks its answers against the same `AnswerTo` map. */
+  /**
+   * Sends a request to one hub. RPC loses the reply's type, but the cast is safe because the core is compiled against
+   * the same `AnswerTo` map.
+   */
   #ask<K extends RequestKind>(hubId: HubId, request: RequestOf<K>, withinMs?: DurationMs): Promise<ReplyTo<K> | null> {
     return this.#attempt(
       hubId,

@@ -41,7 +41,7 @@ export interface ElsewhereOptions extends AskOptions {
   readonly isStartingHere?: boolean;
 }
 
-/** One instance per isolate. */
+/** Sends requests to other regions while this region's hubs cannot answer. Each isolate has one instance. */
 export class OtherRegions {
   /** Hubs that failed recently, with the end of their back-off. */
   readonly #resting = new Map<HubId, { readonly until: Millis; readonly failure: Failure }>();

@@ -14,7 +14,7 @@ export function agreementWithin({ proposalTimeoutMs }: Agreement, timeoutMs = pr
   return Math.min(timeoutMs, proposalTimeoutMs) + MARGIN_MS;
 }
 
-/** Backup and restore transfer all keys of a group. */
+/** Timeout for a forwarded backup or restore, which transfers all keys of a group. */
 const BACKUP_MS: DurationMs = 600_000;
 
 /** Timeout for a request that is forwarded to another edge. */

@@ -21,7 +21,7 @@ export type PositionResult =
   | { readonly ok: true; readonly position: Position; readonly taken?: PlaceTaken }
   | { readonly ok: false; readonly problem: Problem };
 
-/** `network` is called only if the query has no position. */
+/** Returns the position that the query states, or else the one from IP geolocation (`network`). */
 export function clientPosition(query: PositionQuery, network: () => Position, findPlace: PlaceFinder): PositionResult {
   if (query.lat !== undefined && query.lon !== undefined) {
     return { ok: true, position: { latitude: query.lat, longitude: query.lon, source: "query" } };

@@ -36,7 +36,10 @@ export class Destinations {
     return reachable(this.#decision, this.#c.env);
   }
 
-  /** The next best clusters, for a decision that names none that this edge can fetch. */
+  /**
+   * Returns the best clusters outside the current decision. Used when this edge may fetch none of the decision's
+   * clusters.
+   */
   beyondNamed(): Promise<Target[]> {
     const { chosen, alternatives } = this.#decision;
     return this.others([chosen, ...alternatives].map(({ cluster_id }) => cluster_id));

@@ -49,7 +49,7 @@ export interface Outcome extends Ended {
 /** Lower bound of the default hedging delay. */
 const MIN_HEDGE_MS: DurationMs = 50;
 
-/** `named` lists the clusters of the routing decision, best first. */
+/** Tries clusters until one responds. `named` lists the clusters of the routing decision, best first. */
 export async function firstAnswer(named: readonly [Target, ...Target[]], about: FailoverOptions): Promise<Outcome> {
   const { method, payload, isUpgrade, gone, budget, outliers, maxAttempts, timeoutMs, now } = about;
   const startedAt = now();

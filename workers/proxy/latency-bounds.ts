@@ -14,7 +14,7 @@ export interface LatencyBound {
   readonly rttMs: DurationMs;
 }
 
-/** One instance per isolate. */
+/** The fastest response time that this isolate has seen from each cluster. */
 export class LatencyBounds {
   #of = new Map<ClusterId, { leastMs: DurationMs; answers: number }>();
   #reportedAt: Millis | null = null;

@@ -29,7 +29,7 @@ export interface Mapping {
   /** The cluster's base URL. `under` is the path prefix that it has at this edge. */
   readonly endpoint: string;
   readonly under: string;
-  /** The client asked for a path below `under/`. */
+  /** True if the requested path continues with a slash after the service's prefix, as in `/proxy/shop/`. */
   readonly isBelow: boolean;
   /** The `Location` of the answer; null without one. */
   readonly location: string | null;

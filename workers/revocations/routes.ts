@@ -104,7 +104,7 @@ function write(c: HubContext, asked: Write): Promise<Reply> {
   return askGroup(c, GLOBAL_GROUP, question, { effect: "write", idempotencyKey });
 }
 
-/** `longestMs` is the maximum token lifetime, after which the revocation can expire. */
+/** Builds the record to store. `longestMs` is the maximum token lifetime, after which the revocation can expire. */
 function revocationOf(asked: z.output<typeof revokeSchema>, longestMs: number): Revocation {
   const now = Date.now();
   const iso = (time: string | number): string => new Date(time).toISOString();

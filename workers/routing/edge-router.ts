@@ -25,7 +25,7 @@ export class EdgeRouter {
     this.writes = new OwnWrites(() => sync.isCrowded);
   }
 
-  /** Returns null until the first mirror has loaded. */
+  /** Makes a routing decision from the mirror. Returns null until the first mirror has loaded. */
   async decide(asked: RouteQuestion, client: HubClient): Promise<Decided | null> {
     const refresh = this.#sync.refresh(client, asked.maxAgeMs);
     if (refresh) await refresh;
@@ -35,7 +35,8 @@ export class EdgeRouter {
     const question = onItsSide(asked, splits);
     const at = Date.now();
     const reply = router.route(question, at, heardAt);
-    // A hub confirms refusals while it has capacity. A crowded one would receive all requests for a service that is down.
+    // If the mirror yields no route, a hub is normally asked again. Skip that if the hub is very busy, because it would
+    // receive every request for a service that is down.
     const isFinal = reply.ok || (isCrowded && reply.problem.code !== "stale");
     const offered = (id: string) => mirror.cluster(id)?.record.services.some(({ name }) => name === question.service);
     this.writes.settled(heardAt);

@@ -36,7 +36,8 @@ export class OwnWrites {
   }
 
   note(question: HubRequest, now: Millis): void {
-    // These arrive all the time, and would send a steady share of all routes to hubs that have no capacity for them.
+    // Ignore heartbeats and latency reports while the hub is very busy. They are frequent, and each tracked write
+    // diverts routing decisions to the hub.
     if ((question.kind === "cluster-heartbeat" || question.kind === "latency-report") && this.#isCrowded()) return;
     for (const about of clustersOf(question)) this.#at.set(this.#at.size < MAX_NAMED ? about : ANY, now);
   }

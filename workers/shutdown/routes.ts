@@ -17,7 +17,10 @@ const shutdownSchema = z
   })
   .openapi("Shutdown");
 
-/** A query parameter, because older builds reject unknown body fields. Those builds always keep the drain. */
+/**
+ * `keep_drain` is a query parameter, because older builds would reject it as an unknown body field. They ignore the
+ * parameter, and their drained hubs always stay drained after a restart.
+ */
 const shutdownQuery = z.object({
   keep_drain: choice(["true", "false"]).optional().openapi({
     description: "true: a drained hub is still drained at its next start. By default it accepts work again",

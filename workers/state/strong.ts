@@ -14,7 +14,7 @@ export interface StrongWrite {
   readonly fence: Fence | undefined;
 }
 
-/** The caller must have checked the nesting depth of `value`. */
+/** Writes a strong key. The caller must have checked the nesting depth of `value`. */
 export function putStrong(
   c: HubContext,
   {

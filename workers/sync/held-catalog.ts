@@ -10,7 +10,7 @@ import { DecodeError } from "../../hub-core/wire/codec.ts";
 import { isolateLog } from "../telemetry/index.ts";
 
 export interface Held {
-  /** A full transfer replaces the object. */
+  /** The catalog copy. Changes update it in place, but a new snapshot replaces the object. */
   readonly mirror: Mirror;
   readonly router: Router;
   /** Start time of the last call that brought the mirror up to date. */

@@ -1,7 +1,7 @@
 /** Chooses the hub of the region with which an isolate syncs. */
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 
-/** Each attempt may take seconds to time out. */
+/** Maximum hubs tried per sync. Each attempt may take seconds to time out. */
 const MAX_ATTEMPTS = 3;
 /** Mean time after which an isolate that has failed over tries its preferred hub again. */
 const RETURN_AFTER_MS: DurationMs = 30_000;
@@ -11,13 +11,13 @@ export class HubChoice {
   #current: HubId | undefined;
   #returnAt: Millis | null = null;
 
-  /** All isolates start with the same order, so that they see the same catalog while one hub can serve them. */
+  /** `hubs` is in order of preference. All isolates start with the same hub, so that they see the same catalog. */
   constructor(hubs: readonly HubId[]) {
     this.#preferred = hubs;
     this.#current = hubs[0];
   }
 
-  /** The hub that answered last comes first, because any other must send its whole catalog. */
+  /** The hubs to try, in order. The current hub comes first, because any other would have to send its whole catalog. */
   get candidates(): HubId[] {
     const rank = (hub: HubId): number => (hub === this.#current ? 0 : 1);
     return this.#preferred.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_ATTEMPTS);

@@ -22,11 +22,13 @@ export interface HubClient {
 
 /** A request refreshes a mirror at once if it is older than this fraction of the gossip interval. */
 const REFRESH_AFTER = 1 / 4;
-/** Metrics alone are not urgent. */
+/** Delay before a sync that only delivers metrics. They are not urgent, so many requests can share one sync. */
 const REPORT_WITHIN_MS: DurationMs = 2_000;
 /** How long a decision waits for a refresh before it uses the old mirror. */
 const PATIENCE_MS: DurationMs = 1_000;
-/** The platform may silently cancel background work. A call or a timer that is this late is replaced. */
+/**
+ * A sync or its timer is started again after these timeouts, because the platform may silently cancel background work.
+ */
 const CALL_LOST_MS: DurationMs = 10_000;
 const TIMER_LOST_MS: DurationMs = 1_000;
 
@@ -37,7 +39,7 @@ export class HubSync {
   readonly #hubCount: number;
   readonly #gossipIntervalMs: DurationMs;
   #revoked: { readonly digest: number; readonly keys: ReadonlySet<string> } | null = null;
-  /** An isolate that has never routed sends only metrics. */
+  /** False until the isolate's first routing request. Until then, syncs send metrics but fetch no catalog. */
   #wantsCatalog = false;
   #running: Promise<void> | null = null;
   #startedAt: Millis = -Infinity;
@@ -63,17 +65,19 @@ export class HubSync {
     return this.#revoked?.keys ?? null;
   }
 
-  /** The hubs for other background calls, so that those are spread in the same way. */
+  /** The hubs in the order that syncs try them. Other background requests use it too, to spread their load equally. */
   get candidates(): readonly HubId[] {
     return this.#choice.candidates;
   }
 
-  /** Whether so many isolates are busy that each must avoid calls that it can do without. */
+  /** True if the hub serves so many isolates that they should avoid optional requests to it. */
   get isCrowded(): boolean {
     return this.#waitMs > CROWDED_WAIT_MS;
   }
 
-  /** Estimates the region's busy isolates. Each of them holds one slot of the wait at one hub. */
+  /**
+   * Estimates the number of busy isolates in the region from the wait between syncs, which grows in proportion to it.
+   */
   get isolates(): number {
     return this.isCrowded ? (this.#hubCount * this.#waitMs * SYNCS_PER_SECOND) / 1_000 : 1;
   }
@@ -86,7 +90,8 @@ export class HubSync {
   /** Call this before using `held`. Returns a promise only if the mirror is too old to be used without waiting. */
   refresh(client: HubClient, maxAgeMs: DurationMs | null): Promise<unknown> | null {
     const now = Date.now();
-    // The first mirror does not wait for a slot, because every decision costs a call until it is here.
+    // Fetch the first mirror immediately, ignoring the hub's pacing. Until it arrives, every decision needs a request
+    // to a hub.
     const isFirst = !this.#wantsCatalog;
     this.#wantsCatalog = true;
     const isDue = now - this.#startedAt >= this.#gossipIntervalMs * REFRESH_AFTER;
@@ -98,7 +103,10 @@ export class HubSync {
     return isOld && this.#running && patienceMs > 0 ? within(patienceMs, this.#running) : null;
   }
 
-  /** Like `refresh`, but also waits for the first mirror. For answers that a hub cannot give instead. */
+  /**
+   * Like `refresh`, but also waits for the first mirror. Used for requests such as DNS, which cannot fall back to a
+   * hub.
+   */
   async loaded(client: HubClient): Promise<Held | null> {
     await this.refresh(client, null);
     if (this.held === null && this.#running) await within(CALL_LOST_MS, this.#running);
@@ -137,7 +145,10 @@ export class HubSync {
     keep(running);
   }
 
-  /** Takes one call, unless a whole catalog must be transferred. If no hub answers, the mirror stays as it is. */
+  /**
+   * Runs one sync. That takes one request, or several for a full snapshot. If no hub answers, the mirror stays as it
+   * is.
+   */
   async #sync(hubs: Hubs, withCatalog: boolean, startedAt: Millis): Promise<void> {
     for (;;) {
       const askedAt = Date.now();

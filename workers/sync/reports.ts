@@ -10,10 +10,13 @@ import type { MadeDecision } from "../../hub-core/replay/index.ts";
 import type { Hubs } from "../hubs/index.ts";
 import { within } from "../timers.ts";
 
-/** If an isolate makes more decisions between two calls, only the newest can be replayed. */
+/** Maximum routing decisions reported per sync. Older ones are dropped and cannot be replayed. */
 const MAX_DECISIONS = 64;
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
-/** A sync with an older hub takes four calls. At this interval, they load it no more than the edges of its own build did. */
+/**
+ * Sync interval for a hub of an older build, where one sync takes four requests. It keeps the load at the level that
+ * older edges caused.
+ */
 const OLDER_HUB_WAIT_MS: DurationMs = 500;
 
 type Wanted = Pick<RequestOf<"edge-sync">, "mirror" | "revokedDigest">;

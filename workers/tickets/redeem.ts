@@ -10,7 +10,10 @@ export function hasTicket(search: string): boolean {
   return PARAMETER.test(search);
 }
 
-/** `addressed` is the hub of a `/hubs/{id}` prefix, which an edge adds when it forwards the request. */
+/**
+ * Decrypts and validates the ticket in the request's URL. `addressed` is the hub of a `/hubs/{id}` prefix, which an
+ * edge adds when it forwards the request.
+ */
 export async function ticketOf(
   request: Request,
   addressed: HubId | null,

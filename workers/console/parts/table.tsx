@@ -30,7 +30,7 @@ export function Table<Row>({ caption, columns, rows, keyOf, isSelected, most = I
   const overflows = (tableSize.value?.width ?? 0) > (frameSize.value?.width ?? Infinity);
   return (
     <div class={overflows ? "table overflows" : "table"}>
-      {/* Phones show no scroll bar. */}
+      {/* Show a hint, because phones have no visible scroll bar. */}
       {overflows && <p class="scroll-hint">Scroll sideways for more columns →</p>}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reachable by keyboard */}
       <div class="scroll" tabIndex={0} ref={frame}>

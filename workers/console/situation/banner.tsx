@@ -70,7 +70,7 @@ function Box({ tone, headline, children }: { tone: Tone; headline: string; child
     <section class={`situation ${tone}`} aria-label="Federation status">
       <header>
         <p role="status">{headline}</p>
-        {/* In a partition, each side reports the other as down. */}
+        {/* Name our region, because in a partition each side reports the other as down. */}
         {data && <span class="dim">seen from {data.region}</span>}
       </header>
       {children}

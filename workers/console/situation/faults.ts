@@ -52,7 +52,7 @@ export function faultsOf(
   return ["bad", "doubtful", "resting"].flatMap((tone) => faults.filter((fault) => fault.tone === tone));
 }
 
-/** A region whose hubs were all shut down on purpose does not count. */
+/** Returns the regions that have no running hub. A region whose hubs were all shut down on purpose does not count. */
 export function downRegions(nodes: readonly PlanetNode[]): string[] {
   const hubs = nodes.filter(({ kind }) => kind === "hub");
   const failed = new Set(hubs.filter(({ state }) => state === "failed").map(({ region }) => region));
@@ -71,7 +71,10 @@ function regionFault(region: string, hubs: readonly PlanetNode[]): Fault {
   };
 }
 
-/** When most regions seem down, a partition is likelier. Sending their clients here would make the outage worse. */
+/**
+ * The fault to show when most regions seem down. This region is then probably cut off itself, so it does not advise
+ * moving their clients here.
+ */
 function isolationFault(down: readonly string[], hubs: readonly PlanetNode[]): Fault {
   return {
     tone: "bad",

@@ -41,7 +41,10 @@ export function impactOnClients(nodes: readonly PlanetNode[]): string {
   ].join(" ");
 }
 
-/** A service of another namespace is no replacement, even if it has the same name. */
+/**
+ * Returns a cluster's service names with their namespace, because equal names in different namespaces are different
+ * services.
+ */
 function servicesOf({ services = [], namespace = "default" }: PlanetNode): string[] {
   return services.map((name) => (namespace === "default" ? name : `${namespace}/${name}`));
 }

@@ -4,7 +4,10 @@ import { answer, hubApi } from "../api.ts";
 import type { PlanetNode } from "../planet.ts";
 import { dueHubs, type HubStatus, type Report, type Reports, reportOf } from "./reports.ts";
 
-/** Over HTTP/1.1 a browser opens six connections. Requests that hang in a partition must leave some for the view. */
+/**
+ * Maximum concurrent status requests. They can hang in a partition, and must not use up the browser's six HTTP/1.1
+ * connections.
+ */
 const CONNECTIONS = 3;
 const HUBS_PER_ROUND = 12;
 const TIMEOUT_MS = 5_000;

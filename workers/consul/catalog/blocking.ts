@@ -18,7 +18,10 @@ import type { Selection } from "./instances.ts";
 const EPOCH: Millis = Date.UTC(2026, 0, 1);
 const TICK_MS: DurationMs = 8;
 const DIGESTS = 2 ** 16;
-/** Keeps a query within the platform's limit on subrequests. The client then simply asks again. */
+/**
+ * Maximum catalog reads per blocking query, to stay within the platform's subrequest limit. The query then returns, and
+ * the client repeats it.
+ */
 const MAX_READS = 20;
 /** How often the catalog is read while no hub of this region can report changes. */
 const POLL_MS: DurationMs = 1_000;
@@ -44,7 +47,8 @@ export async function blockingQuery(
     const digest = hash32(json) % DIGESTS;
     first ??= json;
     if (changed === null || json !== first || digest !== index % DIGESTS) {
-      // A later request must fall into a later tick, or a smaller digest would make the index decrease.
+      // Wait until the time part of the index has advanced. Otherwise the client's next query could get the same time
+      // with a smaller digest, and so a lower index.
       while (Math.floor(Date.now() / TICK_MS) === Math.floor(startedAt / TICK_MS)) await sleep(1);
       // The edge that gave the client its index may have a clock that is ahead.
       const afterClient = Number.isSafeInteger(index + 2 * DIGESTS) ? index - (index % DIGESTS) + DIGESTS : 0;

@@ -23,7 +23,9 @@ export interface CatalogNode {
   readonly instances: readonly Instance[];
 }
 
-/** Holds one page at a time, because the selection may be the whole catalog. */
+/**
+ * Yields the selected service instances. It loads one page at a time, because the selection may be the whole catalog.
+ */
 export async function* eachInstance({ api, namespace }: Call, selection: Selection): AsyncGenerator<Instance> {
   const isSelected = ({ service }: Instance): boolean => (selection.service ?? service.name) === service.name;
   for await (const { clusters } of api.pages<{ clusters: Cluster[] }>("/api/clusters", { ...selection, namespace })) {
@@ -46,7 +48,7 @@ export function sortedBy<T>(items: readonly T[], keyOf: (item: T) => string): T[
 export async function nodesOf(call: Call): Promise<CatalogNode[]> {
   const byNode = Map.groupBy(await listInstances(call, { region: call.datacenter }), ({ node }) => node.name);
   const nodes = [...byNode.values()].map((instances): CatalogNode => {
-    // Hubs judge each service of an agent separately. One that is alive proves that the agent is.
+    // Hubs track liveness per service, not per node. Treat the node as alive if any of its services is.
     const witness = instances.find(({ nodeChecks }) => nodeChecks.at(-1)?.status !== "critical");
     const { node, cluster, nodeChecks } = witness ?? (instances[0] as Instance);
     return { node, coordinates: cluster.coordinates, isAlive: witness !== undefined, checks: nodeChecks, instances };

@@ -151,7 +151,10 @@ function serviceRow(instance: Instance): Row {
   return { ...catalogServiceView(service), Meta, ...indexes(indexOf(instance)) };
 }
 
-/** It does not show health, so its index must not change with the cluster's state. */
+/**
+ * Builds an entry of `catalog/service`. The entry shows no health, so it has a constant index that health changes do
+ * not affect.
+ */
 function catalogRow({ node, service }: Instance): Row {
   return { ...flatView(node, service), ...indexes(NODE_INDEX) };
 }

@@ -27,7 +27,7 @@ const VISIBILITY_PAUSES_MS: readonly DurationMs[] = [10, 20, 40, 80, 150, 300, 6
 const LONGEST_CHECK_MS: DurationMs = 60_000;
 const USE_AN_AGENT = "Register this service at an agent (mpreg agent --consul 8500).";
 
-/** The native routes validate the rest. */
+/** Checks only the cluster id. MPREG's registration and heartbeat routes validate the other fields. */
 const publicationSchema = z.lazy(() =>
   z.object({ registration: z.looseObject({ cluster_id: idSchema }), heartbeat: z.looseObject({}) }),
 );
@@ -59,7 +59,10 @@ export async function runAtEdge(call: Call, command: NodeCommand): Promise<Consu
   return {};
 }
 
-/** Reads a single cluster where possible. Most check ids contain the id of their service. */
+/**
+ * Loads the services that a command needs. It fetches only one cluster if the service id is given or can be derived
+ * from the check id.
+ */
 async function servicesFor(call: Call, origin: Origin, { serviceId, checkId }: NodeCommand): Promise<Service[]> {
   const likely = serviceId ?? checkId?.replace(/^service:/, "");
   if (likely !== undefined) {
@@ -72,7 +75,10 @@ async function servicesFor(call: Call, origin: Origin, { serviceId, checkId }: N
   return instances.filter(({ node }) => node.name === origin.node.name).map(({ service }) => service);
 }
 
-/** A cluster has one TTL and one HTTP check at most. */
+/**
+ * Converts Consul checks to the check fields of a registration. A hub supports at most one TTL and one HTTP check per
+ * cluster.
+ */
 function hubChecks({ checks }: Service): object {
   const ttls = checks.flatMap(({ ttlMs }) => ttlMs ?? []);
   const probes = checks.flatMap(({ probe }) => probe ?? []);
@@ -105,7 +111,10 @@ async function withdraw(api: NativeApi, clusterId: ClusterId): Promise<void> {
   await untilVisible(api, clusterId, (cluster) => cluster === null);
 }
 
-/** Consul's clients expect to read their own writes, but the hub that answers reads may not be the cluster's owner. */
+/**
+ * Waits briefly until reads reflect a write to the cluster. Consul's clients expect to read their own writes, but the
+ * hub that answers reads may not be the cluster's owner.
+ */
 async function untilVisible(
   api: NativeApi,
   id: ClusterId,

@@ -8,7 +8,7 @@ import { type Entry, readEntries } from "./entries.ts";
 import { type KeyRange, pathOf, type StrongKey } from "./store.ts";
 import { toJson } from "./values.ts";
 
-/** As in `POST /api/transactions`. */
+/** A precondition of a transaction, in the format of `POST /api/transactions`. */
 type Condition =
   | { readonly key: string; readonly version: number }
   | { readonly key: string; readonly fencing_token: number }
@@ -81,7 +81,10 @@ export class Draft {
     return (await written.catch(ignoring(...CONFLICTS)))?.revision ?? null;
   }
 
-  /** Whether all reads held at one moment. Those that are older than the newest one are read again. */
+  /**
+   * Whether all reads form a consistent snapshot. It repeats the reads from older revisions and checks that their
+   * results are unchanged.
+   */
   async isSnapshot(): Promise<boolean> {
     const ranges: (KeyRange & { revision: number; size: number })[] = [
       ...this.#trees.map(({ prefix, ...tree }) => ({ ...tree, key: prefix, isPrefix: true })),
@@ -93,7 +96,7 @@ export class Draft {
       })),
     ];
     const newest = Math.max(...ranges.map(({ revision }) => revision));
-    // A tree may have been read in several pages, which are newer than its revision.
+    // Always repeat prefix reads, because their later pages may be newer than the revision that they report.
     const doubtful = ranges.filter(({ revision, isPrefix }) => isPrefix || revision < newest);
     const unchanged = doubtful.map(async (range) => {
       const { stored } = await readEntries(this.#call, range);
@@ -110,7 +113,7 @@ export class Draft {
     return [...ofKeys, ...ofTrees, ...this.#sessions];
   }
 
-  /** An ordinary write also works while some hubs run a build without transactions. */
+  /** Commits a single key as a plain conditional write, which also works with older hubs that lack transactions. */
   async #writeOne(key: string, { stored, needsVersion, revision }: Read): Promise<{ revision: number }> {
     const entry = this.#writes.get(key);
     if (!entry && !stored) return { revision };

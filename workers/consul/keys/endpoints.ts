@@ -18,9 +18,9 @@ import { isInternal } from "./sessions.ts";
 import { blockingRead, readRange } from "./store.ts";
 import { fromBase64 } from "./values.ts";
 
-/** Consul's own limit. */
+/** Maximum operations per transaction, as in Consul. */
 export const MAX_OPERATIONS = 64;
-/** The results of a transaction are held in memory together, and each tree may contain all keys. */
+/** Maximum prefix operations, such as `get-tree`, per transaction. Each may load all keys into memory. */
 export const MAX_TREES = 4;
 const NO_BYTES = new Uint8Array();
 

@@ -10,7 +10,7 @@ export interface Entry extends Contents {
   /** Whether `session` still exists. */
   readonly isLocked: boolean;
   readonly lease: string | null;
-  /** Null stands for the revision of the transaction that is being prepared. */
+  /** The revision of the key's last write. Null if that write belongs to the current, uncommitted transaction. */
   readonly version: number | null;
   readonly createRevision: number | null;
 }
@@ -51,7 +51,7 @@ export async function readEntries(call: Call, range: KeyRange): Promise<Entries>
   return { entries, stored, revision, watched };
 }
 
-/** `revision` is that of the transaction that wrote the entry. */
+/** Formats an entry for Consul's API. `revision` is used as the version of an entry that was just written. */
 export function entryView(entry: Entry, revision: number): object {
   return {
     LockIndex: entry.lockIndex,

@@ -37,7 +37,7 @@ const createSchema = z.lazy(() =>
     Name: z.string().max(512).default(""),
     Node: z.string().max(128).optional(),
     TTL: z.string().max(32).default(""),
-    // Consul takes small numbers for seconds.
+    // As in Consul, a number below 1,000 means seconds instead of nanoseconds.
     LockDelay: z.preprocess((n) => (typeof n === "number" && n < 1_000 ? `${n}s` : n), duration()).optional(),
     Behavior: z.enum(BEHAVIORS).default("release"),
     Checks: z.array(z.string()).optional(),
@@ -91,7 +91,10 @@ export async function findSession(call: Call, id: string): Promise<Session | und
   return (await readRange(call, rangeOf(call, id))).keys.flatMap(sessionIn)[0];
 }
 
-/** Asks the hub directly, because a key that the caller may read can be locked by a session of another namespace. */
+/**
+ * Whether a session's internal key exists. It asks a hub directly and skips the namespace check, because a session of
+ * another namespace may hold a lock on the caller's key.
+ */
 export async function exists({ c, query, method }: Call, key: string): Promise<boolean> {
   const consistency = method === "GET" && query.has("stale") ? "stale" : "linearizable";
   const instead = reading(c, `${pathOf(key)}?consistency=${consistency}`);
@@ -110,7 +113,8 @@ async function create({ api, body, node, namespace, isFromAgent }: Call): Promis
   if (ttlMs !== 0 && !(ttlMs >= SHORTEST_TTL_MS && ttlMs <= MAX_LEASE_MS))
     throw new ConsulError(400, `Invalid Session TTL "${TTL}": expected a duration from 10s to 24h`);
   const delayMs = Math.min(LockDelay ?? DEFAULT_LOCK_DELAY_MS, LONGEST_LOCK_DELAY_MS);
-  // Consul also waits for twice the TTL. An agent renews the sessions that have none.
+  // As in Consul, a session expires after twice its TTL. A session without a TTL is renewed by its agent, or else gets
+  // the longest lease.
   const leaseMs = Math.min(2 * ttlMs || (isFromAgent ? AGENT_SESSION_MS : MAX_LEASE_MS), MAX_LEASE_MS - delayMs);
   const name = { id: crypto.randomUUID(), namespace };
   const hasDelay = delayMs >= MIN_LEASE_MS && Behavior === "release";
@@ -143,7 +147,7 @@ async function destroy(call: Call, id: string): Promise<ConsulAnswer> {
   if (!session) return { body: true };
   const { stored, lock_delay_lease, lock_delay_ms } = session;
   await changeLease(call.api, "DELETE", stored.lease);
-  // The delay starts now, so its key moves to a shorter lease.
+  // The lock delay starts when the session ends, so give its marker key a new lease of exactly that length.
   if (lock_delay_lease !== null) await putWithLease(call.api, lockDelayKey(session), true, lock_delay_ms);
   await changeLease(call.api, "DELETE", lock_delay_lease);
   return { body: true };

@@ -47,7 +47,10 @@ export function pathOf(key: string): string {
   return `/api/state/${encodeURIComponent(key)}`;
 }
 
-/** Uses a list also for a single key, because a list reports the revision even if the key is missing. */
+/**
+ * Reads one key or all keys under a prefix. It always uses the list route, which reports the revision even if the key
+ * is missing.
+ */
 export async function readRange({ api, query, blocking, method }: Call, { key, isPrefix }: KeyRange): Promise<Listing> {
   const read = async (consistency: string): Promise<Listing> => {
     const keys: StrongKey[] = [];
@@ -84,7 +87,10 @@ export async function blockingRead({ api, blocking }: Call, read: () => Promise<
   return isChanged ? answerOf(await read()) : { ...first, index: indexOf(seen) };
 }
 
-/** Also resolves if the changes since that revision are no longer known, or if the stream ends. */
+/**
+ * Waits for a watched key to change after revision `since`. It also resolves if that history is no longer available, or
+ * if the stream ends.
+ */
 async function nextChange(
   api: NativeApi,
   { prefix, matches }: Watched,

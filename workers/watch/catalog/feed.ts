@@ -79,7 +79,8 @@ export class CatalogFeed {
     const touched = mirror?.hubId === standing.hubId ? mirror.changedSince(standing.version) : null;
     if (!mirror || !changes || !touched) return null;
     const things = changes.flatMap(({ before, after }) => [before, after]);
-    // Clusters that report a load are touched all the time.
+    // Skip clusters that report a load, because every load update rewrites their record and would look like a new
+    // registration.
     const rewritten = touched.flatMap((id) => mirror.cluster(id)?.record ?? []).filter(({ load }) => load === 0);
     return [
       ...things.flatMap((thing) => (thing !== "unknown" && thing?.kind === "clusters" ? thing.view.record : [])),

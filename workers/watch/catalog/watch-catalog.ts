@@ -21,7 +21,9 @@ const BEGINNING = "0";
 
 const textOf = ({ hubId, version }: HubVersion): string => `${version}@${hubId}`;
 
-/** Fails with 410 `compacted` if the changes after `since` are no longer available. */
+/**
+ * Starts a watch on hubs and clusters. Fails with 410 `compacted` if the changes after `since` are no longer available.
+ */
 export async function watchCatalog(
   c: Context<EdgeEnv>,
   kinds: readonly Kind[],

@@ -33,7 +33,7 @@ const MOST_MARKS = 1_000;
 const ROOM = 60;
 const SMALLEST = 0.55;
 
-/** `region` is the region to zoom to, or null for all. */
+/** Computes the map's layout. `region` is the region to zoom to, or null for all. */
 export function layoutOf(planet: Planet, region: string | null, selected: string | null, size: Size): Layout {
   const inView = planet.nodes.filter((node) => region === null || node.region === region);
   const projection = projectionFor((inView.length > 0 ? inView : planet.nodes).map(placeOf), size);

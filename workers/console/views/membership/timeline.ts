@@ -5,7 +5,10 @@ export interface Period extends Stretch {
   readonly until: number;
 }
 
-/** The catalog keeps only a hub's current state. But a hub that is suspect, failed or left has run before. */
+/**
+ * Label for the time before a hub became suspect, failed or left. It must have been running, but the catalog keeps no
+ * history.
+ */
 export const RAN_BEFORE = "ran before, start not recorded";
 export const NOT_RECORDED = "not recorded";
 

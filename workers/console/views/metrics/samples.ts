@@ -9,7 +9,7 @@ export interface Sample {
   readonly points: ReadonlyMap<ChartOf, Point>;
 }
 
-/** About 37 minutes, at one sample every 3 s. */
+/** Samples kept per region. At one sample every 3 s, they cover about 37 minutes. */
 const MAX_SAMPLES = 750;
 /** Only the latest full scrape per region is kept, because it is much larger than the chart points. */
 const newest = new Map<string, Reading>();

@@ -17,7 +17,7 @@ interface Winner {
 }
 
 const MOST = 8;
-/** Twice the margin within which routing treats scores as equal. */
+/** Scores within this factor of the best count as equally good. It allows twice the router's own margin for ties. */
 const ALIKE_TIMES = 1.1;
 const ALIKE_MS = 4;
 

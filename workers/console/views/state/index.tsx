@@ -81,7 +81,10 @@ export default function StateView(): VNode {
   );
 }
 
-/** A group that cannot write may not answer linearizable reads either, but each of its hubs has a copy of the keys. */
+/**
+ * Chooses how to read a group's keys. If the group cannot write, linearizable reads may fail too, so it uses stale
+ * reads.
+ */
 function sourceOf(group: string, scopes: readonly GroupWrites[]): Source {
   const isReadOnly = scopes.some((scope) => scope.group === group && isFailing(scope));
   return { group, consistency: isReadOnly ? "stale" : "linearizable" };
