@@ -1,4 +1,5 @@
 /** Sends requests to the preferred edge, with retries and failover to the other edges. */
+import { linkAbort, unlinkAfter } from "./abort-link.ts";
 import { problemOf, UnreachableError } from "./errors.ts";
 import { isTransient, mayRepeat, type Sent, waitBefore, wasNotSent } from "./retry.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
@@ -106,10 +107,11 @@ export class Edges {
     const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
     const uploadingMs = uploadMs(sent.body);
     const clock = uploadingMs === null ? undefined : setTimeout(giveUp, timeoutMs + uploadingMs);
+    const unlink = signal && linkAbort(signal, late);
+    let streaming: ReadableStream | null = null;
     try {
-      const ended = signal ? AbortSignal.any([signal, late.signal]) : late.signal;
       const authorization = headers.get("authorization") ?? undefined;
-      const answer = session && (await session.send(sent, authorization, timeoutMs + (uploadingMs ?? 0), ended));
+      const answer = session && (await session.send(sent, authorization, timeoutMs + (uploadingMs ?? 0), late.signal));
       if (answer) return { kind: "answered", response: answer };
       // The session may have applied the write under a key that it added.
       const key = sent.headers.get("idempotency-key");
@@ -118,12 +120,15 @@ export class Edges {
         ...init,
         method: sent.method,
         headers,
-        signal: ended,
+        signal: late.signal,
         // Node requires `duplex` for a streaming body.
         ...(sent.body instanceof ReadableStream && { duplex: "half" }),
       });
       session?.observe(response);
-      if (options.isStream) return { kind: "answered", response };
+      if (options.isStream) {
+        streaming = response.body;
+        return { kind: "answered", response };
+      }
       const whole = response.body === null ? null : await response.arrayBuffer();
       return { kind: "answered", response: new Response(whole, response) };
     } catch (error) {
@@ -132,6 +137,7 @@ export class Edges {
       return { kind: "silent", error };
     } finally {
       clearTimeout(clock);
+      if (unlink) unlinkAfter(streaming, unlink);
     }
   }
 

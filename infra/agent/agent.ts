@@ -128,6 +128,7 @@ export class Agent implements AgentPart {
     let told: Report = { services: {} };
     let toldAt = 0;
     let spokeAt = Date.now();
+    const ended = AbortSignal.any([stop, socket.ended]);
     while (!stop.aborted && !socket.closing) {
       const report = reportOf(await this.#probe());
       const now = Date.now();
@@ -139,7 +140,7 @@ export class Agent implements AgentPart {
         await socket.ping();
         spokeAt = now;
       }
-      await sleep(file.intervalMs, null, { signal: AbortSignal.any([stop, socket.ended]) }).catch(() => null);
+      await sleep(file.intervalMs, null, { signal: ended }).catch(() => null);
     }
   }
 

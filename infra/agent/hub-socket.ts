@@ -1,5 +1,6 @@
 /** The agent's WebSocket to a hub (see docs/API.md). Replies are matched to requests by sequence number. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { linkAbort } from "../../client/abort-link.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
 
 export interface Answer {
@@ -80,11 +81,11 @@ export class HubSocket {
     const answer = new Promise<Answer>((resolve) => this.#waiting.set(seq, resolve));
     this.#socket.send(text);
     const over = new AbortController();
-    const late = sleep(ANSWER_WITHIN_MS, null, { signal: AbortSignal.any([over.signal, this.ended]) }).catch(
-      () => null,
-    );
+    const unlink = linkAbort(this.ended, over);
+    const late = sleep(ANSWER_WITHIN_MS, null, { signal: over.signal }).catch(() => null);
     const said = await Promise.race([answer, late]);
     over.abort();
+    unlink();
     this.#waiting.delete(seq);
     if (said) return said;
     // The reply timed out. A half-open connection never fires a close event, so close it here.

@@ -232,18 +232,12 @@ function edgeCall(context: AgentContext): EdgeCall {
         "content-type": "application/json",
         ...(method === "POST" && { "idempotency-key": randomUUID() }),
       };
-      // A signal for each call, because `AbortSignal.any` in Node 20 leaks memory for as long as its inputs live.
-      const call = new AbortController();
-      const abort = (): void => call.abort();
-      context.stop.addEventListener("abort", abort);
-      const response = await edges
-        .send(path, {
-          method,
-          headers,
-          body: body ? JSON.stringify(body) : null,
-          signal: call.signal,
-        })
-        .finally(() => context.stop.removeEventListener("abort", abort));
+      const response = await edges.send(path, {
+        method,
+        headers,
+        body: body ? JSON.stringify(body) : null,
+        signal: context.stop,
+      });
       if (!response.ok) throw new ProblemError(await problemOf(response));
       return response.status === 204 ? null : response.json();
     });
