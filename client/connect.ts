@@ -3,6 +3,7 @@ import type { ClientResponse } from "hono/client";
 import { Edges, type EdgesOptions } from "./edges.ts";
 import { ProblemError, problemOf } from "./errors.ts";
 import { type FollowOptions, follow, type ReadOptions } from "./event-stream.ts";
+import { type LocalRoutingOptions, routeLocally } from "./local-routing.ts";
 import { type ExactNumber, readJson } from "./numbers.ts";
 import { SERVICE_WITHIN_MS } from "./timeouts.ts";
 import type { Transport } from "./transport.ts";
@@ -64,6 +65,8 @@ export interface ConnectOptions extends EdgesOptions {
    * adds routes. `http` never opens a WebSocket.
    */
   readonly transport?: Transport;
+  /** Makes `route` decide in this process, from a copy of the catalog. It needs a token with the role `viewer`. */
+  readonly localRouting?: boolean | LocalRoutingOptions;
 }
 
 export interface Client {
@@ -90,9 +93,13 @@ export function connect(options: ConnectOptions): Client {
     if (!response.ok) throw new ProblemError(await problemOf(response as unknown as Response));
     return (response.status === 204 ? null : readJson(await response.text(), exactNumber)) as never;
   };
+  const local = options.localRouting ? routeLocally(options, options.localRouting) : null;
   return {
     call,
-    route: (question) => call((edge) => edge.api.route.$get({ query: toQuery(question) })) as Promise<Decision>,
+    route: (question) =>
+      local
+        ? local(toQuery(question))
+        : (call((edge) => edge.api.route.$get({ query: toQuery(question) })) as Promise<Decision>),
     fetch: (service, path, init) => {
       const to = `/proxy/${encodeURIComponent(service)}${path.startsWith("/") ? path : `/${path}`}`;
       return edges.send(to, init, { isStream: true, anyAnswer: true, withinMs: SERVICE_WITHIN_MS });

@@ -112,6 +112,7 @@ export class Edges {
     try {
       const authorization = headers.get("authorization") ?? undefined;
       const answer = session && (await session.send(sent, authorization, timeoutMs + (uploadingMs ?? 0), late.signal));
+      if (answer && options.isStream) streaming = answer.body;
       if (answer) return { kind: "answered", response: answer };
       // The session may have applied the write under a key that it added.
       const key = sent.headers.get("idempotency-key");

@@ -9,4 +9,5 @@ export {
 } from "./connect.ts";
 export type { EdgesOptions } from "./edges.ts";
 export { type Problem, ProblemError, UnreachableError } from "./errors.ts";
+export type { LocalRoutingOptions } from "./local-routing.ts";
 export type { Decision, EdgeApi } from "./typed.ts";

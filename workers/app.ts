@@ -49,6 +49,7 @@ import { servicesRoutes } from "./services/index.ts";
 import { sessionRoutes } from "./session/index.ts";
 import { advertiseSessions } from "./session/upgrade.ts";
 import { shutdownRoutes } from "./shutdown/index.ts";
+import { sliceRoutes } from "./slices/index.ts";
 import { stateRoutes, transactionRoutes } from "./state/index.ts";
 import { consoleInstead, staticRoutes } from "./static/index.ts";
 import { observed } from "./telemetry/index.ts";
@@ -82,6 +83,7 @@ const routes = base
   .route("/", agentRoutes)
   .route("/", servicesRoutes)
   .route("/", routingRoutes)
+  .route("/", sliceRoutes)
   .route("/", dnsRoutes)
   .route("/", replayRoutes)
   .route("/", whatIfRoutes)

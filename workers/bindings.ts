@@ -53,6 +53,7 @@ export function bindingsOf(
     otherRegions,
     decider: (question) => router.decide(question, hubClient),
     mirrored: () => sync.loaded(hubClient),
+    revokedKeys: () => sync.revoked,
     catalogFeeds,
     reporter: reporterOf(isolate, hubClient, telemetry),
     network,

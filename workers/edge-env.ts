@@ -56,6 +56,8 @@ export interface RoutingAccess extends HubAccess {
 export interface EdgeBindings extends RoutingAccess {
   /** The mirror that `decider` uses, for DNS. Null if no hub has sent one. */
   readonly mirrored: () => Promise<Held | null>;
+  /** The keys of all token revocations as of the last sync, or null if no hub has sent them. */
+  readonly revokedKeys: () => ReadonlySet<string> | null;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
   readonly reporter: Reporter;

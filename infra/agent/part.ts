@@ -19,6 +19,8 @@ export interface AgentPart {
   readonly isReady: boolean;
   /** Resolves when the part has cleaned up after `stop`. A rejection stops the other parts and ends the agent. */
   run(): Promise<void>;
+  /** Cleanup that must wait until `run` has ended for all parts. */
+  close?(): Promise<void>;
 }
 
 export interface ListenAddress {
@@ -41,5 +43,6 @@ export async function runParts(parts: readonly AgentPart[], stop: AbortControlle
   } finally {
     stop.abort();
     await Promise.allSettled(running);
+    await Promise.all(parts.map((part) => part.close?.()));
   }
 }

@@ -5,6 +5,7 @@ export const EXAMPLES: readonly string[] = [
   "mpreg start-node --config us-east.yaml",
   "mpreg agent --config cluster.yaml",
   "mpreg agent --dns 8600 --place Frankfurt",
+  "mpreg agent --routing 8700 --place Frankfurt",
   "mpreg agent --kubernetes prod-eu --place eu-west-1",
   "mpreg register --file cluster.json",
   "mpreg status",

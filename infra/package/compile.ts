@@ -44,8 +44,11 @@ const FOR_NODE = {
 export async function compileClient(): Promise<void> {
   await build({
     absWorkingDir: ROOT,
-    entryPoints: ["client/index.ts"],
-    outfile: join(DIST, "client.js"),
+    entryPoints: { client: "client/index.ts" },
+    outdir: DIST,
+    // Only clients with the option `localRouting` load the router's chunk.
+    splitting: true,
+    chunkNames: "client/[name]-[hash]",
     bundle: true,
     format: "esm",
     platform: "neutral",

@@ -35,6 +35,8 @@ export async function writeDeclarations(): Promise<void> {
     await once(spawn(join(ROOT, "node_modules/.bin/tsc"), ["-p", config], { stdio: "ignore" }), "exit");
     // Only the command line uses this file.
     await rm(join(types, "client/answers.d.ts"), { force: true });
+    // No public type refers to the local router.
+    await rm(join(types, "client/local"), { recursive: true, force: true });
     const [unpublished] = /"\.\.\/.*/.exec(await readFile(join(types, "client/typed.d.ts"), "utf8")) ?? [];
     if (unpublished) throw new Error(`the client's types refer to a file that is not published: ${unpublished}`);
     await cp(join(types, "client"), join(DIST, "client"), { recursive: true });

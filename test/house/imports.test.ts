@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { sourceFiles } from "./source-files.ts";
 
@@ -17,6 +18,12 @@ const ALLOWED: Record<string, readonly string[]> = {
 
 /** A client like any other, which runs in browsers. */
 const CONSOLE = "workers/console/";
+
+/** Local routing runs the edge's router and proxy in the caller's process. */
+const BORROWED: Record<string, RegExp> = {
+  "client/local": /^hub-core\/(common|mirror|routing|wire)\//,
+  "infra/agent/routing": /^workers\/(http|proxy)\//,
+};
 
 /** Shared ground below the machines: any machine may look inside. */
 const SHARED = ["hub-core/common", "hub-core/wire", "hub-core/config"];
@@ -39,6 +46,7 @@ test.each(Object.keys(ALLOWED))("imports of %s run one way", (folder) => {
     .filter(({ path }) => !isTest(path))
     .flatMap(({ path, imports }) => imports.map((target) => ({ path, target, top: target.split("/")[0] as string })))
     .filter(({ top }) => top !== folder && !ALLOWED[folder]?.includes(top))
+    .filter(({ path, target }) => !BORROWED[dirname(path)]?.test(target))
     .filter(({ path, top }) => !(top === "client" && path.startsWith(CONSOLE)));
   expect(outward).toEqual([]);
 });

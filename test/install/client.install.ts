@@ -41,6 +41,38 @@ test("a program in TypeScript and a DNS client find the cluster that the agent h
   await expect.poll(() => resolver.resolveSrv("orders.service.mpreg")).toMatchObject([{ port: 3000 }]);
 });
 
+test("the client and the agent keep routing after their edge is killed", async () => {
+  const { regions, tokens, killRegion, stop } = await startFederation({
+    topology: join(root, "examples/testing/shop.yaml"),
+  });
+  onTestFinished(stop);
+  const [edge, port] = [regions["us-east"], await freePort()];
+  background(project, `npx mpreg-agent --routing ${port} --place Boston --url ${edge} --token ${tokens.viewer}`);
+  const program = `import { connect } from "mpreg-client";
+    const mpreg = connect({ edges: ["${edge}"], token: "${tokens.viewer}", localRouting: true });
+    setInterval(async () => {
+      const { chosen, decision_id, data_age_ms } = await mpreg.route({ service: "checkout", from: "Cork" }).catch(() => ({}));
+      console.log(chosen?.cluster_id, data_age_ms > 6000 ? "old" : "fresh", decision_id);
+    }, 200);`;
+  await project.write("local.js", program);
+  const client = background(project, "node local.js");
+  const proxied = async (init: RequestInit): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${port}/proxy/checkout/basket`, init);
+    await response.arrayBuffer();
+    return `${response.status} ${response.headers.get("x-mpreg-cluster")}`;
+  };
+  await expect.poll(() => client.output()).toContain("dublin fresh local-");
+  await expect.poll(() => proxied({})).toBe("200 ashburn");
+  await expect
+    .poll(async () => (await fetch(`http://127.0.0.1:${port}/api/route?service=checkout`)).text())
+    .toMatch(/local-.*dublin/);
+  await killRegion("us-east");
+  const before = client.output().length;
+  await expect.poll(() => client.output().slice(before)).toContain("dublin old local-");
+  expect(await proxied({})).toBe("200 dublin");
+  expect(await proxied({ method: "POST", body: "x".repeat(100_000) })).toBe("200 dublin");
+});
+
 test("installed under the name mpreg, it provides mpreg/client", async () => {
   await project.run(`npm install 'mpreg@file:${inject("sources").client}'`);
   await project.write("alias.js", 'import { connect } from "mpreg/client"; console.log(typeof connect);');

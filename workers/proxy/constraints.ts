@@ -1,6 +1,6 @@
 /** Parses the proxy's `x-mpreg-*` routing headers, which mirror the parameters of `GET /api/route`. */
 import type { z } from "@hono/zod-openapi";
-import { routeQuerySchema } from "../routing/index.ts";
+import { routeQuerySchema } from "../routing/schemas.ts";
 
 const NAMES = ["tags", "version", "namespace", "jurisdiction", "exclude", "sticky", "strategy", "max_age_ms"] as const;
 

@@ -31,7 +31,10 @@ const MOST_KEPT_BYTES = 64 * 1_024;
 /** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
-export async function payloadOf(request: Request, maxBytes: number): Promise<Payload> {
+export async function payloadOf(
+  request: Pick<Request, "method" | "headers" | "body" | "arrayBuffer">,
+  maxBytes: number,
+): Promise<Payload> {
   if (!request.body) return { kind: "none" };
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
   const said = request.headers.get("content-length");

@@ -42,3 +42,13 @@ export class RetryBudget {
     return true;
   }
 }
+
+const RESERVED_RETRIES = 50;
+
+let budget: { readonly part: number; readonly of: RetryBudget } | null = null;
+
+/** The budget that all requests of this isolate or process share. */
+export function budgetOf(part: number): RetryBudget {
+  if (budget?.part !== part) budget = { part, of: new RetryBudget(part, RESERVED_RETRIES) };
+  return budget.of;
+}

@@ -1,10 +1,7 @@
 /** The `/proxy` routes. They forward a request to the best healthy cluster and fail over to the next. */
 import { OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
-import { isHttp } from "../../hub-core/common/endpoint-address.ts";
-import type { Problem } from "../../hub-core/common/problem.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
-import type { RouteAnswer } from "../../hub-core/routing/index.ts";
 import { opens } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { idSchema, invalid, problems, refuseLarge, sendProblem } from "../http/index.ts";
@@ -13,25 +10,17 @@ import type { Target } from "./candidates.ts";
 import { CONSTRAINT_HEADERS, constraintsOf, faultsOf } from "./constraints.ts";
 import { CANDIDATES, Destinations } from "./destinations.ts";
 import { isFinalStatus, mayRepeat } from "./ending.ts";
-import { type AttemptEnd, firstAnswer, type Outcome } from "./failover.ts";
+import { type AttemptEnd, firstAnswer } from "./failover.ts";
 import { locationOf } from "./header-bytes.ts";
 import { LatencyBounds } from "./latency-bounds.ts";
 import { findListener } from "./listener.ts";
 import { bodyOf, payloadOf } from "./payload.ts";
+import { astray, INCOMPLETE_BODY, loop, unaddressed, unanswered, unexpectedBody } from "./problems.ts";
 import { requestedPath } from "./requested-path.ts";
-import { RetryBudget } from "./retry-budget.ts";
+import { budgetOf } from "./retry-budget.ts";
 import { statsOf } from "./service-stats.ts";
 import { clientAnswer, type Provenance, provenanceHeaders } from "./upstream-answer.ts";
 import { isWebSocket, MAX_PASSES, passesOf, upstreamHeaders, upstreamUrl } from "./upstream-request.ts";
-
-const RESERVED_RETRIES = 50;
-
-let budget: { readonly part: number; readonly of: RetryBudget } | null = null;
-
-function budgetOf(part: number): RetryBudget {
-  if (budget?.part !== part) budget = { part, of: new RetryBudget(part, RESERVED_RETRIES) };
-  return budget.of;
-}
 
 /** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
 const CLIENT_GONE = 499;
@@ -133,7 +122,8 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
   if (payload.kind === "stream" && payload.broken?.aborted) return sendProblem(c, INCOMPLETE_BODY);
   const of = { cluster: outcome.target.cluster_id, attempts: outcome.attempts, decision: destinations.decisionId };
   const { result } = outcome;
-  if (!(result instanceof Response)) return refused(c, outcome, of);
+  if (!(result instanceof Response))
+    return sendProblem(c, unanswered(request.method, outcome, of), provenanceHeaders(of));
   if (!isFinalStatus(result.status) && !result.webSocket) return notHttp(c, result, of);
   const prefix = c.env.addressed === null ? "" : `/hubs/${encodeURIComponent(c.env.addressed)}`;
   return clientAnswer(result, of, {
@@ -167,58 +157,9 @@ function reportLatencyBounds({ env, req }: Context<EdgeEnv>, { cluster_id }: Tar
   env.reporter.latencyBounds(known.map((bound) => ({ ...here, ...bound })));
 }
 
-function refused(c: Context<EdgeEnv>, { result, ending }: Outcome, of: Provenance): Response {
-  const asked = of.attempts === 1 ? "1 cluster was tried" : `${of.attempts} clusters were tried`;
-  const timedOut = !(result instanceof Response) && result.timedOut;
-  const mayHaveActed = ending !== "unsent" && !mayRepeat(c.req.method, ending);
-  const warning = mayHaveActed ? "; it may still have processed the request" : "";
-  const problem = timedOut
-    ? {
-        status: 504,
-        code: "cluster_timeout",
-        detail: `${asked}; the last, ${of.cluster}, did not answer in time${warning}`,
-      }
-    : {
-        status: 502,
-        code: "cluster_unreachable",
-        detail: `${asked}; the last, ${of.cluster}, gave no answer${warning}`,
-      };
-  return sendProblem(c, { ...problem, extra: { decision_id: of.decision } }, provenanceHeaders(of));
-}
-
 async function notHttp(c: Context<EdgeEnv>, { status, body }: Response, of: Provenance): Promise<Response> {
   await body?.cancel();
   const detail = `${of.cluster} returned the invalid status ${status}. Expected a status between 200 and 599.`;
   const problem = { status: 502, code: "cluster_answer_invalid", detail, extra: { decision_id: of.decision } };
   return sendProblem(c, problem, provenanceHeaders(of));
-}
-
-function unaddressed({ service, decision_id, chosen: { url } }: RouteAnswer): Problem {
-  if (url !== null && !isHttp(url)) {
-    const detail = `${service} is reached by ${new URL(url).protocol}//, and the proxy carries only HTTP. Get its address from /api/route or DNS, and connect directly`;
-    return { status: 502, code: "endpoint_not_http", detail, extra: { decision_id } };
-  }
-  const detail = `No cluster of ${service} has an address that the edge may fetch. Private addresses require proxy.private_endpoints, and Cloudflare requires host names instead of IP addresses.`;
-  return { status: 502, code: "cluster_unreachable", detail, extra: { decision_id } };
-}
-
-function unexpectedBody(method: string): Problem {
-  const detail = `A ${method} request cannot have a body. Remove the body, or use POST.`;
-  return { status: 400, code: "body_unexpected", detail };
-}
-
-const INCOMPLETE_BODY: Problem = {
-  status: 400,
-  code: "body_incomplete",
-  detail: "The request body is incomplete.",
-};
-
-function astray(service: string): Problem {
-  const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
-  return { status: 400, code: "path_invalid", detail };
-}
-
-function loop(service: string): Problem {
-  const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
-  return { status: 508, code: "proxy_loop", detail };
 }

@@ -1,6 +1,6 @@
 /** Builds the URL and headers of the request that the proxy sends to a cluster. */
 import { decodeJwt } from "jose";
-import { bearerToken } from "../../durable-objects/links/index.ts";
+import { bearerToken } from "../../durable-objects/links/peer-token.ts";
 import type { Federation } from "../../hub-core/config/index.ts";
 import { REQUEST_ID_HEADER } from "../http/index.ts";
 import { endpointOf } from "./endpoint.ts";
@@ -34,6 +34,8 @@ export function upstreamUrl(address: string, { rest, search }: Pick<RequestedPat
   return `${base}/${rest}${both === "" ? search : `?${both}`}`;
 }
 
+type Received = Pick<Request, "headers" | "cf">;
+
 export interface Passing {
   /** The request id, which the client also receives. */
   readonly requestId: string;
@@ -41,7 +43,7 @@ export interface Passing {
   readonly tokens: Pick<Federation["settings"]["security"], "issuer" | "audience">;
 }
 
-export function upstreamHeaders(request: Request, { host, protocol }: URL, { requestId, tokens }: Passing): Headers {
+export function upstreamHeaders(request: Received, { host, protocol }: URL, { requestId, tokens }: Passing): Headers {
   const headers = new Headers(request.headers);
   dropHopByHop(headers);
   for (const name of [...headers.keys()]) if (OWN.test(name)) headers.delete(name);
@@ -67,7 +69,7 @@ export function upstreamHeaders(request: Request, { host, protocol }: URL, { req
   return headers;
 }
 
-export function isWebSocket(request: Request): boolean {
+export function isWebSocket(request: Received): boolean {
   return request.headers.get("upgrade")?.toLowerCase() === "websocket";
 }
 
@@ -84,7 +86,7 @@ export function dropHopByHop(headers: Headers): void {
 }
 
 /** The TCP peer's address, which self-hosted workerd provides in `cf.clientIp`. Null on Cloudflare. */
-function peerOf({ cf }: Request): string | null {
+function peerOf({ cf }: Received): string | null {
   const said = (cf as { readonly clientIp?: unknown } | undefined)?.clientIp;
   return typeof said === "string" ? said.replace(/:\d+$/, "").replace(/^\[|\]$/g, "") : null;
 }

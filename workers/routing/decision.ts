@@ -25,7 +25,7 @@ export async function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQ
   return own && isAway ? answeredBy(c, counted(c, own)) : theirs;
 }
 
-function mayBeRevoked({ subject, tokenId }: Caller, revoked: Decided["revoked"]): boolean {
+export function mayBeRevoked({ subject, tokenId }: Caller, revoked: Decided["revoked"]): boolean {
   if (subject === "" && tokenId === null) return false;
   return !revoked || revoked.has(`${REVOKED_SUBJECTS}${subject}`) || revoked.has(`${REVOKED_TOKENS}${tokenId}`);
 }

@@ -28,6 +28,7 @@ import { edgeUrl } from "../web-address.ts";
 interface AgentCommandOptions extends TargetOptions, ConsulOptions {
   readonly config?: string;
   readonly dns?: string;
+  readonly routing?: string;
   readonly kubernetes?: string | true;
   readonly kubeconfig?: string;
   readonly edges?: readonly string[];
@@ -40,11 +41,12 @@ interface AgentCommandOptions extends TargetOptions, ConsulOptions {
 }
 
 /** The flags that give the agent something to do. `addParts` starts a part for each. */
-const PART_FLAGS = ["config", "consul", "dns", "kubernetes"] as const;
+const PART_FLAGS = ["config", "consul", "dns", "kubernetes", "routing"] as const;
 
 export function agentCommand(command: Command): Command {
   command
     .option("--config <file>", "register the cluster that this file describes")
+    .option("--routing <port>", "serve /api/route and /proxy on this loopback port, from a copy of the catalog")
     .option("--dns <port>", "answer DNS for .mpreg and .consul on this loopback port, or on ADDRESS:PORT")
     .option(
       "--kubernetes [name]",
@@ -64,6 +66,7 @@ export function agentCommand(command: Command): Command {
 }
 
 async function addParts(parts: AgentPart[], context: AgentContext, options: AgentCommandOptions): Promise<void> {
+  if (options.routing !== undefined) parts.push(await routingPart(options.routing, context));
   if (options.dns !== undefined) parts.push(await listenAt(options.dns, "--dns", (at) => serveDns(at, context)));
   if (options.kubernetes !== undefined) parts.push(await kubernetesPart(context, options));
   if (options.consul !== undefined)
@@ -72,6 +75,16 @@ async function addParts(parts: AgentPart[], context: AgentContext, options: Agen
     const isReady = (): boolean => parts.every((part) => part.isReady);
     await listenAt(options.healthPort, "--health-port", (at) => serveHealth(at, isReady));
   }
+}
+
+function routingPart(address: string, context: AgentContext): Promise<AgentPart> {
+  return listenAt(address, "--routing", async (at) => {
+    if (!/^(127\.|::1$)/.test(at.host))
+      throw usageError(`--routing ${address} is not a loopback address. Callers need no token, so give only a port`);
+    // Other agents do not need the router in memory.
+    const { serveRouting } = await import("../../agent/routing/server.ts");
+    return serveRouting(at, context);
+  });
 }
 
 async function kubernetesPart(

@@ -1,0 +1,37 @@
+/** The `localRouting` option. The router is loaded only for clients that set it. */
+import type { EdgesOptions } from "./edges.ts";
+import type { Decision } from "./typed.ts";
+
+export interface LocalRoutingOptions {
+  /** Services to copy at once and to keep. Others are copied when they are first routed to. */
+  readonly services?: readonly string[];
+  /** Time between updates of the copy. Default: 1 s. */
+  readonly refreshMs?: number;
+  /** If the last update is older, the edge decides, unless it is unreachable. Default: `refreshMs` plus 4 s. */
+  readonly maxAgeMs?: number;
+  /** Called with the error when updates begin to fail, and with null when they work again. Default: `console.warn` for errors. */
+  readonly onStatus?: (error: Error | null) => void;
+  /** Stops the updates, after which the edge decides. Updates never keep a process alive between requests. */
+  readonly signal?: AbortSignal;
+}
+
+/** The query parameters of `GET /api/route`. */
+export type RouteQuery = Readonly<Record<string, string>>;
+
+const MIN_REFRESH_MS = 10;
+const MAX_REFRESH_MS = 3_600_000;
+
+export function routeLocally(
+  edges: EdgesOptions,
+  given: true | LocalRoutingOptions,
+): (query: RouteQuery) => Promise<Decision> {
+  const options = given === true ? {} : given;
+  const { refreshMs = MIN_REFRESH_MS, maxAgeMs = 0 } = options;
+  if (!(refreshMs >= MIN_REFRESH_MS && refreshMs <= MAX_REFRESH_MS))
+    throw new RangeError(`localRouting.refreshMs is ${refreshMs}, expected ${MIN_REFRESH_MS} to ${MAX_REFRESH_MS}`);
+  if (!(maxAgeMs >= 0)) throw new RangeError(`localRouting.maxAgeMs is ${maxAgeMs}, expected 0 or more`);
+  const loading = import("./local/router.ts").then(({ LocalRouter }) => new LocalRouter(edges, options));
+  // Each call of `route` reports the failure.
+  loading.catch(() => undefined);
+  return async (query) => (await loading).route(query);
+}

@@ -1,0 +1,85 @@
+/** The caller's slice of the catalog, and the decisions that follow from it. It does no I/O. */
+import { Metrics } from "../../hub-core/common/metrics.ts";
+import { covers } from "../../hub-core/common/namespaces.ts";
+import type { Problem } from "../../hub-core/common/problem.ts";
+import { Random } from "../../hub-core/common/random.ts";
+import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/common/types.ts";
+import { SliceCopy } from "../../hub-core/mirror/index.ts";
+import { onItsSide, type Position, partOf, Router } from "../../hub-core/routing/index.ts";
+import type { Slice, SliceRequest } from "../../workers/slices/index.ts";
+import { ProblemError } from "../errors.ts";
+import type { Decision } from "../typed.ts";
+import type { Question } from "./question.ts";
+
+const ROUTER_CONFIG = { maxGraphCacheSize: 1_000 };
+
+export class LocalCatalog {
+  /** When the slice was requested, by the caller's clock. */
+  readonly askedAt: Millis;
+  readonly #answeredAt: Millis;
+  readonly #slice: Slice;
+  readonly #copy: SliceCopy;
+  readonly #router: Router;
+  readonly #services: ReadonlySet<string>;
+  /** Null for a place that the edge does not know. */
+  readonly #places = new Map<string, Slice["places"][number] | null>();
+
+  /** Takes over the sections and the routing tables of `previous`, which must not be used afterwards. */
+  constructor(request: SliceRequest, slice: Slice, askedAt: Millis, previous: LocalCatalog | null) {
+    this.askedAt = askedAt;
+    this.#answeredAt = Date.parse(slice.answered_at);
+    this.#slice = slice;
+    this.#services = new Set(request.services);
+    for (const from of request.places) this.#places.set(from, null);
+    for (const place of slice.places) this.#places.set(place.from, place);
+    this.#copy = previous ? previous.#copy : new SliceCopy();
+    this.#copy.apply({ ...slice, changed_at: Date.parse(slice.changed_at) });
+    const catalog = this.#copy.mirror;
+    const self = catalog.hub(slice.hub_id);
+    invariant(self !== undefined, "a hub is in its own catalog");
+    this.#router =
+      previous && previous.#slice.hub_id === slice.hub_id
+        ? previous.#router
+        : new Router({ self, catalog, config: ROUTER_CONFIG, metrics: new Metrics(), random: new Random(0) });
+  }
+
+  get digests(): string[] {
+    return this.#copy.digests;
+  }
+
+  /** Whether the slice was requested with the question's service and place. */
+  includes({ constraints, from }: Question): boolean {
+    return this.#services.has(constraints.service) && (from === null || this.#places.has(from));
+  }
+
+  /** Returns null if the slice lacks what the question needs. */
+  decide(question: Question, now: Millis): Decision | ProblemError | null {
+    const { constraints, from } = question;
+    const { caller, splits, catalog_version, data_age_ms } = this.#slice;
+    const place = from === null ? undefined : this.#places.get(from);
+    if (!this.includes(question) || place === null) return null;
+    if (!covers(caller.namespaces, constraints.namespace ?? DEFAULT_NAMESPACE)) return null;
+    const position: Position = place
+      ? { source: "place", place: place.name, ...place.coordinates }
+      : (question.position ?? (caller.position as Position));
+    const part = partOf(constraints.service, constraints.sticky ?? caller.address);
+    const asked = onItsSide({ position, part, decisionId: `local-${crypto.randomUUID()}`, ...constraints }, splits);
+    // Maintenance windows and ramp-ups are in the federation's time, and the caller's clock may be wrong.
+    const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
+    const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);
+    if (!reply.ok) return errorOf(reply.problem, catalog_version);
+    const decision = Object.assign(reply.value, { catalog_version, synced: true }) as Decision;
+    if (place) decision.position.place = place.label;
+    if (place?.others.length) decision.position.other_places = [...place.others];
+    // The explanation refers to the router's own tables, and the caller may change what it receives.
+    if (decision.explain)
+      decision.explain = { candidates: decision.explain.candidates, rules: [...decision.explain.rules] };
+    return decision;
+  }
+}
+
+function errorOf({ status, code, detail, extra = {} }: Problem, catalog_version: number): ProblemError {
+  const details = { ...structuredClone(extra), ...("catalog_version" in extra && { catalog_version }), synced: true };
+  const title = status === 404 ? "Not found" : "Service unavailable";
+  return new ProblemError({ ...details, type: `urn:mpreg:problem:${code}`, title, status, detail, code });
+}

@@ -1,0 +1,83 @@
+/**
+ * Reads a route query without the edge's schema library, which is larger and slower than the router. A query that is not plainly valid
+ * is left to the edge, which also words the error.
+ */
+import { versionRange } from "../../hub-core/common/version-range.ts";
+import {
+  MAX_EXCLUDED,
+  MAX_LIMIT,
+  type Position,
+  type RouteQuestion,
+  STRATEGIES,
+} from "../../hub-core/routing/index.ts";
+import type { RouteQuery } from "../local-routing.ts";
+
+export interface Question {
+  readonly constraints: Omit<RouteQuestion, "position" | "decisionId">;
+  /** Null if the position comes from `from` or from the caller's address. */
+  readonly position: Position | null;
+  readonly from: string | null;
+}
+
+const ID = /^[A-Za-z0-9][A-Za-z0-9._:@-]{0,127}$/;
+const TAG = /^[ -~]{1,128}$/;
+const DECIMAL = /^-?\d{1,15}(\.\d{1,30})?(e[+-]?\d{1,2})?$/i;
+const WHOLE = /^\d{1,12}$/;
+const MAX_TAGS = 32;
+
+export const isId = (text: string): boolean => ID.test(text);
+
+export function readQuestion(query: RouteQuery): Question | null {
+  const { service = "", lat, lon, from = null, limit = "3", explain = "0", max_age_ms: maxAge = null } = query;
+  const { namespace = null, jurisdiction = null, sticky = null } = query;
+  const version = query.version?.trim() === "" ? "*" : (query.version ?? null);
+  const tags = listOf(query.tags);
+  const exclude = listOf(query.exclude);
+  const strategyName = query.strategy?.toLowerCase().replace("-", "_") ?? "best";
+  const strategy = STRATEGIES.find((name) => name === strategyName);
+  const hasPosition = lat !== undefined || lon !== undefined;
+  const isValid =
+    [service, namespace, jurisdiction, ...exclude].every((id) => id === null || isId(id)) &&
+    exclude.length <= MAX_EXCLUDED &&
+    tags.length <= MAX_TAGS &&
+    tags.every((tag) => TAG.test(tag)) &&
+    fits(from, 128) &&
+    fits(sticky, 256) &&
+    fits(version, 128) &&
+    (version === null || versionRange(version) !== null) &&
+    (!hasPosition || (isWithin(lat, DECIMAL, -90, 90) && isWithin(lon, DECIMAL, -180, 180))) &&
+    isWithin(limit, WHOLE, 1, MAX_LIMIT) &&
+    (maxAge === null || WHOLE.test(maxAge)) &&
+    (explain === "0" || explain === "1");
+  if (!isValid || strategy === undefined) return null;
+  const maxAgeMs = maxAge === null ? null : Number(maxAge);
+  return {
+    constraints: {
+      service,
+      tags,
+      version,
+      namespace,
+      jurisdiction,
+      exclude,
+      sticky,
+      strategy,
+      maxAgeMs,
+      limit: Number(limit),
+      explain: explain === "1",
+    },
+    position: hasPosition ? { latitude: Number(lat), longitude: Number(lon), source: "query" } : null,
+    from: hasPosition ? null : from,
+  };
+}
+
+function listOf(text: string | undefined): string[] {
+  return text?.split(",").flatMap((item) => item.trim() || []) ?? [];
+}
+
+function fits(text: string | null, maxLength: number): boolean {
+  return text === null || (text !== "" && text.length <= maxLength);
+}
+
+function isWithin(text: string | undefined, form: RegExp, least: number, most: number): boolean {
+  return text !== undefined && form.test(text) && Number(text) >= least && Number(text) <= most;
+}

@@ -1,0 +1,209 @@
+import { build } from "esbuild";
+import fc from "fast-check";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { REVOKED_SUBJECTS } from "../../hub-core/hub/index.ts";
+import { MAX_SLICE_NAMES } from "../../hub-core/mirror/index.ts";
+import { clusterView } from "../../hub-core/routing/testing/memory-catalog.ts";
+import { signed } from "../../test/api/edge-in-process.ts";
+import { questionOf, routeQuerySchema } from "../../workers/routing/index.ts";
+import { type Client, connect, type LocalRoutingOptions, type RouteQuestion, UnreachableError } from "../index.ts";
+import { TestEdge } from "./edge.test-helper.ts";
+import { readQuestion } from "./question.ts";
+import { LocalRouter } from "./router.ts";
+import { UsedNames } from "./used-names.ts";
+
+const API = { service: "api" };
+const LOCAL = { decision_id: expect.stringMatching(/^local-/) };
+const REMOTE = { decision_id: expect.not.stringMatching(/^local-/) };
+/** The tests start each update themselves. */
+const MANUAL = { refreshMs: 3_600_000, maxAgeMs: 5_000, onStatus: () => undefined };
+let edge: TestEdge;
+let now = Date.now();
+
+beforeEach(() => {
+  // The edge's rate limiter outlives a test, so time must not go back.
+  now += 3_600_000;
+  vi.useFakeTimers({ toFake: ["Date"], now });
+  edge = new TestEdge();
+  for (let i = 0; i < 24; i++) {
+    const service = { name: i % 4 === 3 ? "db" : "api", version: `${1 + (i % 2)}.0.0`, tags: i % 3 ? [] : ["gpu"] };
+    const record = { checkRttMs: 120 + 7 * i, namespace: i % 5 === 4 ? "team" : "default" };
+    edge.catalog.putCluster(clusterView(`c${i}`, { at: { latitude: 40 + i / 2, longitude: i }, service, record }));
+  }
+});
+afterEach(() => void vi.useRealTimers());
+
+const pass = (ms: number): unknown => vi.setSystemTime(Date.now() + ms);
+const tokenWith = (claims = {}): Promise<string> => signed({ sub: "shop", roles: ["viewer"], ...claims });
+
+async function client(options: LocalRoutingOptions = {}): Promise<Client> {
+  return connect({ edges: edge.edges, token: await tokenWith(), localRouting: { ...MANUAL, ...options } });
+}
+
+async function loadedRouter(claims = {}): Promise<LocalRouter> {
+  const router = new LocalRouter({ edges: edge.edges, token: await tokenWith(claims), attempts: 1 }, MANUAL);
+  await router.route(API);
+  return router;
+}
+
+test("a local decision equals the edge's in every field", async () => {
+  edge.splits = { api: [{ version: "^2", tags: [], share: 0.5 }] };
+  const [local, remote] = [await client(), connect({ edges: edge.edges })];
+  const position = fc.constantFrom(
+    {},
+    { from: "Paris" },
+    { from: "Portland" },
+    { from: "hub" },
+    { lat: 48.1, lon: 11 },
+  );
+  const constraints = fc.record(
+    {
+      service: fc.constantFrom("api", "db"),
+      tags: fc.constant(["gpu"]),
+      version: fc.constantFrom("^2", ""),
+      exclude: fc.subarray(["c0", "c1", "c2"]),
+      sticky: fc.string({ minLength: 1 }),
+      strategy: fc.constantFrom("best", "nearest", "least_loaded", "weighted"),
+      limit: fc.integer({ min: 1, max: 50 }),
+      explain: fc.boolean(),
+    },
+    { requiredKeys: ["service"] },
+  );
+  const agrees = async (where: object, what: RouteQuestion): Promise<void> => {
+    const own = await local.route({ ...what, ...where });
+    expect(own).toMatchObject(LOCAL);
+    // The decision's id breaks ties.
+    const ids = vi.spyOn(crypto, "randomUUID").mockReturnValue(own.decision_id as never);
+    const theirs = await remote.route({ ...what, ...where });
+    ids.mockRestore();
+    expect(own).toEqual(theirs);
+  };
+  await fc.assert(fc.asyncProperty(position, constraints, agrees));
+});
+
+test("a query is read as the edge reads it, or else left to the edge", () => {
+  const values = ["", " ", "0", "1", "51", "-90", "90.1", "181", "1e1", "a, b", "^1.2", "ä", "-a", "Least-Loaded"];
+  values.push(...[128, 129, 256, 257].map((n) => "a".repeat(n)), ...[32, 33, 100, 101].map((n) => "a,".repeat(n)));
+  for (const name of Object.keys(routeQuerySchema.shape))
+    for (const value of values) {
+      const query = { ...API, lat: "1", lon: "2", [name]: value };
+      const [own, { data }] = [readQuestion(query), routeQuerySchema.safeParse(query)];
+      expect(own !== null, `${name}=${value}`).toBe(data !== undefined);
+      if (own?.position && data) expect(questionOf(data, own.position, new Headers())).toMatchObject(own.constraints);
+    }
+});
+
+test("decisions cost no request, and further callers cost no hub call", async () => {
+  const mpreg = await client();
+  await Promise.all(Array.from({ length: 50 }, () => mpreg.route(API)));
+  expect(edge.paths).toEqual(["/api/catalog/slice"]);
+  edge.hubCalls.length = 0;
+  for (let i = 0; i < 20; i++) await loadedRouter();
+  expect(edge.hubCalls).toEqual([]);
+});
+
+test("the copy follows the catalog until its signal aborts", async () => {
+  const stop = new AbortController();
+  const mpreg = await client({ refreshMs: 10, maxAgeMs: Infinity, signal: stop.signal, services: ["api"] });
+  const question = { ...API, sticky: "ada" };
+  const { cluster_id } = (await mpreg.route(question)).chosen;
+  edge.catalog.removeCluster(cluster_id);
+  pass(10_000);
+  await expect
+    .poll(async () => (await mpreg.route(question)).chosen.cluster_id, { timeout: 20_000 })
+    .not.toBe(cluster_id);
+  expect(edge.paths).not.toContain("/api/route");
+  stop.abort();
+  expect(await mpreg.route(API)).toMatchObject(REMOTE);
+});
+
+test("the edge decides if the copy is too old, or knows no cluster", async () => {
+  const router = await loadedRouter();
+  pass(3_000);
+  expect(await router.route(API)).toMatchObject({ ...LOCAL, data_age_ms: 3_000 });
+  expect(await router.route({ ...API, max_age_ms: "1000" })).toMatchObject(REMOTE);
+  edge.catalog.putCluster(clusterView("new", { service: { version: "9.0.0" } }));
+  expect(await router.route({ ...API, version: "9" })).toMatchObject({ chosen: { cluster_id: "new" } });
+  pass(3_000);
+  expect(await router.route(API)).toMatchObject(REMOTE);
+  await expect(router.route({ ...API, from: "Erewhon" })).rejects.toMatchObject({ code: "place_unknown" });
+  await expect(router.route({ ...API, limit: "0" })).rejects.toMatchObject({ code: "invalid_request" });
+});
+
+test("decisions continue while the edge is unreachable, and do not wait for it once that is known", async () => {
+  const router = await loadedRouter();
+  edge.isDown = true;
+  pass(60_000);
+  expect(await router.route(API)).toMatchObject({ ...LOCAL, data_age_ms: 60_000 });
+  await router.update();
+  edge.paths.length = 0;
+  expect(await router.route({ ...API, tags: "gpu" })).toMatchObject(LOCAL);
+  await expect(router.route({ ...API, max_age_ms: "1000" })).rejects.toMatchObject({ code: "stale" });
+  await expect(router.route({ ...API, version: "9" })).rejects.toMatchObject({ code: "no_eligible_cluster" });
+  expect(edge.paths).toEqual([]);
+  await expect(router.route({ service: "db" })).rejects.toThrow(UnreachableError);
+  edge.isDown = false;
+  await router.update();
+  expect(await router.route({ service: "db" })).toMatchObject({ ...LOCAL, data_age_ms: 0 });
+});
+
+test("the incomplete catalog of a restarted hub does not replace the copy", async () => {
+  const router = await loadedRouter();
+  edge.isSynced = false;
+  pass(10_000);
+  await router.update();
+  expect(await router.route(API)).toMatchObject({ ...LOCAL, data_age_ms: 10_000 });
+});
+
+test("an edge of an older build decides everything, and the caller is told once", async () => {
+  edge.sliceStatus = 404;
+  const onStatus = vi.fn();
+  const mpreg = await client({ onStatus });
+  for (let i = 0; i < 2; i++) expect(await mpreg.route(API)).toMatchObject(REMOTE);
+  expect(onStatus.mock.calls).toMatchObject([[{ status: 404 }]]);
+});
+
+test("a restricted token copies only its namespaces, and a revoked one loses the copy", async () => {
+  const router = await loadedRouter({ namespaces: ["team"] });
+  const query = { ...API, namespace: "team", explain: "1" };
+  expect((await router.route(query)).explain?.candidates.map(({ cluster_id }) => cluster_id)).toEqual([
+    "c14",
+    "c4",
+    "c9",
+  ]);
+  expect(await router.route(API)).toMatchObject(REMOTE);
+  edge.revoked.push(`${REVOKED_SUBJECTS}shop`);
+  pass(10_000);
+  await router.update();
+  expect(router.failure).toMatchObject({ code: "token_revoked" });
+  expect(router.routeFromCopy(query)).toBeNull();
+});
+
+test("beyond the limit, a name replaces only one that is idle and not permanent", () => {
+  const names = new UsedNames(["kept"]);
+  for (let i = 1; i < MAX_SLICE_NAMES; i++) names.use(`s${i}`, 0);
+  expect([names.use("late", 1_000), names.use("late", 61_000)]).toEqual([false, true]);
+  expect(names.all.slice(0, 2)).toEqual(["kept", "s2"]);
+});
+
+test("invalid options are refused by name", async () => {
+  await expect(client({ refreshMs: 0 })).rejects.toThrow("localRouting.refreshMs is 0");
+  await expect((await client({ services: ["a b"] })).route(API)).rejects.toThrow('"a b" is not a service name');
+});
+
+test("the client loads the router only on demand", async () => {
+  const entry = "client/index.ts";
+  const { metafile } = await build({
+    entryPoints: [entry],
+    bundle: true,
+    format: "esm",
+    packages: "external",
+    write: false,
+    metafile: true,
+  });
+  const loaded = new Set([entry]);
+  for (const file of loaded)
+    for (const { path, kind } of metafile.inputs[file]?.imports ?? []) if (kind !== "dynamic-import") loaded.add(path);
+  expect(loaded).toContain("client/local-routing.ts");
+  expect([...loaded].filter((path) => /^(client\/local|hub-core\/(routing|mirror))\//.test(path))).toEqual([]);
+});

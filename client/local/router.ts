@@ -1,0 +1,164 @@
+/** Keeps a slice of the catalog up to date, and chooses for each query whether the slice or an edge decides. */
+import type { DurationMs } from "../../hub-core/common/types.ts";
+import { MAX_SLICE_NAMES } from "../../hub-core/mirror/index.ts";
+import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import type { Slice, SliceRequest } from "../../workers/slices/index.ts";
+import { Edges, type EdgesOptions } from "../edges.ts";
+import { ProblemError, problemOf, UnreachableError } from "../errors.ts";
+import type { LocalRoutingOptions, RouteQuery } from "../local-routing.ts";
+import { isTransient } from "../retry.ts";
+import type { Decision } from "../typed.ts";
+import { LocalCatalog } from "./catalog.ts";
+import { isId, type Question, readQuestion } from "./question.ts";
+import { UsedNames } from "./used-names.ts";
+
+const REFRESH_MS: DurationMs = 1_000;
+/** An edge that hangs is noticed before the copy counts as too old, so that no decision waits for it. */
+const QUICK_TIMEOUT_MS: DurationMs = 3_000;
+const GRACE_MS: DurationMs = 4_000;
+/** After a failed update, the next one waits for up to this many intervals. */
+const BACK_OFF = 5;
+
+export class LocalRouter {
+  readonly #edges: Edges;
+  /** For requests that have a fallback. It tries each edge once. */
+  readonly #quickEdges: Edges;
+  readonly #refreshMs: DurationMs;
+  readonly #maxAgeMs: DurationMs;
+  readonly #onStatus: (error: Error | null) => void;
+  readonly #signal: AbortSignal | null;
+  readonly #services: UsedNames;
+  readonly #places = new UsedNames();
+  #catalog: LocalCatalog | null = null;
+  #proxy: Slice["proxy"] | null = null;
+  #failure: Error | null = null;
+  #updating: Promise<void> | null = null;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(edges: EdgesOptions, options: LocalRoutingOptions) {
+    const { services = [], refreshMs = REFRESH_MS, maxAgeMs = refreshMs + GRACE_MS } = options;
+    const invalid = services.find((name) => !isId(name));
+    if (invalid !== undefined) throw new TypeError(`localRouting.services: "${invalid}" is not a service name`);
+    if (services.length > MAX_SLICE_NAMES)
+      throw new RangeError(`localRouting.services has ${services.length} names, expected at most ${MAX_SLICE_NAMES}`);
+    this.#edges = new Edges(edges);
+    this.#quickEdges = new Edges({ timeoutMs: QUICK_TIMEOUT_MS, ...edges, attempts: edges.edges.length });
+    this.#refreshMs = refreshMs;
+    this.#maxAgeMs = maxAgeMs;
+    this.#onStatus = options.onStatus ?? warn;
+    this.#signal = options.signal ?? null;
+    this.#services = new UsedNames(services);
+    if (services.length > 0) void this.update();
+  }
+
+  /** The federation's proxy settings, or null before the first update. */
+  get proxy(): Slice["proxy"] | null {
+    return this.#proxy;
+  }
+
+  /** Why the last update failed, or null if it succeeded. */
+  get failure(): Error | null {
+    return this.#failure;
+  }
+
+  async route(query: RouteQuery): Promise<Decision> {
+    const question = this.#signal?.aborted ? null : readQuestion(query);
+    if (question === null) return askRoute(this.#edges, query);
+    // An update that is already running may not include this question, so it can take a second one.
+    for (let round = 0; round < 2 && this.#needsUpdate(question); round++) await this.update();
+    const now = Date.now();
+    const catalog = this.#catalog;
+    const own = catalog?.decide(question, now);
+    if (!catalog || !own) return askRoute(this.#edges, query);
+    // The edge confirms a refusal, because it may already know a cluster that has just registered or recovered.
+    const isSure = !(own instanceof ProblemError) && now - catalog.askedAt <= this.#maxAgeMs;
+    if (isSure || isOutage(this.#failure)) return unwrap(own);
+    try {
+      return await askRoute(this.#quickEdges, query);
+    } catch (error) {
+      const fallback = isOutage(error) && this.#catalog?.decide(question, Date.now());
+      if (!fallback) throw error;
+      return unwrap(fallback);
+    }
+  }
+
+  /** Never asks an edge. Returns null if the copy has no cluster for the query. */
+  routeFromCopy(query: RouteQuery): Decision | null {
+    const question = readQuestion(query);
+    const own = question && this.#catalog?.decide(question, Date.now());
+    return !own || own instanceof ProblemError ? null : own;
+  }
+
+  /** Updates the slice now and then periodically. A failure goes to `onStatus`. */
+  update(): Promise<void> {
+    this.#updating ??= this.#fetchSlice().then(
+      () => this.#finishUpdate(null),
+      (error: unknown) => this.#finishUpdate(error instanceof Error ? error : new Error(String(error))),
+    );
+    return this.#updating;
+  }
+
+  /** Adds the question's names to future slices, and returns whether it is worth waiting for one. */
+  #needsUpdate(question: Question): boolean {
+    const { constraints, from } = question;
+    const now = Date.now();
+    const hasRoom = this.#services.use(constraints.service, now) && (from === null || this.#places.use(from, now));
+    return hasRoom && this.#failure === null && !this.#catalog?.includes(question);
+  }
+
+  async #fetchSlice(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#signal?.throwIfAborted();
+    const askedAt = Date.now();
+    const request: SliceRequest = {
+      protocol_version: NEWEST_VERSION,
+      services: this.#services.all,
+      places: this.#places.all,
+      digests: this.#catalog?.digests ?? [],
+    };
+    // The call only reads. The key lets `Edges` repeat it at another edge.
+    const headers = { "content-type": "application/json", "idempotency-key": crypto.randomUUID() };
+    const init = { method: "POST", headers, body: JSON.stringify(request), signal: this.#signal };
+    const slice = await bodyOf<Slice>(await this.#quickEdges.send("/api/catalog/slice", init));
+    this.#catalog = new LocalCatalog(request, slice, askedAt, this.#catalog);
+    this.#proxy = slice.proxy;
+  }
+
+  #finishUpdate(failure: Error | null): void {
+    this.#updating = null;
+    if (this.#signal?.aborted) return;
+    // A token that has expired or was revoked must not keep routing.
+    if (failure instanceof ProblemError && (failure.status === 401 || failure.status === 403)) this.#catalog = null;
+    const hasChanged = failure?.message !== this.#failure?.message;
+    this.#failure = failure;
+    const intervals = failure ? 1 + Math.random() * (BACK_OFF - 1) : 1;
+    this.#timer = setTimeout(() => void this.update(), this.#refreshMs * intervals);
+    // In browsers a timer is a number.
+    (this.#timer as { unref?: () => void }).unref?.();
+    if (hasChanged) this.#onStatus(failure);
+  }
+}
+
+async function askRoute(edges: Edges, query: RouteQuery): Promise<Decision> {
+  return bodyOf(await edges.send(`/api/route?${new URLSearchParams(query)}`));
+}
+
+async function bodyOf<T>(response: Response): Promise<T> {
+  if (!response.ok) throw new ProblemError(await problemOf(response));
+  return (await response.json()) as T;
+}
+
+/** Whether no edge can answer at present. An error page with a 5xx status comes from a gateway in front of a dead edge. */
+function isOutage(error: unknown): boolean {
+  if (!(error instanceof ProblemError)) return error instanceof UnreachableError;
+  return isTransient(error) || error.status === 500 || (error.status > 500 && error.code === "no_edge");
+}
+
+function unwrap(outcome: Decision | ProblemError): Decision {
+  if (outcome instanceof ProblemError) throw outcome;
+  return outcome;
+}
+
+function warn(error: Error | null): void {
+  if (error) console.warn(`mpreg: cannot update the catalog for local routing: ${error.message}`);
+}

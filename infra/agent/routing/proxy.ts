@@ -1,0 +1,177 @@
+/** Forwards a request directly to the best cluster. Failover, hedging, ejection and header rules are the edge's own code. */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { unescape as decode } from "node:querystring";
+import { ReadableStream } from "node:stream/web";
+import type { LocalRouter } from "../../../client/local/router.ts";
+import type { RouteQuery } from "../../../client/local-routing.ts";
+import type { Decision } from "../../../client/typed.ts";
+import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
+import { invalid } from "../../../workers/http/invalid-input.ts";
+import { REQUEST_ID_HEADER, requestIdOf } from "../../../workers/http/request-id.ts";
+import type { Target } from "../../../workers/proxy/candidates.ts";
+import { CONSTRAINT_HEADERS, constraintsOf, faultsOf } from "../../../workers/proxy/constraints.ts";
+import { endpointOf } from "../../../workers/proxy/endpoint.ts";
+import { firstAnswer } from "../../../workers/proxy/failover.ts";
+import { payloadOf, type Sendable } from "../../../workers/proxy/payload.ts";
+import {
+  astray,
+  INCOMPLETE_BODY,
+  loop,
+  unaddressed,
+  unanswered,
+  unexpectedBody,
+} from "../../../workers/proxy/problems.ts";
+import { requestedPath } from "../../../workers/proxy/requested-path.ts";
+import { budgetOf } from "../../../workers/proxy/retry-budget.ts";
+import { statsOf } from "../../../workers/proxy/service-stats.ts";
+import { clientAnswer, provenanceHeaders } from "../../../workers/proxy/upstream-answer.ts";
+import { MAX_PASSES, passesOf, upstreamHeaders, upstreamUrl } from "../../../workers/proxy/upstream-request.ts";
+import { errorOf, noCatalog, refusal } from "./answers.ts";
+import { Exchange, headersOf, type Outgoing } from "./exchange.ts";
+
+/** Adds the agent's position and namespace to a query that has none. */
+type WithDefaults = (query: RouteQuery) => RouteQuery;
+type Settings = NonNullable<LocalRouter["proxy"]>;
+
+/** Clusters per decision. If all of them fail, a further decision excludes them. */
+const CANDIDATES = "8";
+
+export class LocalProxy {
+  readonly #router: LocalRouter;
+  readonly #withDefaults: WithDefaults;
+
+  constructor(router: LocalRouter, withDefaults: WithDefaults) {
+    this.#router = router;
+    this.#withDefaults = withDefaults;
+  }
+
+  /** `segment` is the service's name as it appears in the path. Throws `ProblemError` if no cluster answers. */
+  async forward(segment: string, url: URL, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const gone = new AbortController();
+    const exchanges = new Map<Target, Exchange>();
+    response.once("close", () => {
+      if (!response.headersSent) gone.abort();
+      for (const exchange of exchanges.values()) exchange.close();
+      // Discard the rest of an upload, or the connection would stall.
+      request.removeAllListeners("readable").resume();
+    });
+    const service = decode(segment);
+    const path = requestedPath(url.href, service);
+    if (!path) throw errorOf(astray(service));
+    const headers = headersOf(request);
+    const query = this.#withDefaults(queryOf(service, headers));
+    if (passesOf(headers) >= MAX_PASSES) throw errorOf(loop(service));
+    const settings = await this.#settings();
+    const outgoing = await outgoingOf(request, url, headers, settings);
+    const { method, payload } = outgoing;
+    let decision = await this.#router.route(query);
+    const [best, ...rest] = targetsOf(decision, settings);
+    if (!best) throw errorOf(unaddressed(decision));
+    if (gone.signal.aborted) return;
+
+    const { outliers, times } = statsOf(service);
+    const outcome = await firstAnswer([best, ...rest], {
+      method,
+      payload,
+      outliers,
+      isUpgrade: outgoing.headers.has("upgrade"),
+      gone: gone.signal,
+      maxAttempts: settings.max_attempts,
+      timeoutMs: settings.timeout_ms,
+      hedgeAfterMs: settings.hedge_after_p95 ? times.p95 : settings.hedge_after_ms,
+      budget: budgetOf(settings.retry_budget),
+      now: Date.now,
+      others: async (tried) => {
+        const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() });
+        decision = further ?? decision;
+        return further ? targetsOf(further, settings) : [];
+      },
+      ended: (_target, { ending, tookMs }) => {
+        if (ending === "answered") times.add(tookMs);
+      },
+      send: (target, signal) => {
+        const exchange = new Exchange(upstreamUrl(target.url, path), outgoing, signal);
+        exchanges.set(target, exchange);
+        return exchange.head;
+      },
+    });
+    if (gone.signal.aborted) return;
+    if (payload.kind === "stream" && payload.isTooLarge()) throw tooLarge(settings.max_request_bytes);
+
+    const { target, attempts, result } = outcome;
+    const provenance = { cluster: target.cluster_id, attempts, decision: decision.decision_id };
+    if (!(result instanceof Response)) {
+      for (const [name, value] of Object.entries(provenanceHeaders(provenance))) response.setHeader(name, value);
+      throw errorOf(unanswered(method, outcome, provenance));
+    }
+    const answer = clientAnswer(result, provenance, {
+      endpoint: target.url,
+      under: path.prefix,
+      isBelow: url.pathname.length > path.prefix.length,
+      location: absolute(result.headers.get("location"), upstreamUrl(target.url, path)),
+      isSandboxed: settings.sandbox_pages,
+    });
+    answer.headers.set(REQUEST_ID_HEADER, outgoing.headers.get(REQUEST_ID_HEADER) as string);
+    for (const [tried, exchange] of exchanges) {
+      if (tried === target) exchange.deliver(answer.headers, response);
+      else exchange.close();
+    }
+  }
+
+  async #settings(): Promise<Settings> {
+    if (this.#router.proxy === null && this.#router.failure === null) await this.#router.update();
+    if (this.#router.proxy === null) throw noCatalog(this.#router.failure);
+    return this.#router.proxy;
+  }
+}
+
+function queryOf(service: string, headers: Headers): RouteQuery {
+  const { error } = constraintsOf(service, headers);
+  if (error) throw errorOf(invalid(faultsOf(error.issues)));
+  const given = Object.entries(CONSTRAINT_HEADERS).filter(([, header]) => headers.has(header));
+  return {
+    service,
+    limit: CANDIDATES,
+    ...Object.fromEntries(given.map(([name, header]) => [name, headers.get(header)])),
+  };
+}
+
+async function outgoingOf(request: IncomingMessage, url: URL, given: Headers, settings: Settings): Promise<Outgoing> {
+  const { method = "GET" } = request;
+  const payload = await bodyOf(request, method, given, settings.max_request_bytes);
+  const headers = upstreamHeaders({ headers: given }, url, { requestId: requestIdOf(given), tokens: settings.tokens });
+  // Node has already answered `Expect: 100-continue`.
+  headers.delete("expect");
+  if (headers.has("upgrade")) headers.set("connection", "upgrade");
+  return { method, headers, payload };
+}
+
+async function bodyOf(request: IncomingMessage, method: string, headers: Headers, maxBytes: number): Promise<Sendable> {
+  if (!headers.has("transfer-encoding") && !Number(headers.get("content-length"))) return { kind: "none" };
+  const body = ReadableStream.from(request.iterator({ destroyOnReturn: false })) as unknown as Request["body"];
+  const payload = await payloadOf(
+    { method, headers, body, arrayBuffer: () => new Response(body).arrayBuffer() },
+    maxBytes,
+  );
+  if (payload.kind === "too-large") throw tooLarge(maxBytes);
+  if (payload.kind === "incomplete") throw errorOf(INCOMPLETE_BODY);
+  if (payload.kind === "unexpected") throw errorOf(unexpectedBody(method));
+  return payload;
+}
+
+/** An agent runs inside the private network, so it uses private addresses unless the federation forbids them. */
+function targetsOf({ chosen, alternatives }: Decision, { private_endpoints }: Settings): Target[] {
+  return [chosen, ...alternatives].filter(
+    ({ url }) => isHttp(url) && (private_endpoints !== false || endpointOf(url).isPublic),
+  );
+}
+
+/** Node reads header bytes as Latin-1, and `URL` would encode them again as UTF-8. */
+function absolute(location: string | null, base: string): string | null {
+  const escaped = location?.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  return escaped !== undefined && URL.canParse(escaped, base) ? new URL(escaped, base).href : null;
+}
+
+function tooLarge(maxBytes: number): Error {
+  return refusal(413, "body_too_large", `The request body exceeds the limit of ${maxBytes} bytes.`);
+}

@@ -1,0 +1,2 @@
+export { sliceRoutes } from "./routes.ts";
+export type { Slice, SliceRequest } from "./schemas.ts";
