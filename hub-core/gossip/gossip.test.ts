@@ -1,5 +1,7 @@
 /** What one hub does, seen from its neighbours. */
+
 import { expect, test } from "vitest";
+import { contextAt } from "../common/context.test-helper.ts";
 import type { GossipMode } from "../config/hub-config.ts";
 import { ACK_DELAY_MS } from "./pacing.ts";
 import { MAX_REPAIRS } from "./repair.ts";
@@ -378,4 +380,12 @@ test("GOSSIP-34: a steady stream of rumors is batched, and a rumor after a pause
   group.hub(0).publish("later");
   group.run(50);
   expect(pushes(traffic).at(-1)).toMatchObject({ at: began, keys: ["later"] });
+});
+
+test("GOSSIP-34: flushing sends the rumors that wait for a batch", () => {
+  const { group, traffic } = scene(2, [[0, 1]]);
+  const hub = group.hub(0);
+  for (const key of ["a", "b"]) hub.publish(key);
+  hub.gossip.flush(contextAt(group.now, hub));
+  expect(pushes(traffic).flatMap(({ keys }) => keys)).toEqual(["a", "b"]);
 });

@@ -116,6 +116,11 @@ export class Gossip {
     this.#repair.arm(ctx.now);
   }
 
+  /** Sends the rumors that wait for a batch. Call it before leaving the group. */
+  flush(ctx: Context): void {
+    this.#plumtree.flush(ctx);
+  }
+
   /** Runs anti-entropy with one peer ahead of schedule, so that a hub syncs quickly after it starts. */
   compare(out: Outbox): void {
     this.#antiEntropy.compare(out);

@@ -239,12 +239,12 @@ export class Plumtree {
 
   tick(ctx: Context): void {
     const { now } = ctx;
-    if (this.#flushAt <= now) this.#flush(ctx);
+    if (this.#flushAt <= now) this.flush(ctx);
     if (this.#announceAt <= now) this.#announce(ctx);
     if (this.#state.missing.nextDue <= now) this.#askForMissing(ctx);
   }
 
-  #flush(ctx: Context): void {
+  flush(ctx: Context): void {
     this.#flushAt = Number.POSITIVE_INFINITY;
     this.#flushedAt = ctx.now;
     for (const peer of this.#state.peers.values()) this.#transmitter.pump(peer, ctx);

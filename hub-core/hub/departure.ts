@@ -128,7 +128,7 @@ export class Departure {
   /** Closes all links. The resulting link events are discarded, because the protocols have stopped. */
   complete(ctx: StepContext): void {
     // Flush gossip, so that peers also receive the audit record of the shutdown.
-    for (const { gossip } of this.#hub.groups) gossip.tick(ctx);
+    for (const { gossip } of this.#hub.groups) gossip.flush(ctx);
     this.#hub.links.closeAll([], ctx);
     this.#state = "left";
   }
