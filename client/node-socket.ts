@@ -12,7 +12,7 @@ interface Unreferable {
 
 export interface Connection {
   readonly socket: WebSocket;
-  /** Decides whether the connection keeps the process alive. */
+  /** The underlying TCP socket. Its `ref` and `unref` control whether the connection keeps the process alive. */
   readonly tcp: Unreferable & { destroy(): void };
 }
 
@@ -21,7 +21,7 @@ interface Channels {
   unsubscribe(name: string, listener: (message: never) => void): void;
 }
 
-/** Declared here, because the client also compiles without Node's types. */
+/** The Node globals that we use. They are declared here, because the client must also compile without Node's types. */
 const node = globalThis as unknown as {
   readonly process?: {
     readonly versions?: { readonly node?: string };
@@ -31,7 +31,10 @@ const node = globalThis as unknown as {
   readonly setImmediate: (task: () => void) => void;
 };
 
-/** False in other runtimes, and if the program has replaced `fetch`, which must then see every request. */
+/**
+ * Whether sessions can be used. False outside Node 22 and later, and if the program has replaced `fetch` and so expects
+ * to see every request.
+ */
 export function canOpenSockets(): boolean {
   const isNodeFetch = Function.prototype.toString.call(fetch).includes("internal/deps/undici");
   const isRecent = Number.parseInt(node.process?.versions?.node ?? "", 10) >= 22;
@@ -48,7 +51,10 @@ export function unref<Timer>(timer: Timer): Timer {
   return timer;
 }
 
-/** Returns null if the upgrade fails. Neither the handshake nor the connection keeps the process alive. */
+/**
+ * Opens a WebSocket. Returns null if the upgrade fails. Neither the handshake nor the connection keeps the process
+ * alive.
+ */
 export async function openSocket(url: string, authorization: string | undefined): Promise<Connection | null> {
   const channels = node.process?.getBuiltinModule?.("node:diagnostics_channel");
   const id = crypto.randomUUID();

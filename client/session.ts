@@ -12,21 +12,27 @@ import {
 import { afterThisTurn, type Connection, openSocket, unref } from "./node-socket.ts";
 
 const TICK_MS = 1_000;
-/** Silent ticks with an unanswered request. The platform answers pings, so a slow request is not mistaken for a loss. */
+/**
+ * A ping is sent after this many timer ticks without data while a request is open. Its answer distinguishes a slow
+ * request from a lost connection.
+ */
 const PING_AFTER_TICKS = 2;
 const LOST_AFTER_TICKS = 4;
-/** Shorter than the idle timeout of common load balancers, and longer than the keep-alive interval of a watch. */
+/**
+ * An idle session is closed after this many timer ticks. That is before common load balancers drop it, and longer than
+ * a watch's keep-alive interval.
+ */
 const IDLE_AFTER_TICKS = 50;
 const ACK_AFTER_LENGTH = WINDOW_LENGTH / 16;
 
 interface Stream {
   readonly controller: ReadableStreamDefaultController<Uint8Array>;
-  /** Chunks for which the hub has not yet received new credit. */
+  /** Number of stream chunks received since we last granted the hub more flow-control credit. */
   owed: number;
 }
 
 export class Session {
-  /** The header that the hub applies to requests which have none of their own. */
+  /** The handshake's Authorization header. The hub applies it to requests that have none of their own. */
   readonly authorization: string | undefined;
   readonly #connection: Connection;
   readonly #out: FrameWriter<ClientMessage>;
@@ -38,7 +44,7 @@ export class Session {
   #unacknowledged = 0;
   #isOpen = true;
 
-  /** Returns null if the edge does not accept the session. */
+  /** Opens a session through `edge`. Returns null if the edge does not accept it. */
   static async open(edge: string, authorization: string | undefined): Promise<Session | null> {
     const connection = await openSocket(`${edge}${SESSION_PATH}`, authorization);
     return connection && new Session(connection, authorization);
@@ -59,7 +65,7 @@ export class Session {
     return this.#isOpen;
   }
 
-  /** Returns null if the connection is lost, in which case the hub may have applied the request. */
+  /** Sends a request. Returns null if the connection is lost, in which case the hub may have applied the request. */
   request(request: SessionRequest, signal?: AbortSignal): Promise<SessionResponse | null> {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
@@ -91,7 +97,7 @@ export class Session {
     this.#streams.clear();
     this.#holdProcess();
     this.#connection.socket.close(1000);
-    // A dead peer never completes the closing handshake.
+    // Destroy the socket after a delay, because a dead peer never completes the closing handshake.
     unref(setTimeout(() => this.#connection.tcp.destroy(), TICK_MS));
   }
 
@@ -101,7 +107,7 @@ export class Session {
     try {
       for (const message of JSON.parse(frame) as HubMessage[]) this.#handle(message);
     } catch {
-      // The peer does not speak the protocol. An exception in a listener would end the process.
+      // Close the session on a malformed frame. Throwing from a listener would end the process.
       return this.close();
     }
     this.#holdProcess();

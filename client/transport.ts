@@ -19,11 +19,14 @@ export type Transport = "auto" | "session" | "http";
 
 const FIRST_REOPEN_MS = 1_000;
 const LONGEST_REOPEN_MS = 60_000;
-/** JSON may need six characters to escape one. */
+/**
+ * Largest request to send over a session. It is an eighth of a frame, because JSON escaping can make text six times
+ * longer.
+ */
 const MAX_REQUEST_LENGTH = MAX_FRAME_LENGTH / 8;
-/** The hub's timeout comes after the caller's, so that a late request fails in the same way as over HTTP. */
+/** Added to the timeout that is sent to the hub. The caller's own timeout then fires first, as it does over HTTP. */
 const TIMEOUT_MARGIN_MS = 1_000;
-/** Other options, such as `dispatcher`, have a meaning only for `fetch`. */
+/** The `fetch` options that a session supports. A request with any other option, such as `dispatcher`, uses HTTP. */
 const PLAIN_OPTIONS = ["method", "headers", "body", "signal"];
 const PLAIN_VALUE = /^[ -~]{0,8192}$/;
 
@@ -31,9 +34,9 @@ const PLAIN_VALUE = /^[ -~]{0,8192}$/;
 export function suitsSession(transport: Transport, sent: Sent, init: RequestInit): boolean {
   const { method, path, body } = sent;
   if (transport === "http" || !SESSION_ROUTES.test(path) || !mayRepeat(sent) || !canOpenSockets()) return false;
-  // The edge decides routes without a hub, and is often nearer.
+  // Prefer HTTP for routes, because the edge answers them itself and is often nearer than the session's hub.
   if (transport === "auto" && path.startsWith("/api/route")) return false;
-  // A vote has no idempotency key that the whole group recognises.
+  // Votes use HTTP, because a retry at another hub would not be recognised as a duplicate.
   if (path.startsWith("/api/consensus/") && path.includes("/votes")) return false;
   if (method === "GET" ? body !== null : !["PUT", "POST", "DELETE"].includes(method)) return false;
   if (body !== null && (typeof body !== "string" || !sent.headers.has("content-type"))) return false;
@@ -60,8 +63,8 @@ export class EdgeSession {
   }
 
   /**
-   * Returns null if the caller must use HTTP. Adds an Idempotency-Key to a write's headers, so that all later attempts
-   * carry it too.
+   * Sends a request over the session. Returns null if the caller must use HTTP. Adds an Idempotency-Key to a write's
+   * headers, so that all later attempts carry it too.
    */
   async send(
     sent: Sent,
@@ -75,7 +78,8 @@ export class EdgeSession {
       return null;
     }
     const { method, path, body } = sent;
-    // Lease renewals are idempotent and frequent, so the group should not store keys for them.
+    // Lease renewals get no Idempotency-Key. They are idempotent and frequent, and the group would have to store every
+    // key.
     const needsKey = method === "DELETE" || (method === "PUT" && path.startsWith("/api/state/"));
     if (needsKey && !sent.headers.has("idempotency-key")) sent.headers.set("idempotency-key", crypto.randomUUID());
     const headers: Record<string, string> = Object.fromEntries(sent.headers);
