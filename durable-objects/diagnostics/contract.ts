@@ -3,12 +3,18 @@ import type { HubId } from "../../hub-core/common/types.ts";
 import type { Deployment } from "../deployment/index.ts";
 import { PeerTokens } from "../links/index.ts";
 
-/** One object per experiment, so that a chain does not keep the hibernating object awake. No hub id contains `~`. */
+/**
+ * Names of the Durable Objects that `mpreg verify` experiments on. Each experiment has its own, so that they do not
+ * disturb each other. Hub ids cannot contain `~`.
+ */
 export const SCRATCH_OBJECTS = { chain: "~chain", upgrade: "~upgrade", hibernation: "~hibernation" } as const;
 
 type Diagnostic = keyof typeof SCRATCH_OBJECTS | "location";
 
-/** Clients cannot reach these paths, because edges pass on only their requests for `/peer/…` and `/api/agent`. */
+/**
+ * Builds an internal request from an edge to a Durable Object. Clients cannot reach these paths, because edges pass on
+ * only their requests for `/peer/…` and `/api/agent`.
+ */
 export function diagnosticRequest(kind: Diagnostic, init: RequestInit = {}): Request {
   return new Request(`https://hub/diagnostics/${kind}`, init);
 }
@@ -17,7 +23,7 @@ export function isDiagnostic(request: Request, kind: Diagnostic): boolean {
   return new URL(request.url).pathname === `/diagnostics/${kind}`;
 }
 
-/** The two ends of an experiment. Their tokens are addressed to no hub, so they cannot open a link. */
+/** Ids used in the peer tokens of an experiment. They are not hub ids, so these tokens cannot open a real link. */
 export const CALLER = "~caller";
 export const CALLEE = "~callee";
 
@@ -32,9 +38,12 @@ export function diagnosticTokens(
 export interface ChainStep {
   /** Depth of the invocation that receives this step. */
   readonly depth: number;
-  /** How many more times the chain continues from an alarm. */
+  /** How many more times the chain of test calls is resumed from an alarm, which resets its depth. */
   readonly alarms: number;
-  /** The other edge, and a hub by which it finds this one. Null if the chain stays in this deployment. */
+  /**
+   * The other edge's URL, and the id of one of our hubs, from which that edge finds our address. Null if the test calls
+   * stay in this deployment.
+   */
   readonly remote: { readonly url: string; readonly replyTo: HubId } | null;
 }
 

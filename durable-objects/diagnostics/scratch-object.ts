@@ -18,13 +18,13 @@ import {
 } from "./contract.ts";
 
 const CHAIN_TIMEOUT_MS = 25_000;
-/** The platform hibernates an object after 10 idle seconds. */
+/** How long the hibernation test leaves the object idle. The platform hibernates it after 10 s. */
 export const IDLE_MS = 15_000;
 
 export class ScratchObject {
   readonly #ctx: DurableObjectState;
   readonly #env: Env;
-  /** Differs after hibernation, which discards the object's memory. */
+  /** A random id that reveals hibernation, because the object is then constructed again. */
   readonly #instance = crypto.randomUUID();
   readonly #awaitingAlarm: (() => Promise<void>)[] = [];
 
@@ -66,7 +66,7 @@ export class ScratchObject {
     return new Response(null, { status: 101, webSocket: client, headers });
   }
 
-  /** Follows the rule of `CallBudget`: a call that would be too deep waits for an alarm. */
+  /** Makes the next call of the test chain. As in `CallBudget`, a call that would be too deep waits for an alarm. */
   async #extendChain(step: ChainStep): Promise<ChainResult> {
     const fits = step.depth + (step.remote ? 2 : 1) <= MAX_CALL_DEPTH;
     if (!fits && step.alarms === 0) return { invocations: 1, error: null };

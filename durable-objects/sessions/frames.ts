@@ -8,7 +8,10 @@ import {
 
 const METHODS: readonly unknown[] = ["GET", "PUT", "POST", "DELETE"];
 
-/** Returns the messages, or the reason for closing the session. A close frame has room for 123 bytes. */
+/**
+ * Returns a frame's messages, or the reason for closing the session. The reason must fit into the 123 bytes of a close
+ * frame.
+ */
 export function parseFrame(data: ArrayBuffer | string): readonly ClientMessage[] | string {
   if (typeof data !== "string") return "expected a text frame";
   if (data.length > MAX_FRAME_LENGTH) return `a frame may have ${MAX_FRAME_LENGTH} characters`;

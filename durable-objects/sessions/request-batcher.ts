@@ -12,7 +12,7 @@ export class RequestBatcher {
   readonly #submit: Submit;
   #questions: Question[] = [];
   #resolvers: ((reply: Reply) => void)[] = [];
-  /** Excludes long polls, which say nothing about the load. */
+  /** Number of requests in progress. It excludes long polls, which do not indicate load. */
   #unanswered = 0;
 
   constructor(submit: Submit) {
@@ -21,7 +21,8 @@ export class RequestBatcher {
 
   ask(question: Question): Promise<Reply> {
     if (this.#questions.push(question) === 1) {
-      // An idle hub starts after the current frame. A busy one first reads the frames that wait on other sockets.
+      // If the hub is idle, submit the batch right after this frame. If it is busy, first collect the frames that wait
+      // on other sockets.
       if (this.#unanswered === 0) void Promise.resolve().then(() => this.#flush());
       else setTimeout(() => this.#flush(), 0);
     }

@@ -9,13 +9,22 @@ import type { Env } from "../deployment/index.ts";
 import { closeQuietly } from "../links/index.ts";
 import { Session, type SessionOptions } from "./session.ts";
 
-/** Peer requests never have this path, so only the edge in front of this hub can open a session. */
+/**
+ * Internal URL that marks a request as a session upgrade. Peer requests never have this path, so only the edge in front
+ * of this hub can open a session.
+ */
 const SESSION_URL = "https://hub/session";
 const HANDSHAKE_HEADER = "x-mpreg-handshake";
 const MAX_SESSIONS = 1_024;
-/** For all sessions together. A request may hold three timers, and the runtime allows an object 10,000. */
+/**
+ * Maximum open requests across all sessions of a hub. A request may hold three timers, and the runtime allows an object
+ * 10,000.
+ */
 const MAX_HUB_REQUESTS = 2_048;
-/** A full hub replaces a session of this age, so that abandoned sockets cannot occupy it forever. */
+/**
+ * At the session limit, a new session may replace one of this age, so that abandoned sockets cannot fill the hub
+ * forever.
+ */
 const REPLACEABLE_AFTER_MS: DurationMs = 3_600_000;
 
 /** The facts of the upgrade request that apply to every request of the session. */
@@ -29,7 +38,7 @@ export interface Handshake {
   readonly openedAt: Millis;
 }
 
-/** What a hub offers to the code that serves its sessions. */
+/** The parts of a hub that session request handlers use. */
 export interface SessionHost {
   readonly env: Env;
   readonly hubId: HubId;
@@ -60,7 +69,7 @@ export class SessionSockets {
     this.#api = api;
   }
 
-  /** Returns null if the request does not open a session. */
+  /** Accepts a client's WebSocket upgrade. Returns null if the request does not open a session. */
   accept(request: Request): Response | null {
     const header = request.url === SESSION_URL ? request.headers.get(HANDSHAKE_HEADER) : null;
     if (header === null) return null;

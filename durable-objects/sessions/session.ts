@@ -14,14 +14,17 @@ import {
 import type { Millis } from "../../hub-core/common/types.ts";
 import { parseFrame } from "./frames.ts";
 
-/** The runtime buffers unsent frames without a bound, so a client that does not read must be disconnected. */
+/**
+ * A client with more unacknowledged output than this is disconnected, because the runtime would buffer it without a
+ * bound.
+ */
 const MAX_UNACKNOWLEDGED = 4 * WINDOW_LENGTH;
 const POLICY_VIOLATION = 1008;
 
 export interface SessionOptions {
   readonly send: (frame: string) => void;
   readonly close: (code: number, reason: string) => void;
-  /** Never rejects. */
+  /** Handles one request. Errors are returned as responses, so the promise never rejects. */
   readonly serve: (request: SessionRequest) => Promise<SessionResponse>;
   readonly refuse: (problem: Problem) => SessionResponse & { readonly body: string };
   /** Requests that the hub can still take. All its sessions share this object. */
@@ -32,7 +35,7 @@ interface OpenRequest {
   readonly method: string;
   deadline: Millis;
   credit: number;
-  /** Continues a stream that waits for credit. */
+  /** Resumes a response stream that is paused until the client allows more chunks. */
   resume?: () => void;
 }
 
@@ -43,7 +46,7 @@ export class Session {
     (flush) => void Promise.resolve().then(flush),
   );
   readonly #open = new Map<number, OpenRequest>();
-  /** Includes cancelled and timed-out requests, because the hub still works on them. */
+  /** Number of requests in progress. It includes cancelled and timed-out ones, because the hub still works on them. */
   #running = 0;
   #unacknowledged = 0;
   /** One timer serves all requests, because the runtime's timers are expensive. */
@@ -70,7 +73,7 @@ export class Session {
   }
 
   #handle(message: ClientMessage, now: Millis): void {
-    // The count restarts at zero after hibernation, so the client may acknowledge more than it shows.
+    // Clamp at zero, because hibernation resets the count and the client may still acknowledge earlier output.
     if ("ack" in message) this.#unacknowledged = Math.max(0, this.#unacknowledged - message.ack);
     else if ("cancel" in message) this.#forget(message.id);
     else if ("credit" in message) this.#grant(message.id, message.credit);
@@ -126,7 +129,7 @@ export class Session {
 
   #grant(id: number, credit: number): void {
     const open = this.#open.get(id);
-    // The hub may have hibernated while the stream waited for credit.
+    // End an unknown stream, which the hub may have lost by hibernating while the stream was paused.
     if (!open) return this.#out.write({ id, end: true });
     open.credit += credit;
     open.resume?.();
