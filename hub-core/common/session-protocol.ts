@@ -11,7 +11,10 @@ export const SESSION_VERSION = "1";
 export const USE_HTTP = 421;
 
 export const SESSION_ROUTES = /^\/api\/(?:state|leases|consensus|watch|route)(?:[/?]|$)/;
-/** All other headers come from the handshake, so that a request cannot claim another address or origin. */
+/**
+ * The headers that an individual request may set. All other headers come from the handshake, so that a request cannot
+ * claim another address or origin.
+ */
 export const REQUEST_HEADERS: ReadonlySet<string> = new Set([
   "accept",
   "authorization",
@@ -25,10 +28,10 @@ export const REQUEST_HEADERS: ReadonlySet<string> = new Set([
   "x-request-id",
 ]);
 
-/** Per session, including watches. */
+/** Maximum open requests per session, including watches. */
 export const MAX_OPEN_REQUESTS = 1_024;
 export const MAX_FRAME_MESSAGES = 1_024;
-/** Applies to the client's frames. Lengths are in UTF-16 code units, which both ends know without encoding. */
+/** Maximum length of a client's frame. Lengths are in UTF-16 code units, which both ends know without encoding. */
 export const MAX_FRAME_LENGTH = 1_024 * 1_024;
 /** The hub takes no new requests while more output than this is unacknowledged. */
 export const WINDOW_LENGTH = 4 * 1_024 * 1_024;
@@ -40,7 +43,7 @@ export type HeaderMap = Readonly<Record<string, string>>;
 
 export interface SessionRequest {
   readonly method: string;
-  /** Includes the query. */
+  /** The request path, including the query string. */
   readonly path: string;
   readonly headers?: HeaderMap;
   /** JSON as text, so that numbers keep their digits. */
@@ -61,7 +64,7 @@ export type ClientMessage =
   | { readonly ack: number };
 
 export type HubMessage =
-  /** Without `body`, chunks follow. */
+  /** A response. If it has no `body`, the body follows as a stream of chunks. */
   | { readonly id: number; readonly status: number; readonly headers: HeaderMap; readonly body?: string }
   | { readonly id: number; readonly chunk: string }
   | { readonly id: number; readonly end: true };

@@ -18,7 +18,7 @@ export const observabilitySchema = z.strictObject({
 export type WrittenObservability = z.infer<typeof observabilitySchema>;
 
 export interface Signal {
-  /** The share of invocations that are recorded. Zero turns the signal off. */
+  /** Fraction of the invocations that are recorded. With 0, nothing is collected. */
   readonly samplingRate: number;
   readonly destinations: readonly string[];
   /** Whether Cloudflare also stores the data. */
@@ -28,7 +28,9 @@ export interface Signal {
 export interface Observability {
   readonly logs: Signal;
   readonly traces: Signal;
-  /** Off by default, because every probe between hubs would be a billed line. */
+  /**
+   * Whether Cloudflare logs every invocation. Off by default, because every probe between hubs would be a billed line.
+   */
   readonly invocationLogs: boolean;
 }
 

@@ -3,7 +3,10 @@ import { greatCircleKm } from "../common/great-circle.ts";
 import type { RegionId } from "../common/types.ts";
 import type { FederationRegion, LocationHint } from "./federation-file.ts";
 
-/** Cloudflare documents the substitute for `sam`. For the other two it says only "nearby", so they are assumptions. */
+/**
+ * Where objects run if their hint names an area without Durable Objects. Cloudflare documents this only for `sam`, so
+ * the other two entries are assumptions.
+ */
 const SUBSTITUTES: Readonly<Partial<Record<LocationHint, LocationHint>>> = { sam: "enam", afr: "weur", me: "eeur" };
 
 /** Returns where objects with this hint run instead, or null if Cloudflare follows the hint. */
@@ -11,7 +14,10 @@ export function substituteFor(hint: LocationHint | null): LocationHint | null {
   return (hint && SUBSTITUTES[hint]) ?? null;
 }
 
-/** Maps each region to the region with which it fails. That is the region itself unless its hint is substituted. */
+/**
+ * Maps each region to its failure domain. That is the region itself, unless Cloudflare runs its hubs in another
+ * region's area.
+ */
 export function failureDomains(regions: readonly FederationRegion[]): ReadonlyMap<RegionId, RegionId> {
   return new Map(regions.map((region) => [region.id, hostOf(region, regions).id]));
 }

@@ -126,7 +126,7 @@ const arm = z
   );
 
 const routingSection = z.strictObject({
-  /** Traffic splits by service. The remaining clients go to the clusters that match no arm. */
+  /** Traffic splits by service. Clients outside the listed shares go to the clusters that match no entry. */
   splits: z
     .record(
       z.string().min(1).max(128),

@@ -38,9 +38,9 @@ export interface RouteQuestion {
   readonly exclude: readonly ClusterId[];
   /** Requests with the same key go to the same cluster while it remains among the best. */
   readonly sticky: string | null;
-  /** The client's hash bucket, which selects its arm of a traffic split. Edges of older builds omit it. */
+  /** The client's hash bucket, which selects its version in a traffic split. Edges of older builds omit it. */
   readonly part?: number | null;
-  /** The client's arm of the active traffic split. The answering hub or edge fills it in. */
+  /** The part of the service's traffic split that the client is assigned to. The answering hub or edge fills it in. */
   readonly side?: Side | null;
   /** Number of clusters to return, including the chosen one. From 1 to `MAX_LIMIT`. */
   readonly limit: number;

@@ -137,7 +137,8 @@ export class Router {
   route(question: RouteQuestion, now: Millis, heardAt: Millis = now): Reply<RouteAnswer> {
     const { catalog } = this.#options;
     const asked = this.#tables.basis(question, now);
-    // If the client's arm of the split has no eligible cluster, ignore the split instead of failing.
+    // If no eligible cluster has the version or tags that the split assigned to the client, ignore the split instead of
+    // failing.
     const isAlone = question.side && asked?.ranking.best.length === 0;
     const basis = isAlone ? this.#tables.basis({ ...question, side: null }, now) : asked;
     if (!basis) {

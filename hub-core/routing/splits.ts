@@ -8,7 +8,10 @@ import type { Arm, Splits } from "../config/hub-config.ts";
 import type { Traits } from "./candidate-table.ts";
 import type { RouteQuestion } from "./question.ts";
 
-/** A client's arm of a split. If `arm` is null, the client goes to the clusters that match no arm. */
+/**
+ * A client's assignment in a traffic split. Each arm names a version or tags. If `arm` is null, the client goes to the
+ * clusters that match none.
+ */
 export interface Side {
   readonly arms: readonly Arm[];
   readonly arm: number | null;
@@ -24,7 +27,7 @@ export function partOf(service: string, client: string | null): number | null {
   return client === null ? null : hash32(`${service}/${client}`) % PARTS;
 }
 
-/** Adds the client's arm of the split to the request, unless the request specifies a version or tags. */
+/** Assigns the client to a part of the service's traffic split, unless the request specifies a version or tags. */
 export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestion {
   const { service, version, tags, decisionId } = question;
   if (version !== null || tags.length > 0 || !Object.hasOwn(splits, service)) return question;
@@ -48,13 +51,13 @@ export function isOn({ arms, arm }: Side, traits: Traits): boolean {
   return found === (arm ?? -1);
 }
 
-/** The client's arm as it appears in a route response, with the field names of the configuration. */
+/** The client's part of a traffic split, as it appears in a route response. */
 export interface SplitAnswer {
   readonly version?: string;
   readonly tags?: readonly string[];
-  /** Fraction of the clients that this arm gets. */
+  /** Fraction of the clients that the split sends to this version or these tags. */
   readonly share: number;
-  /** False if the arm has no eligible cluster, so that the split was ignored for this client. */
+  /** False if no eligible cluster has this version or these tags, so that the split was ignored for this client. */
   readonly kept: boolean;
 }
 
