@@ -2,13 +2,16 @@
 import { isDeepStrictEqual } from "node:util";
 import { parse, stringify, type TomlTable, type TomlValue } from "smol-toml";
 
-/** The user's file, and what MPREG generates for the federation from which that file was written. */
+/** The user's wrangler.toml, and the generated version that it was based on. */
 export interface EditedConfig {
   readonly edited: TomlTable;
   readonly base: TomlTable;
 }
 
-/** The code depends on these keys. A difference in them may also come from an earlier version of MPREG. */
+/**
+ * Keys that are always regenerated, because the code depends on them and an old value may come from an earlier version
+ * of MPREG.
+ */
 const MANAGED =
   /^(env\.[^.]+\.)?(name|main|build|compatibility_date|alias|assets|rules|migrations|durable_objects|vars\.MPREG_(REGION|BUILD))$/;
 
@@ -34,7 +37,7 @@ function merged(base: Value, edited: Value, fresh: Value, path: readonly string[
     ]);
     return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
   }
-  // If both changed, the federation file wins.
+  // Keep the user's edit unless the generated value has changed too.
   return isDeepStrictEqual(base, fresh) ? edited : fresh;
 }
 

@@ -12,7 +12,7 @@ const FREE_PER_DAY: readonly (readonly [Meter, number])[] = [
 
 export function paidPlanReasons(federation: Federation, traffic: Traffic = { rps: 0, scrapeInterval: 0 }): string[] {
   const { regions, settings, observability } = federation;
-  // Without a profile, hubs also stay awake.
+  // Without a profile hubs stay awake, so estimate them as `responsive`.
   const usage = expectedUsage(federation, settings.profile ?? "responsive", traffic);
   const reasons = FREE_PER_DAY.flatMap(([meter, free]) => {
     const daily = Math.round((usage[meter] ?? 0) / 30);

@@ -1,13 +1,19 @@
 /** Estimates the volume of logs and traces. The sizes are assumptions, because only Cloudflare can measure them. */
 import type { Observability, Usage } from "../../hub-core/config/index.ts";
 
-/** A line of MPREG has 200 to 400 bytes, and Cloudflare adds the invocation's metadata. */
+/**
+ * Assumed size of one log line or span. A line of MPREG has 200 to 400 bytes, and Cloudflare adds the invocation's
+ * metadata.
+ */
 const GB_PER_EVENT = 1e-6;
-/** One for the handler, and one for a call or a storage operation. */
+/** Assumed trace spans per invocation: one for the handler, and one for a call or a storage operation. */
 const SPANS_PER_INVOCATION = 2;
 const RETENTION_MONTHS = 7 / 30;
 
-/** `lines` counts MPREG's own log lines in a month, and `invocations` all requests, alarms and socket messages. */
+/**
+ * Estimates the monthly volume of logs and traces. `lines` counts MPREG's own log lines in a month, and `invocations`
+ * all requests, alarms and socket messages.
+ */
 export function telemetryUsage(
   { logs, traces, invocationLogs }: Observability,
   lines: number,

@@ -1,7 +1,7 @@
 import type { Session } from "./session.ts";
 
 export interface Finding {
-  /** A warning is a difference with which the federation still works. */
+  /** `warning` means that the result was unexpected but the federation still works. */
   readonly status: "ok" | "skipped" | "warning" | "failed";
   readonly found: string;
   readonly advice?: string;
@@ -9,7 +9,7 @@ export interface Finding {
 
 export interface Check {
   readonly expected: string;
-  /** Applies to warnings and failures that have no advice of their own, and to errors that `run` throws. */
+  /** Default advice, shown for warnings and failures that have none of their own, and for errors that `run` throws. */
   readonly advice: string;
   run(session: Session): Promise<Finding[]>;
 }
@@ -26,12 +26,15 @@ export function messageOf(error: unknown): string {
   return (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, " ");
 }
 
-/** For `catch`, so that one unreachable hub does not hide the findings about the others. */
+/**
+ * Returns a `catch` handler that turns an error into a finding, so that one unreachable hub does not hide the results
+ * of the others.
+ */
 export function failureAt(subject: string): (error: unknown) => Finding {
   return (error) => failed(`${subject}: ${messageOf(error)}`);
 }
 
-/** Returns the differences, or else one line for everything that was as expected. */
+/** Returns the problems found, or a single `ok` finding with `summary` if there are none. */
 export function summarised(differences: readonly (Finding | null)[], summary: string): Finding[] {
   const found = differences.filter((finding) => finding !== null);
   return found.length > 0 ? found : [ok(summary)];

@@ -83,9 +83,9 @@ async function isDefaultPageClosed({ options: { clusterUrl, edges } }: Session):
 
 type Liveness = { ttl_ms: number } | { health_check: { url: string } & typeof HEALTH_CHECK };
 
-/** Returns the hub that owns the cluster. */
+/** Registers a temporary cluster and returns the id of its owner hub. */
 async function register(session: Session, id: string, liveness: Liveness): Promise<string> {
-  // Noted first, because a registration can succeed although its response is lost.
+  // Schedule the removal before registering, because a registration can succeed although its response is lost.
   session.removeLater({
     what: `cluster ${id}`,
     advice: `Remove it with mpreg clusters remove ${id}`,

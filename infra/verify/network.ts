@@ -32,7 +32,10 @@ export const links: Check = {
   },
 };
 
-/** A region that is not deployed, or has another key, is missing from the catalog instead of being marked as failed. */
+/**
+ * Reports configured regions that have never joined. A region that is not deployed, or has another key, is missing from
+ * the catalog instead of being marked as failed.
+ */
 async function neverJoined(session: Session): Promise<Finding | null> {
   const configured = await session.call(({ admin }) => admin.diagnostics.hubs.$get());
   const { hubs } = await session.call(({ api }) => api.registry.status.$get());
@@ -78,7 +81,8 @@ export const chains: Check = {
       session.regions.find(({ region }) => region !== here),
     ].filter((hub) => hub !== undefined);
     const findings: Finding[] = [];
-    // One chain at a time, because an object's calls count towards its newest invocation.
+    // Test one call chain at a time. Concurrent chains would mix up their depths, because an object's calls are charged
+    // to its newest invocation.
     for (const { hub_id: to, region } of ends) {
       const path = region === here ? `within ${here}` : `between ${here} and ${region}`;
       for (const alarms of ["0", "2"]) {

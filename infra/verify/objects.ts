@@ -5,7 +5,7 @@ import { findPlace, substituteFor } from "../../hub-core/config/index.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 
-/** A location hint selects only a part of a continent. */
+/** A hub may run this far from its configured position, because a location hint selects only a part of a continent. */
 const NEAR_KM = 3_000;
 const HIBERNATION_TIMEOUT_MS = 50_000;
 

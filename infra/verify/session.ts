@@ -1,4 +1,4 @@
-/** One run's access to the federation. */
+/** The API access and the cleanup list of one `mpreg verify` run. */
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import pLimit from "p-limit";
@@ -14,7 +14,7 @@ const POLL_MS = 250;
 export interface SessionOptions {
   /** Calls go to the first edge unless they name another. */
   readonly edges: readonly [Target, ...Target[]];
-  /** A page that stands for a cluster. Defaults to an edge's `/health`. */
+  /** The URL to register as the temporary cluster. Defaults to an edge's `/health`. */
   readonly clusterUrl: string | undefined;
   /** How long a check waits for a condition. */
   readonly waitMs: number;
@@ -28,7 +28,7 @@ interface Leftover {
 }
 
 export class Session {
-  /** Begins the name of everything that this run creates. */
+  /** Prefix of the names of everything that this run creates. */
   readonly id = `mpreg-verify-${randomBytes(4).toString("hex")}`;
   readonly options: SessionOptions;
   readonly hubs: readonly ListedHub[];
@@ -64,7 +64,7 @@ export class Session {
     this.#leftovers.push(leftover);
   }
 
-  /** Also works after the run was aborted. */
+  /** Removes everything that this run created, even if the run was aborted. */
   async cleanUp(): Promise<Finding[]> {
     const failures = await Promise.all(
       this.#leftovers.map(({ what, advice, remove }) =>

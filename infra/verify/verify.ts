@@ -92,7 +92,7 @@ async function runCheck(name: CheckResult["check"], session: Session): Promise<C
   return { check: name, status, expected: check.expected, findings, took_ms: Date.now() - startedAt };
 }
 
-/** Error messages can quote a request. The query of the cluster's URL may contain a key. */
+/** Redacts secrets that an error message may quote, including the query of the cluster's URL. */
 function withoutSecrets(text: string, { edges, clusterUrl }: SessionOptions): string {
   const secrets = [edges[0].token, clusterUrl && new URL(clusterUrl).search];
   return secrets.reduce<string>((rest, secret) => (secret ? rest.replaceAll(secret, "<redacted>") : rest), text);

@@ -6,7 +6,10 @@ import { mapConcurrently, type Session } from "./session.ts";
 
 const WRITES = 200;
 const LEASE_MS = 300_000;
-/** Allows for three round trips around the world: to the hub, to its leader, and to a quorum. */
+/**
+ * Highest acceptable median latency. It allows three round trips around the world: to the hub, to its leader, and to a
+ * quorum.
+ */
 const SLOW_MS = 1_500;
 
 export const writes: Check = {
@@ -34,7 +37,7 @@ async function writeAndRead(session: Session, group: string, count: number): Pro
   const readMs: number[] = [];
   const errors: unknown[] = [];
   await mapConcurrently(Array.from({ length: count }), async (_, index) => {
-    // Without a quorum, every further write would wait for its timeout.
+    // Stop after an error, because without a quorum every further write would wait for its timeout.
     if (errors.length > 0) return;
     const param = { key: `${session.id}/${index}` };
     const json = `value ${index}`;

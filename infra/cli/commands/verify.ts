@@ -1,4 +1,4 @@
-/** `mpreg verify`: tests a running federation for what only its platform can show. */
+/** `mpreg verify`: checks that a running federation's platform behaves as MPREG assumes. */
 import { writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import { readFederationState } from "../../local/federation-state.ts";
@@ -19,7 +19,7 @@ import { wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { edgeUrl, webAddress } from "../web-address.ts";
 
-/** Leaves time for the last call and the cleanup within five minutes. */
+/** Time limit for all checks. With the last request and the cleanup, the command ends within five minutes. */
 const TIME_LIMIT_MS = 210_000;
 
 interface Flags extends TargetOptions {
@@ -77,7 +77,7 @@ async function edgesOf(urls: readonly string[], flags: Flags): Promise<VerifyOpt
   return [entry, ...rest];
 }
 
-/** Aborts the checks instead of ending the process, so that the cleanup still runs. */
+/** Returns a signal that aborts the checks on Ctrl-C. The process keeps running, so that it can clean up. */
 function stopSignal(): AbortSignal {
   const stop = new AbortController();
   setTimeout(() => stop.abort(new Error("the time limit was reached")), TIME_LIMIT_MS).unref();
