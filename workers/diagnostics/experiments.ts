@@ -17,14 +17,17 @@ import type { HubId } from "../../hub-core/common/types.ts";
 import type { EdgeBindings } from "../edge-env.ts";
 import type { Hubs } from "../hubs/index.ts";
 
-/** Shorter than the 10 s for which another edge waits when it forwards the request. */
+/** Timeout of the test dial. It is below the 10 s for which another edge waits when it forwards the request. */
 const DIAL_TIMEOUT_MS = 7_000;
 const LATE_ALARM_MS = 30_000;
 
 export const HIBERNATION_OUTCOMES = ["woke", "stayed_awake", "socket_lost", "no_alarm"] as const;
 type HibernationOutcome = (typeof HIBERNATION_OUTCOMES)[number];
 
-/** Null outside Cloudflare, and for a hub that still runs a build without diagnostics. */
+/**
+ * Returns the code of the data centre in which a hub runs. Null outside Cloudflare, and for a hub that still runs a
+ * build without diagnostics.
+ */
 export async function askDataCentre(hubs: Hubs, hub: HubId): Promise<string | null> {
   const response = await hubs.stub(hub).fetch(diagnosticRequest("location"));
   return response.ok ? response.json() : null;
@@ -34,7 +37,10 @@ export function acceptUpgrade(hubs: Hubs, { headers }: Request): Promise<Respons
   return hubs.stub(SCRATCH_OBJECTS.upgrade).fetch(diagnosticRequest("upgrade", { headers }));
 }
 
-/** Dials an object behind the edge at `url` as a hub would, or one of this deployment if it is null. Returns what failed. */
+/**
+ * Tests a WebSocket upgrade to an object behind the edge at `url`, or in this deployment if `url` is null. Returns the
+ * error, if any.
+ */
 export async function tryUpgrade(
   { deployment, hubs, peerKeys }: Pick<EdgeBindings, "deployment" | "hubs" | "peerKeys">,
   url: string | null,
@@ -57,7 +63,7 @@ export async function tryUpgrade(
   return null;
 }
 
-/** `step.depth` is the depth of this edge's invocation. */
+/** Passes a chain of test calls on to the test object. `step.depth` is the depth of this edge's invocation. */
 export async function extendChain(hubs: Hubs, step: ChainStep): Promise<ChainResult> {
   const body = JSON.stringify({ ...step, depth: step.depth + 1 });
   try {

@@ -19,7 +19,7 @@ import {
   tryUpgrade,
 } from "./experiments.ts";
 
-/** Two alarms make a chain longer than the 16 invocations that the platform allows. */
+/** Maximum alarms in a test chain. Two are enough to make it longer than the platform's limit of 16 invocations. */
 const MAX_ALARMS = 2;
 
 const notRevoked: MiddlewareHandler<EdgeEnv> = async (c, next) => (await refusalOfRevoked(c)) ?? next();

@@ -51,7 +51,10 @@ import {
   USE_HTTP,
 } from "./protocol.ts";
 
-/** Calls to other regions would use up the few connections that the hub has for its peers and health checks. */
+/**
+ * The reply that makes the client repeat a request for another region over HTTP. Forwarding it would use up the few
+ * connections that the hub has for peers and health checks.
+ */
 const OTHER_REGION = refused(
   USE_HTTP,
   "use_http",
@@ -75,7 +78,10 @@ interface Call {
   readonly startedAt: number;
 }
 
-/** A direct request that failed. The routes continue from its reply, so that the hub does not handle it twice. */
+/**
+ * A request that failed on the fast path, with the hub's reply. The regular route reuses that reply, so that the hub
+ * does not execute the request twice.
+ */
 interface Attempt {
   readonly question: KeyRequest;
   readonly reply: Reply;
@@ -97,7 +103,8 @@ class Server {
 
   constructor(host: SessionHost) {
     this.#host = host;
-    // The edge must not wait for work of this object, which the platform can reset at any time.
+    // Do not share feeds and fallbacks with the edge. It could end up waiting for this object, which the platform can
+    // reset at any time.
     this.#isolate = { ...isolateOf(host.env), catalogFeeds: new CatalogFeeds(), otherRegions: new OtherRegions() };
     const { deployment } = this.#isolate;
     const groups = [GLOBAL_GROUP, deployment.region.id];
@@ -162,7 +169,7 @@ class Server {
       // The client is going to repeat the request, so nothing more may be applied here.
       if (isMisdirected) return OTHER_REGION;
       if (hub !== hubId) return ask(hub, question);
-      // A copy, as from a call between objects, because a reply may refer to the hub's live state.
+      // Copy the reply as RPC would, because it may refer to the hub's live state.
       if (unused?.question.kind !== question.kind) return received(structuredClone(sent(await ask(hub, question))));
       const { reply } = unused;
       unused = null;

@@ -44,7 +44,7 @@ interface Options {
   consistency?: string;
 }
 
-/** Returns null for other or repeated parameters. */
+/** Parses the query. Returns null if it has an unsupported or repeated parameter. */
 function optionsOf(query: string | undefined): Options | null {
   const options: Options = {};
   for (const parameter of query ? query.split("&") : []) {

@@ -1,2 +1,2 @@
-/** The client imports the protocol from here, because it depends only on the edge. */
+/** Re-exports the session protocol for `client/`, which may import from `workers/` but not from `hub-core/`. */
 export * from "../../hub-core/common/session-protocol.ts";

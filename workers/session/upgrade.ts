@@ -7,7 +7,7 @@ import { REQUEST_ID_HEADER, sendProblem } from "../http/index.ts";
 import { broadestFirst, FROM_CLIENT, HUB_HEADER } from "../hubs/index.ts";
 import { SESSION_HEADER, SESSION_ROUTES, SESSION_VERSION, USE_HTTP } from "./protocol.ts";
 
-/** Authorization and the rate limit need these for each request. */
+/** Handshake headers that the session keeps, because authorization and the rate limit need them for each request. */
 const KEPT_HEADERS = ["authorization", "cf-connecting-ip", "cf-worker"];
 
 /** Clients try an upgrade only after seeing this header, so older edges never receive one. */
@@ -17,15 +17,15 @@ export const advertiseSessions: MiddlewareHandler<EdgeEnv> = async (c, next) => 
     c.res.headers.set(SESSION_HEADER, SESSION_VERSION);
 };
 
-/** Must follow authentication. Passes requests without an upgrade on. */
+/** Passes a WebSocket upgrade to a hub, and any other request to the next handler. It must run after authentication. */
 export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   if (c.req.header("upgrade")?.toLowerCase() !== "websocket") return next();
   const { addressed, caller, deployment, handover, hubs, telemetry } = c.env;
   const { security } = deployment.federation.settings;
-  // CORS does not protect WebSockets, so the upgrade counts as a write.
+  // Check the origin as for a write, because CORS does not protect WebSockets.
   const foreign = security.method === "none" ? refuseRemoteWhenAuthIsOff(c.req.raw, security, true) : null;
   if (foreign) return sendProblem(c, foreign);
-  // A forwarded request has lost the client's address, which the rate limit needs.
+  // Refuse an upgrade that another edge forwarded. It lacks the client's address, which the rate limit needs.
   if (handover !== FROM_CLIENT) {
     const detail = `Open the session at the edge of region ${deployment.region.id}, which hosts this hub.`;
     return sendProblem(c, { status: USE_HTTP, code: "use_http", detail });
