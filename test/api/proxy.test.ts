@@ -1,4 +1,4 @@
-/** What a client sees of the proxy, with clusters that are real servers. */
+/** Tests the proxy from the client's side, with real servers as clusters. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";

@@ -1,6 +1,7 @@
 /**
- * What the console costs whoever opens it: the bytes of the first load, and the time until the map shows the hubs and the browser
- * has nothing left to do. A small planet runs for it, and Chromium looks at it. Usage: console.ts [--quick] [--json]
+ * Measures the console's first load in Chromium against a small planet: the bytes transferred, and the time until the
+ * map shows the hubs and the browser is idle.
+ * Usage: console.ts [--quick] [--json]
  */
 import { gzipSync } from "node:zlib";
 import type { Browser, Page, Response } from "playwright-core";
@@ -10,13 +11,13 @@ import { median, printReport, thisMachine } from "./table.ts";
 
 const quick = process.argv.includes("--quick");
 const VISITS = quick ? 3 : 9;
-/** A phone of the middle range against a desktop, as Lighthouse counts. */
+/** Lighthouse's CPU slowdown factor for a mid-range phone. */
 const SLOW_TIMES = 4;
 const KILOBYTE = 1_000;
 
 interface Visit {
   readonly interactiveMs: number;
-  /** Compressed, by what they are for. */
+  /** Compressed bytes, by purpose. */
   readonly bytes: Readonly<Record<"code" | "map" | "data", number>>;
 }
 
@@ -39,14 +40,14 @@ async function visit(browser: Browser, link: string, slowTimes: number): Promise
   for (const response of responses) {
     // A stream has no end to wait for.
     if (response.url().includes("/api/watch")) continue;
-    // What the platform does on the way to the browser.
+    // Count compressed bytes, because Cloudflare compresses responses.
     bytes[partOf(response.url())] += gzipSync(await response.body()).length;
   }
   await context.close();
   return { interactiveMs, bytes };
 }
 
-/** Since the navigation began. */
+/** Returns the time from the start of navigation until the browser is idle. */
 function idleAt(page: Page): Promise<number> {
   return page.evaluate("new Promise((done) => requestIdleCallback(() => done(performance.now())))");
 }

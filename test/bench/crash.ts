@@ -1,6 +1,6 @@
 /**
- * What clients see when a cluster, and then a whole region, is killed under load: 200 reads a second by way of the proxies of three
- * regions. Nobody checks the clusters, and their heartbeats would run out in an hour.
+ * Measures the effect on clients when a cluster, and then a region, is killed under 200 proxied reads a second. The
+ * clusters have no health checks and a one-hour TTL.
  *   node test/bench/crash.ts [--repeat N] [--rate PER_SECOND] [--quick] [--json]
  */
 import { loadavg } from "node:os";
@@ -25,7 +25,10 @@ const RATE = Number(values.rate);
 const BEFORE_MS = 3_000;
 const AFTER_MS = 10_000;
 const EDGES = ["us-east", "eu-west", "ap-southeast"];
-/** In this order, at every edge: so all of them ask the first, and all have to notice. More die with a region than one decision names. */
+/**
+ * Every edge ranks the clusters in this order, so all edges must detect the first one's failure. A region's loss kills
+ * more clusters than one decision lists.
+ */
 const PLACES = [
   ...[0, 100, 200, 300, 400, 500].map((costMs) => ({ region: "eu-west", latitude: 53.3, longitude: -6.2, costMs })),
   { region: "us-east", latitude: 39.0, longitude: -77.5, costMs: 1_000 },
@@ -38,7 +41,7 @@ interface Trial {
   readonly failures: Readonly<Record<string, number>>;
   /** Reads whose first cluster gave no answer. */
   readonly retried: number;
-  /** From the kill to the last read that was first given to one of the dead. */
+  /** Time from the kill to the last read that was first sent to a dead cluster. */
   readonly lastMs: number;
   readonly p99Ms: number;
 }
@@ -74,7 +77,7 @@ async function trial(planet: LocalPlanet, service: string, victim: "cluster" | "
   const dying =
     victim === "cluster" ? clusters.slice(0, 1) : clusters.filter((_, i) => PLACES[i]?.region === "eu-west");
   if (victim === "region") {
-    // Its own clients are for the network to bring to another edge.
+    // Stop using the dead region's edge. Moving its clients is the network's job.
     load.leave("eu-west");
     await sleep(1_000);
     await planet.kill("eu-west");
@@ -102,7 +105,7 @@ try {
   for (let i = 0; i < REPEAT; i++) {
     for (const victim of ["cluster", "region"] as const) {
       const result = await trial(planet, `crash-${victim}-${i}`, victim);
-      // Kept from a run that is ended early.
+      // Print each result immediately, in case the run is interrupted.
       process.stderr.write(`${victim}: ${JSON.stringify(result)}\n`);
       trials[victim].push(result);
       if (victim === "region") {

@@ -31,7 +31,7 @@ const GROUP = "lab";
 const PARENT = "regional-lab";
 const PATIENCE_MS = 120_000;
 const POLL_MS = 100;
-/** Between one trial and the next, so that no news of the last is under way. */
+/** Pause between trials, so that the previous trial's updates have finished spreading. */
 const REST_MS = 3_000;
 
 type Death = "crash" | "silence";
@@ -115,7 +115,7 @@ async function launch(lab: Lab, runtime: Runtime): Promise<WorkerdProcess> {
   return workerd;
 }
 
-/** What the witnesses have said of the victim since, each one's last word. */
+/** The latest state that each observing hub has logged for the victim after `since`. */
 async function verdicts(lab: Lab, witnesses: Runtime, victim: string, since: number): Promise<Map<string, Verdict>> {
   const last = new Map<string, Verdict>();
   for (const line of (await readFile(logOf(lab, witnesses), "utf8")).split("\n")) {
@@ -211,7 +211,7 @@ const rows: (string | number)[][] = [];
 const loadBefore = loadavg()[0] ?? 0;
 for (const size of SIZES) {
   const results = await measure(size, await freePair());
-  // Kept from a run that is ended early.
+  // Print each result immediately, in case the run is interrupted.
   process.stderr.write(`${size} hubs: ${JSON.stringify(Object.fromEntries(results))}\n`);
   for (const [death, { first, everywhere }] of results) {
     const ratio = (median(everywhere) / median(first)).toFixed(2);

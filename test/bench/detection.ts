@@ -20,14 +20,14 @@ const SIZES = quick ? [5, 11] : sizes.split(",").map(Number);
 const LOSSES = [0, 0.05, 0.2];
 const POLL_MS = 5;
 const PATIENCE_MS = 60_000;
-/** Between two looks for healthy members that someone has failed. */
+/** Interval between checks for healthy members that were declared failed. */
 const LOOK_MS = 250;
 const PEACE_SECONDS = quick ? 60 : 600;
 
 interface Death {
   readonly firstMs: number;
   readonly everywhereMs: number;
-  /** Living members that were failed for somebody at some sample. */
+  /** Live members that some hub listed as failed in any sample. */
   readonly falselyFailed: number;
 }
 
@@ -122,7 +122,7 @@ function deaths(): void {
   );
 }
 
-/** Half from half for a minute; the time from the healing until every view is right. */
+/** Splits the group in half for a minute. Returns the time from healing until all member lists are correct. */
 function heal(size: number, seed: number): number {
   const world = formed(size, seed, 0);
   const sides = world.hubs.map((_, index) => index % 2);

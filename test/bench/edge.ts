@@ -1,6 +1,6 @@
 /**
- * What the edge costs over the least that a Worker can do: a route decided from memory against a constant of the same size, and the
- * proxy against a `fetch` that is passed on. Same runtime, same run, by turns.
+ * Compares the edge with a minimal Worker in one run: a route against a constant response of the same size, and the
+ * proxy against a plain `fetch`.
  *   node test/bench/edge.ts [--quick] [--json]
  */
 import { mkdtemp, rm } from "node:fs/promises";
@@ -24,7 +24,7 @@ const REST_MS = quick ? 1_000 : 10_000;
 const REGION = "us-east";
 const SECRET = "the key that signs the tokens of this benchmark's users";
 
-/** The planet's clusters, and the hubs of one region: those of the others would be looked for in vain. */
+/** Use all clusters, but only one region's hubs, because the other regions do not run. */
 const planet = await loadTopology(DEFAULT_TOPOLOGY);
 const topology = {
   ...planet,
@@ -110,7 +110,7 @@ for (let round = 0; round <= ROUNDS; round++) {
   for (const [i, { runtime, path }] of subjects.entries()) {
     const busy = runtime.cpuMs;
     const { requests, refused, elapsedMs, latenciesMs } = await load(runtime.url + path, CLIENTS, ROUND_MS);
-    // The first warms up.
+    // The first round is a warm-up.
     if (round > 0)
       rounds[i]?.push({
         rate: requests / (elapsedMs / 1_000),

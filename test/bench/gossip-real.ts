@@ -15,7 +15,7 @@ const SIZES = quick ? [5, 11] : [5, 11, 21, 50];
 const RUMORS = quick ? 30 : 200;
 const PINGS = quick ? 200 : 2_000;
 const WARM_UP = 20;
-/** Between two rumors, so that one does not wait for the other. */
+/** Pause between rumors, so that they are not batched. */
 const PAUSE_MS = 30;
 
 /** A regional hub and its children, and the global hub that every federation has. */
@@ -68,9 +68,9 @@ async function hop(): Promise<number[]> {
 }
 
 interface Spread {
-  /** Until the last hub had it, for each rumor. */
+  /** For each rumor, the time until the last hub received it. */
   readonly everywhereMs: readonly number[];
-  /** Every receipt. */
+  /** The delivery time of every rumor at every hub. */
   readonly eachMs: readonly number[];
   readonly hops: readonly number[];
 }

@@ -21,7 +21,7 @@ import { median, printReport, quantile, span, thisMachine } from "./table.ts";
 const quick = process.argv.includes("--quick");
 const json = process.argv.includes("--json");
 const HOP_MS = 1;
-/** What a young group says to find its shape fades this slowly, by the profile's own intervals. */
+/** Time until a new group's startup traffic has faded, by profile. */
 const SETTLING_MS = { responsive: 60_000, economy: 2_400_000 } as const;
 
 function grouped(size: number, profile: Profile, seed = 1): World {
@@ -38,7 +38,7 @@ function grouped(size: number, profile: Profile, seed = 1): World {
   return world;
 }
 
-/** Publishes one rumor at `origin`; when each hub had it, from the start of the push. */
+/** Publishes one rumor at `origin` and returns its delivery time at each hub. */
 function spread(world: World, origin: SimHub, patienceMs: number): number[] {
   const startedAt = world.clock.now;
   const before = ownSeq(world, origin);

@@ -1,6 +1,7 @@
 /**
- * What becomes of loads when a region is lost and comes back, and when clients become more; simulated, over the real hubs, mirrors and router. What
- * `POST /api/simulate` foretells, beside what then happens. And what is heard of clusters that toggle.  node test/bench/load.ts [--quick] [--json]
+ * Simulates cluster loads when a region fails and returns, when demand grows and when clusters flap. It also compares
+ * the prediction of `POST /api/simulate` with the outcome.
+ *   node test/bench/load.ts [--quick] [--json]
  */
 import type { MirrorAnswer } from "../../hub-core/mirror/index.ts";
 import { streamsOf, whatIf } from "../../hub-core/what-if/index.ts";
@@ -46,7 +47,7 @@ function loseOne(regions: number): (string | number)[] {
   ];
 }
 
-/** Asked as an edge would, of the catalog of a hub in this very moment. */
+/** Runs a what-if simulation on a hub's current catalog, as an edge would. */
 function foretell({ world, demand }: Scene, fail: readonly string[]) {
   const hub = world.hubs[0];
   if (!hub) throw new Error("a world has hubs");

@@ -1,5 +1,5 @@
 /**
- * What a cluster takes of a hub's memory, beside the text of its record: from it `/api/status` estimates how full a hub is.
+ * Measures a hub's memory overhead per cluster, on which the estimate in `/api/status` is based.
  *   node test/bench/memory.ts [--quick] [--json]
  */
 import { randomBytes } from "node:crypto";

@@ -27,7 +27,7 @@ setFlagsFromString("--expose-gc");
 const collect = runInNewContext("gc") as () => void;
 
 function memory(): number {
-  // What arrays held is counted a little after they are gone.
+  // Collect several times, because array buffers are freed with a delay.
   for (let i = 0; i < 3; i++) collect();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;
@@ -60,7 +60,7 @@ function catalogOf(clusters: number): MemoryCatalog {
   return catalog;
 }
 
-/** In processor time, which a machine that does other work as well does not stretch much. */
+/** Measures CPU time, which depends little on the machine's other work. */
 function timed<T>(work: () => T): { readonly value: T; readonly ms: number } {
   const before = process.cpuUsage();
   const value = work();
@@ -126,7 +126,7 @@ function measure(clusters: number): (string | number)[] {
   ];
 }
 
-// What is compiled and kept once is nobody's catalog.
+// Warm up, so that compiled code and caches do not count as catalog memory.
 measure(2_000);
 printReport(
   {

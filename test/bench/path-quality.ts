@@ -1,9 +1,10 @@
 /**
- * How good the latency model's choices are on real round trips: a client in one Azure region picks the nearest of 5 random
- * others by prediction. Wrong: more than 1 ms worse than the best of the five. Usage: path-quality.ts [--json]
+ * Tests the latency model against real round trips. A client in one Azure region picks the nearest of 5 random others
+ * by prediction. A choice is wrong if it is more than 1 ms slower than the best.
+ * Usage: path-quality.ts [--json]
  *
- * Sounded pairs are those that the federation's hubs choose themselves, one hub in each region, in turns, each knowing what was
- * measured so far. Which turn comes first, and which regions there are, matters: so the spread over draws of both is told.
+ * The hubs, one per region, take turns choosing pairs to measure. The result depends on their order and on the set of
+ * regions, so the range over random draws of both is reported.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -20,7 +21,7 @@ const MEASURED_PART = 0.1;
 const OFFERED = 5;
 const QUESTIONS = 40_000;
 const DRAWS = 7;
-/** Regions of those draws that leave some out. */
+/** Number of regions in a random subset. */
 const SUBSET = 35;
 
 interface Matrix {
@@ -102,7 +103,7 @@ function predictions(matrix: Matrix, measured: readonly Pair[]): number[][] {
   return matrix.names.map((_, a) => matrix.names.map((_, b) => model.between(at(matrix, a), at(matrix, b)).ms));
 }
 
-/** What the model would choose by, did it know of no cables. */
+/** Baseline predictions from great-circle distances, without the cable map. */
 function greatCircles(matrix: Matrix): number[][] {
   return matrix.names.map((_, a) => matrix.names.map((_, b) => greatCircleKm(at(matrix, a), at(matrix, b))));
 }
@@ -131,7 +132,7 @@ function qualityOf({ names, rtt }: Matrix, predicted: readonly (readonly number[
   };
 }
 
-/** What hubs sound by themselves, in turns, until the budget is used up. They see what was measured, no more. */
+/** The pairs that hubs choose to probe, in turns, until the budget is spent. They know only earlier measurements. */
 function soundedPairs(matrix: Matrix, budget: number, seed: number): Pair[] {
   const turns = new Random(seed).shuffle(matrix.names.map((_, i) => i));
   const measured: Pair[] = [];

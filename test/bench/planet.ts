@@ -21,7 +21,7 @@ const { values } = parseArgs({
 });
 const REPEAT = values.quick ? 1 : Number(values.repeat);
 const IDLE_SECONDS = values.quick ? 5 : Number(values.idle);
-/** What a start has to tell is told by then. */
+/** Time until startup traffic has ended. */
 const SETTLED_MS = values.quick ? 5_000 : 60_000;
 const PATIENCE_MS = 120_000;
 const POLL_MS = 20;
@@ -35,7 +35,7 @@ function row(what: string, samples: readonly number[]): Row {
   return [what, samples.length, span(Math.min(...samples)), span(median(samples)), span(quantile(samples, 0.99))];
 }
 
-/** From `since` until the question is answered with yes; each poll follows the answer to the last. */
+/** Polls until `ask` returns true, and returns the time elapsed after `since`. */
 async function elapsedUntil(what: string, since: number, ask: () => Promise<boolean>): Promise<number> {
   for (;;) {
     if (await ask()) return performance.now() - since;
@@ -100,7 +100,7 @@ async function kill(planet: LocalPlanet, victim: string): Promise<Death> {
   return { knownMs, unroutedMs };
 }
 
-/** All roads of one region cut, so that nobody can go around; then healed. */
+/** Cuts one region off from all others, heals the cut and measures the recovery. */
 async function cutAndHeal(planet: LocalPlanet, island: string): Promise<number> {
   const others = planet.state.regions.map(({ region }) => region).filter((region) => region !== island);
   const change = (kind: "cut" | "heal") =>

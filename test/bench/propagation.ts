@@ -17,7 +17,7 @@ const REGIONS = ["us-east", "sa-east", "eu-west", "ap-southeast", "ap-northeast"
 const CHANGES = quick ? 6 : 60;
 const POLL_MS = 20;
 const PATIENCE_MS = 30_000;
-/** So that one change is over before the next. */
+/** Pause that lets one change finish spreading before the next. */
 const PAUSE_MS = 300;
 const SERVICE = "checkout";
 
@@ -47,7 +47,7 @@ async function fiveRegions(directory: string): Promise<string> {
   return file;
 }
 
-/** What the edge of that region may send a client to. */
+/** The clusters that the region's edge currently routes to. */
 async function routed(planet: LocalPlanet, region: string): Promise<readonly Located[]> {
   const { status, body } = await planet.call(region, `/api/route?service=${SERVICE}&limit=50`);
   if (status !== 200) throw new Error(`${region}: ${status} ${JSON.stringify(body)}`);
@@ -58,7 +58,7 @@ async function routed(planet: LocalPlanet, region: string): Promise<readonly Loc
   }));
 }
 
-/** Since the hub said that it is done. */
+/** Drains or undrains a cluster, and measures propagation from the hub's acknowledgement. */
 async function change(planet: LocalPlanet, { id, region }: Located, verb: "drain" | "undrain"): Promise<number[]> {
   const { status, body } = await planet.call(region, `/api/clusters/${id}/${verb}`, {
     method: "POST",

@@ -1,10 +1,9 @@
 /**
- * What one routing decision costs in the core. Usage: routing.ts [--json]
+ * Measures the cost of one routing decision in the core. Usage: routing.ts [--json]
  *
- * Timed: `judge + rank`, which is all that a question with new constraints adds to a known cell, against a bare loop that scores the
- * same arrays and keeps the lowest (nothing that decides can do less); and the whole of `Router.route`: of a question asked before, with new
- * constraints, after one heartbeat, and from a new cell, which predicts for every place. With `explain` the decision is timed as it
- * leaves the router; its rows are made when they are first read, and that, with the JSON of it, is timed apart.
+ * Rules and ranking are compared with a bare loop that scores the same arrays. `Router.route` is timed for a repeated
+ * request, with new constraints, after a heartbeat and from a new position. An explanation is built lazily, so reading
+ * and serialising it is timed separately.
  */
 
 import type { ClusterView } from "../../hub-core/common/catalog-view.ts";
@@ -22,7 +21,7 @@ import { plainQuestion } from "../../hub-core/routing/testing/question.ts";
 import { median, printReport, quantile, thisMachine } from "./table.ts";
 
 const SIZES = [1_000, 10_000, 100_000];
-/** Clusters stand in this many cities. */
+/** Number of distinct cluster locations. */
 const CITIES = 300;
 const HUBS = 40;
 const LINKS_PER_HUB = 8;
@@ -67,15 +66,15 @@ function catalogOf(clusters: number, others: number): MemoryCatalog {
 
 interface Spread {
   readonly p50: number;
-  /** Of the questions, each at the least of its rounds. */
+  /** The p99 over requests, taking each request's fastest round. */
   readonly p99: number;
-  /** Of every single time taken. */
+  /** The p99 over all samples. */
   readonly rawP99: number;
 }
 
 /**
- * µs. The machine is shared, and interrupts whatever runs for tens of µs about each ms: more than is measured. So the same questions
- * are asked in several rounds, and p99 is over questions, each at its least; what was measured in all is told beside it.
+ * Times `work` in µs. Interruptions on a shared machine last longer than the work itself, so each request runs in
+ * several rounds and its fastest one counts.
  */
 function time(work: (i: number) => unknown, questions = QUESTIONS): Spread {
   for (let i = 0; i < Math.min(WARM_UP, questions * ROUNDS); i++) work(i);
@@ -133,7 +132,7 @@ function measureKernel(catalog: MemoryCatalog): { bare: Spread; ranked: Spread; 
     return rank(table, verdicts, latency, "best", breadthOf(QUESTION.limit));
   };
   const scoreOnly = (): unknown => bareLoop(table.siteOf, latency.terms, table.fixed.best);
-  // Turn by turn, so that both see the same machine.
+  // Alternate the two, so that both run under the same machine load.
   const turns = () =>
     Array.from({ length: ROUNDS }, (_, round) => ({
       bare: timeRound(QUESTIONS, round * QUESTIONS, scoreOnly),
@@ -178,7 +177,7 @@ function measure(candidates: number, others: number): (string | number)[] {
   ];
 }
 
-/** Of clusters picked at random, each with another load. */
+/** Heartbeat updates that give random clusters a new load. */
 function beats(catalog: MemoryCatalog, count: number): ClusterView[] {
   const random = new Random(11);
   const clusters = [...catalog.clustersOffering("api")];
@@ -189,7 +188,7 @@ function beats(catalog: MemoryCatalog, count: number): ClusterView[] {
   });
 }
 
-// For the compiler: what it makes of the first loops that it sees is not what it makes of the next.
+// Warm up the JIT compiler, which optimises the first loops differently from later ones.
 measureKernel(catalogOf(1_000, 0));
 printReport(
   {

@@ -5,7 +5,7 @@ import { type Browser, chromium } from "playwright-core";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 
-/** What a browser does of its own accord would be taken for the page's requests, and fails where there is no way out. */
+/** Flags that disable Chromium's background requests, which would be mistaken for the page's and fail offline. */
 const QUIET = [
   "--disable-background-networking",
   "--disable-component-update",
@@ -16,7 +16,7 @@ const QUIET = [
 ];
 
 export function startBrowser(): Promise<Browser> {
-  // Chromium does not start as root with its sandbox, and needs no help without being root.
+  // Chromium's sandbox does not work as root.
   const chromiumSandbox = process.getuid?.() !== 0;
   return chromium.launch({ executablePath: executable(), args: QUIET, chromiumSandbox });
 }

@@ -1,4 +1,4 @@
-/** The console as its users have it: Chromium, and a planet whose regions die. */
+/** Tests the console in Chromium against a planet whose regions fail. */
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { LocalPlanet } from "../planet/local-planet.ts";
@@ -7,7 +7,7 @@ import { startReverseProxy } from "./reverse-proxy.ts";
 import { viewsOf } from "./screenshots.ts";
 import { Visitor } from "./visitor.ts";
 
-/** Addresses, and what is there of this planet, and of no other. */
+/** For each view's URL, a text that only this planet's data produces. */
 const SHOWN: Readonly<Record<string, string>> = {
   map: "eu-west",
   "routes?service=checkout&from=london": "london-1",
@@ -48,7 +48,7 @@ async function arrive(role: "viewer" | "operator" | "admin", view: string): Prom
   return visitor;
 }
 
-test("every view opens by its address and shows what is; everyone can read it, in both themes and on a phone", async () => {
+test("every view opens by URL, shows current data and is accessible in both themes and on a phone", async () => {
   await arrive("admin", "");
   const addressed = Object.keys(SHOWN).map((address) => address.split("?")[0]);
   expect(await viewsOf(visitor.page)).toEqual(addressed);
@@ -96,7 +96,7 @@ test("a regional key is created, listed, edited and deleted without touching the
   expect(await read("global")).toMatchObject({ value: 100 });
 });
 
-test("signing in and out, and a token that is none", async () => {
+test("a user can sign in and out, and an invalid token is rejected", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
   const { page } = visitor;
   await visitor.open("membership");
@@ -111,7 +111,7 @@ test("signing in and out, and a token that is none", async () => {
   expect(await page.getByText("regional-eu").count()).toBe(0);
 });
 
-test("a viewer is shown no way to change anything, nor who changed what", async () => {
+test("a viewer sees neither write controls nor the audit log", async () => {
   await arrive("viewer", "consensus");
   const { page } = visitor;
   await visitor.sees("regional-eu");
@@ -124,7 +124,7 @@ test("a viewer is shown no way to change anything, nor who changed what", async 
   expect(await page.getByRole("button", { name: "audit" }).count()).toBe(0);
 });
 
-test("who is admin of one namespace is shown what they may do there, and not what concerns all", async () => {
+test("an admin of one namespace sees its actions, but no federation-wide ones", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
   const { page } = visitor;
   const refused: string[] = [];
@@ -144,14 +144,14 @@ test("who is admin of one namespace is shown what they may do there, and not wha
   expect(refused).toEqual([]);
 });
 
-test("a page that only listens knows that edges answer, also while nothing happens", async () => {
+test("an event-driven view stays marked as live while no events arrive", async () => {
   await arrive("viewer", "events");
   await visitor.sees("frankfurt-1");
   await visitor.page.waitForTimeout(8_000);
   await visitor.page.getByRole("banner").getByText("live").waitFor({ timeout: 1_000 });
 });
 
-test("names as long as they may be, without a place to break, leave every view as wide as the phone", async () => {
+test("unbreakable names of maximum length do not make any view wider than a phone", async () => {
   const id = "x".repeat(128);
   const url = "http://127.0.0.1:9";
   const place = { latitude: 52.5, longitude: 13.4 };
@@ -168,7 +168,7 @@ test("names as long as they may be, without a place to break, leave every view a
   await planet.call(null, `/api/clusters/${id}`, { method: "DELETE", role: "operator" });
 });
 
-test("a page on which nothing happens is at rest", async () => {
+test("an idle page rarely redraws", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
   const { page } = visitor;
   await page.addInitScript(`
@@ -185,7 +185,7 @@ test("a page on which nothing happens is at rest", async () => {
   expect((await drawn()) - before).toBeLessThan(30);
 });
 
-test("by keyboard alone: past the menu, to another view, to what is there, and the list of keys", async () => {
+test("the keyboard can skip the menu, switch views, reach their content and list the shortcuts", async () => {
   await arrive("viewer", "state");
   const { page } = visitor;
   await visitor.sees("config/rate");
@@ -203,7 +203,7 @@ test("by keyboard alone: past the menu, to another view, to what is there, and t
   expect(page.url()).toContain("group=eu-west");
 });
 
-test("a ballot is opened, three hubs are voted for, and it is committed", async () => {
+test("a ballot commits after an operator votes for three hubs", async () => {
   await arrive("operator", "consensus");
   const { page } = visitor;
   await page.getByText("Propose", { exact: true }).click();
@@ -230,7 +230,7 @@ test("a ballot is opened, three hubs are voted for, and it is committed", async 
 const beat = (id: string, load: number) =>
   planet.call(null, `/api/clusters/${id}/heartbeat`, { method: "PUT", role: "operator", body: { load } });
 
-test("a what-if is worked out when somebody asks, however much changes meanwhile", async () => {
+test("a what-if simulation runs on request and not on every change", async () => {
   visitor = await Visitor.arrive(browser, planet.state.url);
   const { page } = visitor;
   let asked = 0;
@@ -248,7 +248,7 @@ test("a what-if is worked out when somebody asks, however much changes meanwhile
   await expect.poll(() => asked).toBe(2);
 });
 
-test("a client that its own cluster cannot take is shown whose it is, and why it goes elsewhere", async () => {
+test("a spilled route names the preferred cluster and the reason", async () => {
   await beat("london-1", 0.5);
   const say = (what: string) =>
     planet.call(null, `/api/clusters/london-1/${what}`, { method: "POST", role: "operator" });
@@ -260,7 +260,7 @@ test("a client that its own cluster cannot take is shown whose it is, and why it
   expect((await say("undrain")).status).toBeLessThan(300);
 });
 
-test("what somebody else changed meanwhile is not written over", async () => {
+test("an edit does not overwrite another user's concurrent change", async () => {
   await arrive("operator", "state?key=config/rate");
   const { page } = visitor;
   await page.getByRole("button", { name: "Edit" }).click();
@@ -277,7 +277,7 @@ test("what somebody else changed meanwhile is not written over", async () => {
   expect((await planet.call(null, "/api/state/config%2Frate")).body).toMatchObject({ value: 200 });
 });
 
-test("a region dies while somebody looks: the page says so by itself, and when it is back", async () => {
+test("an open page shows a region's failure and recovery without a reload", async () => {
   await arrive("viewer", "membership");
   const { page } = visitor;
   const row = page.getByRole("row").filter({ hasText: "regional-ap" }).first();

@@ -1,4 +1,4 @@
-/** `npm run screenshots -- DIR`: of the planet that runs here. */
+/** `npm run screenshots -- DIR` captures the console of the running local planet. */
 import { parseArgs } from "node:util";
 import { control } from "../../infra/cli/supervisor.ts";
 import { regionOf } from "../../infra/cli/target.ts";

@@ -1,4 +1,4 @@
-/** The views with a map: the planet as it is, where a client goes and why, and what would follow. */
+/** Tests the views with a map: the overview, routes and what-if. */
 import type { Browser, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { LocalPlanet } from "../planet/local-planet.ts";
@@ -42,7 +42,7 @@ test("the token in a link is taken out of the address, and goes to no server but
   expect(asked.map((url) => url.split("#")[0]).filter((url) => url?.includes(signature))).toEqual([]);
 });
 
-test("a click on the map asks from there, and the decision can be made again", async () => {
+test("a click on the map requests a route from there, and the decision can be replayed", async () => {
   const page = await arrive("viewer", "routes?service=search&from=London");
   await visitor.sees("london-1");
   await page.getByRole("row").filter({ hasText: "singapore-1" }).waitFor();
@@ -59,13 +59,13 @@ test("a click on the map asks from there, and the decision can be made again", a
     .getByRole("link", { name: "singapore-1" })
     .first()
     .waitFor();
-  // From there on the same is asked, from elsewhere.
+  // A click repeats the same request from another position.
   await page.locator(".planet").getByText("us-east").click({ force: true });
   await page.getByRole("region", { name: "Chosen cluster" }).getByRole("link", { name: "ashburn-1" }).first().waitFor();
   expect(page.url()).toContain("service=search");
 });
 
-test("a place that nobody knows brings the one that was meant; what is being written stays", async () => {
+test("an unknown place gets a suggestion, and typed input is kept", async () => {
   const page = await arrive("viewer", "routes?service=checkout&from=Londom");
   await page.getByRole("button", { name: "London" }).click();
   await page.getByRole("region", { name: "Chosen cluster" }).waitFor();
@@ -83,7 +83,7 @@ test("a place that nobody knows brings the one that was meant; what is being wri
     .waitFor();
 });
 
-test("what is supposed is added and taken back, and the map shows it", async () => {
+test("the map follows what-if assumptions as they are added and removed", async () => {
   const page = await arrive("viewer", "what-if");
   await page.getByRole("button", { name: "eu-west" }).click();
   await page.getByRole("row").filter({ hasText: "stockholm-1" }).waitFor();
@@ -93,7 +93,7 @@ test("what is supposed is added and taken back, and the map shows it", async () 
   await page.getByLabel("Requests per second").fill("90000");
   await page.getByRole("button", { name: "Simulate" }).click();
   await page.getByText("London sends 90000 requests per second to checkout").waitFor();
-  // More than all have room for.
+  // This demand exceeds the total capacity.
   await page
     .locator(".outcome .bad")
     .getByText(/^[\d,]+ requests$/)
@@ -103,7 +103,7 @@ test("what is supposed is added and taken back, and the map shows it", async () 
   await visitor.findsItGood();
 });
 
-test("who may takes a hub out of duty and back; others are not offered it", async () => {
+test("only an authorised user can drain and undrain a hub", async () => {
   let page = await arrive("viewer", "map?hub=local-lon");
   await page.getByRole("link", { name: "What if it fails?" }).waitFor();
   expect(await page.getByRole("button", { name: "Drain", exact: true }).count()).toBe(0);
@@ -114,7 +114,7 @@ test("who may takes a hub out of duty and back; others are not offered it", asyn
   await page.getByRole("button", { name: "Drain", exact: true }).waitFor();
 });
 
-test("while no edge answers nothing is said to be well, and all is as before once one does", async () => {
+test("the page reports nothing as healthy while no edge answers, and recovers afterwards", async () => {
   const page = await arrive("viewer", "map");
   await visitor.sees("All is well");
   await page.context().setOffline(true);
@@ -126,7 +126,7 @@ test("while no edge answers nothing is said to be well, and all is as before onc
   await visitor.sees("All is well");
 });
 
-test("a region dies while somebody looks: what broke, and where its clients go", async () => {
+test("the map shows a region's failure and where its clients go", async () => {
   const page = await arrive("viewer", "map");
   await visitor.sees("All is well");
   await planet.mpreg("chaos", "kill", "eu-west");
@@ -135,6 +135,6 @@ test("a region dies while somebody looks: what broke, and where its clients go",
   await page.locator(".planet .lost").first().waitFor();
   await visitor.findsItGood();
   await planet.revive("eu-west");
-  // The first round trips to a region that just started are long: until they are better the page says so.
+  // The page reports slow links until the restarted region's round-trip times have settled.
   await visitor.sees("All is well", 60_000);
 });

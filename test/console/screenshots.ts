@@ -19,7 +19,7 @@ const DETECTION_MS = 120_000;
 const ADOPTION_MS = 15_000;
 const REDRAW_MS = 800;
 const SETTLE_MS = 2_000;
-/** Until charts have lines. */
+/** Time until the charts have enough samples to draw lines. */
 const CHARTED_MS = 15_000;
 
 /** `queries`: what a view is opened with, by its path. */
@@ -55,7 +55,7 @@ export async function waitForOutage(browser: Browser, { url, token }: Console, r
   await page.close();
 }
 
-/** As the menu has them. */
+/** Returns the views listed in the menu. */
 export async function viewsOf(page: Awaited<ReturnType<Browser["newPage"]>>): Promise<string[]> {
   const links = page.locator("nav a[href]");
   await links.first().waitFor({ state: "attached" });

@@ -1,4 +1,4 @@
-/** Somebody who looks at the console, and what must hold of whatever they see. */
+/** A console user in a browser, with the checks that apply to every page. */
 import axe from "axe-core";
 import type { Browser, Page } from "playwright-core";
 import { expect } from "vitest";
@@ -44,12 +44,12 @@ export class Visitor {
   }
 
   static async arrive(browser: Browser, url: string): Promise<Visitor> {
-    // Axe is brought in from outside, which the page's own policy forbids.
+    // Bypass the Content-Security-Policy, which would block the injected axe script.
     const context = await browser.newContext({ viewport: DESK, bypassCSP: true });
     return new Visitor(await context.newPage(), url);
   }
 
-  /** By its address, as a colleague would send it. */
+  /** Opens a view by its URL. */
   async open(view: string, token?: string): Promise<void> {
     await this.page.goto(`${this.url}/console/${view}${token === undefined ? "" : `#token=${token}`}`);
   }
@@ -59,10 +59,10 @@ export class Visitor {
     return found.waitFor({ timeout: withinMs });
   }
 
-  /** In both themes, and without scrolling sideways on a phone. */
+  /** Checks accessibility in both themes, and that the page fits a phone's width. */
   async findsItGood(): Promise<void> {
     await this.page.setViewportSize(PHONE);
-    // What measures itself takes a moment.
+    // Components that measure their own size need a moment to adapt.
     const width = () => this.page.evaluate("document.documentElement.scrollWidth");
     await expect.poll(width, { message: `width of ${this.page.url()} on a phone`, timeout: 20_000 }).toBe(PHONE.width);
     const layoutFaults = () => this.page.evaluate(LAYOUT_FAULTS);

@@ -1,9 +1,9 @@
-/** Clusters that are well and say nothing: hubs check them as often as their profile has it. */
+/** Healthy clusters without heartbeats, which hubs check at the profile's interval. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { LocalPlanet } from "../planet/local-planet.ts";
 
-/** Long enough that the haste of this machine is no news of it, which hubs would tell each other. */
+/** Response delay. It hides this machine's jitter, which hubs would otherwise publish as changed round-trip times. */
 const WAY_MS = 40;
 
 export async function withClusters<T>(planet: LocalPlanet, perHub: number, measure: () => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-/** What the hubs of a planet do while nobody asks anything, as they count it on the real runtime. */
+/** Reads the billable work of idle hubs from their counters on the real runtime. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { HubWork } from "../../hub-core/config/index.ts";
@@ -7,7 +7,7 @@ import type { LocalPlanet } from "../planet/local-planet.ts";
 const HOUR_MS = 3_600_000;
 const COUNTERS = {
   awakeSeconds: ["federation_awake_seconds_total"],
-  // Not what edges ask: a local planet looks after its hubs every second.
+  // Count only peer requests, because a local planet also polls its hubs every second.
   requests: ["federation_peer_requests_total"],
   messagesReceived: ["federation_socket_messages_total"],
   alarmsRung: ["storage_alarms_rung_total"],
@@ -30,11 +30,11 @@ async function countsOf(planet: LocalPlanet, region: string, hub: string): Promi
 export interface Spans {
   readonly settlesMs: DurationMs;
   readonly observedMs: DurationMs;
-  /** Of links, where it is to be another than usual: renewing them is much of what hubs do that rest. */
+  /** Overrides the lifetime of links. Renewals are much of an idle hub's work. */
   readonly leaseMs?: DurationMs;
 }
 
-/** By hub, scaled to an hour; without the row by which it stores what it told at the first look. `restMs`: between two beats. */
+/** Returns each hub's work per hour, excluding the row that the first scrape writes. `restMs` is the beat interval. */
 export async function countedWork(
   planet: LocalPlanet,
   { settlesMs, observedMs }: Spans,
@@ -71,7 +71,7 @@ export async function countedWork(
   return work;
 }
 
-/** So long, but for half a beat at most: on a beat, one more or less would be counted by chance. */
+/** Sleeps for about `ms` and ends between two beats, so that chance does not decide whether a beat is counted. */
 function sleepBetweenBeats(ms: DurationMs, restMs: DurationMs): Promise<void> {
   if (restMs === 0) return sleep(ms);
   const now = Date.now();

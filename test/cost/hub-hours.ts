@@ -1,4 +1,4 @@
-/** An hour of idle hubs, as they count it on the real runtime and as the model has it that `mpreg plan` makes its bill from. */
+/** Compares the hourly work of idle hubs on the real runtime with the cost model of `mpreg plan`. */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,11 +17,11 @@ export interface HubHours {
   /** All hubs together, in an hour. */
   readonly counted: HubWork;
   readonly modelled: HubWork;
-  /** Of one hub on average, at list prices. */
+  /** Average monthly cost of one hub, at list prices. */
   readonly monthlyUsd: { readonly counted: number; readonly modelled: number };
 }
 
-/** Three regions and eight hubs, each with so many clusters that are well, on a planet of its own, which is gone afterwards. */
+/** Measures a temporary planet with three regions, eight hubs and `clusters` healthy clusters per hub. */
 export async function hubHours(profile: BilledProfile, clusters: number, spans: Spans): Promise<HubHours> {
   const [hubsAlone = ""] = (await readFile(TOPOLOGY, "utf8")).split(/^clusters:$/m);
   const { restMs } = profileValues(profile).network;

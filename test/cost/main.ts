@@ -1,6 +1,6 @@
 /**
- * `npm run hub-hours`: what idle hubs do in an hour on the real runtime, beside what `mpreg plan` takes them to do; and what a question
- * costs an edge, which goes into infra/deploy/measured.json.
+ * `npm run hub-hours` compares the hourly work of idle hubs with the model of `mpreg plan`. It also measures an edge's
+ * cost per request, for infra/deploy/measured.json.
  */
 import { readFileSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
@@ -13,7 +13,7 @@ const ROOT = join(import.meta.dirname, "../..");
 const HUBS = 8;
 const CLUSTERS_PER_HUB = 4;
 const QUESTIONS = 2_000;
-/** Of Linux, in which /proc counts a process's time. */
+/** The unit in which Linux reports CPU time in /proc. */
 const TICK_MS = 10;
 const SPANS = {
   responsive: { settlesMs: 30_000, observedMs: 120_000 },
@@ -21,7 +21,7 @@ const SPANS = {
   economy: { settlesMs: 135_000, observedMs: 837_000, leaseMs: 837_000 },
 } as const;
 
-/** Of the region's whole process, its hubs included: more than the edge alone takes. */
+/** CPU time of the region's whole process. It includes the hubs, so it is an upper bound for the edge. */
 async function edgeCpuMs(planet: LocalPlanet): Promise<number> {
   const { region, pid } = planet.region("eu-west");
   const ask = () => planet.call(region, "/api/route?service=checkout&from=London");

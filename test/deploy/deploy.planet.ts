@@ -1,4 +1,4 @@
-/** `mpreg deploy` as an operator runs it, on a platform that is played: nothing here has spoken to the real one. */
+/** Tests `mpreg deploy` against a fake platform. These tests never contact Cloudflare. */
 import { spawn } from "node:child_process";
 import { chmod, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** Loaded before the command: every address of the platform leads to an edge that says what the fake platform runs there. */
+/** Preloaded into the command. It answers requests to edges from the fake platform's state. */
 import { jwtVerify } from "jose";
 import { type DeployedRegion, readState, writeState } from "./fake-platform.ts";
 

@@ -1,4 +1,6 @@
-/** What the fake `wrangler` and the fake edges know of the platform: a file, as each is a process of its own. */
+/**
+ * The fake platform's state. It is a file, because the fake `wrangler` and the fake edges run in separate processes.
+ */
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
@@ -16,9 +18,9 @@ export interface PlatformState {
   readonly regions: Readonly<Record<string, DeployedRegion>>;
   /** Regions whose deployment the platform refuses. */
   readonly refuses?: readonly string[];
-  /** Regions whose hubs are not well after it. */
+  /** Regions whose hubs are unhealthy after a deployment. */
   readonly ill?: readonly string[];
-  /** Parts of addresses that nobody answers at. */
+  /** URLs that contain one of these strings get no response. */
   readonly silent?: readonly string[];
   /** `/health` takes a token that this key signed. */
   readonly closedBy?: string;

@@ -1,4 +1,4 @@
-/** Stands in for `wrangler`: writes down what it was given, and does to the fake platform what the real one would. */
+/** A fake `wrangler` that records its arguments and updates the fake platform. */
 import { readFileSync } from "node:fs";
 import { readState, record, writeState } from "./fake-platform.ts";
 

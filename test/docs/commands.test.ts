@@ -21,7 +21,7 @@ function commandOf(program: Command, args: readonly string[]): { command: Comman
   }
 }
 
-/** What commander says of it; null when it would run. */
+/** Returns commander's error for the command line, or null if it parses. */
 async function complaint({ args, whole }: MpregLine): Promise<string | null> {
   const program = await programFor(args);
   const { command, rest } = commandOf(program, args);

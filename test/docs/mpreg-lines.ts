@@ -6,11 +6,11 @@ import { root } from "../house/source-files.ts";
 export interface MpregLine {
   readonly at: string;
   readonly args: readonly string[];
-  /** In a block to be typed as it is; a sentence may leave the rest out. */
+  /** True for a complete command in a code block. One in a sentence may omit arguments. */
   readonly whole: boolean;
 }
 
-/** Up to where the shell, or the sentence, goes on with something else. */
+/** Matches an mpreg command up to the next shell operator or the end of its code span. */
 const COMMAND = /(?<![\w./=-])mpreg(?<args>(?: +(?:'[^']*'|"[^"]*"|[^\s'"|&;()<>#`…]+)+)+)/g;
 const CONTINUED = /(?:.*\\\n)+.*/g;
 const WORD = /(?:'[^']*'|"[^"]*"|[^\s'"])+/g;
@@ -33,7 +33,7 @@ export function mpregLines(page: string): MpregLine[] {
   });
 }
 
-/** Where it began, and as long as it was: the lines after it keep their numbers. */
+/** Joins a command's continuation lines without changing the line numbers after it. */
 function onOneLine(command: string): string {
   const lines = command.split("\\\n");
   return lines.join(" ") + "\n".repeat(lines.length - 1);

@@ -13,7 +13,7 @@ export function isPrinted(quoted: string, output: string): boolean {
   return true;
 }
 
-/** Columns are as wide as what stands in them, and a number is another one each time. */
+/** Builds a pattern that ignores column widths and the values of numbers. */
 function patternOf(line: string): RegExp {
   const parts = line.trim().split(/(\s+|…|\d+(?:[.:]\d+)*)/);
   const pattern = parts.map((part) => {

@@ -1,4 +1,4 @@
-/** What a page tells its reader to type, in order. */
+/** Extracts the shell commands of a documentation page, in order. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "../house/source-files.ts";
@@ -20,7 +20,7 @@ export interface ShellStep {
   readonly failures: number | null;
   /** The machines on which it is typed, one after the other. */
   readonly hosts: readonly string[];
-  /** What the page says that it prints. */
+  /** The output that the page quotes. */
   readonly printed: string | null;
 }
 

@@ -1,4 +1,4 @@
-/** The reader's shell: what one block sets, the next one has. */
+/** A persistent shell, so that variables carry over from one code block to the next. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { chmod, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ export interface Outcome {
   readonly failures: number;
 }
 
-/** `mpreg` is the command of this repository, wherever the shell stands; a watch, which never ends, ends. */
+/** Runs this repository's `mpreg` from any directory, and ends watches that would otherwise run forever. */
 const COMMAND = `#!/bin/sh
 case "$1 $2" in "state watch" | "watch "*) timeout 3 "$NODE" "$MPREG" "$@"; [ $? = 124 ] ;; *) exec "$NODE" "$MPREG" "$@" ;; esac
 `;
@@ -35,7 +35,7 @@ export class ReadersShell {
   static async open(directory: string, wrapper: readonly string[] = []): Promise<ReadersShell> {
     await writeFile(join(directory, "mpreg"), COMMAND);
     await chmod(join(directory, "mpreg"), 0o755);
-    // What HTTP calls a failure is one here as well.
+    // Make curl fail on HTTP error statuses.
     await writeFile(join(directory, ".curlrc"), "fail-with-body\nsilent\n");
     const env = {
       ...process.env,
@@ -54,7 +54,8 @@ export class ReadersShell {
 
   async type(text: string): Promise<Outcome> {
     this.#output = "";
-    // What it runs must not read on in what is typed, and need not end its last line.
+    // Redirect stdin, so that a command cannot consume the following input. The marker starts a new line, because
+    // output may lack a final newline.
     this.#bash.stdin?.write(`failures=0\n{\n${text}\n:\n} </dev/null\necho "\n${MARK}: $failures"\n`);
     const end = new RegExp(`\n${MARK}: (\\d+)\n`);
     for (;;) {

@@ -127,7 +127,7 @@ test("mutual exclusion that is broken is found broken, with and without symmetry
   }
 });
 
-/** Of n interchangeable counters each below m, as many states as there are multisets: (n + m − 1)! / n! (m − 1)!. */
+/** n interchangeable counters below m have one state per multiset: (n + m − 1)! / n! (m − 1)!. */
 test("symmetry under every renaming leaves one state of each kind", () => {
   const counters: Machine<readonly number[]> = {
     initial: [[0, 0, 0, 0]],

@@ -6,9 +6,9 @@ import { hash } from "node:crypto";
 import type { Machine } from "./machine.ts";
 
 export interface Bounds {
-  /** Different states, the first so many of which are looked at. */
+  /** Maximum number of distinct states to visit. */
   readonly states: number;
-  /** Actions from the beginning. */
+  /** Maximum number of actions from the initial state. */
   readonly depth?: number;
 }
 
@@ -16,7 +16,7 @@ export interface Exploration<State> {
   /** `complete`: there are no other states. `bounded`: a bound was reached, and there may be more. */
   readonly kind: "complete" | "bounded" | "violated";
   readonly states: number;
-  /** Actions tried, also those that led where somebody had been. */
+  /** Number of actions tried, including those that led to a visited state. */
   readonly transitions: number;
   /** Length of the shortest path to the deepest state. */
   readonly depth: number;
@@ -46,7 +46,7 @@ export function explore<State>(machine: Machine<State>, bounds: Bounds): Explora
 
 interface Reached<State> {
   readonly state: State;
-  /** Its number: states are counted as they are found. */
+  /** The state's index, in order of discovery. */
   readonly at: number;
 }
 
@@ -54,7 +54,7 @@ class Search<State> {
   readonly #machine: Machine<State>;
   readonly #bounds: Bounds;
   readonly #seen = new Set<string>();
-  /** How each state was reached first: from which, by what. */
+  /** The predecessor and action by which each state was first reached. */
   readonly #from: number[] = [];
   readonly #by: string[] = [];
   transitions = 0;

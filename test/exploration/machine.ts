@@ -1,9 +1,9 @@
-/** A machine small enough that every state it can reach is looked at. States are values: an action makes a new one. */
+/** A state machine that is small enough to explore exhaustively. States are immutable. */
 export interface Machine<State> {
   readonly initial: Iterable<State>;
-  /** Everything that can happen next. Bounds on messages, terms and the like are the machine's own: it stops offering. */
+  /** Returns all possible next states. The machine enforces its own bounds by omitting successors. */
   successors(state: State): Iterable<Successor<State>>;
-  /** Canonical: equal for states from which the same can happen, and for no others. */
+  /** A canonical key, which is equal exactly for states with the same possible futures. */
   key(state: State): string;
   /**
    * Optional symmetry reduction (Clarke et al. 1996). Returns the state under every permutation of interchangeable

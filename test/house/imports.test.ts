@@ -5,7 +5,7 @@ import { sourceFiles } from "./source-files.ts";
 const isTest = (path: string): boolean => /\.(test|test-helper)\.ts$/.test(path);
 const folderOf = (path: string): string => path.split("/").slice(0, 2).join("/");
 
-/** What each top folder may import, beside itself. */
+/** The other top folders that each top folder may import. */
 const ALLOWED: Record<string, readonly string[]> = {
   "hub-core": [],
   "durable-objects": ["hub-core"],
@@ -27,7 +27,7 @@ const BORROWED: Record<string, RegExp> = {
 
 /** Shared ground below the machines: any machine may look inside. */
 const SHARED = ["hub-core/common", "hub-core/wire", "hub-core/config"];
-/** They put machines together. */
+/** Folders that combine several state machines. */
 const COMPOSERS = ["hub-core/hub", "hub-core/replay", "hub-core/what-if"];
 const PURE_PACKAGES = [
   "zod",

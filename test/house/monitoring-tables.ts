@@ -1,4 +1,4 @@
-/** The tables of docs/MONITORING.md, made from the code: `npm run monitoring-tables` writes them anew. */
+/** `npm run monitoring-tables` generates the tables of docs/MONITORING.md from the code. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LOG_EVENTS } from "../../hub-core/common/log-events.ts";

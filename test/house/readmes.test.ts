@@ -10,7 +10,7 @@ const READMES = ["client", "examples", "hub-core", "durable-objects", "workers",
   .filter((path) => path.endsWith("README.md") && !path.includes("node_modules"))
   .sort();
 
-/** Those that a reader looks for in the map: tests stand beside what they test, and an index says nothing of its own. */
+/** The files that a folder's README must name, which excludes tests and index files. */
 function sourcesIn(folder: string): string[] {
   return readdirSync(join(root, folder))
     .filter((name) => name.endsWith(".ts"))

@@ -31,7 +31,7 @@ const workflows = readdirSync(FOLDER).map((name): [string, Workflow] => [
 ]);
 const { scripts } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { scripts: object };
 
-/** What a line of a shell script runs of ours. */
+/** Returns the project's commands that the script refers to but that do not exist. */
 function unknownIn(script: string): string[] {
   const named = [...script.matchAll(/npm (?:run )?([\w:-]+)/g)].filter(
     ([, name]) => !Object.hasOwn(scripts, name ?? ""),
@@ -51,7 +51,7 @@ test.each(workflows)(
       for (const needed of [needs].flat()) expect(Object.keys(workflow.jobs)).toContain(needed);
       for (const step of steps) {
         if (step.uses) expect(step.uses).toMatch(/^[\w-]+\/[\w-]+@[0-9a-f]{40}$/);
-        // What others can write (a branch's name, an input) gets into a script by its environment alone.
+        // Untrusted values, such as branch names and inputs, may reach a script only through its environment.
         expect((step.run ?? "").replace(/\$\{\{ matrix\.step \}\}/, "")).not.toContain("${{");
       }
       const run = [...steps.map(({ run = "" }) => run), ...(strategy?.matrix?.step ?? [])];

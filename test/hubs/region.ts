@@ -42,7 +42,7 @@ type RuntimeOptions = (codeUpdateDelayMs: number) => Promise<ConstructorParamete
 export class Region {
   readonly id: string;
   readonly wire: Wire;
-  /** What its hubs and its edge have logged. */
+  /** Log lines of the region's hubs and edge. */
   readonly lines: readonly LogLine[];
   readonly #options: RuntimeOptions;
   #runtime: Miniflare | null = null;

@@ -1,4 +1,4 @@
-/** What tests of nodes and agents share. */
+/** Helpers shared by the tests of nodes and agents. */
 
 import { randomInt } from "node:crypto";
 import { onTestFinished } from "vitest";

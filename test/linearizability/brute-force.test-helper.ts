@@ -1,6 +1,7 @@
 /**
- * The definition itself, for histories of a few operations of one key: tries every order that time allows, every subset of the unanswered
- * operations, and every version that a key can come back at. Shares nothing with the search it is compared with.
+ * A brute-force linearizability checker. The definition itself, for histories of a few operations of one key: tries
+ * every order that time allows, every subset of the unanswered operations, and every version that a key can come back
+ * at. Shares nothing with the search it is compared with.
  */
 import { canonical } from "./key-call.ts";
 import type { VersionRules } from "./key-value-model.ts";

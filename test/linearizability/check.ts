@@ -16,7 +16,7 @@ export interface Verdict {
   /** Keys that no order explains; the one with the shortest history first. */
   readonly unordered: readonly Unordered[];
   readonly wentBack: readonly WentBack[];
-  /** Keys whose search was given up: neither right nor wrong. */
+  /** Keys whose search exceeded its limit without a result. */
   readonly undecided: readonly string[];
 }
 
@@ -25,9 +25,9 @@ export interface Unordered {
   /** Operations of the key until then. */
   readonly length: number;
   readonly operation: Operation;
-  /** Open with it, and not in the order. */
+  /** Operations concurrent with the failing one that are not in `order`. */
   readonly open: readonly Operation[];
-  /** Open with it, and impossible for ever once it took effect. */
+  /** Concurrent operations that become impossible once the failing one takes effect. */
   readonly excluded: readonly Operation[];
   /** The longest order that was found, and the state that it ends in. */
   readonly order: readonly Operation[];

@@ -1,12 +1,12 @@
 /**
- * One way in which the history so far can have gone (Lowe 2017, "Testing for linearizability", just-in-time linearization): the state, and
- * which of the calls that are still open have had their effect. Calls that returned have had it in all of them.
+ * One possible linearization of the history so far (Lowe 2017, "Testing for linearizability"): the state, and the open
+ * calls that have taken effect.
  */
 export interface Configuration<State> {
   readonly state: State;
   /** Open calls that took effect, sorted. */
   readonly done: readonly number[];
-  /** How many of each class of alike calls of unknown outcome took effect, by class. */
+  /** For each class of equivalent calls with an unknown outcome, how many took effect. */
   readonly used: readonly Use[];
   /** The call that took effect last, and what it took effect in; null at the beginning. */
   readonly last: Step | null;
@@ -24,13 +24,16 @@ export interface Step {
   readonly depth: number;
 }
 
-/** What the set needs to know of a model's states. */
+/** The model's functions for comparing states. */
 export interface States<State> {
   bucket(state: State): string;
   covers(state: State, other: State): boolean;
 }
 
-/** Configurations without those that can do nothing another cannot: one whose state covers theirs and that used no more of the unknown calls. */
+/**
+ * A set that drops dominated configurations. One dominates another if its state covers the other's and it used no more
+ * unknown calls.
+ */
 export class ConfigurationSet<State> {
   readonly #byKey = new Map<string, Configuration<State>[]>();
   readonly #states: States<State>;

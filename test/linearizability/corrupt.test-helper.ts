@@ -1,4 +1,7 @@
-/** Right histories made wrong, each so that no order explains it. Null when this history has no place for that. */
+/**
+ * Corrupts valid histories so that they are not linearizable. Each function returns null if it finds no suitable
+ * operation.
+ */
 import type { Random } from "../../hub-core/common/random.ts";
 import { type Execution, execute, type Plan } from "./generate.ts";
 import type { Operation } from "./operation.ts";

@@ -88,7 +88,7 @@ function inTime(calls: readonly Call<unknown>[]): CallEvent[] {
   return events.sort((a, b) => a.at - b.at || Number(a.returns) - Number(b.returns) || a.call - b.call);
 }
 
-/** Calls of unknown outcome that can stand for each other, in the order of their invocations: the earliest are used first. */
+/** Interchangeable calls with an unknown outcome, in order of invocation. The earliest are used first. */
 interface Alike<Op> {
   readonly id: number;
   readonly op: Op;
@@ -109,7 +109,7 @@ class Search<State, Op> {
   #sweepAt = 8;
   /** Configurations made so far. */
   explored = 1;
-  /** Some were put aside for want of room. */
+  /** True if configurations were dropped to stay within the search width. */
   narrowed = false;
   #excluded = new Set<number>();
 
@@ -212,7 +212,7 @@ class Search<State, Op> {
     return next;
   }
 
-  /** A look at the state that changes nothing may as well be taken at once: having taken it forbids nothing. */
+  /** True for a read that leaves the state unchanged. It can be applied immediately without ruling out any order. */
   #showsNothing(state: State, op: Op): boolean {
     const after = this.#model.step(state, op);
     if (after === null || after === state) return after !== null;

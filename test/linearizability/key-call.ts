@@ -15,7 +15,7 @@ export interface KeyCall extends Call<KeyOp> {
   readonly operation: Operation;
 }
 
-/** No JSON text, so no value of a user. */
+/** Stands for values that were never read. It is not valid JSON, so it cannot equal a real value. */
 const UNREAD = "?";
 
 interface Sighting {
@@ -33,7 +33,7 @@ export function keyCalls(operations: readonly Operation[]): KeyCall[] {
     if (op.kind !== "put" || op.version !== null) return [call];
     const sighting = sightings.get(op.value);
     if (!sighting) return [{ ...call, op: { ...op, value: UNREAD } }];
-    // Read before it was written: the read is what is wrong, and will be found so.
+    // If the value was read before it was written, leave it to the search to report the read.
     if (writers.get(op.value) !== 1 || sighting.returnedAt < operation.invokedAt) return [call];
     return [{ ...call, op: { ...op, version: sighting.version }, returnedAt: sighting.returnedAt }];
   });

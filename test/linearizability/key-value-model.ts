@@ -1,4 +1,4 @@
-/** One key of the strong store: what may follow what. Operations are the looks and changes of `key-call.ts`. */
+/** The sequential specification of one strong key. `key-call.ts` produces its operations. */
 import { unreachable } from "../../hub-core/common/types.ts";
 import type { Model } from "./model.ts";
 import type { Expectation } from "./operation.ts";
@@ -9,7 +9,7 @@ export type KeyOp =
   | { readonly kind: "see-absent" }
   /** A precondition did not hold; `version` null when the answer did not say what stood there. */
   | { readonly kind: "see-other"; readonly than: Expectation; readonly version: number | null }
-  /** `version` and `created` null when no answer told them. */
+  /** `version` and `created` are null if no response revealed them. */
   | {
       readonly kind: "put";
       readonly value: string;
@@ -93,7 +93,7 @@ function put(rules: VersionRules, before: KeyState, value: string, version: numb
   const certain = before.exact && rule === "successor";
   if (version !== null)
     return version === next || (version > next && !certain) ? { value, version, exact: true } : null;
-  // The same value again, with a version that nobody knows either way: as if it had not been.
+  // Rewriting the same value at an unknown version has no observable effect.
   if (!before.exact && before.value === value) return null;
   return { value, version: next, exact: certain };
 }
@@ -113,7 +113,8 @@ function otherThan(state: KeyState, than: Expectation): KeyState | null {
   if (than === "absent") return state.value === null ? null : state;
   if (state.value === null || state.version > than) return state;
   if (state.exact) return state.version === than ? null : state;
-  // A version that is at least `low` and not `low` is above it. A hole further up is not kept: that can only accept too much.
+  // If the excluded version is the lower bound, raise the bound. Higher exclusions are not tracked, which can only make
+  // the check more lenient.
   return state.version === than ? { ...state, version: than + 1 } : state;
 }
 

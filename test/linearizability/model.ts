@@ -2,8 +2,8 @@
 export interface Model<State, Op> {
   readonly initial: State;
   /**
-   * The state after `op` took effect in `state` and reported what it reported; null when it could not have, or when its effect would
-   * show nothing that leaving it out does not.
+   * Returns the state after `op`. Returns null if its result is impossible in `state`, or if applying it is equivalent
+   * to leaving it out.
    */
   step(state: State, op: Op): State | null;
   /** Only states of the same bucket are compared. */

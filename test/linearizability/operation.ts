@@ -1,6 +1,6 @@
 /**
- * One operation of one client, as it was recorded. The outcomes fall into three: it took effect and this is what it gave (`found`,
- * `absent`, `written`, `deleted`, and `mismatch`, which is a look at the key), it certainly did not (`refused`), nobody knows (`unknown`).
+ * One recorded client operation. It either took effect (`found`, `absent`, `written`, `deleted`, `mismatch`), certainly
+ * did not (`refused`), or has an `unknown` outcome.
  */
 import { z } from "zod";
 import type { Json, Millis } from "../../hub-core/common/types.ts";
@@ -75,7 +75,7 @@ export type Action = Operation extends infer Each
   : never;
 export type OutcomeOf<Kind extends Operation["kind"]> = Extract<Operation, { kind: Kind }>["outcome"];
 
-/** When its effect, if it had any, was certainly over: never, for one that may still come. */
+/** The latest time at which the operation can have taken effect. Infinity if its outcome is unknown. */
 export function settledAt({ outcome, returnedAt }: Operation): Millis {
   return outcome.kind === "unknown" || returnedAt === null ? Number.POSITIVE_INFINITY : returnedAt;
 }

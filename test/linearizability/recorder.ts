@@ -11,7 +11,7 @@ import type { Millis } from "../../hub-core/common/types.ts";
 import type { Action, Operation, OutcomeOf } from "./operation.ts";
 
 export interface Started<Kind extends Operation["kind"]> {
-  /** Once. Never called: the outcome stays unknown. */
+  /** Records the outcome, at most once. Without this call, the outcome stays unknown. */
   finish(outcome: OutcomeOf<Kind>): void;
 }
 

@@ -12,7 +12,7 @@ import { promtool } from "./promtool.ts";
 const RULES = join(import.meta.dirname, "../../infra/monitoring/rules");
 const TESTS = readdirSync(RULES).filter((name) => name.endsWith(".test.yml"));
 
-/** Counted from the first time on, and a healthy planet gives no reason to. */
+/** Metrics that appear only after their first increment, which a healthy planet never causes. */
 const ONLY_IN_TROUBLE = [
   "consensus_leader_changes_total",
   "edge_regions_unreachable_total",

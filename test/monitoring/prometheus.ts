@@ -23,7 +23,7 @@ export class Prometheus {
     this.#directory = directory;
   }
 
-  /** The example as it is, but for the address, and quicker. */
+  /** Starts Prometheus with the example configuration, changing only the address and the intervals. */
   static async watching(edge: string, token: string): Promise<Prometheus> {
     const directory = await mkdtemp(join(tmpdir(), "mpreg-prometheus-"));
     await cp(join(MONITORING, "rules"), join(directory, "rules"), { recursive: true });
@@ -49,7 +49,7 @@ export class Prometheus {
     return answer.data.result;
   }
 
-  /** Also those that wait whether it lasts. */
+  /** Returns firing and pending alerts. */
   async alerts(): Promise<string[]> {
     const series = await this.query("count by (alertname) (ALERTS)");
     return series.map(({ metric }) => metric.alertname as string).sort();

@@ -20,7 +20,7 @@ export function promtool(args: readonly string[], input = ""): Verdict {
   return { passed: status === 0, said: `${stdout}${stderr}`.trim() };
 }
 
-/** Before all tests: without it none of them says anything. */
+/** Checks before all tests that promtool is installed. */
 export default function setup(): void {
   promtool(["--version"]);
 }

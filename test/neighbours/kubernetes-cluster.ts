@@ -10,7 +10,7 @@ import { CertificateAuthority } from "../hubs/certificates.ts";
 import { freePort, type Sandbox } from "./programs.ts";
 
 export interface KubernetesCluster {
-  /** As an administrator. `PATCH` merges. */
+  /** Sends a request as an administrator. `PATCH` uses a merge patch. */
   send(method: "GET" | "POST" | "PATCH" | "DELETE", path: string, body?: object): Promise<unknown>;
   kubectl(...args: string[]): Promise<string>;
   /** The port of the relay. */

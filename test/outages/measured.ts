@@ -1,4 +1,4 @@
-/** What clients saw of an outage. */
+/** Summarises an outage from the clients' side. */
 import { KINDS, type Kind, type Made } from "../soak/steady-requests.ts";
 
 export interface Outage {

@@ -81,7 +81,7 @@ export class LocalPlanet {
     this.stateDir = stateDir;
   }
 
-  /** Not started yet. */
+  /** Prepares a planet without starting it. */
   static async at(topology: string): Promise<LocalPlanet> {
     return new LocalPlanet(topology, await mkdtemp(join(tmpdir(), "mpreg-planet-")));
   }

@@ -13,7 +13,7 @@ export interface Node {
   readonly ended: Promise<number | null>;
 }
 
-/** As an operator writes it; `secret_key` is in the environment. */
+/** A typical node file. `secret_key` comes from the environment. */
 const nodeFile = (node: string, port: number): string => `
 node: ${node}
 network: { listen_port: ${port}, gossip_port: ${port + 1}, membership_port: ${port + 2}, consensus_port: ${port + 3}, max_connections_per_node: 10, connection_timeout: 30.0 }

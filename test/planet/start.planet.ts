@@ -1,4 +1,4 @@
-/** What a user relies on when `mpreg start` says that a planet is up. */
+/** Tests the guarantees that hold once `mpreg start` reports a planet as ready. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { join } from "node:path";

@@ -56,7 +56,7 @@ export function steadyLoad(planet: LocalPlanet, clusterUrl: string): SteadyLoad 
   };
 }
 
-/** The body of the expected answer; undefined, and one failure more, for any other. */
+/** Returns the response body. An unexpected status counts as a failure and returns undefined. */
 async function ask(load: Load, kind: string, path: string, question: Question, expected: readonly number[]) {
   load.asked.set(kind, (load.asked.get(kind) ?? 0) + 1);
   const at = new Date().toISOString();
@@ -122,7 +122,7 @@ async function heartbeats(load: Load, n: number): Promise<void> {
   await ask(load, "heartbeat", `/api/clusters/beating-${n % 3}/heartbeat`, { method: "PUT", body }, [200]);
 }
 
-/** For `heartbeats`. */
+/** Registers the clusters that `heartbeats` uses. */
 export async function registerBeating(planet: LocalPlanet, clusterUrl: string): Promise<void> {
   for (let i = 0; i < 3; i++) {
     const body = {

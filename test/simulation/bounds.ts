@@ -1,4 +1,4 @@
-/** How long things may take, from the configuration alone: what the invariants hold the hubs to. */
+/** The time limits that the invariants enforce, derived from the configuration. */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
 import { timingOf } from "../../hub-core/hub/agreement.ts";
@@ -29,8 +29,8 @@ export function reunionBound(config: HubConfig, groupSize: number): DurationMs {
 }
 
 /**
- * From the death of a coordinator to a federation that is one without it: it is found dead, its stand-in finds the group above,
- * two rounds of anti-entropy bring what was missed, and its clusters have been adopted.
+ * Time limit for a coordinator failover: detection, the acting coordinator joining the group above, two rounds of
+ * anti-entropy, and adoption.
  */
 export function failoverBound(config: HubConfig): DurationMs {
   const { registry, gossip } = config;
@@ -47,8 +47,8 @@ export function convergenceBound(config: HubConfig, groupSize: number): Duration
 }
 
 /**
- * From the moment at which one end of a link receives nothing more to a new link in its place. The end that hears nothing has to
- * send a request first, which its probes do in turn. It waits longer for an answer when it has closed links to that peer before.
+ * Time limit for replacing a link on which one end receives nothing. That end must first send a probe, and its timeout
+ * is longer if it has closed links to that peer before.
  */
 export function silentLinkBound(config: HubConfig): DurationMs {
   const { probeIntervalMs, pauseToleranceMs } = config.membership;

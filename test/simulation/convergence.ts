@@ -8,7 +8,7 @@ const LAG_MS: DurationMs = 3_000;
 
 interface Written {
   readonly at: Millis;
-  /** What each origin had in its own log. */
+  /** The latest sequence number of each origin's own log. */
   readonly logs: ReadonlyMap<HubId, number>;
 }
 
@@ -84,7 +84,7 @@ export function membersDiffer(world: World): string | null {
   return null;
 }
 
-/** Everyone has every log as far as its origin had written it then. */
+/** Checks that every hub has each origin's log up to the position in `due`. */
 function logsLag(world: World, due: Written): string | null {
   for (const hub of world.hubs) {
     const vector = world.inspect(hub)?.store.vector();

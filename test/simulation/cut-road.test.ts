@@ -1,4 +1,4 @@
-/** One road is cut, and swallows what is sent on it: who writes at its one end goes on, by way of the others. */
+/** When the path between two hubs silently drops all traffic, writes continue through other hubs. */
 import { expect, test } from "vitest";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { cutRoadBound } from "./bounds.ts";

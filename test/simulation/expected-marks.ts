@@ -1,4 +1,4 @@
-/** The rare branches that runs of many seeds must have reached between them, or they have shown less than they seem to. */
+/** Rare branches that a run of many seeds must reach at least once. */
 import { FAULTS } from "./faults/plan.ts";
 
 /** Consensus marks, collected from logs, storage and client replies. */

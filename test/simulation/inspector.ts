@@ -1,4 +1,4 @@
-/** Holds the invariants against the world: after every step what the step touched, and hub by hub what time alone can break. */
+/** Checks the invariants after every step, and periodically for conditions that time alone can violate. */
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { Invariant } from "./invariants/index.ts";
 import type { Insight, Versions } from "./machine.ts";

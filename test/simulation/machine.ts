@@ -60,7 +60,7 @@ export interface ReplicaView {
   readonly applied: number;
   /** Hash of the state at index `applied`. */
   readonly hash: number;
-  /** Silent until something happens. */
+  /** True while the replica is quiesced. */
   readonly quiet: boolean;
 }
 
@@ -77,7 +77,7 @@ export interface Insight {
   readonly catalog: CatalogView;
   readonly coordinates: readonly Office[];
   readonly store: RumorStore;
-  /** The origins whose logs changed after that version of the logs; null when that is too long ago to tell. */
+  /** Returns the origins whose logs changed after `version`, or null if that history is no longer kept. */
   logsChangedSince(version: number): readonly HubId[] | null;
   queues(): readonly Usage[];
   readonly state: StateInsight;
@@ -101,7 +101,7 @@ export interface MachineKind<M extends Machine = Machine> {
   opinion(machine: M, about: HubId): MemberState | undefined;
   /** Rumors received so far, and how many of them were known already. */
   gossip(machine: M): { readonly received: number; readonly duplicates: number };
-  /** Numbers that go up with every change of a log, and of a member: where they stand still, there is nothing new to judge. */
+  /** Counters of log and member changes. Invariants skip their checks while these are unchanged. */
   versions(machine: M): Versions;
   /** Cheap enough to ask after every step, as is what follows. */
   usage(machine: M): readonly Usage[];

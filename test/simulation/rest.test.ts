@@ -17,7 +17,7 @@ function settled(topology: Topology, delay: () => number = () => 40): World {
 }
 
 test("REST-1: whatever an idle federation has to do in an hour, it wakes for on the beat, all together", () => {
-  // Ways that change are told, and what is told is summed up.
+  // Vary the latency, so that hubs also have changed measurements to publish.
   let sent = 0;
   const delay = () => 40 + 20 * Math.sin(sent++ / 5_000);
   const world = settled(federation(12, "economy"), delay);

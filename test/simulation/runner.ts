@@ -94,7 +94,7 @@ export class Runner {
   }
 }
 
-/** What an event is about, for the trace. */
+/** Summarises an event for the trace. */
 export function describeEvent(event: HubEvent): string | number {
   switch (event.kind) {
     case "start":
@@ -123,7 +123,7 @@ export function describeEvent(event: HubEvent): string | number {
   }
 }
 
-/** What a departing effect is about, for the trace. */
+/** Summarises an outgoing effect for the trace. */
 export function describeDeparture(effect: Departure): string | number {
   switch (effect.kind) {
     case "send":

@@ -31,7 +31,7 @@ export class SimHub {
   /** This hub's clock less the world's. */
   skewMs = 0;
   frozenUntil: Millis = 0;
-  /** End of the last pause that everyone must bear. */
+  /** End of the last pause that was within the tolerance. */
   pausedUntil: Millis = 0;
   /** Events that arrived while frozen, in order. */
   readonly inbox: HubEvent[] = [];

@@ -1,4 +1,4 @@
-/** One seed from beginning to end: start, settle, trouble with the invariants held against everything, heal, converge. */
+/** Runs one seed: start, settle, inject faults while checking invariants, heal and converge. */
 import { type DurationMs, invariant } from "../../hub-core/common/types.ts";
 import { convergenceBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
@@ -38,7 +38,7 @@ export interface SimulationOptions {
   readonly stateWritesPerMinute?: number;
   /** Clients of strong keys, in each group. */
   readonly clients?: number;
-  /** Clients ask for so much of what the clusters of their region can carry, and regions are lost; absent: there are none. */
+  /** Client traffic as a fraction of each region's capacity. If set, regions also fail during the run. */
   readonly demand?: number;
   readonly print?: (line: string) => void;
   /** Called with the run's progress at intervals of virtual time. */
@@ -48,7 +48,7 @@ export interface SimulationOptions {
 export interface Progress {
   readonly phase: "formation" | "trouble" | "convergence";
   readonly simulatedMs: DurationMs;
-  /** 0…1 of the trouble. */
+  /** Completed fraction of the fault phase, from 0 to 1. */
   readonly fraction: number;
 }
 

@@ -11,7 +11,7 @@ test("on a busy machine events are handled one after the other, and the queue is
   const waits = Array.from({ length: 100 }, () => processor.queue(1_000));
   expect(Math.max(...waits)).toBe(400);
   processor.eventMs = 0;
-  // What is queued already is handled first.
+  // Events that are already queued are handled first.
   expect([processor.queue(1_100), processor.queue(1_400)]).toEqual([300, 0]);
 });
 

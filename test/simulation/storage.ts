@@ -1,4 +1,4 @@
-/** What one hub's database holds: a step's writes land all together or not at all. */
+/** One hub's simulated database. The writes of a step are atomic. */
 import type {
   StoredCounts,
   StoredIdentity,
@@ -22,7 +22,7 @@ export class Storage {
   readonly #peers = new Map<HubId, HubIdentity>();
   readonly #outcomes = new Map<string, StoredOutcome>();
   readonly #logs = new Map<GroupId, Log>();
-  /** Goes up when everything is lost: what was promised before does not bind after. */
+  /** Number of storage losses. Guarantees from before a loss no longer apply. */
   #epoch = 0;
   #commits = 0;
   #rows = 0;

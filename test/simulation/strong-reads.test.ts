@@ -1,4 +1,4 @@
-/** What clients of the strong store see while the preferred leader of the global group is lost, returns, and falters. */
+/** Tests strong keys while the global group's preferred leader fails, returns and pauses repeatedly. */
 import { expect, test } from "vitest";
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { ConsensusRequest } from "../../hub-core/consensus/index.ts";

@@ -1,4 +1,6 @@
-/** Whether each group is at rest: its parent leads, everyone follows, has all votes it should have, and has applied the same. */
+/**
+ * Checks that each group has settled: its parent leads, the expected hubs vote, and all have applied the same entries.
+ */
 import { MAX_VOTERS } from "../../hub-core/wire/log.ts";
 import type { Standing } from "./consensus/ballot-box.ts";
 import type { GroupRecord } from "./consensus/group-record.ts";

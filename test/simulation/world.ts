@@ -1,4 +1,4 @@
-/** A whole federation in one process on virtual time: hubs, their network, their databases, and what befalls them. */
+/** A whole federation in one process on virtual time: hubs, network, storage and faults. */
 
 import { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
 import type { Check, StoredWrite } from "../../hub-core/common/outbox.ts";
@@ -82,7 +82,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
     return this.clock.now - EPOCH;
   }
 
-  /** A stream of its own for each purpose, so that one more draw here changes nothing there. */
+  /** Returns a separate random stream per purpose, so that an extra draw in one does not affect the others. */
   random(purpose: string): Random {
     return new Random(hash32(purpose, this.seed) + 0x1_0000_0000 * (this.seed % 0x1f_ffff));
   }
@@ -130,7 +130,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
     this.clock.runUntil(this.clock.now + span);
   }
 
-  /** Notes what the world does to itself. */
+  /** Adds an action of the simulator to the trace. */
   note(who: string, what: string, detail: string | number = ""): void {
     this.trace.add(this.elapsed, who, what, detail);
   }
@@ -254,7 +254,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
     this.deliver(hub, hub.run, { kind: "requests", asked: [{ id, request }] });
   }
 
-  // ── What the runner needs ──────────────────────────────────────────────────────────────────────────────────────────
+  // ── Interface for the runner ───────────────────────────────────────────────────────────────────────────────────────
 
   hubNow(hub: SimHub): Millis {
     return Math.floor(this.clock.now + hub.skewMs);

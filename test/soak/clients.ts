@@ -26,7 +26,7 @@ interface Sent {
 }
 
 export interface Client {
-  /** Unlike that of other clients. */
+  /** A name that is unique among the clients. */
   readonly name: string;
   /** The address of the service at one edge, without a slash at its end. */
   readonly base: string;

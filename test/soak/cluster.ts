@@ -45,7 +45,7 @@ export class Cluster {
     this.#server = server;
   }
 
-  /** As when its process is killed. */
+  /** Simulates killing the cluster's process. */
   die(): void {
     this.#server?.close();
     this.#server?.closeAllConnections();

@@ -1,4 +1,4 @@
-/** Every write as its client and as the clusters saw it, and what may not follow from that. */
+/** Records every write as its client and the clusters saw it, and checks that the two agree. */
 
 /** Enough time to cancel a write on a loaded machine. */
 const CANCELLED_WITHIN_MS = 1_000;

@@ -96,7 +96,7 @@ async function register({ id, url }: Cluster, coordinates: { latitude: number; l
   });
 }
 
-/** @returns how often. */
+/** Repeatedly kills and restarts the cluster. Returns the number of kills. */
 async function dieAndReturn(cluster: Cluster, until: number, after: number): Promise<number> {
   await sleep(after);
   let deaths = 0;

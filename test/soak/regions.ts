@@ -90,7 +90,7 @@ async function killForAWhile(region: string): Promise<void> {
   outage.until = Date.now();
 }
 
-/** To a region that was killed before it could answer. */
+/** True if the request's region was killed before it could answer. */
 function wasOnItsWay({ region, at, endedAt }: Made): boolean {
   return outages.some((each) => each.region === region && at <= each.from && endedAt >= each.from);
 }

@@ -9,13 +9,13 @@ const MEMBERS = ["a", "b", "c"];
 
 export interface Etcd {
   readonly version: string;
-  /** The leader's first. */
+  /** The members' URLs, the leader's first. */
   readonly urls: readonly string[];
   readonly pids: readonly number[];
   stop(): Promise<void>;
 }
 
-/** Null when there is none on the PATH. */
+/** Starts etcd. Returns null if it is not on the PATH. */
 export async function startEtcd(): Promise<Etcd | null> {
   const { status, stdout } = spawnSync("etcd", ["--version"], { encoding: "utf8" });
   if (status !== 0) return null;

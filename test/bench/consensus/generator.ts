@@ -4,7 +4,7 @@ import type { Job, JobResult } from "./load.ts";
 import { multiplexed, type Sent } from "./multiplexed.ts";
 
 const ANSWER_WITHIN_MS = 15_000;
-/** After a failure, so that a hub that refuses at once is not flooded. */
+/** Pause after a failure, so that a hub that refuses immediately is not flooded. */
 const REST_MS = 5;
 
 process.on("message", (job: Job) => {
@@ -76,7 +76,7 @@ function sentOf({ what, clients }: Job, client: number, n: number): Sent {
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
-/** Null: it was done. Else why not: a status with its code, or an error of the connection. */
+/** Sends a request. Returns null on success, otherwise the status and code or the connection error. */
 function ask(agent: Agent, url: URL, { method, path, body }: Sent, token: string | null): Promise<string | null> {
   return new Promise((resolve) => {
     const headers = {

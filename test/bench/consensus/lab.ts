@@ -17,7 +17,7 @@ const ISSUER = "mpreg-federation";
 const PATIENCE_MS = 90_000;
 const POLL_MS = 50;
 const CALL_TIMEOUT_MS = 5_000;
-/** Somewhere, all different: only names and places differ from region to region. */
+/** Arbitrary, distinct locations for the regions. */
 const PLACES = [
   { latitude: 40.71, longitude: -74.01 },
   { latitude: 51.51, longitude: -0.13 },
@@ -30,7 +30,7 @@ export type Timing = "responsive" | "seed";
 
 export interface LabOptions {
   readonly voters: 3 | 5;
-  /** Between any two hubs; 0: none but the loopback's. */
+  /** Added round-trip time between any two hubs. */
   readonly rttMs: number;
   readonly timing: Timing;
 }
@@ -68,7 +68,7 @@ export class Lab {
     this.#key = key;
   }
 
-  /** Returns when all vote and agree. */
+  /** Starts the group, and waits until all nodes vote and agree on the leader. */
   static async start(options: LabOptions): Promise<Lab> {
     const key = randomBytes(24).toString("hex");
     const lab = new Lab(options, await mkdtemp(join(tmpdir(), "mpreg-consensus-")), key);
@@ -85,7 +85,7 @@ export class Lab {
     return this.#nodes.map(({ id }) => id);
   }
 
-  /** Of the nodes that run. */
+  /** URLs of the running nodes. */
   get urls(): string[] {
     return this.#nodes.filter((node) => node.process !== null).map(({ url }) => url);
   }
@@ -113,7 +113,7 @@ export class Lab {
     return global;
   }
 
-  /** Until every node votes, all know one leader, and a write through each is acknowledged. */
+  /** Waits until every node votes, all agree on the leader, and a write through each succeeds. */
   async whole(): Promise<void> {
     const { voters } = this.options;
     await until("all vote, and know one leader", async () => {
@@ -144,7 +144,7 @@ export class Lab {
     return response.ok;
   }
 
-  /** As an administrator. @returns the status. */
+  /** Sends a POST with an admin token and returns the status. */
   async post(id: string, path: string): Promise<number> {
     const response = await fetch(`${this.urlOf(id)}${path}`, {
       method: "POST",
@@ -164,7 +164,7 @@ export class Lab {
     node.process = null;
   }
 
-  /** SIGTERM, as an operator does it: the node says goodbye. Returns when it has ended. */
+  /** Shuts a node down with SIGTERM and waits for it to exit. */
   async shutDown(id: string): Promise<void> {
     const node = this.#node(id);
     const { process: parent } = node;
@@ -233,7 +233,7 @@ export class Lab {
     ].join("\n");
   }
 
-  /** Until it answers; whether it agrees with the others is `whole`'s to say. */
+  /** Starts a node and waits until it responds. `whole` waits until it has also joined the group. */
   async #run(node: Node): Promise<void> {
     const [first] = this.#nodes;
     const seed = first?.proxy ? `http://127.0.0.1:${first.proxy.port}` : first?.url;
@@ -272,7 +272,7 @@ export class Lab {
 
 class Ended extends Error {}
 
-/** Asks until it is so; a question that fails is asked again, and the last reason is told. */
+/** Polls until `ask` returns true. Errors are retried, and a timeout reports the last one. */
 export async function until(what: string, ask: () => Promise<boolean>): Promise<void> {
   const deadline = Date.now() + PATIENCE_MS;
   for (let last: unknown; ; ) {

@@ -6,27 +6,27 @@ export interface Job {
   readonly what: "put" | "get" | "get-stale" | "etcd-put" | "etcd-get";
   /** Default: HTTP/1.1 with one connection per client. */
   readonly via?: Via;
-  /** Client i asks at the i-th of them, and round again. */
+  /** Clients are assigned to these URLs round-robin. */
   readonly urls: readonly string[];
   readonly token: string | null;
   readonly clients: number;
-  /** Of each client, after an answer. */
+  /** Each client's pause after a response. */
   readonly pauseMs: number;
   readonly warmUpMs: number;
   readonly measureMs: number;
-  /** Of all clients together, after the warm-up; null: as many as there is time for. */
+  /** Maximum requests of all clients after the warm-up. Null means no limit. */
   readonly most: number | null;
 }
 
 export interface JobResult {
-  /** Of what was done, in milliseconds. */
+  /** Latencies of the successful requests, in milliseconds. */
   readonly latencies: readonly number[];
-  /** Why how many were not. */
+  /** Number of failed requests, by reason. */
   readonly failures: Readonly<Record<string, number>>;
   readonly elapsedMs: number;
-  /** The longest time in which nothing was done. */
+  /** The longest time without a successful request. */
   readonly longestGapMs: number;
-  /** Of the generator itself, warm-up and all. */
+  /** CPU time of the generator itself, including the warm-up. */
   readonly cpuMs: number;
 }
 
@@ -39,7 +39,7 @@ export class Generator {
     this.#ended = new Promise((_, reject) => {
       this.#child.once("exit", (code) => reject(new Error(`the load generator ended with ${code}`)));
     });
-    // Told to whoever waits for a result; an end that nobody waits for is the ordinary one.
+    // The process's exit is an error only while a job is waiting for its result.
     this.#ended.catch(() => undefined);
   }
 

@@ -1,4 +1,4 @@
-/** What is measured of one group: each gives rows of its table. */
+/** The measurements of one group. Each returns rows of the result table. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { median, quantile, span } from "../table.ts";
 import { type Lab, type LabOptions, until } from "./lab.ts";
@@ -7,7 +7,7 @@ import { failuresOf, type Generator, type Job, type JobResult } from "./load.ts"
 export type Row = readonly (string | number)[];
 
 export interface Effort {
-  /** Sequential writes, and kills. */
+  /** Numbers of sequential writes and of leader kills. */
   readonly writes: number;
   readonly kills: number;
   readonly transfers: number;
@@ -19,7 +19,7 @@ export interface Effort {
 const READERS = 64;
 const SEQUENTIAL_MS = 30_000;
 const WARM_UP_MS = 500;
-/** At each surviving edge, after a write that failed. */
+/** Delay before a failed write is retried at a surviving edge. */
 const TRY_AGAIN_MS = 5;
 const PATIENCE_MS = 60_000;
 const HOUR_MS = 3_600_000;
@@ -52,7 +52,7 @@ function job(lab: Lab, what: Job["what"], urls: readonly string[], clients: numb
   };
 }
 
-/** A time, and as a multiple of the round trip where there is one. */
+/** Formats a duration, also as a multiple of the round-trip time if that is not zero. */
 export function against(ms: number, rttMs: number): string {
   return rttMs === 0 ? "-" : (ms / rttMs).toFixed(2);
 }
@@ -185,7 +185,7 @@ const WRITERS = 8;
 const TRANSFER_MS = 4_000;
 const UNDISTURBED_MS = 1_000;
 
-/** The leader is asked to go while clients write at the other edges. */
+/** Measures a planned leader change while clients write at the other edges. */
 export async function transfer(lab: Lab, generator: Generator, effort: Effort): Promise<Row[]> {
   const drains = (await lab.post(await lab.leader(), "/admin/drain")) < 300;
   if (drains) await lab.post(await lab.leader(), "/admin/undrain");

@@ -3,15 +3,15 @@ import { DurableObject } from "cloudflare:workers";
 import { Hono } from "hono";
 
 interface Bindings {
-  /** What the route answers. */
+  /** The constant response body. */
   readonly CONSTANT: string;
-  /** With which headers, where they are asked for. */
+  /** Headers to add to the response on request. */
   readonly HEADERS: string;
   /** Where the pass-through goes. */
   readonly ORIGIN: string;
 }
 
-/** The local configuration binds one. */
+/** The local runtime's configuration requires this class. */
 export class HubObject extends DurableObject {}
 
 const app = new Hono<{ Bindings: Bindings }>();

@@ -3,7 +3,7 @@ import { connect } from "node:net";
 
 export interface Load {
   readonly requests: number;
-  /** Other than 2xx. */
+  /** Number of responses with a status other than 2xx. */
   readonly refused: number;
   readonly elapsedMs: number;
   readonly latenciesMs: readonly number[];

@@ -9,7 +9,7 @@ import { workerdConfig } from "../../../infra/local/workerd-config.ts";
 import { listening, startWorkerd, type WorkerdProcess } from "../../../infra/local/workerd-process.ts";
 
 const HOST = "127.0.0.1";
-/** Of the kernel's clock: `getconf CLK_TCK`. */
+/** Length of a kernel clock tick (`getconf CLK_TCK`). */
 const TICK_MS = 10;
 
 export interface WorkerOptions {

@@ -1,6 +1,11 @@
-/** A machine as text: equal for machines from which the same can happen. Under a renaming of the hubs, too. */
+/**
+ * Serialises a replica canonically, so that replicas with the same behaviour have the same text. Hubs can be renamed.
+ */
 
-/** One epoch is the least election time-out, and a heartbeat. So short that log time, in whole milliseconds, stands still. */
+/**
+ * Both the minimum election timeout and the heartbeat interval. It is so short that log time, in whole milliseconds,
+ * never advances.
+ */
 export const EPOCH_MS = 2 ** -10;
 
 /** New names by index: hub `i` becomes hub `renaming[i]`. */
@@ -23,7 +28,7 @@ const OMITTED = new Set([
 const SETS = new Set(["voters", "outgoing", "learners", "proposers"]);
 /** Deadlines for which it only matters whether they are set, because their owner has no other deadline. */
 const WHETHER = new Set(["_electionAt"]);
-/** Every other point in time, by how far it is: two epochs ago is long ago for every rule. */
+/** Other timestamps are serialised relative to now. No rule distinguishes ages above two epochs. */
 const WHEN = /At$|^until$/;
 
 export class Canonical {
@@ -82,7 +87,7 @@ export class Canonical {
   }
 }
 
-/** Every text once, by number. */
+/** Assigns a number to each distinct text. */
 export class Texts {
   readonly #numbers = new Map<string, number>();
 

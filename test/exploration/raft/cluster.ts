@@ -1,4 +1,4 @@
-/** A few replicas of one group and what is on its way between them, as a machine that can be explored. */
+/** An explorable model of one group's replicas and their messages in flight. */
 import type { HubId } from "../../../hub-core/common/types.ts";
 import { type Configuration, type Entry, encodeEntry, type Replica } from "../../../hub-core/wire/log.ts";
 import type { Machine, Successor } from "../machine.ts";
@@ -8,7 +8,7 @@ import { type History, judge, NOTHING_YET } from "./promises.ts";
 import { type Outcome, type ReplicaEvent, type ReplicaState, Replicas } from "./replicas.ts";
 import type { Scenario } from "./scenarios.ts";
 
-/** How often something may still happen. */
+/** The remaining budget for each kind of action. */
 export interface Left {
   readonly proposals: number;
   readonly changes: number;
@@ -21,7 +21,7 @@ export interface Left {
 
 export interface Cluster {
   readonly replicas: readonly ReplicaState[];
-  /** Numbers of messages, in order; what is never delivered was lost. */
+  /** Ids of the messages in flight, sorted. A message that is never delivered counts as lost. */
   readonly network: readonly number[];
   readonly left: Left;
   readonly history: History;
@@ -66,7 +66,7 @@ export class RaftGroup implements Machine<Cluster> {
     yield* this.#deliveries(cluster);
   }
 
-  /** The least over all renamings: of the replicas first, for that decides nearly always. */
+  /** Returns the smallest key over all renamings of hubs. Replicas are compared first, which nearly always decides. */
   key({ replicas, network, left, history }: Cluster): string {
     const { messages } = this.replicas;
     let least = "";
@@ -96,7 +96,8 @@ export class RaftGroup implements Machine<Cluster> {
     return broken;
   }
 
-  // ── What can happen ──────────────────────────────────────────────────────────────────────────────────────────────────
+  // ── Actions
+  // ──────────────────────────────────────────────────────────────────────────────────────────────────────────
 
   *#ofLeader(cluster: Cluster, self: HubId): Iterable<Successor<Cluster>> {
     const { left } = cluster;
@@ -247,7 +248,7 @@ export class RaftGroup implements Machine<Cluster> {
     return this.#settle(cluster, [outcome], action, spent);
   }
 
-  /** One action, in which several may have done something; once for each way in which too full a link may lose something. */
+  /** Completes an action. It produces one successor for each message that an overfull link could drop. */
   #settle(
     before: Cluster,
     outcomes: readonly Outcome[],

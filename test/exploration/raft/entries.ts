@@ -1,4 +1,4 @@
-/** Entries of logs, each once by number. */
+/** Assigns a number to each distinct log entry. */
 import type { StoredLog } from "../../../hub-core/common/outbox.ts";
 import type { Raft } from "../../../hub-core/consensus/raft/index.ts";
 import { decodeEntry, type Entry } from "../../../hub-core/wire/log.ts";

@@ -15,7 +15,7 @@ import { MUTANTS } from "./mutants.ts";
 import { openRaft } from "./opened.ts";
 import { AS_THEY_ARE, SCENARIOS, type Scenario, SMALL } from "./scenarios.ts";
 
-/** About two gigabytes. */
+/** Default limit on states, which take about two gigabytes. */
 const MOST_STATES = 3_000_000;
 
 const { values, positionals } = parseArgs({
@@ -44,7 +44,7 @@ export interface Verdict {
   readonly states: number;
   readonly transitions: number;
   readonly depth: number;
-  /** That were broken, and by how many actions at least. */
+  /** The violated safety properties. */
   readonly promises: readonly string[];
   readonly actions: number;
 }

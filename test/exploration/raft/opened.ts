@@ -1,8 +1,6 @@
 /**
- * The real machine, with its private fields readable: the source text is changed as it is loaded: privacy, and three constants that are too large for a small
- * machine. So the key of a
- * state holds every field there is, one that is added tomorrow too, and the machine needs no accessor for it. Before anything of
- * hub-core is imported.
+ * Rewrites the Raft source at load time, to make private fields readable and to shrink three constants. A state's key
+ * then covers every field, including future ones. It must run before hub-core is imported.
  */
 import { registerHooks } from "node:module";
 import { join } from "node:path";
@@ -14,7 +12,7 @@ const ROOT = join(import.meta.dirname, "../../..");
 const urlOf = (path: string): string => pathToFileURL(join(ROOT, path)).href;
 const RAFT = urlOf("hub-core/consensus/raft/");
 
-/** A small machine sends little at once: what takes two appends in a real group must take two here. */
+/** Limits the entries per append, so that the short logs of a model also need several appends. */
 function entriesPerAppend(limit: number): Planted {
   return {
     name: "entries per append",
@@ -24,7 +22,7 @@ function entriesPerAppend(limit: number): Planted {
   };
 }
 
-/** News of a commit come before the next heartbeat here as they do there. */
+/** Keeps the commit broadcast earlier than the next heartbeat, as it is in production. */
 const COMMIT_BROADCAST_SOONER: Planted = {
   name: "commit broadcast sooner",
   file: "hub-core/consensus/raft/leadership.ts",
@@ -32,7 +30,7 @@ const COMMIT_BROADCAST_SOONER: Planted = {
   replace: `const COMMIT_BROADCAST_MS = ${EPOCH_MS / 4};`,
 };
 
-/** How long a new leader waits for its first answers does not decide what can happen, and makes many states of one. */
+/** Shortens a new leader's first quorum check. A longer wait adds many states but no behaviour. */
 const QUORUM_CHECK_SOONER: Planted = {
   name: "quorum check sooner",
   file: "hub-core/consensus/raft/leadership.ts",

@@ -4,9 +4,9 @@ import { Canonical, HUBS, type Renaming } from "./canonical.ts";
 import type { ReplicaState, Replicas, View } from "./replicas.ts";
 
 interface Committed {
-  /** Its number. */
+  /** The entry's id. */
   readonly entry: number;
-  /** In which it was known to be committed first. */
+  /** The term in which the entry was first known to be committed. */
   readonly term: number;
 }
 
@@ -89,7 +89,7 @@ function committedBy(
   return committed;
 }
 
-/** By the configuration in force; a follower counts by one of those in its log from there on. */
+/** Whether a quorum of an applicable configuration has stored the entry. */
 function isDurable(all: Replicas, replicas: readonly ReplicaState[], by: ReplicaState, at: number): boolean {
   const has = ({ hubId }: Replica): boolean => {
     const there = replicas[HUBS.indexOf(hubId as (typeof HUBS)[number])];
@@ -99,8 +99,8 @@ function isDurable(all: Replicas, replicas: readonly ReplicaState[], by: Replica
 }
 
 /**
- * The configurations by which the entry may have been counted. A leader counts by its last one. It ends a joint one once that is
- * committed, perhaps in the same step: what stands before that end was counted by the joint one. A follower counts by any that it has.
+ * The configurations under which the entry may have been committed. A leader uses its latest one, or the joint one that
+ * it ended in the same step. A follower may use any in its log.
  */
 function inForce({ entries }: Replicas, { role, log }: View, at: number): Configuration[] {
   const all = log.flatMap((number, place) => {
@@ -117,7 +117,7 @@ function inForce({ entries }: Replicas, { role, log }: View, at: number): Config
   return counted.map(({ configuration }) => configuration);
 }
 
-/** Counted here once more, for the machine's own count is what is judged. */
+/** Counts the majority independently of the code under test. */
 function isStoredByMajorities({ voters, outgoing }: Configuration, has: (member: Replica) => boolean): boolean {
   return [voters, ...(outgoing ? [outgoing] : [])].every((set) => 2 * set.filter(has).length > set.length);
 }

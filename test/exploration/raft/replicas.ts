@@ -1,6 +1,6 @@
 /**
- * Replicas, each state of one once: a replica is a function of what happened to it, so what an event does in a state is found out
- * once, on the real machine, and looked up from then on. A machine is got to a state by what first led there, since its start.
+ * Memoises replica transitions. Each event runs on the real code once per state, which is rebuilt by replaying the
+ * events that first led to it.
  */
 import { contextAt } from "../../../hub-core/common/context.test-helper.ts";
 import type { StoredLog } from "../../../hub-core/common/outbox.ts";
@@ -15,14 +15,14 @@ import { Recorder } from "./recorder.ts";
 
 export type ReplicaEvent =
   | { readonly kind: "receive"; readonly carried: Carried }
-  /** The next deadline is there. */
+  /** The next timer fires. */
   | { readonly kind: "time-out" }
-  /** As long as an election time-out at least takes, and no deadline is past. */
+  /** The minimum election timeout passes without a timer firing. */
   | { readonly kind: "silence" }
   | { readonly kind: "propose"; readonly proposer: HubId; readonly number: number }
   | { readonly kind: "configure"; readonly configuration: Configuration }
   | { readonly kind: "transfer"; readonly to: HubId }
-  /** All but what is stored is lost. */
+  /** The replica loses everything that is not stored. */
   | { readonly kind: "restart" };
 
 /** The part of a replica's state that the invariants inspect. */
@@ -52,7 +52,7 @@ export interface ReplicaState {
   readonly text: string;
   /** The id of the canonical text under each permutation of the hubs. */
   readonly texts: readonly number[];
-  /** How it was reached: first, and a few times more. Null: all begins with it. */
+  /** The first few transitions that led to this state. Null marks an initial state. */
   readonly ways: (Way | null)[];
   readonly stored: StoredLog;
   readonly outcomes: Map<string, readonly [ReplicaEvent, Outcome]>;
@@ -66,7 +66,7 @@ interface Way {
 export interface Outcome {
   readonly to: ReplicaState;
   readonly sent: readonly Carried[];
-  /** Promises of one replica alone that this step broke. */
+  /** Single-replica invariants that this step violated. */
   readonly broken: readonly string[];
 }
 
@@ -76,7 +76,7 @@ interface Running {
   now: number;
 }
 
-/** Every draw the same: how long a time-out is does not decide what can happen, for any may be the next. */
+/** A constant random source. Timeout lengths do not matter, because any timer may fire next. */
 const HALF = { float: () => 0.5 } as Random;
 const TIMING = { heartbeatMs: EPOCH_MS, electionMs: EPOCH_MS, quietAfterMs: Number.POSITIVE_INFINITY };
 export const GROUP = "group";

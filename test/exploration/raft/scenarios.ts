@@ -7,26 +7,26 @@ export interface Scenario {
   readonly idea: string;
   /** The replicas' initial stored states. A replica without a log is not a member yet. */
   readonly beginning: readonly Start[];
-  /** A candidate for a later one does not start. */
+  /** No election starts beyond this term. */
   readonly lastTerm: number;
   readonly proposals: number;
   /** Which replica proposes the commands. A proposing follower also receives acknowledgements. */
   readonly proposer: "leader" | "follower";
   readonly change: Change;
-  /** Starts from what is stored. */
+  /** Maximum number of restarts from storage. */
   readonly crashes: number;
   readonly duplicates: number;
-  /** Time-outs of leaders. */
+  /** Maximum number of leader timer events. */
   readonly heartbeats: number;
   readonly transfers: number;
   /** With `at-once`, a whole pre-vote is a single atomic action. */
   readonly preVote: "at-once" | "step-by-step";
   /** Maximum number of election timeouts with step-by-step pre-votes. Otherwise the term limit bounds them. */
   readonly timeouts: number;
-  /** Messages on their way from one to another at a time; of more, any may be the one that is lost. */
+  /** Maximum messages in flight per direction. Beyond it, any one of them may be dropped. */
   readonly perLink: number;
   readonly entriesPerAppend: number;
-  /** Also messages that nobody will heed: else they are taken away, which is so for a machine that does not heed them. */
+  /** Keep outdated messages in flight. They are normally dropped, because a correct replica ignores them. */
   readonly keepSpent: boolean;
   readonly renamings: readonly Renaming[];
 }
@@ -38,7 +38,7 @@ export interface Start {
   readonly log: readonly number[];
 }
 
-/** One change and what follows from it: a newcomer learns and is promoted; the third goes; all but the first go. */
+/** The membership change: add and promote a learner, remove the third voter, or remove all but the first. */
 export type Change = "none" | "add" | "remove" | "shrink";
 
 export const AS_THEY_ARE: readonly Renaming[] = [[0, 1, 2, 3]];

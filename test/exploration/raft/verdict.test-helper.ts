@@ -1,4 +1,4 @@
-/** Explorations in processes of their own, each with the machine loaded as it wants it. */
+/** Runs each exploration in its own process, because each patches the source differently. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

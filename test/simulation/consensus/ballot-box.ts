@@ -63,7 +63,7 @@ export class BallotBox {
       const ballot: Ballot = { halves, threshold, expiresAt, votes: new Map(), verdict: "pending" };
       this.#ballots.set(operation.proposalId, ballot);
       this.#open.add(operation.proposalId);
-      // The commit of the log is as good as its votes, where no more of them are asked for.
+      // The log commit replaces explicit votes if the proposal needs no more votes than the commit.
       const byCommit = halves.every(
         ({ size }) => commitVotes(size, threshold) <= commitVotes(size, configuration.threshold),
       );
@@ -89,7 +89,7 @@ export class BallotBox {
         `${who} knows ${standing.proposal_id}, which is not in the log of ${this.#group}`,
       );
     const { state, reason, votes } = standing;
-    // Agreed, it is written, if its precondition still holds.
+    // An approved proposal is written only if its precondition still holds.
     const verdict =
       state === "committed" || (state === "rejected" && reason !== "outvoted")
         ? "agreed"

@@ -40,7 +40,7 @@ export class Groups {
     return this.#byId.get(group);
   }
 
-  /** What the present storage of `hub` holds of `group`; undefined while it holds nothing. */
+  /** Returns the hub's stored replica of `group`, or undefined if it has none. */
   stored(hub: SimHub, group: GroupId): StoredReplica | undefined {
     return this.#current.get(keyOf(hub, group));
   }
@@ -54,8 +54,8 @@ export class Groups {
   }
 
   /**
-   * Whether its group would still be able to commit without what `hub` holds: the loss of more than that is beyond what is
-   * promised. Judged by every configuration that any storage holds.
+   * Whether the group could still commit without this hub's storage, under every stored configuration. Larger losses
+   * are outside the guarantees.
    */
   mayLose(hub: SimHub): boolean {
     return this.all().every(({ members, replicas }) => {
@@ -155,7 +155,7 @@ export class Groups {
     this.#votedForNewer(stored, group, votedFor);
   }
 
-  /** Only for a log that is no older than one's own (§5.4.1). */
+  /** Checks that a vote went to a candidate whose log is at least as up to date (Raft §5.4.1). */
   #votedForNewer(stored: StoredReplica, group: GroupRecord, { hubId, replica }: Replica): void {
     const theirs = group.replicas.find(
       (one) => one.hub.id === hubId && one.replica === replica && one.term === stored.term,

@@ -73,7 +73,7 @@ export class Ledger {
     return this.configuredAt(index).configuration;
   }
 
-  /** With the index of its own entry. */
+  /** Returns the configuration in effect at `index`, with the index of its entry. */
   configuredAt(index: number): Configured {
     return this.#configurations.findLast((one) => one.index <= index) ?? { index: 0, configuration: NOBODY };
   }

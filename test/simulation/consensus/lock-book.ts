@@ -1,4 +1,4 @@
-/** Leases and fencing tokens by a second reading of the log: a token only grows, and a lease has its whole time. */
+/** Checks independently from the log that fencing tokens only grow and that leases last their full TTL. */
 import type { Reply } from "../../../hub-core/common/problem.ts";
 import type { DurationMs, GroupId, Millis } from "../../../hub-core/common/types.ts";
 import type { GroupState } from "../../../hub-core/consensus/index.ts";

@@ -1,4 +1,4 @@
-/** How many it takes, by a second, plain reading of the design: what the hubs compute is judged by it. */
+/** An independent implementation of the quorum rules, against which the hubs are checked. */
 import type { Configuration, Replica } from "../../../hub-core/wire/log.ts";
 
 const MILLION = 1_000_000;
@@ -21,7 +21,7 @@ export function halvesOf({ voters, outgoing }: Configuration): readonly (readonl
   return outgoing === null ? [voters] : [voters, outgoing];
 }
 
-/** A set of which fewer than it takes are so; null when all have enough. */
+/** Describes a voter set that lacks a quorum, or returns null if all have one. */
 export function shortOf(
   configuration: Configuration,
   needed: (voters: number) => number,

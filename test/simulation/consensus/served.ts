@@ -1,4 +1,4 @@
-/** Whether a group was well enough, for as long as a request took, that the request had to succeed, however slow its hubs were. */
+/** Decides whether a group was healthy enough during a request that the request had to succeed. */
 import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
 import { timingOf } from "../../../hub-core/hub/agreement.ts";
 import { reunionBound } from "../bounds.ts";

@@ -60,7 +60,7 @@ export class StoredReplica {
     return index <= this.snapshotIndex || this.#terms[index] === term;
   }
 
-  /** The latest, committed or not. */
+  /** The latest configuration, committed or not. */
   get configuration(): Configuration | undefined {
     return this.#configurations.at(-1)?.configuration;
   }

@@ -1,6 +1,6 @@
 /**
- * Clients of each region ask for one service, as many as its clusters can carry in part, by way of edges that decide from mirrored
- * catalogs. Regions are lost and come back meanwhile, and no cluster may have to carry more than it can while others have room.
+ * Simulates client traffic through edges while regions fail and return. No cluster may be overloaded while others have
+ * free capacity.
  */
 import { OVERFLOW_UP_TO } from "../../../hub-core/common/fullness.ts";
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
@@ -19,10 +19,10 @@ const SAMPLES = 100;
 const JUDGED = 40;
 /** Fuller than this on average, clusters have no room for others: `hub-core/common/fullness.ts`. */
 const ROOM = OVERFLOW_UP_TO;
-/** After there was none, clusters get used to having room again. */
+/** Time allowed for loads to settle after a general overload. */
 const RELIEF_MS: DurationMs = 120_000;
 const SERVERS_PER_REGION = 2;
-/** The first clients come one after another, as they do. */
+/** Initial traffic ramps up over this period. */
 const ARRIVE_WITHIN_MS: DurationMs = 30_000;
 const FIRST_LOSS_MS: DurationMs = 100_000;
 const LOSS_EVERY_MS: DurationMs = 150_000;

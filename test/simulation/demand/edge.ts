@@ -44,7 +44,7 @@ export class Edge {
     return this.#held?.mirror.cluster(clusterId) !== undefined;
   }
 
-  /** Where the request was served; null when nobody did. `take`: whether a cluster listens. */
+  /** Returns the cluster that served the request, or null. `take` reports whether a cluster accepts it. */
   send(question: RouteQuestion, take: (clusterId: string) => boolean): RouteAnswer["chosen"] | null {
     this.requests += 1;
     this.#budget.earn(this.#world.clock.now);

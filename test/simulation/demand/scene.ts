@@ -1,4 +1,4 @@
-/** A federation whose only trouble is what its clients ask for: for tests and benchmarks that look at loads alone. */
+/** A fault-free federation with client traffic, for tests and benchmarks of load balancing. */
 
 import { Agreement } from "../convergence.ts";
 import { Theatre } from "../faults/fault.ts";

@@ -39,7 +39,7 @@ export class Server {
     return this.isUp;
   }
 
-  /** A moment has passed. */
+  /** Records the load of the current tick. */
   measure(): void {
     const load = this.#carried / CAPACITY;
     this.loads.push(load);
@@ -47,7 +47,7 @@ export class Server {
     this.#carried = 0;
   }
 
-  /** Over the last `moments`. */
+  /** Mean load over the last `moments` ticks. */
   meanLoad(moments: number): number {
     return mean(this.loads.slice(-moments));
   }

@@ -1,4 +1,4 @@
-/** Clusters that are ill and well by turns, every second, beside one that is well until it falls ill for good: what others hear of them. */
+/** Measures the published state changes of clusters that flap every second, and of one that fails once. */
 import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
 import { Agreement } from "../convergence.ts";
 import { realHubs } from "../hub-kind.ts";

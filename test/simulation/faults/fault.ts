@@ -1,4 +1,4 @@
-/** A fault strikes the world at a moment and sees to its own end. */
+/** The interface of a fault. Each fault schedules its own recovery. */
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
 import type { SimHub } from "../sim-hub.ts";

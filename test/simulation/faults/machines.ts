@@ -31,7 +31,7 @@ export const slowDisk: Fault = {
   },
 };
 
-/** Pauses that everyone must bear, but that are long enough for its group to elect another leader. */
+/** Pauses a coordinator within the pause tolerance, but long enough for its group to elect another leader. */
 export const falteringCoordinator: Fault = {
   name: "faltering-coordinator",
   strike: (theatre) => {

@@ -1,4 +1,4 @@
-/** Cuts between sets of hubs: both ways, one way, or with a bridge of hubs that still hear both sides. */
+/** Network partitions: symmetric, one-way, or with some hubs that still reach both sides. */
 import type { DurationMs } from "../../../hub-core/common/types.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";
@@ -111,7 +111,7 @@ function across(from: readonly SimHub[], to: readonly SimHub[]): Pair[] {
   return from.flatMap((a) => to.map((b): Pair => [a, b]));
 }
 
-/** From what comes in, from where it goes out to, or from both. */
+/** Cuts a hub's incoming traffic, its outgoing traffic, or both. */
 function cutOff(theatre: Theatre, hub: SimHub, longest?: DurationMs): boolean {
   const others = theatre.world.hubs.filter((other) => other !== hub);
   const inwards = across(others, [hub]);

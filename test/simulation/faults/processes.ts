@@ -31,7 +31,7 @@ export const silentDeath: Fault = {
   strike: (theatre) => dieAndReturn(theatre, "silent", false),
 };
 
-/** Long enough for another to take its place. */
+/** Kills a coordinator for long enough that another hub takes over. */
 export const coordinatorLoss: Fault = {
   name: "coordinator-loss",
   strike: (theatre) => {
@@ -59,7 +59,7 @@ export const eviction: Fault = {
   strike: (theatre) => {
     const hub = theatre.victim();
     if (!hub) return false;
-    // No trouble to anyone else: it is back at once, and nobody may have taken it for dead.
+    // An evicted hub restarts immediately, so no other hub may declare it failed.
     theatre.world.evict(hub);
     return true;
   },

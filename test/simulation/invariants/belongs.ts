@@ -3,8 +3,8 @@ import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
 /**
- * Whether `observer`, of the same group, has to take the hub for a member: by its own place, or once it has stood in for its parent for
- * longer than `grace`.
+ * Whether `observer` must list the hub as a member of the group, either as a regular one or as an acting coordinator of
+ * more than `grace`.
  */
 export function belongs(world: World, observer: SimHub, hub: SimHub, group: GroupId, grace: DurationMs): boolean {
   if (group === upGroupOf(hub.identity) || group === downGroupOf(hub.identity)) return true;

@@ -34,7 +34,7 @@ export function consensusSupport(): Invariant {
           alone.delete(key);
           continue;
         }
-        // Frozen, it could not know.
+        // Time spent frozen does not count, because the hub could not notice its isolation.
         const since = Math.max(alone.get(key) ?? world.clock.now, hub.frozenUntil);
         alone.set(key, since);
         const late = world.marks.count("fault:late-timers") > 0 ? LATE_MS : 0;

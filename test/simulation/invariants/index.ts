@@ -21,7 +21,7 @@ import { withinLimits } from "./within-limits.ts";
 
 export type { Invariant } from "./invariant.ts";
 
-/** Fresh ones for each run: they remember. */
+/** Creates new instances for each run, because invariants keep state. */
 export function allInvariants(groups: Groups): Invariant[] {
   return [
     withinLimits(),

@@ -1,6 +1,6 @@
 /**
- * Between two hubs that were at peace for long, nobody turns `failed` at all: not with up to a fifth of the frames lost, and not after
- * a pause within the tolerance.
+ * Two hubs without recent faults never declare each other failed, even with 20 % frame loss or a pause within the
+ * tolerance.
  */
 import { reunionBound } from "../bounds.ts";
 import { Violation } from "../failure.ts";

@@ -1,4 +1,4 @@
-/** Once a hub has seen a cluster's tombstone, only a record of a higher incarnation may stand in its place. */
+/** Once a hub has seen a cluster's tombstone, only a record with a higher incarnation may replace it. */
 import type { HubId } from "../../../hub-core/common/types.ts";
 import { Violation } from "../failure.ts";
 import type { World } from "../world.ts";

@@ -11,7 +11,7 @@ import type { World } from "../world.ts";
 import type { Invariant } from "./invariant.ts";
 
 const NAME = "region-stays-joined";
-/** What was written this long ago must have arrived. */
+/** Records older than this must have reached every hub. */
 const LAG_MS: DurationMs = 6_000;
 
 export function regionStaysJoined(): Invariant {

@@ -2,7 +2,7 @@
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";
 
-/** An element that a hub has had and has not any more was removed, and nobody adds it again. */
+/** A set element that a hub has seen removed never reappears. */
 export function noReturn(): Invariant {
   const name = "state-no-return";
   /** By hub and run, then `key element`: whether it is there. */

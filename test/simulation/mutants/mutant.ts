@@ -1,10 +1,10 @@
 /** A line of the source, and what it becomes. */
 export interface Planted {
-  /** What the hub does wrong. */
+  /** Describes the bug. */
   readonly name: string;
   /** From the root of the repository. */
   readonly file: string;
-  /** Must stand in the file exactly once, so that a mutant that no longer applies is noticed. */
+  /** The source text to replace. It must occur exactly once, so that an outdated mutant is noticed. */
   readonly find: string;
   readonly replace: string;
 }

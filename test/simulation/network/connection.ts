@@ -9,7 +9,7 @@ export interface End {
   run: number;
   link: LinkId;
   readonly direction: "out" | "in";
-  /** No socket: each frame is a request, and only its failure tells that the other end is gone. */
+  /** True for a link over HTTP POST, where only a failed request reveals that the peer is gone. */
   readonly posted: boolean;
   open: boolean;
   /** Nothing that leaves here arrives, the end of the link included, though the path is whole. */

@@ -111,7 +111,7 @@ export class Network {
     }
   }
 
-  /** Closes one end; the other hears of it behind the frames that are under way, if at all. */
+  /** Closes one end. The other end learns of it after the frames in flight, if the path is open. */
   close(hub: SimHub, link: LinkId): void {
     const end = hub.ends.get(link);
     if (!end) return;

@@ -3,11 +3,11 @@ import type { Json } from "../../../hub-core/common/types.ts";
 import type { EventualValue } from "../../../hub-core/state/index.ts";
 import type { SimHub } from "../sim-hub.ts";
 
-/** Where a write was done, and in which life of that hub's storage: what a lost storage promised does not bind. */
+/** The hub and storage epoch that acknowledged a write. The write may be lost together with that storage. */
 export interface Place {
   readonly hub: SimHub;
   readonly epoch: number;
-  /** All living hubs were seen to have it. Then it binds whatever storage is lost. */
+  /** True once all live hubs had the write. It must then survive any storage loss. */
   isEverywhere: boolean;
 }
 
@@ -69,7 +69,10 @@ export class StateLedger {
     return known;
   }
 
-  /** Until what is given back is called, whatever is added to the set may be removed at once. */
+  /**
+   * Marks a deletion of the set as in progress until the returned function is called. It may remove concurrent
+   * additions.
+   */
   removing(key: string): () => void {
     for (const element of this.#sets.get(key)?.values() ?? []) element.removals += 1;
     this.#pending.set(key, (this.#pending.get(key) ?? 0) + 1);

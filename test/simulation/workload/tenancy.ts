@@ -29,7 +29,7 @@ export function beat(world: World, random: Random, each: Tenant): void {
   }
 }
 
-/** One change of heart or health. */
+/** Makes one random change to a tenant's registration or health. */
 export function change(world: World, random: Random, each: Tenant): void {
   const contact = contactOf(world, random, each);
   switch (random.below(6)) {
@@ -113,7 +113,7 @@ function setDraining(world: World, contact: SimHub, each: Tenant, draining: bool
   );
 }
 
-/** One question of a tenant at a time, for they are about each other. */
+/** Sends one request per tenant at a time, because each depends on the previous one. */
 function talk(
   world: World,
   contact: SimHub,

@@ -23,7 +23,7 @@ export interface Tenant {
   removed: boolean;
   /** The last acknowledged draining state, or null if it is unknown. */
   draining: boolean | null;
-  /** A question of its is being answered. */
+  /** True while one of the tenant's requests is in flight. */
   busy: boolean;
   /** One of its questions was never answered: it may have been acted upon, even much later. */
   doubtful: boolean;

@@ -23,9 +23,9 @@ export interface ClientParts {
   readonly histories: Histories;
   readonly times: AnswerTimes;
   readonly name: string;
-  /** Nothing new is begun any more. */
+  /** True once clients must start no more requests. */
   readonly resting: () => boolean;
-  /** Nor for the time being: a group that nobody asks anything falls silent. */
+  /** True during a temporary pause of all clients, which lets the group quiesce. */
   readonly idle: () => boolean;
 }
 

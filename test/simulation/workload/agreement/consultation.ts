@@ -18,11 +18,11 @@ const LOCK_CLIENTS = 2;
 /** All clients of a group pause about this often, for this long. */
 const BUSY_MS: DurationMs = 30_000;
 const IDLE_MS: DurationMs = 15_000;
-/** So many times as long now and then. */
+/** Occasional long pauses are this many times longer. */
 const LONG = 6;
 
 export interface Consultation {
-  /** Clients begin nothing any more. */
+  /** Stops clients from starting requests. */
   rest(): void;
   /** Once healed: a write at every hub of every group, then a read of every key. Null when all were answered well. */
   complaint(): string | null;

@@ -9,7 +9,7 @@ import type { World } from "../../world.ts";
 /** Beyond what the hub itself allows a request: for steps that are slow to come. */
 const MARGIN_MS: DurationMs = 2_000;
 
-/** `answered` hears null when nobody will answer any more. */
+/** Sends a request. `answered` gets null if the hub dies before it replies. */
 export function ask(
   world: World,
   hub: SimHub,
