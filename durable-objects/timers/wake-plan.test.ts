@@ -4,7 +4,7 @@ import { LATE_MS, NEAR_MS, planWake, SAFETY_NET_MS } from "./wake-plan.ts";
 
 const NOW = 1_000_000;
 const REST_MS = 9_000;
-/** The next one. */
+/** Time of the next beat. */
 const BEAT = 1_008_000;
 
 test("a hub without timers sets no clock at all", () => {
