@@ -165,7 +165,7 @@ test("RAFT-51: a rejected vote is not retried in a tight loop, even in a group o
   stage.start();
   stage.runUntil(() => isSettled(stage));
   const { state } = stage.of("a");
-  // As if every vote were refused: the ballot stays open, whatever this hub says.
+  // Simulate rejected votes, so that the ballot stays open however this hub votes.
   const open = [{ proposalId: "p", vote: "yes", reason: null, from: 0 }] as const;
   state.verdicts = () => open;
   const before = stage.of("a").raft.state.log.lastIndex;

@@ -203,7 +203,7 @@ test("RAFT-43: a recheck is scheduled only for a learner's catch-up or a failed 
 });
 
 const LATER = BOOTSTRAP_WAIT_MS;
-/** As `a`, the parent, sees it. */
+/** The founding voters as computed by the parent, `a`. */
 const founding = (named: string, others: readonly RosterMember[], waited: number, threshold = 600_000) => {
   const members = [member("a", { lineage: 0, isParent: true }), ...others];
   const first = foundingVoters({ hubId: "a", replica: 1 }, [...named], members, threshold, waited);

@@ -1,4 +1,4 @@
-/** What one hub does, seen from its neighbours. */
+/** Tests one hub's gossip through the messages that its neighbours receive. */
 
 import { expect, test } from "vitest";
 import { contextAt } from "../common/context.test-helper.ts";

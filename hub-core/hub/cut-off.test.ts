@@ -24,7 +24,7 @@ test("REG-75: an isolated region publishes when it was cut off, and clears that 
     expect(since).toBeGreaterThan(cutAt - 1_000);
     expect(since).toBeLessThanOrEqual(cutAt + 10);
   }
-  // The others still hear each other.
+  // The other hubs are still connected to each other.
   for (const id of ["g", "r-east"]) expect(cutOffSince(world, "l-east", id)).toBeNull();
   world.island = new Set();
   world.run(20_000);

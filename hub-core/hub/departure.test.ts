@@ -15,7 +15,7 @@ function hub(id: string): Hub {
   return world.hubs.get(id) as Hub;
 }
 
-/** Asks it to go, and waits until it has. */
+/** Shuts a hub down and waits until it has left. */
 function leave(id: string): Departed {
   shutdown(id);
   for (let i = 0; i < 200 && shutdown(id).state !== "left"; i++) world.run(100);

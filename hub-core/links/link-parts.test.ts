@@ -1,4 +1,4 @@
-/** What a link does with messages that are too large for a frame, or too new for the peer. */
+/** Tests messages that are too large for a frame or too new for the peer. */
 
 import fc from "fast-check";
 import { beforeEach, expect, test } from "vitest";
@@ -57,7 +57,7 @@ class End implements LinkOutbox {
   hear(frames: readonly Uint8Array[]): void {
     for (const bytes of frames) this.links.received(1, bytes, this.news, contextAt(0, this));
   }
-  /** What was queued, as frames. */
+  /** Returns the queued messages as frames. */
   said(): Uint8Array<ArrayBuffer>[] {
     this.links.flush(this);
     return this.frames.splice(0);
@@ -114,7 +114,7 @@ test("LINK-17: sending a message that the peer's version lacks fails and is coun
   old.hear(c.said());
   expect(old.heard()).toEqual([ping(1)]);
   expect(old.metrics.value("federation_frames_rejected_total", { reason: "undecodable" })).toBe(0);
-  // To one that knows it, it goes.
+  // The message is sent to a peer whose version supports it.
   expect(new StepContext(a.links, a.metrics, 0).send("b", relay(10, 1))).toBe(true);
   b.hear(a.said());
   expect(b.heard()).toEqual([relay(10, 1)]);

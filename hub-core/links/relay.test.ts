@@ -25,7 +25,7 @@ const VOTED: MessageOf<"raft-voted"> = {
  */
 function network(links: readonly (readonly [HubId, HubId])[], published: readonly HubId[] = []) {
   const swallowed = new Set<string>();
-  /** `a>b`: a asked b, and heard nothing since. */
+  /** `a>b` means that a's request to b is unanswered. */
   const silent = new Set<string>();
   let now = 0;
   const peersOf = (id: HubId) => links.flatMap(([a, b]) => (a === id ? [b] : b === id ? [a] : []));
@@ -218,14 +218,14 @@ test("RAFT-61: a relay also bypasses a silent link, unless there is no alternati
 
 test("RAFT-61: a linked peer that uses a relay is answered on both paths until it uses the link again", () => {
   const { ways, send, silent, swallowed } = network(TRIANGLE, ["a", "b", "c"]);
-  // What b says to a is lost on the way; what a says arrives.
+  // Drop messages from b to a, but not from a to b.
   swallowed.add("b>a");
   silent.add("a>b");
   send("a", "b");
   expect(ways("b", "a").sort()).toEqual(["b>a", "b>c", "c>a"]);
   swallowed.delete("b>a");
   silent.delete("a>b");
-  // a has not heard b by the link yet.
+  // a has not received anything from b on the link yet.
   expect(ways("a", "b").sort()).toEqual(["a>b", "a>c", "c>b"]);
   expect(ways("b", "a")).toEqual(["b>a"]);
   expect(ways("a", "b")).toEqual(["a>b"]);
@@ -236,7 +236,7 @@ test("RAFT-61: a relayed copy just after a direct message does not mark the link
   silent.add("a>b");
   send("a", "b");
   silent.delete("a>b");
-  // b says it both ways: by the link it comes first.
+  // b sends both directly and by relay, and the direct copy arrives first.
   expect(ways("b", "a").sort()).toEqual(["b>a", "b>c", "c>a"]);
   expect(ways("a", "b")).toEqual(["a>b"]);
   later(60_000);

@@ -41,7 +41,7 @@ test("ROUTE-56: changes within 50 ms are batched, and changes that edges do not 
   waits.tick({ now: GATHER_MS });
   expect(told.length).toBe(1);
   expect(told[0]?.[1].changes.length).toBeGreaterThan(0);
-  // As when a hub says that it carries more.
+  // A hub update that does not affect routing must not end the poll.
   ask("f", 100);
   catalog.putHub(hubView({ hubId: "h0", at: place }));
   waits.tick({ now: 200 });

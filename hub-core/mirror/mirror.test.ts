@@ -19,7 +19,7 @@ const PLACES = [
 const place = fc.constantFrom(...PLACES);
 const name = (prefix: string) => fc.nat(5).map((n) => `${prefix}${n}`);
 
-/** What may become of a catalog. */
+/** A random catalog change. */
 const change = fc.oneof(
   fc
     .record({ id: name("h"), at: place, state: fc.constantFrom("alive", "suspect", "failed") })
@@ -126,7 +126,7 @@ test("ROUTE-52: a snapshot in parts converges despite concurrent changes", () =>
     isCurrent = follower.hear(source.since(follower.request));
     if (isCurrent) break;
     expect(follower.mirror).toBe(null);
-    // One that was told, one that was not, one that is new, and one that goes.
+    // Change one cluster that was already sent and one that was not, add one and remove one.
     for (const i of [parts, 3 * PART_CLUSTERS - 1 - parts, 3 * PART_CLUSTERS + parts]) put(i, 0.5);
     catalog.removeCluster(`c${PART_CLUSTERS + parts}`);
   }

@@ -313,7 +313,7 @@ test("REG-26: every hub's registry status includes each region's summary", () =>
   const told = { hubs: 3, updated_at: "" };
   const one = [service("web", 2, 1, 100), service("api", 1, 1, null)];
   const expected = [
-    // The global hub stands in the first region.
+    // The global hub is in the first region.
     { ...told, region: "r1", hubs: 4, clusters: 2, healthy: 1, services: one },
     { ...told, region: "r2", clusters: 1, healthy: 0, services: [service("web", 1, 0, 0)] },
   ];

@@ -58,7 +58,7 @@ function workOf(metrics: Metrics): Work {
   };
 }
 
-/** What a question costs after a change, in work that follows the catalog. */
+/** Counts the cache updates that a route request causes after `change`. */
 function workAfter({ router, metrics }: Followed, change: () => void, question: Partial<RouteQuestion> = {}): Work {
   const before = workOf(metrics);
   change();
