@@ -16,7 +16,7 @@ test("a command that npx started ends in order when npx is told to stop", async 
     file,
     `cluster: { id: c, place: Paris, endpoints: ["${NOWHERE}"] }\nservices: [{ name: s, health: "${NOWHERE}" }]\n`,
   );
-  // As npm does it: the shell stays in between, and dies alone.
+  // As under npm, a shell is the command's parent, and only the shell is killed.
   const line = '"$0" "$@"; echo "ended $?"';
   const shell = spawn("sh", ["-c", line, process.execPath, COMMAND, "agent", "--config", file, "--url", NOWHERE], {
     env: { ...process.env, npm_command: "exec" },

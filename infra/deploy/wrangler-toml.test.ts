@@ -15,7 +15,7 @@ test("what is checked in is what the default topology says: npx --no-install mpr
   for (const [path, text] of Object.entries(written)) expect(readFileSync(join(ROOT, path), "utf8"), path).toBe(text);
 });
 
-/** Of a federation of one region. */
+/** Renders wrangler.toml for a federation with one region. */
 function rendered(region: string, more = ""): string {
   const text = `
 federation: { name: one, workers_subdomain: acme }

@@ -62,7 +62,7 @@ test("a file that cannot be written is named and stays as it was; one that would
   const { ino } = await stat(file);
   await writeWhole(file, Buffer.from("before"));
   expect((await stat(file)).ino).toBe(ino);
-  // In the way of the draft.
+  // Block the path of the temporary file.
   await mkdir(`${file}.${process.pid}.tmp`);
   expect(await refusal(writeWhole(file, "after"))).toContain(`${file} cannot be written: `);
   expect(await readText(file)).toBe("before");

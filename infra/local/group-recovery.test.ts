@@ -21,7 +21,7 @@ let home: string;
 let lines: string[];
 let storage: HubStorage;
 
-/** As a hub leaves its database: a log of the global group with `terms`, whose first entry names the voters. */
+/** Writes a hub database with a global log of these `terms`. Its first entry names the voters. */
 async function store(id: string, replica: number, voters: readonly string[], terms: readonly number[]): Promise<void> {
   const database = new DatabaseSync(databaseOf(storage, id));
   for (const file of (await readdir(MIGRATIONS)).filter((name) => name.endsWith(".sql")).sort())

@@ -12,7 +12,7 @@ let open: DatabaseSync[];
 const fileOf = (hub: string) => join(storage.home, "storage", storage.key, `${objectIdOf(storage.key, hub)}.sqlite`);
 const check = () => replaceDamaged(storage, (line) => lines.push(line));
 
-/** As the runtime leaves one behind: `closed` in order, or as it was when the process was killed. */
+/** Creates a database as the runtime leaves it after a clean stop (`closed`) or a kill. */
 function makeDatabase(file: string, closed = true): void {
   const database = new DatabaseSync(file);
   database.exec("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF; CREATE TABLE t (x); BEGIN");
@@ -74,7 +74,7 @@ test.each(damages)("a database that was %s is named and kept aside, and the othe
   ]);
   expect([existsSync(fileOf("hub-a")), existsSync(fileOf("hub-b"))]).toEqual([true, false]);
   expect([await check(), lines.length]).toEqual([["hub-b"], 1]);
-  // As long as the file is there, the hub is one that has lost data; but it is told once.
+  // The hub counts as having lost data while the damaged file exists, but that is logged only once.
   makeDatabase(fileOf("hub-b"));
   expect([await check(), lines.length]).toEqual([["hub-b"], 1]);
 });

@@ -6,7 +6,7 @@ const machine = (...taken: number[]): Machine => ({
   faultOf: (port) => Promise.resolve(taken.includes(port) ? "is in use" : null),
   handedOut: HANDED_OUT,
 });
-/** As a planet of ten regions asks for them. */
+/** The ports that a planet with ten regions requests. */
 const followers = (port: number) =>
   Array.from({ length: 112 }, (_, i) => ({ name: `p${i}`, preferred: port + (i < 22 ? i + 1 : 1_000 + i) }));
 

@@ -36,7 +36,7 @@ test("a hub counts as running only if its pid has not been reused", async () => 
   const [node, other] = [started("start-node"), started("something-else")];
   try {
     await Promise.all([once(node, "spawn"), once(other, "spawn")]);
-    // As in a container that was started again.
+    // Simulate a restarted container, in which process ids repeat.
     await announce(directory, hub("own"));
     for (const [id, { pid }] of Object.entries({ node, other }))
       await writeJson(join(directory, `${id}.json`), { ...introduced(hub(id)), pid });

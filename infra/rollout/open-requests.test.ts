@@ -18,7 +18,7 @@ afterEach(() => {
   vi.unstubAllGlobals();
 });
 
-/** As many calls as there are answers, the last one again and again. */
+/** Serves `answers` in order and then repeats the last one. */
 async function asked(...answers: readonly Answer[]) {
   let calls = 0;
   vi.stubGlobal("fetch", async () => answers[Math.min(calls++, answers.length - 1)]?.());

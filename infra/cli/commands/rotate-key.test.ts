@@ -16,7 +16,7 @@ afterEach(async () => {
   await rm(stateDir, { recursive: true });
 });
 
-/** As if these regions had been started now; the others are as they were. */
+/** The key with which each region was last started. */
 const started = new Map<string, string>();
 async function start(...regions: readonly string[]): Promise<void> {
   const { peerKey } = await loadSecrets(stateDir);

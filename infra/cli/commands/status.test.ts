@@ -43,7 +43,7 @@ const CONSENSUS: Record<string, unknown> = {
   "r-eu": { global: group({}), eu: group({ leader: null, survives: undefined }) },
 };
 
-/** As in a terminal of `columns`. */
+/** Returns the group table as printed in a terminal of this width. */
 async function groupsShown(columns: number, consensus = CONSENSUS): Promise<string[][]> {
   edge.says = ({ url }) => {
     if (url === "/api/registry/status") return [200, REGISTRY];

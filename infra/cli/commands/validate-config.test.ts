@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 const MAIN = join(import.meta.dirname, "../main.ts");
 const NODE =
   "node: { id: a, region: us-east, hub_tier: local, coordinates: { latitude: 1, longitude: 2 }, parent_hub: b }";
-/** What is wrong, the file, and what must be said of it. */
+/** Invalid files by description, each with its expected error. */
 const BROKEN = {
   orphan: [NODE.replace(", parent_hub: b", ""), "orphan:1:7: a local hub needs a parent: set node.parent_hub"],
   unknown: [
