@@ -1,4 +1,4 @@
-/** Edges that hand requests on to each other, with hubs that answer as they are told. */
+/** Tests forwarding between edges, with scripted hubs. */
 import { SignJWT } from "jose";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Env } from "../durable-objects/deployment/index.ts";
@@ -21,7 +21,7 @@ hubs:
 `;
 
 let asked: { hub: string; request: HubRequest }[];
-/** What a hub says to the nth question that it is asked. */
+/** A hub's reply to its nth request. */
 let says: (hub: string, nth: number, request: HubRequest) => Reply;
 
 beforeEach(() => {
@@ -142,7 +142,7 @@ test("a signed handover carries the redirect count and the client's position", a
   expect(asked[1]?.request).toMatchObject({ question: { position: { ...client, source: "request" } } });
 });
 
-/** Of this machine, each under a port of its own. */
+/** Edge URLs on loopback. */
 const HERE = { "us-east": "http://127.0.0.1:8081", "eu-west": "http://127.0.0.1:8082" };
 
 function withoutTokens(address: string, init: RequestInit = {}): Promise<Response> {

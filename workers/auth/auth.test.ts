@@ -215,7 +215,7 @@ test("an issuer's keys are cached, refetched for a new key, and kept during an o
 
   for (let i = 0; i < 3; i++) expect(await judged(first, "1")).toBe("good");
   expect(fetched).toHaveBeenCalledTimes(1);
-  // Ids that clients make up do not make it a load for the issuer.
+  // Invented key ids must not cause further requests to the issuer.
   for (let i = 0; i < 3; i++) expect(await judged(second, "2")).toContain("not signed");
   expect(fetched).toHaveBeenCalledTimes(1);
   answer = { keys: [...answer.keys, ...(await published(second.publicKey, "ES256", "2")).keys] };

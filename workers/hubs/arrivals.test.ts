@@ -19,7 +19,7 @@ test("ROUTE-70: a hub gets no requests until it has loaded", async () => {
     const early = Promise.all([hub.ask({ kind: "health" }), hub.ask({ kind: "health" })]);
     await vi.advanceTimersByTimeAsync(1_000);
     for (const reply of await early) expect(reply).toMatchObject({ problem: { status: 503, code: "hub_starting" } });
-    // Later ones hardly wait any more.
+    // Later requests wait only briefly.
     const next = hub.ask({ kind: "health" });
     await vi.advanceTimersByTimeAsync(50);
     expect(await next).toMatchObject({ problem: { code: "hub_starting" } });

@@ -12,7 +12,7 @@ const noQuorum = refused(503, "no_quorum", "too few voters", { quorum: { have: 1
 
 const put = (path: string, headers: Record<string, string> = {}) =>
   world.send(path, { method: "PUT", json: 1, headers });
-/** Where time must pass. */
+/** Like a plain PUT, but advances fake timers. */
 const putAndWait = (path: string) => world.sendAndWait(path, { method: "PUT", json: 1 });
 
 test("global requests go to the group's hubs, starting in this region", async () => {

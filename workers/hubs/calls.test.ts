@@ -11,7 +11,7 @@ const get = (consistency: "linearizable" | "stale"): HubRequest => {
   return { kind: "state-get", group: "global", key: "k", consistency };
 };
 
-/** Hubs that answer with the question; `calls` tells how many questions came with each call to which hub. */
+/** Creates hubs that echo each request. `calls` records the hub and the batch size of each RPC. */
 function world() {
   const calls: [string, number][] = [];
   const kept: Promise<unknown>[] = [];

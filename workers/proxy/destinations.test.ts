@@ -72,7 +72,7 @@ test("further decisions find other clusters within the client's constraints", as
   await destinations(clusters, { question: { exclude: ["b"] } }, async (to, asked, env) => {
     expect([ids(to.named), to.decisionId]).toEqual(["a,c,d", "first"]);
     expect(ids(await to.others(["a", "c", "d"]))).toBe("e,f");
-    // Whose answer it will be can be asked for by this id.
+    // The response must carry the id of the decision that chose its cluster.
     expect([to.decisionId, env.decisionId]).toEqual([asked[1]?.decisionId, asked[1]?.decisionId]);
     expect(await to.others(["a", "c", "d", "e", "f"])).toEqual([]);
     expect(asked).toHaveLength(2);

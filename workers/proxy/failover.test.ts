@@ -108,7 +108,7 @@ test("a hanging cluster is ejected, and its trial request is hedged", async () =
   expect(await ask()).toMatchObject({ by: "b", attempts: 1 });
   expect(ends.filter((end) => end === "a late").length).toBe(5);
   await vi.advanceTimersByTimeAsync(2_000);
-  // Not configured to hedge, it does so for a trial.
+  // A trial request is hedged even if hedging is not configured.
   const { outliers } = about;
   const later = fixture({ a: "silent", b: 10 }, { outliers, hedgeAfterMs: null });
   const tried = await later.ask();

@@ -5,7 +5,7 @@ const world = edgeWorld();
 const PAGE = "<!doctype html>";
 const FILES: Record<string, string> = { "index.html": PAGE, "assets/main-1a2B3c4_.js": "go()" };
 
-/** As the platform and the local runtime find files: by their path alone. */
+/** Looks up a file by its path alone, like Cloudflare and the local runtime. */
 async function find(url: RequestInfo | URL): Promise<Response> {
   const file = FILES[new URL(String(url)).pathname.slice(1)];
   return file === undefined ? new Response(null, { status: 404 }) : new Response(file);

@@ -17,7 +17,7 @@ function polls(...replies: Reply[]): void {
   };
 }
 
-/** What has come when `parts` of the stream were read. */
+/** Returns the text of the stream's first `parts` chunks. */
 async function read(response: Response, parts: number): Promise<string> {
   expect(response.headers.get("content-type")).toBe("text/event-stream");
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();

@@ -4,7 +4,7 @@ import { inTurn } from "./turns.ts";
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Work that ends when it is told to. */
+/** Starts work that the test can finish on demand. */
 function begin() {
   const { promise, resolve: end } = Promise.withResolvers<void>();
   const work = { hasBegun: false, end, done: Promise.resolve() };
