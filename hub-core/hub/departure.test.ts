@@ -56,8 +56,10 @@ test.each(["l-east-1", "r-east", "g"])("HUB-10: %s says `left`, then goodbye, th
     if (effect.kind === "close-link") said.set(effect.link, [...(said.get(effect.link) ?? []), "close"]);
   }
   expect(told.length).toBeGreaterThan(0);
-  // Queued messages are sent first.
-  const last = [...said.values()].map((words) => words.slice(-3));
+  // Queued messages are sent first. The audit record of the shutdown may follow the `left`.
+  const last = [...said.values()].map((words) =>
+    words.filter((word, i) => word !== "gossip-push" || i !== words.length - 3).slice(-3),
+  );
   expect(last).toEqual(told.map(() => ["news left", "goodbye", "close"]));
 });
 
