@@ -73,18 +73,24 @@ export class Session {
       const id = ++this.#lastId;
       const abort = (): void => {
         reject(signal?.reason);
-        this.#streams.get(id)?.controller.error(signal?.reason);
-        this.#cancel(id);
+        this.#abort(id, signal);
       };
       signal?.addEventListener("abort", abort, { once: true });
       if (this.#waiting.size === 0) this.#silentTicks = 0;
       this.#waiting.set(id, (response) => {
-        if (typeof response?.body !== "object") signal?.removeEventListener("abort", abort);
+        signal?.removeEventListener("abort", abort);
+        // A closure would keep this promise, and with it the stream, for as long as the signal lives.
+        if (typeof response?.body === "object") signal?.addEventListener("abort", this.#abort.bind(this, id, signal));
         resolve(response);
       });
       if (this.#waiting.size === 1) this.#holdProcess();
       this.#out.write({ id, ...request });
     });
+  }
+
+  #abort(id: number, signal?: AbortSignal): void {
+    this.#streams.get(id)?.controller.error(signal?.reason);
+    this.#cancel(id);
   }
 
   close(): void {

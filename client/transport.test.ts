@@ -53,7 +53,7 @@ async function warmedUp({ advertises = true, accepts = true } = {}) {
   const send = async (path: string, init?: RequestInit): Promise<string> => (await edges.send(path, init)).text();
   await send(PATH);
   await send(PATH);
-  return { socket, http, send };
+  return { edges, socket, http, send };
 }
 
 test("an older edge receives no upgrade, and one that refuses it is asked again only after a delay", async () => {
@@ -113,4 +113,17 @@ test.each<[string, string, RequestInit]>([
   ["a large body", PATH, { ...WRITE, body: "1".repeat(200_000) }],
 ])("%s uses HTTP although a session is open", async (_, path, init) => {
   expect(await (await warmedUp()).send(path, init)).toBe("http");
+});
+
+test("an abort ends a stream that has begun, and cancels it at the hub", async () => {
+  const { edges, socket } = await warmedUp();
+  const stop = new AbortController();
+  const sent = edges.send(PATH, { signal: stop.signal }, { isStream: true });
+  await vi.advanceTimersByTimeAsync(1);
+  socket.deliver(JSON.stringify([{ id: 1, status: 200, headers: {} }]));
+  const response = await sent;
+  stop.abort(new Error("enough"));
+  await expect(response.text()).rejects.toThrow("enough");
+  await vi.advanceTimersByTimeAsync(1);
+  expect(socket.messages).toContainEqual({ id: 1, cancel: true });
 });
