@@ -41,7 +41,7 @@ const ENDPOINTS: Endpoints<(name: string, request: ConsulRequest) => NodeCommand
   "GET agent/checks": (_, request) =>
     listing(request, "CheckID", (service, node) => service.checks.map((check) => checkView(node, check, service, 0))),
   "PUT agent/service/register": (_, request) => register(request),
-  "PUT agent/service/deregister/*": (serviceId) => ({ serviceId, run: () => ({ kind: "remove", serviceId }) }),
+  "PUT agent/service/deregister/*": deregister,
   "PUT agent/service/maintenance/*": maintain,
   "GET agent/service/*": (id) => onService(id, (service) => ({ kind: "answer", body: serviceView(service) })),
   "PUT agent/check/register": (_, { body }) => {
@@ -94,6 +94,11 @@ function register({ body, query }: ConsulRequest): NodeCommand {
       return save(checks.reduce(withCheck, { ...service, checks: kept }));
     },
   };
+}
+
+function deregister(serviceId: string): NodeCommand {
+  if (serviceId === "") throw new ConsulError(400, "Missing service ID");
+  return { serviceId, run: () => ({ kind: "remove", serviceId }) };
 }
 
 function maintain(serviceId: string, { query }: ConsulRequest): NodeCommand {

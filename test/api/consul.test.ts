@@ -59,6 +59,17 @@ test("any bytes survive their storage as JSON", () => {
   );
 });
 
+test("48 KB of binary data fit even if they are valid UTF-8", async () => {
+  const zeros = "\0".repeat(48_000);
+  expect((await send("PUT /v1/kv/a", zeros)).text).toBe("true");
+  expect((await send("GET /v1/kv/a?raw")).text).toBe(zeros);
+});
+
+test("a transaction accepts base64 with line breaks", async () => {
+  await send("PUT /v1/txn", [{ KV: { Verb: "set", Key: "a", Value: "YWJj\r\nZA==\n" } }]);
+  expect((await send("GET /v1/kv/a?raw")).text).toBe("abcd");
+});
+
 test("a session cannot acquire a lock that a lease of MPREG's own API holds", async () => {
   const { lease_id } = (await send("POST /api/leases", { ttl_ms: 600_000 })).json;
   await send(`PUT /api/state/lock?lease=${lease_id}`, 1);
@@ -182,6 +193,7 @@ test.each([
   [501, "Args", REGISTER, { Name: "a", Check: { Args: ["true"], Interval: "1s" } }],
   [501, "matches", "GET /v1/catalog/nodes?filter=Node+matches+a", undefined],
   [400, "256 tokens", `GET /v1/catalog/nodes?filter=${"(".repeat(257)}`, undefined],
+  [400, "Missing service ID", "PUT /v1/agent/service/deregister/", undefined],
   [400, "percent", "GET /v1/kv/100%", undefined],
   [400, "512 bytes", `PUT /v1/kv/${"k".repeat(513)}`, ""],
   [403, "reserved", "PUT /v1/kv/default/.consul/sessions/a", ""],

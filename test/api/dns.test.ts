@@ -92,6 +92,7 @@ test.each([
   ],
   ["shop.service.mpreg&from=Boston", { Answer: [{ type: 5, data: "us.example.com." }] }],
   ["nothing.service.mpreg", { Status: 3, Authority: [{ name: "mpreg.", type: 6 }] }],
+  ["gpu.shop.service.mpreg&type=https", { Status: 0, Question: [{ type: 65 }] }],
   ["example.com", { Status: 5 }],
 ])("the JSON form answers name=%s", async (query, expected) => {
   expect(await get(`/dns-query?name=${query}`)).toMatchObject(expected);

@@ -6,6 +6,8 @@ import type { DnsRecord, Question, Resolution } from "../../hub-core/dns/index.t
 import type { dnsJsonSchema } from "./descriptions.ts";
 
 const MAX_TYPE = 65_535;
+/** The types of RFC 9460, which the packet library knows only by number. */
+const NEWER_TYPES: Readonly<Record<string, number>> = { SVCB: 64, HTTPS: 65 };
 
 /** Accepts a mnemonic such as `srv`, or a number. Null for anything else. */
 export function recordType(typed: string): string | null {
@@ -53,7 +55,7 @@ function textOf({ type, data }: DnsRecord): string {
 }
 
 function numberOf(type: string): number {
-  return types.toType(type as types.RecordType);
+  return NEWER_TYPES[type.toUpperCase()] ?? types.toType(type as types.RecordType);
 }
 
 function absolute(name: string): string {

@@ -2,6 +2,7 @@
 import { Edges } from "../../../client/edges.ts";
 import { UnreachableError } from "../../../client/errors.ts";
 import { wasNotSent } from "../../../client/retry.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
 import { blockingOf, ConsulError, type ConsulNode, EDGE_WAIT_MS, NODE_HEADER } from "../../../hub-core/consul/index.ts";
 import type { AgentContext } from "../part.ts";
 
@@ -82,7 +83,10 @@ export class Upstream {
 
   async #asNode(init: RequestInit): Promise<RequestInit> {
     const { node, namespace } = await this.identity();
-    return { ...init, headers: { ...headersOf(node, namespace), ...Object.fromEntries(new Headers(init.headers)) } };
+    // Unless the agent is tied to a namespace, the edge chooses one that the client's token allows.
+    const isTied = this.#context.namespace !== null || namespace !== DEFAULT_NAMESPACE;
+    const own = headersOf(node, isTied ? namespace : "");
+    return { ...init, headers: { ...own, ...Object.fromEntries(new Headers(init.headers)) } };
   }
 }
 

@@ -28,7 +28,12 @@ const transactionSchema = z.lazy(() => {
   const KV = fields({
     Verb: z.enum(VERBS),
     Key: z.string().default(""),
-    Value: z.base64().default(""),
+    // The command `base64` wraps its lines, and Go's decoder accepts that.
+    Value: z
+      .string()
+      .overwrite((text) => text.replace(/[\r\n]/g, ""))
+      .pipe(z.base64())
+      .default(""),
     Flags: z.unknown().default(0),
     Index: z.int().min(0).default(0),
     Session: z.string().default(""),

@@ -5,8 +5,9 @@
 import { z } from "zod";
 import { parseExactly } from "../../../hub-core/common/exact-json.ts";
 import { idSchema } from "../../../hub-core/common/input-schemas.ts";
-import { jsonFault } from "../../../hub-core/common/json-value.ts";
+import { jsonBytes, jsonFault } from "../../../hub-core/common/json-value.ts";
 import type { Json } from "../../../hub-core/common/types.ts";
+import { VALUE_BYTES } from "../../../hub-core/wire/log.ts";
 
 export interface SessionName {
   readonly id: string;
@@ -38,8 +39,17 @@ const wrapperSchema = z.lazy(() =>
   }),
 );
 
-export function toJson({ bytes, flags, lockIndex, session }: Contents): Json {
-  const text = utf8(bytes);
+export function toJson(contents: Contents): Json {
+  const readable = encode(contents, utf8(contents.bytes));
+  const size = jsonBytes(readable);
+  if (size <= VALUE_BYTES) return readable;
+  // Binary data can be valid UTF-8, and JSON needs six bytes for a zero byte.
+  const binary = encode(contents, null);
+  return jsonBytes(binary) < size ? binary : readable;
+}
+
+/** Without `text`, the bytes are stored as base64. */
+function encode({ bytes, flags, lockIndex, session }: Contents, text: string | null): Json {
   const value = text === null ? null : jsonOrText(text);
   const $consul = {
     ...(flags !== "0" && { flags }),
