@@ -27,7 +27,7 @@ export function duration(): z.ZodType<DurationMs> {
   const error = "expected a duration such as 10s or 1m30s, and at most 500h";
   const inMs = (value: unknown): number =>
     typeof value === "number" ? Math.round(value / NANOSECONDS_PER_MS) : durationMs(String(value));
-  // Allow at most 500 hours, because A timer overflows after 596.
+  // Allow at most 500 hours, because a timer overflows after 596.
   return z.preprocess(
     inMs,
     z
