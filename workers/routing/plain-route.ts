@@ -2,12 +2,14 @@
  * The fast path of `GET /api/route`. It bypasses Hono and zod, which cost far more than the decision. Unusual requests
  * and all errors fall back to `routes.ts`, and a test checks that both give the same response.
  */
+
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
 import type { Position } from "../../hub-core/routing/index.ts";
 import { MAX_HEADER_BYTES, REQUEST_ID_HEADER, usualHeaders } from "../http/index.ts";
 import { HUB_HEADER } from "../hubs/index.ts";
 import { clientPosition, type PlaceFinder, withPlaceTaken } from "../position/index.ts";
+import { SESSION_HEADER, SESSION_VERSION } from "../session/protocol.ts";
 import type { HubClient } from "../sync/index.ts";
 import { count, type Telemetry, TRACEPARENT } from "../telemetry/index.ts";
 import { countDecision } from "./decision.ts";
@@ -57,6 +59,7 @@ export async function plainRoute(
     "content-type": "application/json",
     "server-timing": `hub;dur=${Date.now() - startedAt}`,
     [HUB_HEADER]: own.hubId,
+    [SESSION_HEADER]: SESSION_VERSION,
     [REQUEST_ID_HEADER]: caller.requestId,
   };
   if (caller.trace) headers[TRACEPARENT] = caller.trace;
