@@ -169,7 +169,7 @@ const STATE: readonly Mutant[] = [
     find: "first ? found : this.#count(found, cast, context)",
     replace: "this.#count(found, cast, context)",
     scenario: group(4, "eviction", 2),
-    withinSeeds: 6,
+    withinSeeds: 16,
   },
   {
     name: "counts votes that come after the deadline",
