@@ -54,7 +54,7 @@ test("every view says what is down, whether writes work and who is affected", as
     await visitor.open(view);
     await banner.getByRole("status").getByText("eu-west is down").waitFor();
     await banner.getByText("Failing in eu-west (unreachable). Working in global, ap-southeast, us-east.").waitFor();
-    await banner.getByText("Rerouted in eu-west: checkout, search.").waitFor();
+    await banner.getByText("Rerouted away from eu-west: checkout, search.").waitFor();
     await visitor.findsItGood();
   }
   await until("a global write", 30_000, () => write("global"));

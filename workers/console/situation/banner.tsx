@@ -43,13 +43,15 @@ export function Banner(): VNode {
     return <Box tone="good" headline={`All is well: ${counted(hubs.length, "hub")} and ${clusters} in ${regions}`} />;
   }
   const since = faults.find((fault) => fault.since)?.since;
+  const { outage, details } = impactOnClients(planet.nodes);
   return (
-    <Box tone={worst.tone} headline={faults.map(({ title }) => title).join(" · ")}>
+    <Box tone={outage ? "bad" : worst.tone} headline={faults.map(({ title }) => title).join(" · ")}>
+      {outage && <strong class="outage">{outage}</strong>}
       <Facts
         facts={{
           Since: since && <SinceTime since={since} />,
           Writes: impactOnWrites(writes),
-          Clients: impactOnClients(planet.nodes),
+          Clients: details,
         }}
       />
       <details>

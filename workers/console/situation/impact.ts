@@ -22,7 +22,8 @@ function withCause({ group, state, votes }: GroupWrites): string {
   return `${group} (${state === "no quorum" && votes ? `${votes.have} of ${votes.need} required votes` : state})`;
 }
 
-export function impactOnClients(nodes: readonly PlanetNode[]): string {
+/** `outage` names the services that no cluster provides any more. It is empty if there are none. */
+export function impactOnClients(nodes: readonly PlanetNode[]): { outage: string; details: string } {
   const critical = nodes.filter(({ state }) => state === "critical");
   const unverified = nodes.filter(({ state }) => state === "unverified").map(({ id }) => id);
   const served = new Set(
@@ -32,13 +33,13 @@ export function impactOnClients(nodes: readonly PlanetNode[]): string {
   const affected = critical.flatMap(servicesOf).sort();
   const unserved = affected.filter((service) => !isServed(service));
   const regions = critical.filter((cluster) => servicesOf(cluster).some(isServed)).map(({ region }) => region);
-  return [
-    ...sentence("No cluster is left for", unserved),
-    ...sentence(`Rerouted in ${listed(regions.sort())}:`, affected.filter(isServed)),
+  const details = [
+    ...sentence(`Rerouted away from ${listed(regions.sort())}:`, affected.filter(isServed)),
     ...(critical.length === 0 ? ["No registered cluster is critical."] : []),
     ...sentence("Health is unknown for", unverified),
     ...sentence("Requests may fail at the edge of", downRegions(nodes)),
   ].join(" ");
+  return { outage: sentence("No cluster is left for", unserved).join(""), details };
 }
 
 /**

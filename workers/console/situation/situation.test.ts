@@ -54,9 +54,10 @@ test("the operator is warned when the global group has no spare voter", () => {
 
 test("a draining cluster or a cluster of another namespace does not take over a service", () => {
   const others = [cluster("warning", ["a"]), cluster("draining", ["b"]), cluster("passing", ["c"], "staging")];
-  expect(impactOnClients([cluster("critical", ["a", "b", "c"]), ...others])).toBe(
-    "No cluster is left for b, c. Rerouted in eu: a.",
-  );
+  expect(impactOnClients([cluster("critical", ["a", "b", "c"]), ...others])).toEqual({
+    outage: "No cluster is left for b, c.",
+    details: "Rerouted away from eu: a.",
+  });
 });
 
 test("a degraded hub has a reason and the time of its first report, until it fails", () => {
@@ -82,7 +83,7 @@ test("a region that reaches few others is warned that it may be cut off itself",
 });
 
 test("a cluster that no hub checks is reported as unknown", () => {
-  expect(impactOnClients([{ ...cluster("unverified", ["a"]), id: "london-1" }])).toContain(
+  expect(impactOnClients([{ ...cluster("unverified", ["a"]), id: "london-1" }]).details).toContain(
     "Health is unknown for london-1.",
   );
 });

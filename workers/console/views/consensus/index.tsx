@@ -59,7 +59,10 @@ const groups = (writes: readonly GroupWrites[]): readonly Column<GroupLog>[] => 
       return found ? <Badge state={found.state} tone={isFailing(found) ? "bad" : toneOf(found.state)} /> : "–";
     },
   },
-  { title: "Leader", cell: ({ leader }) => leader ?? <Badge state="none" tone="bad" /> },
+  {
+    title: "Leader",
+    cell: ({ leader, need }) => leader ?? <Badge state={need === null ? "unknown" : "none"} tone="bad" />,
+  },
   { title: "Votes", cell: votes },
   { title: "Term", isNumber: true, cell: ({ term }) => term ?? "–" },
   { title: "Commit index", isNumber: true, cell: ({ committed }) => committed ?? "–" },

@@ -46,7 +46,7 @@ export const CHARTS: readonly ChartOf[] = [
   },
   { title: "Rows written", metric: "storage_rows_written_total", by: "hub", as: "rate", format: perSecond },
   {
-    title: "Memory (limit 128 MB)",
+    title: "Estimated hub data (limit 128 MB)",
     metric: "federation_limit_used",
     by: "hub",
     only: ({ limit }) => limit === "memory_bytes",
