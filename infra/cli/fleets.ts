@@ -14,6 +14,7 @@ import { type Access, byTier } from "../rollout/hub-duties.ts";
 import type { Installer, UpdatedRegion } from "../rollout/rolling-update.ts";
 import { topologyToDeploy } from "./commands/plan.ts";
 import { usageError } from "./errors.ts";
+import { progress } from "./output.ts";
 import { mpregLine } from "./shell.ts";
 import { control } from "./supervisor.ts";
 import { localPlanet } from "./target.ts";
@@ -64,7 +65,7 @@ export async function deployedFleet(topology: string, stateDir: string, token: s
   if (deployable.obstacles.length > 0)
     throw usageError(`this cannot be deployed yet:\n  ${deployable.obstacles.join("\n  ")}`);
   await useStateDirectory(resolve(stateDir));
-  const { config, build } = await writeWorkspace(deployable, resolve(stateDir));
+  const { config, build } = await writeWorkspace(deployable, resolve(stateDir), progress);
   const tool = { config, hidden: deployable.secrets.flatMap((name) => [name, previousOf(name)]) };
   const { federation } = deployable;
   const regions = federation.regions.map(({ id, url }) => {

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { buildConsole } from "../console/build.ts";
 import { bundleWorker } from "../local/bundle.ts";
 import type { Deployable } from "./deployable.ts";
@@ -17,13 +18,21 @@ export interface Workspace {
 
 const BUILD_LENGTH = 12;
 
-export async function writeWorkspace(deployable: Deployable, stateDir: string): Promise<Workspace> {
+export async function writeWorkspace(
+  deployable: Deployable,
+  stateDir: string,
+  warn: (line: string) => void,
+): Promise<Workspace> {
   const directory = join(stateDir, "deploy", deployable.federation.name);
   const [{ hash }, { page }] = await Promise.all([bundleWorker(directory), buildConsole()]);
   const json = JSON.stringify(deployable.bundled, null, 2);
   const edited = await readEditedConfig(deployable);
   // Another federation must not take over these routes or this account.
   const own = edited?.federation === deployable.federation.name ? edited : null;
+  if (edited && !own && !isDeepStrictEqual(edited.edited, edited.base))
+    warn(
+      `warning: your routes and other settings in wrangler.toml are ignored, because it was written for the federation ${edited.federation}. To use them for ${deployable.federation.name}, first run npx --no-install mpreg plan FILE --write`,
+    );
   const identity = createHash("sha256")
     .update(hash)
     .update(page)

@@ -5,6 +5,7 @@ import { closeSync, openSync, unlinkSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { REPOSITORY } from "./repository-files.ts";
 
 export interface Wrangler {
@@ -12,6 +13,8 @@ export interface Wrangler {
   readonly config: string;
   /** Environment variables to hide from wrangler. */
   readonly hidden: readonly string[];
+  /** Receives the standard error of a successful run, where wrangler prints its warnings. */
+  readonly onWarnings?: (text: string) => void;
 }
 
 export class WranglerFailed extends Error {}
@@ -27,7 +30,7 @@ export function nodeObstacle(version = process.versions.node): string | null {
 }
 
 export async function wrangler(
-  { config, hidden }: Wrangler,
+  { config, hidden, onWarnings }: Wrangler,
   region: string,
   command: readonly string[],
   secrets: Readonly<Record<string, string>> = {},
@@ -42,18 +45,26 @@ export async function wrangler(
   if (input !== null) closeSync(input);
   const said: Buffer[] = [];
   const out: Buffer[] = [];
+  const err: Buffer[] = [];
   child.stdout?.on("data", (chunk: Buffer) => {
     said.push(chunk);
     out.push(chunk);
   });
-  child.stderr?.on("data", (chunk: Buffer) => said.push(chunk));
+  child.stderr?.on("data", (chunk: Buffer) => {
+    said.push(chunk);
+    err.push(chunk);
+  });
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once("error", (error) =>
       reject(new WranglerFailed(`wrangler does not start (${error.message}): run npm install`)),
     );
     child.once("close", resolve);
   });
-  if (code === 0) return Buffer.concat(out).toString();
+  if (code === 0) {
+    const warnings = stripVTControlCharacters(Buffer.concat(err).toString()).trim();
+    if (warnings !== "") onWarnings?.(warnings);
+    return Buffer.concat(out).toString();
+  }
   const lines = Buffer.concat(said).toString().trimEnd().split("\n").slice(-TOLD_LINES);
   throw new WranglerFailed([`wrangler ${command.join(" ")} --env ${region} ended with ${code}:`, ...lines].join("\n"));
 }

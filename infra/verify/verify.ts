@@ -1,6 +1,7 @@
 /** Runs the checks against a federation and builds the report. */
-import { callOk } from "../cli/api.ts";
-import { usageError } from "../cli/errors.ts";
+import { callOk, problemIn } from "../cli/api.ts";
+import { CommandError, EXIT, usageError } from "../cli/errors.ts";
+import type { Target } from "../cli/target.ts";
 import { type Check, type Finding, failed, messageOf } from "./check.ts";
 import { cluster, routing } from "./clusters.ts";
 import { chains, links, upgrades } from "./network.ts";
@@ -19,7 +20,13 @@ const cleanup: Check = {
   run: (session) => session.cleanUp(),
 };
 
+const TOKEN_ADVICE =
+  "create a token with npx --no-install mpreg token --role admin, and pass it with --token or MPREG_TOKEN";
+
 const WORST_FIRST = ["failed", "warning", "ok", "skipped"] as const;
+
+/** The abort reason for Ctrl-C. Unlike the time limit, it does not indicate a fault of the federation. */
+export const INTERRUPTED = new Error("interrupted");
 
 export interface CheckResult {
   readonly check: CheckName | "cleanup";
@@ -36,6 +43,8 @@ export interface Report {
   readonly started_at: string;
   readonly took_ms: number;
   readonly passed: boolean;
+  /** True if the user stopped the run. */
+  readonly interrupted: boolean;
   readonly checks: readonly CheckResult[];
 }
 
@@ -48,11 +57,10 @@ export interface VerifyOptions extends SessionOptions {
 export async function verify(options: VerifyOptions): Promise<Report> {
   const { edges, only, onStart, onResult } = options;
   const startedAt = new Date();
-  const { federation, version, role } = await callOk(edges[0], ({ api }) => api.session.$get());
-  if (role !== "admin")
-    throw usageError(
-      `the token has the role ${role}, but the checks need admin: create one with npx --no-install mpreg token --role admin`,
-    );
+  const { federation, version, role } = await callOk(edges[0], ({ api }) => api.session.$get()).catch(
+    (error: unknown) => askForAdmin(error, edges[0]),
+  );
+  if (role !== "admin") throw usageError(`the token has the role ${role}, but the checks need admin: ${TOKEN_ADVICE}`);
   const { hubs } = await callOk(edges[0], ({ api }) => api.registry.status.$get());
   const session = new Session(
     options,
@@ -65,15 +73,29 @@ export async function verify(options: VerifyOptions): Promise<Report> {
     checks.push(result);
     onResult(result);
   }
+  const interrupted = options.signal.reason === INTERRUPTED;
   return {
     federation,
     version,
     edges: edges.map(({ url }) => url),
     started_at: startedAt.toISOString(),
     took_ms: Date.now() - startedAt.getTime(),
-    passed: checks.every(({ status }) => status !== "failed"),
+    passed: !interrupted && checks.every(({ status }) => status !== "failed"),
+    interrupted,
     checks,
   };
+}
+
+/** Replaces the advice of a 401, which names a role that suffices for the first call but not for the checks. */
+function askForAdmin(error: unknown, { token }: Target): never {
+  const problem = problemIn(error);
+  if (problem.status !== 401) throw error;
+  const reason = token === null ? "no token was given" : problem.detail;
+  throw new CommandError(
+    `401 ${problem.code}: ${reason}\n  the checks need admin: ${TOKEN_ADVICE}`,
+    EXIT.failed,
+    problem,
+  );
 }
 
 async function runCheck(name: CheckResult["check"], session: Session): Promise<CheckResult> {
@@ -82,7 +104,11 @@ async function runCheck(name: CheckResult["check"], session: Session): Promise<C
   const startedAt = Date.now();
   const isAborted = (): boolean => signal.aborted && check !== cleanup;
   const found = isAborted() ? [] : await check.run(session).catch((error: unknown) => [failed(messageOf(error))]);
-  const unfinished = failed(`not finished: ${messageOf(signal.reason)}`, `Run it alone with --only ${name}`);
+  const reason = `not finished: ${messageOf(signal.reason)}`;
+  const unfinished: Finding =
+    signal.reason === INTERRUPTED
+      ? { status: "skipped", found: reason }
+      : failed(reason, `Run it alone with --only ${name}`);
   const findings = (isAborted() ? [unfinished] : found).map((finding) => ({
     ...finding,
     found: withoutSecrets(finding.found, session.options),

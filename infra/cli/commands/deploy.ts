@@ -62,7 +62,7 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const withinMs = durationMs(options.wait, "--wait", { unit: "s", leastMs: 1 });
   const stateDir = resolve(options.stateDir);
   await useStateDirectory(stateDir);
-  const workspace = await writeWorkspace(deployable, stateDir);
+  const workspace = await writeWorkspace(deployable, stateDir, progress);
   const hidden = deployable.secrets.flatMap((name) => [name, previousOf(name)]);
   const tool: Wrangler = { config: workspace.config, hidden };
   const obstacles = [...deployable.obstacles, nodeObstacle()].filter((obstacle) => obstacle !== null);
@@ -105,12 +105,15 @@ async function dryRun(
 ): Promise<void> {
   const regions = federation.regions.map(({ id }) => id).filter((id) => options.region?.includes(id) ?? true);
   const checked: { region: string; hubs: number; upload: string }[] = [];
+  const warnings = new Set<string>();
+  const onWarnings = (text: string): void => void warnings.add(text);
   for (const region of regions) {
     step(`${region}: building`);
-    const upload = await platformSays(() => uploadSize(tool, region));
+    const upload = await platformSays(() => uploadSize({ ...tool, onWarnings }, region));
     checked.push({ region, hubs: hubsOf(federation, region).length, upload });
   }
   endSteps();
+  for (const text of warnings) progress(`wrangler: ${text}`);
   const lacking = secretStates(secrets, keys, process.env).filter(({ state }) => state !== "set");
   const columns: readonly Column<(typeof checked)[number]>[] = [
     { title: "region", value: ({ region }) => region },

@@ -1,11 +1,14 @@
 /** `mpreg verify`: checks that a running federation's platform behaves as MPREG assumes. */
-import { writeFile } from "node:fs/promises";
+import { existsSync, statSync } from "node:fs";
+import { access, constants, writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import { readFederationState } from "../../local/federation-state.ts";
+import { refuseUnwritable, UnusablePath } from "../../local/files.ts";
 import {
   CHECK_NAMES,
   type CheckName,
   type CheckResult,
+  INTERRUPTED,
   type Report,
   type VerifyOptions,
   verify,
@@ -40,6 +43,7 @@ export function verifyCommand(command: Command): Command {
 }
 
 async function run(urls: readonly string[], flags: Flags): Promise<void> {
+  await refuseUnwritableReport(flags.report);
   const report = await verify({
     only: flags.only?.map(checkNamed) ?? CHECK_NAMES,
     waitMs: durationMs(flags.wait, "--wait", { unit: "s" }),
@@ -60,6 +64,14 @@ async function run(urls: readonly string[], flags: Flags): Promise<void> {
   });
   progress(`wrote ${flags.report}`);
   if (!report.passed) process.exitCode = EXIT.failed;
+}
+
+/** An existing file, such as /dev/null, is written in place, so its own permissions count and not its directory's. */
+async function refuseUnwritableReport(file: string): Promise<void> {
+  if (!existsSync(file) || statSync(file).isDirectory()) return refuseUnwritable(file);
+  await access(file, constants.W_OK).catch(() => {
+    throw new UnusablePath(`${file} cannot be written: choose another file with --report`);
+  });
 }
 
 function checkNamed(typed: string): CheckName {
@@ -84,7 +96,7 @@ function stopSignal(): AbortSignal {
   onStopSignal(
     () => {
       progress("stopping after the cleanup");
-      stop.abort(new Error("interrupted"));
+      stop.abort(INTERRUPTED);
     },
     () => process.exit(EXIT.failed),
   );
@@ -103,10 +115,11 @@ function resultText({ check, status, expected, findings }: CheckResult): string 
   ].join("\n");
 }
 
-function summary({ federation, passed, checks, took_ms }: Report): string {
+function summary({ federation, passed, interrupted, checks, took_ms }: Report): string {
   const statuses = checks.map(({ status }) => status);
   const counts = [...new Set(statuses)].map(
     (status) => `${statuses.filter((each) => each === status).length} ${status}`,
   );
-  return `${federation} ${passed ? "passed" : "failed"} in ${Math.round(took_ms / 1_000)} s: ${counts.join(", ")}`;
+  const outcome = interrupted ? "the run was interrupted after" : `${federation} ${passed ? "passed" : "failed"} in`;
+  return `${outcome} ${Math.round(took_ms / 1_000)} s: ${counts.join(", ")}`;
 }
