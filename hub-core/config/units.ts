@@ -1,4 +1,4 @@
-/** The unit of each number in a file, so that `30s` can stand for 30 and a message can say what is expected. */
+/** Records the unit of each numeric setting. It is needed to convert values such as `30s`, and for error messages. */
 import { z } from "zod";
 
 export type Unit = "seconds" | "milliseconds" | "bytes";

@@ -73,7 +73,7 @@ async function request(url: string, timeoutMs: number): Promise<{ outcome: Check
   }
 }
 
-/** Null for a body that is longer than a check reads. */
+/** Returns the response body as text, or null if it exceeds `MAX_CHECK_BYTES`. */
 async function textOf({ body }: Response): Promise<string | null> {
   const parts: Uint8Array[] = [];
   let bytes = 0;

@@ -28,9 +28,9 @@ export interface WorkerdConfig {
 }
 
 /**
- * Without these flags V8 lets garbage pile up: its limits suit a heap of more than a gigabyte, and the platform's own limit of 128 MB is not
- * enforced here. The first two begin with a full collection at 32 MB, and repeat it whenever the heap has grown by half since the last one. The
- * third bounds what is allocated between two partial collections. None of them is a hard limit, so a large federation still runs.
+ * Makes V8 collect garbage earlier, because its defaults suit heaps above 1 GB and workerd does not enforce 128 MB.
+ * The first full collection runs at 32 MB, and the next whenever the heap has grown by 50 %. The last flag keeps the
+ * young generation small. No flag caps the heap, so a large federation still runs.
  */
 const V8_FLAGS = ["--initial-old-space-size=32", "--heap-growing-percent=50", "--max-semi-space-size=4"];
 

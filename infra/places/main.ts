@@ -152,7 +152,7 @@ function otherKeys(city: City, key: string): Set<string> {
   for (const known of [key, ""]) own.delete(known);
   const worthy = city.otherNames.filter((name) => isWorthKeeping(name, city));
   const others = new Set([...worthy, ...worthy.map((name) => name.replace(WORD_FOR_CITY, ""))].map(nameKey));
-  // `findPlace` understands `City of New York` without a line for it.
+  // Omit aliases such as `City of New York`, because `findPlace` removes that prefix itself.
   for (const known of [key, ...own]) for (const before of ["", "cityof"]) others.delete(`${before}${known}`);
   others.delete("");
   return new Set([...[...own].map((name) => `${name}!`), ...[...others].map((name) => `${name} `)]);

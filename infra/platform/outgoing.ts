@@ -14,7 +14,7 @@ export interface Bindings {
   readonly PLATFORM: string;
 }
 
-/** RPC has no headers, so all methods are called through this one. */
+/** An RPC call has no header for the call depth, so every call goes through `invoke`, which takes it as an argument. */
 export interface Invokable {
   invoke(depth: number, method: string, args: unknown[]): Promise<unknown>;
 }

@@ -79,7 +79,7 @@ test("keys: the first segment is the namespace, of reads and writes, strong and 
   for (const path of ["/api/state", "/api/state?prefix=pay", "/api/state/conflicts", "/api/watch?kinds=state"])
     expect(await call("GET", path), path).toMatchObject({
       ...FORBIDDEN,
-      detail: expect.stringContaining("prefix=payments/"),
+      detail: expect.stringContaining("use the prefix payments/"),
     });
 });
 

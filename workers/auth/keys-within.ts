@@ -15,7 +15,7 @@ export function prefixOutside(c: ContextWith<Pick<HubAccess, "caller">>, prefix:
   if (coversKeysUnder(namespaces, prefix)) return null;
   const [first = "NAMESPACE"] = namespaces ?? [];
   const what = `${prefix === "" ? "without a prefix" : `under ${prefix}`} there are keys of other namespaces`;
-  return forbidden(`${what}: say prefix=${first.replace(/\*$/, "")}${first.endsWith("*") ? "" : "/"}`, namespaces);
+  return forbidden(`${what}: use the prefix ${first.replace(/\*$/, "")}${first.endsWith("*") ? "" : "/"}`, namespaces);
 }
 
 function forbidden(what: string, namespaces: Namespaces): Problem {

@@ -44,7 +44,7 @@ export function sortedBy<T>(items: readonly T[], keyOf: (item: T) => string): T[
   return items.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
 
-/** The nodes of the datacenter that have a service, and the node that asks. */
+/** Lists the datacenter's nodes that run at least one service, plus the caller's own node. */
 export async function nodesOf(call: Call): Promise<CatalogNode[]> {
   const byNode = Map.groupBy(await listInstances(call, { region: call.datacenter }), ({ node }) => node.name);
   const nodes = [...byNode.values()].map((instances): CatalogNode => {
