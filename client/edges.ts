@@ -73,12 +73,12 @@ export class Edges {
       const isDone = outcome.kind === "answered" && !(await this.#isTransient(outcome.response, options));
       const isRepeatable = mayRepeat(sent) || (outcome.kind === "silent" && wasNotSent(outcome.error));
       const wait = isDone || attempt >= attempts || !isRepeatable ? null : this.#waitAfter(outcome, attempt);
+      // Fail over after the last attempt too, so that the next request tries another edge.
+      if (outcome.kind === "silent" || (!isDone && outcome.response.status !== 429)) this.#failOver(edge);
       if (wait === null) {
         if (outcome.kind === "answered") return outcome.response;
-        this.#failOver(edge);
         throw new UnreachableError(this.#edges, outcome.error);
       }
-      if (outcome.kind === "silent" || outcome.response.status !== 429) this.#failOver(edge);
       await paused(wait, init.signal ?? null);
     }
   }
