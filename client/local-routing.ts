@@ -5,7 +5,7 @@ import type { Decision } from "./typed.ts";
 export interface LocalRoutingOptions {
   /** Services to copy at once and to keep. Others are copied when they are first routed to. */
   readonly services?: readonly string[];
-  /** Time between updates of the copy. Default: 1 s. */
+  /** Refresh interval of the local catalog copy. Default: 1 s. */
   readonly refreshMs?: number;
   /** If the last update is older, the edge decides, unless it is unreachable. Default: `refreshMs` plus 4 s. */
   readonly maxAgeMs?: number;

@@ -183,7 +183,7 @@ interface Sum {
   count: number;
 }
 
-/** Every measured pair of places with its mean round trip, in an order that does not depend on the view's. */
+/** Returns each measured pair of places with its mean round trip, in the same order for equal catalogs. */
 function gather(view: CatalogView): Evidence {
   const sums = new Map<string, Sum>();
   const add = (one: Coordinates, other: Coordinates, ms: number): void => {

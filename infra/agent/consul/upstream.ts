@@ -56,7 +56,7 @@ export class Upstream {
     return successful(await this.#retrying.send(path, await this.#asNode(init)));
   }
 
-  /** An edge ends a blocking query early, so it is repeated until the client's own time is over. */
+  /** Edges limit blocking queries to 20 s, so repeat the query until its index changes or `wait` expires. */
   async read({ pathname, searchParams }: URL, init: RequestInit): Promise<Response> {
     const query = new URLSearchParams(searchParams);
     const { index, waitMs } = blockingOf(query);

@@ -61,7 +61,7 @@ export async function serveRouting(at: ListenAddress, context: AgentContext): Pr
       return router.proxy !== null;
     },
     run: () => stopped(context.stop),
-    // A service that is draining still calls other services.
+    // Keep serving until `close`, because a draining service still calls other services.
     async close() {
       const deadline = Date.now() + DRAIN_MS;
       const sweep = setInterval(() => {

@@ -124,7 +124,7 @@ export function windowOf({ from = "now", for: length, until }: WindowOptions, no
   return { starts_at, ends_at };
 }
 
-/** A check that changes nothing leaves no trace in the record. So this waits for a new state, or until the check must have ended. */
+/** Waits for a new state or for the check's timeout, because an unchanged result does not update the record. */
 async function check(id: string, options: TargetOptions): Promise<void> {
   const { target, cluster: before, input } = await find(id, options);
   await callOk(target, ({ api }) => api.clusters[":id"].check.$post(input));
