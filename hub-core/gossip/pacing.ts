@@ -14,7 +14,8 @@ const LEAK_MS: DurationMs = 250;
 const BUSY_LEVEL = 12;
 const MAX_LEVEL = 20;
 
-const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 40, normal: 80, bulk: 160 };
+/** Urgent rumors never wait, because a route must reflect a registration or drain at once (ROUTE-51). */
+const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 0, normal: 80, bulk: 160 };
 
 /**
  * Announcements are delayed by this multiple of `coalesceMs`. Most rumors reach the peer in that time and need no
