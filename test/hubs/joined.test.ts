@@ -82,6 +82,7 @@ test("a write is forwarded to the responsible remote hub, which becomes the owne
     endpoints: [{ url: "https://miami-1.example" }],
     services: [{ name: "checkout" }],
   };
+  await everyoneSynced(us, HUBS);
   const registered = await call(bos, "/hubs/local-mia/api/clusters", { method: "POST", role: "operator", body });
   expect(registered.status).toBe(201);
   const { hub_id } = registered.body as { hub_id: string };
