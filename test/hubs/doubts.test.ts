@@ -58,12 +58,14 @@ test.each([
     const { us, eu } = regions;
     await cluster(id, 51.5, check);
     await cluster(`${id}-spare`, 40, check);
+    // The edge's mirror must contain this very cluster, or the request after the crash would go elsewhere.
+    const headers = { "x-mpreg-exclude": "checked-spare,heartbeating-spare" };
     await eventually("it serves", async () => {
-      const answer = await call(us, "/proxy/shop/", { headers: { "x-mpreg-exclude": "none" } });
-      return answer.status === 200 && (await stateAt(us, id)) === "passing" ? true : undefined;
+      const answer = await call(us, "/proxy/shop/", { headers });
+      return answer.body === id && (await stateAt(us, id)) === "passing" ? true : undefined;
     });
     crash(id);
-    const answer = await call(us, "/proxy/shop/", { headers: { "x-mpreg-exclude": `${id}-spare` } });
+    const answer = await call(us, "/proxy/shop/", { headers });
     expect([200, 502]).toContain(answer.status);
     for (const region of [us, eu]) {
       await eventually("its hub has looked", async () =>
