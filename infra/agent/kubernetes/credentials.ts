@@ -76,7 +76,7 @@ export async function findCredentials(
 
 async function fromKubeconfigs(files: readonly string[]): Promise<CredentialSource> {
   const configs = await Promise.all(files.map(readKubeconfig));
-  // Of several files, the first that defines a name wins.
+  // If several kubeconfig files define a name, the first one wins.
   const find = <T extends { name: string }>(
     name: string | undefined,
     listOf: (config: Kubeconfig) => T[] | null | undefined,
