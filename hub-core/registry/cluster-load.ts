@@ -17,6 +17,8 @@ const LOAD_STEP = 0.1;
 const DEMAND_STEP = 0.04;
 /** Resolution of loads on the wire. */
 const LEAST_STEP = 0.01;
+/** Clients are spread by free capacity. A change below this part of it moves few clients, and cannot cause a spill. */
+const MINOR_PART = 0.1;
 
 export class ClusterLoad {
   #load: number;
@@ -83,6 +85,13 @@ export class ClusterLoad {
   hasBecomeFull(published: ClusterRecord): boolean {
     const filled: Differs = (was, is) => was < 1 && is >= 1;
     return this.#differs(published, filled, () => false);
+  }
+
+  /** False if routing would hardly notice the unpublished changes. It never reads the number of requests in flight. */
+  affectsRouting(published: ClusterRecord): boolean {
+    const matters: Differs = (was, is) =>
+      Math.abs(was - is) >= Math.max(LEAST_STEP, MINOR_PART * (OVERFLOW_UP_TO - Math.max(was, is)));
+    return this.#differs(published, matters, matters);
   }
 
   isUnpublished(published: ClusterRecord): boolean {

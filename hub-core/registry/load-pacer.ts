@@ -14,9 +14,26 @@ const BATCHES = new Beat(1_000);
 export const LOAD_BURST = 8;
 const REFILL_MS: DurationMs = 2_000;
 
+/** Small load changes are published once the last publication is this old. */
+export const LOAD_REFRESH_MS: DurationMs = 30_000;
+const LONGEST_REFRESH_MS: DurationMs = 300_000;
+
 export class LoadPacer {
+  readonly #countClusters: () => number;
   #tokens = LOAD_BURST;
   #countedAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(countClusters: () => number) {
+    this.#countClusters = countClusters;
+  }
+
+  /**
+   * How long a change may wait if it does not affect routing (REG-99). The time grows with the number of clusters, so
+   * that such changes do not cost a large hub more than a small one.
+   */
+  get minorRefreshMs(): DurationMs {
+    return Math.min(LONGEST_REFRESH_MS, Math.max(LOAD_REFRESH_MS, this.#countClusters() * REFILL_MS));
+  }
 
   /** Counts one change, and returns the time at which to publish it. */
   schedule(now: Millis): Millis {

@@ -10,7 +10,7 @@ import { ClusterHealth, type HealthState, hasNewReason, isWorse, type Verdict } 
 import { ClusterLoad } from "./cluster-load.ts";
 import { EndpointProbe } from "./endpoint-probe.ts";
 import { FlapDamper } from "./flap-damper.ts";
-import type { LoadPacer } from "./load-pacer.ts";
+import { LOAD_REFRESH_MS, type LoadPacer } from "./load-pacer.ts";
 import { hasSameEnds, shouldPublishRtt } from "./round-trip.ts";
 
 export interface HeartbeatReport {
@@ -32,8 +32,6 @@ interface Maintenance {
   readonly endsAt: Millis;
 }
 
-/** Small load changes are published once the last publication is this old. */
-const LOAD_REFRESH_MS = 30_000;
 /** Minimum interval between publications when only the reason for a cluster's unhealthy state has changed. */
 const REASON_REFRESH_MS = 10_000;
 /** Delay of the next check while the state is about to change. It is shorter after a refused connection. */
@@ -86,6 +84,8 @@ export class OwnedCluster {
   #isFirstLoad = false;
   /** Set while a changed load waits for the next batch of its hub. */
   #loadDueAt: Millis | null = null;
+  /** When a small change of load is due. */
+  #loadRefreshAt: Millis = Number.POSITIVE_INFINITY;
 
   /** The first check starts at a random time within `checkWithinMs`, which avoids a burst of checks. */
   constructor(record: ClusterRecord, hub: HubConfig, random: Random, now: Millis, checkWithinMs: DurationMs) {
@@ -122,6 +122,7 @@ export class OwnedCluster {
   ): OwnedCluster {
     const cluster = new OwnedCluster(record, ...rest);
     cluster.#isLoadUnknown = hadLoad;
+    if (hadLoad) cluster.#loadRefreshAt = cluster.#publishedAt + LOAD_REFRESH_MS;
     if (record.state === "critical") cluster.#stayCritical(rest[2]);
     return cluster;
   }
@@ -325,12 +326,13 @@ export class OwnedCluster {
     this.#heardAt = Math.max(stateSince, now + Math.min(RETURN_MS, deregisterAfterMs) - deregisterAfterMs);
   }
 
-  get #loadRefreshAt(): Millis {
-    const isUnpublished = this.#isLoadUnknown || this.#load.isUnpublished(this.record);
-    return isUnpublished ? this.#publishedAt + LOAD_REFRESH_MS : Number.POSITIVE_INFINITY;
+  #loadRefreshMs(pacer: LoadPacer): DurationMs {
+    if (this.#isLoadUnknown || this.#load.affectsRouting(this.record)) return LOAD_REFRESH_MS;
+    return this.#load.isUnpublished(this.record) ? pacer.minorRefreshMs : Number.POSITIVE_INFINITY;
   }
 
   #scheduleLoad(pacer: LoadPacer, now: Millis): void {
+    this.#loadRefreshAt = this.#publishedAt + this.#loadRefreshMs(pacer);
     if (!this.#load.hasMoved(this.record) && now < this.#loadRefreshAt) this.#loadDueAt = null;
     else if (this.#load.hasBecomeFull(this.record)) this.#loadDueAt = now;
     else this.#loadDueAt ??= pacer.schedule(now);
@@ -412,6 +414,7 @@ export class OwnedCluster {
     this.#isLoadUnknown = false;
     this.#isFirstLoad = false;
     this.#loadDueAt = null;
+    this.#loadRefreshAt = Number.POSITIVE_INFINITY;
     if (durable) this.#storedAt = now;
     return { record: this.record, priority, durable };
   }

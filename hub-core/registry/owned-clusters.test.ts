@@ -162,6 +162,22 @@ test("REG-37: load changes of 0.1 are published promptly and smaller ones every 
   expect(told().length).toBe(3);
 });
 
+test.each([
+  ["a small change of a low load", 0.2, { load: 0.22 }, 120],
+  ["a changed number of requests in flight", 0.2, { inFlight: 9 }, 120],
+  ["a small change of a high load", 0.8, { load: 0.82 }, 30],
+])("REG-99: at a hub with 60 clusters, %s waits for its refresh", (_, load, report, seconds) => {
+  const { world, heartbeat, record } = single();
+  for (let i = 1; i < 60; i++) world.register("h", `other-${i}`);
+  world.register("h", "a");
+  heartbeat({ load });
+  heartbeat(report);
+  world.run((seconds - 1) * 1_000);
+  expect(record()).toMatchObject({ load, inFlight: 0 });
+  world.run(2_000);
+  expect(record()).toMatchObject(report);
+});
+
 function withBusyLoads() {
   const hub = single();
   hub.world.register("h", "a");

@@ -35,7 +35,7 @@ export class OwnedClusters {
   /** Our round-trip times to clusters that moved to other hubs, kept for their return. */
   readonly #measured = new Map<ClusterId, Trip>();
   readonly #overflowTraffic: OverflowTraffic;
-  readonly #pacer = new LoadPacer();
+  readonly #pacer = new LoadPacer(() => this.size);
   #lateAt: Millis = Number.NEGATIVE_INFINITY;
   #checkToken = 0;
   #changes = 0;
