@@ -76,8 +76,12 @@ export class Gossip {
   #handle(peer: Peer, message: GossipMessage, ctx: Context): void {
     switch (message.kind) {
       case "gossip-push":
-        this.#plumtree.receivePush(peer, message, ctx);
+        this.#plumtree.receivePush(peer, message.rumors, ctx);
         return this.#transmitter.arrived(peer, message.number, message.rumors.length, ctx);
+      case "gossip-loads":
+        this.#plumtree.receiveLoads(peer, message, ctx);
+        // Load updates take little of the sender's window, so they need no early acknowledgement.
+        return this.#transmitter.arrived(peer, message.number, 0, ctx);
       case "gossip-have":
         this.#plumtree.receiveHave(peer, message, ctx.now);
         return this.#transmitter.arrived(peer, message.number, 0, ctx);

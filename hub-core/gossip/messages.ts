@@ -1,8 +1,11 @@
-import type { gossipMessages, receiptMessages } from "../wire/gossip-messages.ts";
+import type { gossipMessages, loadMessages, receiptMessages } from "../wire/gossip-messages.ts";
 import type { Message } from "../wire/messages.ts";
 
 /** A gossip message between two members of a group. */
-export type GossipMessage = Extract<Message, { readonly kind: keyof typeof gossipMessages }>;
+export type GossipMessage = Extract<
+  Message,
+  { readonly kind: keyof typeof gossipMessages | keyof typeof loadMessages }
+>;
 export type GossipMessageOf<K extends GossipMessage["kind"]> = Extract<GossipMessage, { readonly kind: K }>;
 
 /** Receipts of test messages, between any two linked hubs. */

@@ -1,5 +1,6 @@
 /** Gossip state for one linked member of the group. */
 import type { HubId, Millis, RegionId } from "../common/types.ts";
+import { OLDEST_VERSION } from "../wire/versions.ts";
 import { RangeRequests } from "./range-requests.ts";
 import { ReceiveWindow } from "./receive-window.ts";
 import type { RumorId, RumorKey } from "./rumor-id.ts";
@@ -11,6 +12,8 @@ export interface GossipPeer {
   readonly region: RegionId;
   /** Round-trip time, or null until it has been measured. */
   readonly rttMs: number | null;
+  /** The link's protocol version, if it is known. */
+  readonly protocol?: number | null;
 }
 
 /** Assumed round-trip time before the first measurement, typical of an intercontinental link. */
@@ -24,6 +27,7 @@ export class Peer implements GossipPeer {
   readonly hubId: HubId;
   region: RegionId;
   rttMs: number | null;
+  protocol = OLDEST_VERSION;
   readonly queue: SendQueue;
   readonly sending: SendWindow;
   readonly receiving = new ReceiveWindow();
@@ -51,6 +55,7 @@ export class Peer implements GossipPeer {
   update(peer: GossipPeer): void {
     this.region = peer.region;
     this.rttMs = peer.rttMs ?? this.rttMs;
+    this.protocol = peer.protocol ?? this.protocol;
   }
 
   announceLater(key: RumorKey, id: RumorId): void {

@@ -6,6 +6,7 @@ import type { Context, Outbox } from "../common/outbox.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Rumor } from "../wire/catalog.ts";
 import type { GroupState } from "./group-state.ts";
+import { fromLoadUpdate } from "./load-updates.ts";
 import type { GossipMessageOf } from "./messages.ts";
 import { pages } from "./pages.ts";
 import type { Peer } from "./peer.ts";
@@ -142,15 +143,27 @@ export class Plumtree {
 
   // ── Incoming messages ──────────────────────────────────────────────────────────────────────────────────────────────
 
-  receivePush(peer: Peer, message: GossipMessageOf<"gossip-push">, ctx: Context): void {
+  receivePush(peer: Peer, rumors: GossipMessageOf<"gossip-push">["rumors"], ctx: Context): void {
     const { trees } = this.#state;
     const redundant = new Set<HubId>();
-    for (const { rumor, hops, gap } of message.rumors) {
+    for (const { rumor, hops, gap } of rumors) {
       const outcome = this.accept(peer, rumor, hops, gap > 0 ? rumor.seq - gap : null, ctx);
       if (outcome === "applied") trees.delivered(rumor.origin, peer.hubId);
       if (outcome === "duplicate" && trees.redundant(rumor.origin, peer.hubId)) redundant.add(rumor.origin);
     }
     if (redundant.size > 0) this.#prune(peer, [...redundant], ctx);
+  }
+
+  /** An update that does not fit our copy of the record counts as an announcement, and is requested at once. */
+  receiveLoads(peer: Peer, message: GossipMessageOf<"gossip-loads">, ctx: Context): void {
+    const { store, missing } = this.#state;
+    const rumors = message.updates.flatMap(({ update, hops, gap }) => {
+      const rumor = fromLoadUpdate(update, store);
+      if (rumor) return [{ rumor, hops, gap }];
+      missing.announced(update, peer.hubId, ctx.now);
+      return [];
+    });
+    this.receivePush(peer, rumors, ctx);
   }
 
   receiveHave(peer: Peer, message: GossipMessageOf<"gossip-have">, now: Millis): void {
@@ -173,7 +186,7 @@ export class Plumtree {
       const hops = recent.get({ origin, seq })?.hops ?? 0;
       const bytes = rumor ? encodedBytes(rumor) : Number.POSITIVE_INFINITY;
       if (!rumor || hops >= config.hopLimit || bytes > this.#transmitter.maxRumorBytes) continue;
-      this.#queue(peer, { rumor, hops: hops + 1, previous: null, bytes }, now);
+      this.#queue(peer, { rumor, hops: hops + 1, previous: null, bytes, whole: true }, now);
     }
   }
 

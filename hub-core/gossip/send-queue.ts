@@ -12,6 +12,8 @@ export interface Queued {
   /** Sequence number of the origin's preceding relevant rumor, or null if unknown. See `LogOrder`. */
   readonly previous: number | null;
   readonly bytes: number;
+  /** True if the peer may lack the previous version of the record, so that a load update would not be enough. */
+  readonly whole?: boolean;
 }
 
 export class SendQueue {
@@ -65,7 +67,7 @@ export class SendQueue {
     const chained = older.rumor.seq === newer.previous ? { ...newer, previous: older.previous } : newer;
     this.#adopt(older);
     const urgent = PRIORITIES.indexOf(lane) < PRIORITIES.indexOf(newer.rumor.priority) ? lane : newer.rumor.priority;
-    this.#put(slot, urgent, chained);
+    this.#put(slot, urgent, older.whole || lane !== "bulk" ? { ...chained, whole: true } : chained);
   }
 
   /** Repairs the `previous` chain: the successor of a superseded rumor now points to that rumor's predecessor. */

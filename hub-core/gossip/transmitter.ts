@@ -6,8 +6,10 @@ import type { Context, Outbox } from "../common/outbox.ts";
 import type { Millis } from "../common/types.ts";
 import { PRIORITIES, type Rumor, type RumorStore } from "../wire/catalog.ts";
 import { MAX_RUMORS } from "../wire/gossip-messages.ts";
+import { LOAD_UPDATES_SINCE } from "../wire/versions.ts";
 import type { GroupState } from "./group-state.ts";
-import type { GossipMessage } from "./messages.ts";
+import { toLoadUpdate } from "./load-updates.ts";
+import type { GossipMessage, GossipMessageOf } from "./messages.ts";
 import { pages } from "./pages.ts";
 import type { Peer } from "./peer.ts";
 import type { Ack } from "./receive-window.ts";
@@ -16,9 +18,10 @@ import type { Queued } from "./send-queue.ts";
 
 /** Upper bound on a message's size without its rumors: a 128-byte id and a few numbers. */
 const MESSAGE_OVERHEAD = 256;
-/** Estimated sizes of a message header and an announced id, for flow control. */
+/** Estimated sizes of a message header, an announced id and a load update, for flow control. */
 const HEADER_BYTES = 32;
 const ID_BYTES = 12;
+const LOAD_UPDATE_BYTES = 64;
 /** An acknowledgement is sent immediately once this many messages are unacknowledged. */
 const ACK_MESSAGES = 16;
 
@@ -140,16 +143,31 @@ export class Transmitter {
   #pushNext(peer: Peer, ctx: Context): boolean {
     const batch = this.#takeBatch(peer, ctx.now);
     if (batch.length === 0) return false;
-    const bytes = batch.reduce((sum, each) => sum + each.bytes, 0);
     const keys = batch.map(({ rumor }) => keyOf(rumor));
-    const rumors = batch.map(({ rumor, hops, previous }) => ({
-      rumor,
-      hops,
-      gap: previous === null ? 0 : rumor.seq - previous,
-    }));
-    this.send(peer, { kind: "gossip-push", ...this.#number(peer, bytes, keys, ctx.now), rumors }, ctx);
+    const updates = this.#asLoadUpdates(peer, batch);
+    if (updates) {
+      const header = this.#number(peer, updates.length * LOAD_UPDATE_BYTES, keys, ctx.now);
+      this.send(peer, { kind: "gossip-loads", ...header, updates }, ctx);
+    } else {
+      const bytes = batch.reduce((sum, each) => sum + each.bytes, 0);
+      const rumors = batch.map((each) => ({ rumor: each.rumor, hops: each.hops, gap: gapOf(each) }));
+      this.send(peer, { kind: "gossip-push", ...this.#number(peer, bytes, keys, ctx.now), rumors }, ctx);
+    }
     this.#state.counters.add("rumors_sent", batch.length);
     return true;
+  }
+
+  /**
+   * Returns null if the batch must be sent whole. That includes batches within a region, whose hubs often share an isolate
+   * and therefore decode a whole record only once.
+   */
+  #asLoadUpdates(peer: Peer, batch: readonly Queued[]): GossipMessageOf<"gossip-loads">["updates"] | null {
+    if (peer.protocol < LOAD_UPDATES_SINCE || peer.region === this.#state.self.region) return null;
+    const updates = batch.flatMap((each) => {
+      const update = each.whole ? null : toLoadUpdate(each.rumor);
+      return update ? [{ update, hops: each.hops, gap: gapOf(each) }] : [];
+    });
+    return updates.length === batch.length ? updates : null;
   }
 
   #takeBatch(peer: Peer, now: Millis): Queued[] {
@@ -196,6 +214,10 @@ export class Transmitter {
     this.#state.counters.add("oversized");
     out.log("warn", "gossip_rumor_oversized", { origin, limit: this.maxRumorBytes });
   }
+}
+
+function gapOf({ rumor, previous }: Queued): number {
+  return previous === null ? 0 : rumor.seq - previous;
 }
 
 interface Cut {

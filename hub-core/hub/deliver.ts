@@ -71,6 +71,7 @@ const RECEIVERS: { readonly [Kind in Message["kind"]]: Receiver<MessageOf<Kind>>
   view: toMembership,
   "join-refused": toMembership,
   "gossip-push": toGossip,
+  "gossip-loads": toGossip,
   "gossip-have": toGossip,
   "gossip-graft": toGossip,
   "gossip-prune": toGossip,
@@ -162,7 +163,7 @@ function linkUp(
   hub.remember(event.hub);
   const group = hub.groupLookup.groupFor(event.hub, event.standsIn ?? undefined);
   group?.membership.linkOpened(event, ctx);
-  group?.gossip.peerUp({ hubId, region, rttMs: null }, ctx);
+  group?.gossip.peerUp({ hubId, region, rttMs: null, protocol: ctx.versionOf(hubId) }, ctx);
   if (!group) return;
   hub.groupLookup.linked(hubId, group);
   hub.tests.peerUp(hubId);

@@ -26,6 +26,10 @@ export abstract class StoreView {
     return this.store.digest();
   }
 
+  newest(origin: HubId, key: string): Rumor | undefined {
+    return this.store.newest(origin, key);
+  }
+
   covers(origin: HubId, seq: number, key: string): boolean {
     return this.store.covers(origin, seq, key);
   }

@@ -396,6 +396,7 @@ export interface RumorStore {
   covers(origin: HubId, seq: number, key: string): boolean;
   /** Returns the rumor unless a newer one for its key has replaced it. */
   get(origin: HubId, seq: number): Rumor | undefined;
+  newest(origin: HubId, key: string): Rumor | undefined;
   /**
    * Returns the origin's current records with seq > `after`, in order and up to `maxBytes`. A receiver may then advance
    * its version vector to `upTo`.

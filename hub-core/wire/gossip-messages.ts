@@ -1,5 +1,5 @@
-import { id, rumor } from "./catalog.ts";
-import { list, nullable, struct, text, uint, variant } from "./codec.ts";
+import { id, load, MAX_SERVICES, rtt, rumor } from "./catalog.ts";
+import { type Decoded, list, nullable, struct, text, uint, variant } from "./codec.ts";
 
 export const MAX_RUMORS = 1_024;
 const MAX_IDS = 1_024;
@@ -55,6 +55,25 @@ export const gossipMessages = {
     after: uint,
     upTo: uint,
     rumors: list(struct({ rumor, hops: uint }), MAX_RUMORS),
+  }),
+} as const;
+
+/** The measurements of a cluster record. `checksum` covers the whole rumor, so that the receiver can verify its copy. */
+const loadUpdate = struct({
+  origin: id,
+  seq: uint,
+  clusterId: id,
+  measured: struct({ load, inFlight: uint, checkRttMs: nullable(rtt), updatedAt: uint }),
+  services: list(struct({ load, demand: load }), MAX_SERVICES),
+  checksum: uint,
+});
+export type LoadUpdate = Decoded<typeof loadUpdate>;
+
+export const loadMessages = {
+  /** The short form of a `gossip-push` in which only measurements have changed. */
+  "gossip-loads": variant(42, {
+    ...numbered,
+    updates: list(struct({ update: loadUpdate, hops: uint, gap: uint }), MAX_RUMORS),
   }),
 } as const;
 

@@ -1,6 +1,6 @@
 import { type Decoded, union } from "./codec.ts";
 import { consensusMessages, relayMessages, traceMessages } from "./consensus-messages.ts";
-import { gossipMessages, receiptMessages } from "./gossip-messages.ts";
+import { gossipMessages, loadMessages, receiptMessages } from "./gossip-messages.ts";
 import { linkMessages, partMessages, standInMessages } from "./link-messages.ts";
 import { membershipMessages } from "./membership-messages.ts";
 import { registryMessages } from "./registry-messages.ts";
@@ -14,9 +14,10 @@ export const BY_VERSION = {
   1: { ...linkMessages, ...membershipMessages, ...gossipMessages, ...receiptMessages, ...registryMessages },
   2: { ...partMessages, ...standInMessages, ...consensusMessages, ...relayMessages },
   3: { ...traceMessages },
+  6: { ...loadMessages },
 } as const;
 
-export const message = union({ ...BY_VERSION[1], ...BY_VERSION[2], ...BY_VERSION[3] });
+export const message = union({ ...BY_VERSION[1], ...BY_VERSION[2], ...BY_VERSION[3], ...BY_VERSION[6] });
 
 export type Message = Decoded<typeof message>;
 export type MessageOf<K extends Message["kind"]> = Extract<Message, { kind: K }>;

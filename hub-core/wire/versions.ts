@@ -7,14 +7,16 @@
  * 3: Adds audit records, and trace ids for forwarded commands.
  * 4: Adds a service's `demand`, which changes more slowly than its load.
  * 5: Adds transactions on strong keys to the log.
+ * 6: Adds load updates, which carry only a cluster's measurements.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 5;
+export const NEWEST_VERSION = 6;
 export const COMPRESSION_SINCE = 2;
 export const ADVANCE_SINCE = 3;
 export const TRANSACTIONS_SINCE = 5;
+export const LOAD_UPDATES_SINCE = 6;
 export const STAND_IN_SINCE = 2;
 
 export interface VersionRange {
