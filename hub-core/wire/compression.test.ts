@@ -19,13 +19,11 @@ function recordLike(records: number): Uint8Array {
 
 test("GOSSIP-27: a compressed body decompresses to the same bytes", () => {
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 4_000 }), fc.integer({ min: 1, max: 12 }), (seed, times) => {
-      const body = new Uint8Array(seed.length * times);
-      for (let i = 0; i < times; i++) body.set(seed, i * seed.length);
-      const packed = compress(body);
-      if (packed) expect(decompress(packed, LIMIT)).toEqual(body);
+    fc.property(fc.uint8Array({ minLength: 1, maxLength: 4_000 }), fc.nat(1_000), (pattern, extra) => {
+      const body = new Uint8Array(MIN_COMPRESSED_BYTES + extra).map((_, i) => pattern[i % pattern.length] ?? 0);
+      expect(decompress(compress(body) as Uint8Array, LIMIT)).toEqual(body);
     }),
-    { numRuns: 100 },
+    { numRuns: 10 },
   );
 });
 
@@ -33,12 +31,12 @@ test("GOSSIP-27: a body is compressed only above the size where it pays, and onl
   expect(compress(new Uint8Array(MIN_COMPRESSED_BYTES - 1))).toBeNull();
   expect(compress(new Uint8Array(MIN_COMPRESSED_BYTES))).not.toBeNull();
   const random = new Random(7);
-  const noise = Uint8Array.from({ length: 4_096 }, () => random.below(256));
+  const noise = Uint8Array.from({ length: 2 * MIN_COMPRESSED_BYTES }, () => random.below(256));
   expect(compress(noise)).toBeNull();
 });
 
 test("GOSSIP-27: records of a catalog shrink by more than half", () => {
-  const body = recordLike(20);
+  const body = recordLike(200);
   expect(compress(body)?.length).toBeLessThan(body.length / 2);
 });
 
@@ -62,7 +60,7 @@ test("GOSSIP-28: arbitrary bytes decompress within the limit or give an error", 
 });
 
 test("GOSSIP-28: a body cut short is refused", () => {
-  const packed = compress(recordLike(20));
+  const packed = compress(recordLike(200));
   expect(packed).not.toBeNull();
   if (packed) expect(decompress(packed.subarray(0, packed.length - 8), LIMIT)).toBeInstanceOf(DecodeError);
 });

@@ -5,8 +5,8 @@
 import { deflateSync, inflateSync } from "fflate";
 import { DecodeError } from "./codec.ts";
 
-/** Smaller bodies are not compressed, because they fit into one packet and have little redundancy. */
-export const MIN_COMPRESSED_BYTES = 1_200;
+/** Smaller bodies fit into TCP's initial window (RFC 6928). Compressing them costs CPU time and saves no round trip. */
+export const MIN_COMPRESSED_BYTES = 12_000;
 /** Minimum fraction that compression must save to justify the receiver's work. */
 export const MIN_SAVING = 0.1;
 
