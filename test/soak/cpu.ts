@@ -1,5 +1,6 @@
 /** `npm run cpu-per-event`: the CPU time that the default planet spends on a heartbeat or a write. Needs Linux. */
-import { readFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -8,42 +9,47 @@ import { loadTopology } from "../../infra/local/topology.ts";
 import { LocalPlanet } from "../planet/local-planet.ts";
 
 const TOPOLOGY = join(import.meta.dirname, "../../infra/topologies/planet.yaml");
-const WARM_UP_SECONDS = 10;
+/** V8 optimizes code only after many calls, which would take minutes at the measured rates. */
+const WARM_UP = { seconds: 15, heartbeats: 400, writes: 100 };
+const SETTLE_SECONDS = 5;
 const SECONDS = 10;
+const REFRESH_SECONDS = 30;
 /** Linux reports CPU time in hundredths of a second. */
 const TICK_MS = 10;
 
 type Send = (n: number) => Promise<{ readonly status: number }>;
 
-const { values } = parseArgs({ options: { clusters: { type: "string", default: "2480" } } });
+const { values } = parseArgs({ options: { clusters: { type: "string", default: "2500" } } });
 // Enforcing the limits locally costs CPU time that neither the platform nor a node spends.
 process.env.MPREG_PLATFORM_LIMITS ??= "off";
 const federation = await loadTopology(TOPOLOGY);
-const planet = await LocalPlanet.at(TOPOLOGY);
+const folder = mkdtempSync(join(tmpdir(), "mpreg-cpu-"));
+// With the default limit, 2,500 clusters would fill every hub completely.
+writeFileSync(join(folder, "planet.yaml"), `${readFileSync(TOPOLOGY, "utf8")}\nlimits: { max_clusters: 200 }\n`);
+const planet = await LocalPlanet.at(join(folder, "planet.yaml"));
 const random = new Random(1);
 const clusters: { readonly id: string; readonly region: string; load: number }[] = [];
 let idleMs = 0;
 
 try {
-  const { regions } = await planet.start();
-  idleMs = await measure("idle", 0, heartbeat(0));
+  await planet.start();
   await registerUpTo(50);
+  await sendFor(WARM_UP.seconds, WARM_UP.heartbeats, heartbeat(1));
+  await sendFor(WARM_UP.seconds, WARM_UP.writes, write);
+  idleMs = await measure("idle", 0, heartbeat(0));
+  await measure("stale reads, which involve one edge and one hub", 50, staleRead);
   await measure("heartbeats, each with an unrelated load", 50, heartbeat(1));
-  await measure("writes to the global group", 50, (n) =>
-    planet.call(regions[n % regions.length]?.region ?? null, `/api/state/cpu/${n % 100}`, {
-      method: "PUT",
-      role: "operator",
-      body: n,
-    }),
-  );
+  await measure("writes to the global group", 50, write);
   const total = Number(values.clusters);
   if (total > clusters.length + federation.clusters.length) {
     await registerUpTo(total - federation.clusters.length);
-    await measure(`${total} clusters, first heartbeats`, total / 10, heartbeat(0.05));
-    await measure(`${total} clusters, load moves by up to 0.05`, total / 10, heartbeat(0.05));
+    // Small changes are published after 30 s, so both the wait and the measurement cover one such period.
+    await sendFor(REFRESH_SECONDS - SETTLE_SECONDS, total / 10, heartbeat(0.05));
+    await measure(`${total} clusters, load moves by up to 0.05`, total / 10, heartbeat(0.05), REFRESH_SECONDS);
   }
 } finally {
   await planet.remove();
+  rmSync(folder, { recursive: true });
 }
 
 async function registerUpTo(count: number): Promise<void> {
@@ -68,6 +74,18 @@ async function registerUpTo(count: number): Promise<void> {
   }
 }
 
+function regionFor(n: number): string | null {
+  return federation.regions[n % federation.regions.length]?.id ?? null;
+}
+
+function write(n: number): ReturnType<Send> {
+  return planet.call(regionFor(n), `/api/state/cpu/${n % 100}`, { method: "PUT", role: "operator", body: n });
+}
+
+function staleRead(n: number): ReturnType<Send> {
+  return planet.call(regionFor(n), `/api/state/cpu/${n % 100}?consistency=stale`, { role: "operator" });
+}
+
 /** Each heartbeat moves its cluster's load by up to `step`. */
 function heartbeat(step: number): Send {
   return (n) => {
@@ -79,12 +97,12 @@ function heartbeat(step: number): Send {
 }
 
 /** Prints one result, and returns the milliseconds of CPU time per second. */
-async function measure(name: string, perSecond: number, send: Send): Promise<number> {
-  await sendFor(WARM_UP_SECONDS, perSecond, send);
+async function measure(name: string, perSecond: number, send: Send, duration = SECONDS): Promise<number> {
+  await sendFor(SETTLE_SECONDS, perSecond, send);
   const [before, startedAt] = [runtimeCpuMs(), Date.now()];
-  const failed = await sendFor(SECONDS, perSecond, send);
+  const failed = await sendFor(duration, perSecond, send);
   const [usedMs, seconds] = [runtimeCpuMs() - before, (Date.now() - startedAt) / 1_000];
-  const eachMs = (usedMs - idleMs * seconds) / (perSecond * SECONDS);
+  const eachMs = (usedMs - idleMs * seconds) / (perSecond * duration);
   const each = perSecond === 0 ? "" : ` at ${perSecond}/s, ${eachMs.toFixed(1)} ms each above idle, ${failed} failed`;
   console.log(`${name}: ${(usedMs / seconds / 1_000).toFixed(2)} cores${each}`);
   return usedMs / seconds;
