@@ -77,14 +77,13 @@ export class Gossip {
     switch (message.kind) {
       case "gossip-push":
         this.#plumtree.receivePush(peer, message.rumors, ctx);
-        return this.#transmitter.arrived(peer, message.number, message.rumors.length, ctx);
+        return this.#transmitter.arrived(peer, message, ctx);
       case "gossip-loads":
         this.#plumtree.receiveLoads(peer, message, ctx);
-        // Load updates take little of the sender's window, so they need no early acknowledgement.
-        return this.#transmitter.arrived(peer, message.number, 0, ctx);
+        return this.#transmitter.arrived(peer, message, ctx);
       case "gossip-have":
         this.#plumtree.receiveHave(peer, message, ctx.now);
-        return this.#transmitter.arrived(peer, message.number, 0, ctx);
+        return this.#transmitter.arrived(peer, message, ctx);
       case "gossip-graft":
         return this.#plumtree.receiveGraft(peer, message, ctx.now);
       case "gossip-prune":
@@ -106,7 +105,7 @@ export class Gossip {
         return this.#antiEntropy.receiveWant(peer, message, ctx);
       case "gossip-range":
         this.#antiEntropy.receiveRange(peer, message, ctx);
-        return this.#transmitter.arrived(peer, message.number, message.rumors.length, ctx);
+        return this.#transmitter.arrived(peer, message, ctx);
       default:
         return unreachable(message);
     }

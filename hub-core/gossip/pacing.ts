@@ -3,7 +3,7 @@
  * it. Occasional rumors therefore leave immediately, and a steady stream leaves in batches.
  */
 import type { Beat } from "../common/beat.ts";
-import type { DurationMs, Millis } from "../common/types.ts";
+import type { DurationMs, Millis, Tier } from "../common/types.ts";
 import type { GossipConfig } from "../config/hub-config.ts";
 import type { Priority } from "../wire/catalog.ts";
 
@@ -15,7 +15,9 @@ const BUSY_LEVEL = 12;
 const MAX_LEVEL = 20;
 
 /** Urgent rumors never wait, because a route must reflect a registration or drain at once (ROUTE-51). */
-const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 0, normal: 80, bulk: 160 };
+const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 0, normal: 80, bulk: 250 };
+/** Hubs publish their loads at the same moment (REG-97). A parent waits this long to forward them with its own. */
+const GATHER_MS: DurationMs = 30;
 
 /**
  * Announcements are delayed by this multiple of `coalesceMs`. Most rumors reach the peer in that time and need no
@@ -23,19 +25,23 @@ const BUSY_PUSH_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 0, normal
  */
 const ANNOUNCE_FACTOR = 8;
 const MIN_ANNOUNCE_MS: DurationMs = 10;
-const BUSY_ANNOUNCE_MS: DurationMs = 500;
+const BUSY_ANNOUNCE_MS: Readonly<Record<Priority, DurationMs>> = { urgent: 500, normal: 500, bulk: 2_000 };
 
 /** How long an acknowledgement waits to be piggybacked on another message. */
 export const ACK_DELAY_MS: DurationMs = 100;
 const BUSY_ACK_MS: DurationMs = 500;
+/** Long enough to travel with the next batch of loads, which follows within a second (REG-97). */
+const BUSY_BULK_ACK_MS: DurationMs = 1_250;
 
 export class Pacing {
   readonly #config: GossipConfig;
   readonly #beat: Beat;
+  readonly #gatherMs: DurationMs;
   #level = 0;
   #countedAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(config: GossipConfig, beat: Beat) {
+  constructor(config: GossipConfig, beat: Beat, tier: Tier) {
+    this.#gatherMs = tier === "local" ? 0 : GATHER_MS;
     this.#config = config;
     this.#beat = beat;
   }
@@ -45,15 +51,21 @@ export class Pacing {
     return Math.max(this.#config.coalesceMs, this.#isBusy ? BUSY_PUSH_MS[priority] : 0);
   }
 
-  get announceDelayMs(): DurationMs {
-    return Math.max(ANNOUNCE_FACTOR * this.#config.coalesceMs, this.#isBusy ? BUSY_ANNOUNCE_MS : MIN_ANNOUNCE_MS);
+  pushAt(priority: Priority, lastPushAt: Millis, now: Millis): Millis {
+    const gatherMs = this.#isBusy && priority === "bulk" ? this.#gatherMs : 0;
+    return Math.max(now + gatherMs, lastPushAt + this.pushSpacingMs(priority));
   }
 
-  /**
-   * How long an acknowledgement may be delayed. A busy hub waits up to half a gossip interval, because the sender asks
-   * again after a whole one.
-   */
-  get ackDelayMs(): DurationMs {
+  announceDelayMs(priority: Priority): DurationMs {
+    return Math.max(
+      ANNOUNCE_FACTOR * this.#config.coalesceMs,
+      this.#isBusy ? BUSY_ANNOUNCE_MS[priority] : MIN_ANNOUNCE_MS,
+    );
+  }
+
+  /** How long an acknowledgement may be delayed. Except for bulk rumors, it arrives before the next repair round. */
+  ackDelayMs(priority: Priority): DurationMs {
+    if (this.#isBusy && priority === "bulk") return BUSY_BULK_ACK_MS;
     return Math.max(ACK_DELAY_MS, this.#isBusy ? Math.min(BUSY_ACK_MS, this.#config.intervalMs / 2) : 0);
   }
 
@@ -61,8 +73,8 @@ export class Pacing {
    * The extra time to allow for a peer's confirmation of a rumor, because announcements and acknowledgements are
    * batched.
    */
-  get confirmDelayMs(): DurationMs {
-    return this.#isBusy ? 2 * this.announceDelayMs + this.ackDelayMs : 2 * ACK_DELAY_MS;
+  confirmDelayMs(priority: Priority): DurationMs {
+    return this.#isBusy ? 2 * this.announceDelayMs(priority) + this.ackDelayMs(priority) : 2 * ACK_DELAY_MS;
   }
 
   countRumor(now: Millis): void {

@@ -35,8 +35,8 @@ export class Peer implements GossipPeer {
   readonly #announcements = new Map<RumorKey, RumorId>();
   /** Deadline for sending a delayed acknowledgement. */
   ackAt: Millis = Number.POSITIVE_INFINITY;
-  /** Numbers of messages and rumors received since our last acknowledgement. */
-  unacknowledged = { messages: 0, rumors: 0 };
+  /** Traffic received since our last acknowledgement. Bulk rumors count by size, and the others by number. */
+  unacknowledged = { messages: 0, rumors: 0, bulkBytes: 0 };
   /** When we last asked the peer for an acknowledgement. */
   askedAt: Millis = Number.NEGATIVE_INFINITY;
 

@@ -103,16 +103,14 @@ export class Plumtree {
 
   #queue(peer: Peer, queued: Parameters<Peer["queue"]["push"]>[0], now: Millis): void {
     if (peer.queue.push(queued)) this.#state.counters.add("dropped");
-    const spacingMs = this.#state.pacing.pushSpacingMs(queued.rumor.priority);
-    this.#flushAt = Math.min(this.#flushAt, Math.max(now, this.#flushedAt + spacingMs));
+    this.#flushAt = Math.min(this.#flushAt, this.#state.pacing.pushAt(queued.rumor.priority, this.#flushedAt, now));
   }
 
-  #announceLater(peer: Peer, { origin, seq }: RumorId, now: Millis): void {
+  #announceLater(peer: Peer, { origin, seq, priority }: Rumor, now: Millis): void {
     peer.announceLater(keyOf({ origin, seq }), { origin, seq });
-    const delay = this.#state.pacing.announceDelayMs;
+    const delay = this.#state.pacing.announceDelayMs(priority);
     // Jitter the delay. If two hubs are about to announce a rumor to each other, the later one can then skip it.
-    if (this.#announceAt === Number.POSITIVE_INFINITY)
-      this.#announceAt = now + delay * (1 + this.#state.random.float());
+    if (this.#announceAt > now + 2 * delay) this.#announceAt = now + delay * (1 + this.#state.random.float());
   }
 
   /**

@@ -3,10 +3,12 @@
  * evicted, and only anti-entropy can repair its loss.
  */
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
+import type { Priority, Rumor } from "../wire/catalog.ts";
 import { keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
 
 export interface RecentRumor extends RumorId {
   readonly key: RumorKey;
+  readonly priority: Priority;
   readonly hops: number;
   /** The sender, or null if the rumor is our own or was relayed from this hub's other group. */
   readonly from: HubId | null;
@@ -40,13 +42,14 @@ export class RecentRumors {
   }
 
   /** Remembers a rumor. If `spreading` is true, repair rounds track it until every peer has confirmed it. */
-  add(id: RumorId, hops: number, from: HubId | null, holders: Iterable<HubId>, now: Millis, spreading: boolean): void {
+  add(rumor: Rumor, hops: number, from: HubId | null, holders: Iterable<HubId>, now: Millis, spreading: boolean): void {
     this.#expire(now);
-    const key = keyOf(id);
+    const key = keyOf(rumor);
     const entry: RecentRumor = {
       key,
-      origin: id.origin,
-      seq: id.seq,
+      origin: rumor.origin,
+      seq: rumor.seq,
+      priority: rumor.priority,
       hops,
       from,
       at: now,

@@ -63,7 +63,7 @@ export class Repair {
       for (const peer of this.#state.peers.values()) {
         if (rumor.holders.includes(peer.hubId)) continue;
         pending = true;
-        if (rumor.at + this.#state.pacing.confirmDelayMs + 2 * peer.roundTripMs > now) continue;
+        if (rumor.at + this.#state.pacing.confirmDelayMs(rumor.priority) + 2 * peer.roundTripMs > now) continue;
         const rumors = lacking.get(peer);
         if (rumors) rumors.push(rumor);
         else lacking.set(peer, [rumor]);

@@ -24,6 +24,10 @@ const ID_BYTES = 12;
 const LOAD_UPDATE_BYTES = 64;
 /** An acknowledgement is sent immediately once this many messages are unacknowledged. */
 const ACK_MESSAGES = 16;
+/** The same holds once bulk rumors fill this part of the sender's window, so that they never block other traffic. */
+const ACK_WINDOW_PART = 1 / 4;
+
+type Numbered = GossipMessageOf<"gossip-push" | "gossip-loads" | "gossip-have" | "gossip-range">;
 
 export class Transmitter {
   readonly #state: GroupState;
@@ -70,16 +74,23 @@ export class Transmitter {
 
   // ── Acknowledgements ───────────────────────────────────────────────────────────────────────────────────────────────
 
-  arrived(peer: Peer, number: number, rumors: number, ctx: Context): void {
+  arrived(peer: Peer, message: Numbered, ctx: Context): void {
+    const { beat, config, pacing } = this.#state;
+    const { unacknowledged } = peer;
+    const bulkBytes = bulkBytesOf(message);
     this.#wakeAt = null;
-    peer.receiving.arrived(number);
-    peer.unacknowledged.messages += 1;
-    peer.unacknowledged.rumors += rumors;
-    const isMuch = peer.unacknowledged.messages >= ACK_MESSAGES || peer.unacknowledged.rumors >= this.batchSize;
+    peer.receiving.arrived(message.number);
+    unacknowledged.messages += 1;
+    if (bulkBytes > 0) unacknowledged.bulkBytes += bulkBytes;
+    else if ("rumors" in message) unacknowledged.rumors += message.rumors.length;
+    const isMuch =
+      unacknowledged.messages >= ACK_MESSAGES ||
+      unacknowledged.rumors >= this.batchSize ||
+      unacknowledged.bulkBytes >= ACK_WINDOW_PART * config.maxInFlightBytes;
     // Hibernating hubs use HTTP requests as links. An immediate ack travels in the response, but a delayed one costs
     // another request.
-    if (isMuch || this.#state.beat.rests) this.acknowledge(peer, ctx);
-    else peer.ackAt = Math.min(peer.ackAt, ctx.now + this.#state.pacing.ackDelayMs);
+    if (isMuch || beat.rests) this.acknowledge(peer, ctx);
+    else peer.ackAt = Math.min(peer.ackAt, ctx.now + pacing.ackDelayMs(bulkBytes > 0 ? "bulk" : "normal"));
   }
 
   acknowledge(peer: Peer, out: Outbox): void {
@@ -120,14 +131,15 @@ export class Transmitter {
   }
 
   #askAt(peer: Peer): Millis {
-    const timeout = Math.max(this.#state.config.intervalMs, this.#state.pacing.ackDelayMs + 4 * peer.roundTripMs);
+    const { config, pacing } = this.#state;
+    const timeout = Math.max(config.intervalMs, pacing.ackDelayMs("bulk") + 4 * peer.roundTripMs);
     return Math.max(peer.sending.oldestSentAt, peer.askedAt) + timeout;
   }
 
   #ackFor(peer: Peer): Ack {
     this.#wakeAt = null;
     peer.ackAt = Number.POSITIVE_INFINITY;
-    peer.unacknowledged = { messages: 0, rumors: 0 };
+    peer.unacknowledged = { messages: 0, rumors: 0, bulkBytes: 0 };
     return peer.receiving.ack;
   }
 
@@ -214,6 +226,13 @@ export class Transmitter {
     this.#state.counters.add("oversized");
     out.log("warn", "gossip_rumor_oversized", { origin, limit: this.maxRumorBytes });
   }
+}
+
+/** Returns 0 unless the message pushes nothing but bulk rumors. */
+function bulkBytesOf(message: Numbered): number {
+  if (message.kind === "gossip-loads") return message.updates.length * LOAD_UPDATE_BYTES;
+  if (message.kind !== "gossip-push" || message.rumors.some(({ rumor }) => rumor.priority !== "bulk")) return 0;
+  return message.rumors.reduce((sum, { rumor }) => sum + encodedBytes(rumor), 0);
 }
 
 function gapOf({ rumor, previous }: Queued): number {

@@ -3,7 +3,7 @@ import type { Notice } from "../common/outbox.ts";
 import { type HubId, unreachable } from "../common/types.ts";
 import type { ConsensusMessage } from "../consensus/index.ts";
 import type { LinkEvent } from "../links/index.ts";
-import type { gossipMessages, receiptMessages } from "../wire/gossip-messages.ts";
+import type { gossipMessages, loadMessages, receiptMessages } from "../wire/gossip-messages.ts";
 import type { membershipMessages } from "../wire/membership-messages.ts";
 import type { Message, MessageOf } from "../wire/messages.ts";
 import type { registryMessages } from "../wire/registry-messages.ts";
@@ -38,8 +38,11 @@ type Receiver<M extends Message> = (message: M, delivery: Delivery, ctx: StepCon
 const toMembership: Receiver<MessageOf<keyof typeof membershipMessages>> = (message, { from, group }, ctx) =>
   group.membership.receive(from, message, ctx);
 
-const toGossip: Receiver<MessageOf<keyof typeof gossipMessages>> = (message, { from, group }, ctx) =>
-  group.gossip.receive(from, message, ctx);
+const toGossip: Receiver<MessageOf<keyof typeof gossipMessages | keyof typeof loadMessages>> = (
+  message,
+  { from, group },
+  ctx,
+) => group.gossip.receive(from, message, ctx);
 
 const toTestMessages: Receiver<MessageOf<keyof typeof receiptMessages>> = (message, { from, hub }, ctx) =>
   hub.tests.receive(from, message, ctx);

@@ -58,3 +58,27 @@ test("GOSSIP-35: a hub with an older protocol version gets whole records", () =>
   expect(changeLoad().largest).toBeGreaterThan(800);
   expect(recordAt("r-west")).toEqual(recordAt(OWNER));
 });
+
+test("GOSSIP-34: a hundred load changes a second cost a hub in another region fewer than four gossip frames a second", () => {
+  const world = new HubWorld(TWO_REGIONS);
+  const ids = Array.from({ length: 10 }, (_, i) => `c${i}`);
+  const ownerOf = (i: number) => ["l-east-1", "l-east-2", "r-east"][i % 3] as string;
+  world.run(5_000);
+  for (const [i, clusterId] of ids.entries()) {
+    const cluster = { clusterId, endpoints: [{ url: "https://c.example" }], services: [{ name: "api" }] };
+    world.ask(ownerOf(i), clusterId, { kind: "cluster-register", assigned: true, cluster });
+  }
+  for (let round = 0; round <= 200; round++) {
+    world.run(100);
+    const load = 0.1 + 0.2 * (round % 3);
+    for (const [i, clusterId] of ids.entries())
+      world.ask(ownerOf(i), "beat", { kind: "cluster-heartbeat", clusterId, load });
+  }
+  const frames = world.trace
+    .filter(({ hub, at }) => hub === "l-west-1" && at > world.now - 10_000)
+    .flatMap(({ event }) => (event.kind === "frame" ? [decodeFrame(event.bytes, 65_536) as Message[]] : []));
+  expect(frames.filter((frame) => frame.some(({ kind }) => kind.startsWith("gossip"))).length).toBeLessThan(40);
+  world.run(2_000);
+  const loads = ids.map((id) => world.hubs.get("l-west-1")?.registry.catalog.cluster(id)?.record.load);
+  expect(loads).toEqual(ids.map(() => 0.5));
+});
