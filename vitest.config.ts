@@ -6,6 +6,9 @@ const LONGEST = ["/test/simulation/", "/test/exploration/", "/test/hubs/"];
 
 const PURE = ["hub-core/**/*.test.ts", "test/{simulation,exploration,linearizability}/**/*.test.ts"];
 
+/** These tests cover the edge's direct paths. They run a second time without them, so that the paths cannot differ. */
+const ON_BOTH_PATHS = ["workers/state/state.test.ts", "test/api/{proxy,namespaces,exact-values,endpoints}.test.ts"];
+
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ moduleId }: TestSpecification): number => {
@@ -31,6 +34,15 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: "isolated", include: ["**/*.test.ts"], exclude: PURE } },
+      {
+        extends: true,
+        test: {
+          name: "full-path",
+          include: ON_BOTH_PATHS,
+          isolate: false,
+          setupFiles: ["workers/direct/off.test-helper.ts"],
+        },
+      },
     ],
     exclude: ["**/node_modules/**", ".mpreg/**"],
     // One core is left idle by default: on a machine of two that is half of it.

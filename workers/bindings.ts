@@ -2,6 +2,7 @@
 import type { Env } from "../durable-objects/deployment/index.ts";
 import type { Coordinates, HubId, Millis } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
+import type { Position } from "../hub-core/routing/index.ts";
 import type { SendReport } from "./doubts/doubts.ts";
 import { reportToOwner } from "./doubts/report-to-owner.ts";
 import type { EdgeBindings, Reporter } from "./edge-env.ts";
@@ -22,48 +23,88 @@ export interface RequestScope {
   readonly hubClient: HubClient;
 }
 
-type Arrival = Pick<EdgeBindings, "addressed" | "handover" | "network">;
+interface Arrival extends Pick<EdgeBindings, "addressed" | "handover"> {
+  /** The client's position, or a function that determines it on first use. */
+  readonly network: Position | (() => Position);
+}
 
-export function bindingsOf(
-  scope: RequestScope,
-  { addressed, handover, network }: Arrival,
-  search: string,
-): EdgeBindings {
-  const { env, isolate, stubOf, caller, telemetry, hubClient } = scope;
-  const { deployment, here, findPlace, handovers, otherRegions, tokenKeys, peerKeys, router, sync, catalogFeeds } =
-    isolate;
-  const candidates = (): readonly HubId[] => {
-    if (addressed !== null) return [addressed];
-    const near = clientPosition(positionIn(new URLSearchParams(search)), () => network, findPlace);
-    return nearestFirst(here, near.ok ? near.position : network);
-  };
-  let hubs: Hubs | null = null;
-  const bindings: EdgeBindings = {
-    deployment,
-    caller,
-    telemetry,
-    // Created lazily, because most route requests never contact a hub.
-    get hubs() {
-      hubs ??= new Hubs({ candidates: candidates(), stubOf: onBehalfOf(stubOf, () => bindings.caller), telemetry });
-      return hubs;
-    },
-    addressed,
-    handover,
-    handovers,
-    otherRegions,
-    decider: (question) => router.decide(question, hubClient),
-    mirrored: () => sync.loaded(hubClient),
-    revokedKeys: () => sync.revoked,
-    catalogFeeds,
-    reporter: reporterOf(isolate, hubClient, telemetry),
-    network,
-    findPlace,
-    assets: env.ASSETS ?? null,
-    clusters: env.CLUSTERS ?? null,
-    tokenKeys,
-    peerKeys,
-  };
-  return bindings;
+export function bindingsOf(scope: RequestScope, arrival: Arrival, search: string): EdgeBindings {
+  return new Bindings(scope, arrival, search);
+}
+
+/**
+ * Creates `hubs` and `network` on first use, because most route requests need neither. This is a class because V8
+ * allocates the getters of an object literal in the old generation, where they keep the whole request alive.
+ */
+class Bindings implements EdgeBindings {
+  caller: Caller;
+  decisionId: string | null = null;
+  readonly deployment: EdgeBindings["deployment"];
+  readonly telemetry: EdgeBindings["telemetry"];
+  readonly addressed: EdgeBindings["addressed"];
+  readonly handover: EdgeBindings["handover"];
+  readonly handovers: EdgeBindings["handovers"];
+  readonly otherRegions: EdgeBindings["otherRegions"];
+  readonly catalogFeeds: EdgeBindings["catalogFeeds"];
+  readonly reporter: EdgeBindings["reporter"];
+  readonly findPlace: EdgeBindings["findPlace"];
+  readonly assets: EdgeBindings["assets"];
+  readonly clusters: EdgeBindings["clusters"];
+  readonly tokenKeys: EdgeBindings["tokenKeys"];
+  readonly peerKeys: EdgeBindings["peerKeys"];
+  readonly decider: EdgeBindings["decider"];
+  readonly mirrored: EdgeBindings["mirrored"];
+  readonly revokedKeys: EdgeBindings["revokedKeys"];
+  readonly #scope: RequestScope;
+  readonly #search: string;
+  #network: Arrival["network"];
+  #hubs: Hubs | null = null;
+
+  constructor(scope: RequestScope, { addressed, handover, network }: Arrival, search: string) {
+    const { env, isolate, caller, telemetry, hubClient } = scope;
+    this.#scope = scope;
+    this.#search = search;
+    this.#network = network;
+    this.caller = caller;
+    this.telemetry = telemetry;
+    this.addressed = addressed;
+    this.handover = handover;
+    this.deployment = isolate.deployment;
+    this.handovers = isolate.handovers;
+    this.otherRegions = isolate.otherRegions;
+    this.catalogFeeds = isolate.catalogFeeds;
+    this.findPlace = isolate.findPlace;
+    this.tokenKeys = isolate.tokenKeys;
+    this.peerKeys = isolate.peerKeys;
+    this.assets = env.ASSETS ?? null;
+    this.clusters = env.CLUSTERS ?? null;
+    this.reporter = reporterOf(isolate, hubClient, telemetry);
+    this.decider = (question) => isolate.router.decide(question, hubClient);
+    this.mirrored = () => isolate.sync.loaded(hubClient);
+    this.revokedKeys = () => isolate.sync.revoked;
+  }
+
+  get network(): Position {
+    if (typeof this.#network === "function") this.#network = this.#network();
+    return this.#network;
+  }
+
+  get hubs(): Hubs {
+    const { stubOf, telemetry } = this.#scope;
+    this.#hubs ??= new Hubs({
+      candidates: this.#candidates(),
+      stubOf: onBehalfOf(stubOf, () => this.caller),
+      telemetry,
+    });
+    return this.#hubs;
+  }
+
+  #candidates(): readonly HubId[] {
+    if (this.addressed !== null) return [this.addressed];
+    const query = this.#search === "" ? {} : positionIn(new URLSearchParams(this.#search));
+    const near = clientPosition(query, () => this.network, this.findPlace);
+    return nearestFirst(this.#scope.isolate.here, near.ok ? near.position : this.network);
+  }
 }
 
 function reporterOf(

@@ -7,6 +7,7 @@ import type { ClusterId, HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
 import type { LatencyObservation, Position, RouteQuestion } from "../hub-core/routing/index.ts";
 import type { TokenKeys } from "./auth/index.ts";
+import type { Awaitable } from "./awaitable.ts";
 import type { BodyVariables } from "./http/index.ts";
 import type { Handover, Handovers, Hubs, OtherRegions } from "./hubs/index.ts";
 import type { PlaceFinder } from "./position/index.ts";
@@ -47,12 +48,15 @@ export interface HubAccess {
 
 export interface RoutingAccess extends HubAccess {
   /** Makes routing decisions from this isolate's catalog mirror. If null, every decision is made by a hub. */
-  readonly decider: ((question: RouteQuestion) => Promise<Decided | null>) | null;
+  readonly decider: ((question: RouteQuestion) => Awaitable<Decided | null>) | null;
   /** Id of the routing decision made for this request. */
   decisionId?: string | null;
 }
 
-/** Route handlers receive all of this. The functions that they call take only the part that they use. */
+/**
+ * Route handlers receive all of this. The functions that they call take only the part that they use. A spread does not
+ * copy `hubs` and `network`, because they are getters.
+ */
 export interface EdgeBindings extends RoutingAccess {
   /** The mirror that `decider` uses, for DNS. Null if no hub has sent one. */
   readonly mirrored: () => Promise<Held | null>;

@@ -127,6 +127,7 @@ async function requestOf(path: string, options: SendOptions): Promise<Request> {
   const headers = new Headers(options.headers);
   if (role !== null) headers.set("authorization", `Bearer ${await tokenOf(role)}`);
   if (body !== undefined && !headers.has("content-type")) headers.set("content-type", "application/json");
+  if (method === "PUT" && typeof body === "string") headers.set("content-length", String(new Blob([body]).size));
   return new Request(`https://${region}.example${path}`, { method, headers, body: (body as string) ?? null });
 }
 

@@ -8,14 +8,18 @@ import type { Position } from "../hub-core/routing/index.ts";
 import { tooManyRequests } from "./admission.ts";
 import { app } from "./app.ts";
 import { anyone, refuseRemoteWhenAuthIsOff } from "./auth/index.ts";
+import { type Awaitable, andThen } from "./awaitable.ts";
 import { bindingsOf, type RequestScope } from "./bindings.ts";
+import { type Incoming, serve } from "./direct/index.ts";
 import type { EdgeBindings } from "./edge-env.ts";
 import {
   DEFECT,
+  headOf,
   invalid,
   PROBLEM_TYPE,
   problemBody,
   REQUEST_ID_HEADER,
+  type RequestHead,
   requestIdOf,
   retryAfter,
 } from "./http/index.ts";
@@ -23,8 +27,10 @@ import {
   addressOf,
   askedOf,
   edgeName,
+  FROM_CLIENT,
   forward,
   forwardedWithin,
+  type Handover,
   Hubs,
   locateHub,
   namespaceStubs,
@@ -32,7 +38,6 @@ import {
 } from "./hubs/index.ts";
 import { type Isolate, isolateOf } from "./isolate.ts";
 import { networkPosition } from "./position/index.ts";
-import { plainRoute } from "./routing/index.ts";
 import type { HubClient } from "./sync/index.ts";
 import { continued, count, telemetryOf } from "./telemetry/index.ts";
 import { hasTicket, redeemed, ticketOf } from "./tickets/index.ts";
@@ -41,19 +46,29 @@ import { hasTicket, redeemed, ticketOf } from "./tickets/index.ts";
 const INVALID_HOST = invalid([{ path: "header.host", message: "expected a host name or an IP address, and a port" }]);
 
 export async function handle(request: Request, env: Env, ctx: ExecutionContext): Promise<Response> {
+  const head = headOf(request);
+  const caller = anyone(requestIdOf(head.headers), continued(head.headers));
+  let scope: RequestScope | undefined;
+  let isPeerTraffic = false;
   try {
-    return await answer(request, env, isolateOf(env), ctx);
+    scope = scopeOf(env, ctx, caller);
+    const target = askedOf(head.url);
+    const answer = admit({ request, head, target }, scope);
+    const response = answer instanceof Promise ? await answer : answer;
+    isPeerTraffic = target.pathname.startsWith("/peer/") && response.ok;
+    return response;
   } catch (error) {
-    const caller = anyone(requestIdOf(request.headers), continued(request.headers));
-    const { log } = telemetryOf(env, caller);
-    if (!(error instanceof DeploymentError)) {
-      const { pathname: path } = new URL(request.url);
-      log("error", "edge_failed", {
-        path,
-        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-      });
-      return refusal(caller, DEFECT);
-    }
+    return failure(error, head, env, caller);
+  } finally {
+    // Schedule sending this request's metrics to a hub. Metrics of hub-to-hub requests wait for the next sync instead,
+    // because otherwise every probe would cause an extra billed request.
+    if (!isPeerTraffic) scope?.isolate.sync.reportSoon(scope.hubClient);
+  }
+}
+
+function failure(error: unknown, { url }: RequestHead, env: Env, caller: Caller): Response {
+  const { log } = telemetryOf(env, caller);
+  if (error instanceof DeploymentError) {
     log("error", "deployment_misconfigured", { error: error.message });
     return refusal(caller, {
       status: 500,
@@ -61,60 +76,67 @@ export async function handle(request: Request, env: Env, ctx: ExecutionContext):
       detail: "this deployment's configuration is not valid",
     });
   }
+  log("error", "edge_failed", {
+    path: askedOf(url).pathname,
+    error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+  });
+  return refusal(caller, DEFECT);
 }
 
-async function answer(request: Request, env: Env, isolate: Isolate, ctx: ExecutionContext): Promise<Response> {
-  const { deployment } = isolate;
-  const startedAt = Date.now();
-  const caller = anyone(requestIdOf(request.headers), continued(request.headers));
-  const telemetry = telemetryOf(env, caller, deployment.federation.settings.monitoring.logLevel);
+function scopeOf(env: Env, ctx: ExecutionContext, caller: Caller): RequestScope {
+  const isolate = isolateOf(env);
+  const telemetry = telemetryOf(env, caller, isolate.deployment.federation.settings.monitoring.logLevel);
   const stubOf = stubsFor(env, isolate, ctx);
   const hubClient: HubClient = {
     hubs: new Hubs({ candidates: isolate.widest, stubOf, telemetry }),
     keep: (work) => ctx.waitUntil(work),
   };
-  let isPeerTraffic = false;
-  try {
-    const response = await dispatch(request, { env, isolate, ctx, startedAt, caller, telemetry, stubOf, hubClient });
-    isPeerTraffic = response.ok && askedOf(request.url).pathname.startsWith("/peer/");
-    return response;
-  } finally {
-    // Schedule sending this request's metrics to a hub. Metrics of hub-to-hub requests wait for the next sync instead,
-    // because otherwise every probe would cause an extra billed request.
-    if (!isPeerTraffic) isolate.sync.reportSoon(hubClient);
-  }
+  return { env, isolate, ctx, startedAt: Date.now(), caller, telemetry, stubOf, hubClient };
 }
 
-async function dispatch(request: Request, scope: RequestScope): Promise<Response> {
-  const { env, isolate, ctx, startedAt, caller, telemetry, hubClient } = scope;
-  const { deployment, handovers } = isolate;
-  if (!URL.canParse(request.url)) {
-    count(telemetry, caller, { method: request.method, route: "none", status: INVALID_HOST.status, startedAt });
-    return refusal(caller, INVALID_HOST);
-  }
-  const asked = askedOf(request.url);
-  const { hub, path } = addressOf(asked.pathname);
-  const handover = await handovers.read(request.headers, hub);
-  const tooMany = await tooManyRequests(request, path, env, deployment, handover);
-  if (tooMany) {
-    count(telemetry, caller, { method: request.method, route: "none", status: tooMany.status, startedAt });
-    return refusal(caller, tooMany);
-  }
+/** Checks the host and the client's rate, and then dispatches the request. */
+function admit(incoming: Incoming, scope: RequestScope): Awaitable<Response> {
+  const { request, head, target } = incoming;
+  const { env, isolate, startedAt, caller, telemetry } = scope;
+  const refuse = (problem: Problem): Response => {
+    count(telemetry, caller, { method: head.method, route: "none", status: problem.status, startedAt });
+    return refusal(caller, problem);
+  };
+  if (!hasValidHost(head.url)) return refuse(INVALID_HOST);
+  const address = addressOf(target.pathname);
+  const forwarding = address.hub === null ? FROM_CLIENT : isolate.handovers.read(request.headers, address.hub);
+  return andThen(forwarding, (handover) => {
+    const tooMany = tooManyRequests(head.headers, address.path, env, isolate.deployment, handover);
+    return andThen(tooMany, (problem) => (problem ? refuse(problem) : dispatch(incoming, address, handover, scope)));
+  });
+}
+
+/** Most requests have the origin of the previous one, which need not be parsed again. */
+let validOrigin = "http://localhost/";
+
+function hasValidHost(url: string): boolean {
+  if (url.startsWith(validOrigin)) return true;
+  if (!URL.canParse(url)) return false;
+  validOrigin = `${new URL(url).origin}/`;
+  return true;
+}
+
+function dispatch(
+  incoming: Incoming,
+  { hub, path }: ReturnType<typeof addressOf>,
+  handover: Handover,
+  scope: RequestScope,
+): Awaitable<Response> {
+  const { request, head, target } = incoming;
+  const { env, isolate, ctx } = scope;
+  const { region, hosted } = isolate.deployment;
   const network = (): Position =>
-    networkPosition(
-      { cf: request.cf ?? null, forwarded: handover.client, region: deployment.region },
-      isolate.findPlace,
-    );
-  const plain =
-    hub === null
-      ? await plainRoute(request, asked, { startedAt, caller, telemetry, isolate, network, hubClient })
-      : null;
-  if (plain) return plain;
-  const bindings = bindingsOf(scope, { addressed: hub, handover, network: network() }, asked.search);
-  const addressed = hub === null ? request : new Request(withPath(request.url, path), request);
-  if (hasTicket(asked.search)) return answerTicket(addressed, env, isolate, bindings, ctx);
-  if (hub !== null && !deployment.hosted.includes(hub)) return elsewhere(addressed, hub, env, isolate, bindings);
-  return app.fetch(addressed, bindings, ctx);
+    networkPosition({ cf: request.cf ?? null, forwarded: handover.client, region }, isolate.findPlace);
+  const bindings = bindingsOf(scope, { addressed: hub, handover, network }, target.search);
+  const addressed = hub === null ? request : new Request(withPath(head.url, path), request);
+  if (hasTicket(target.search)) return answerTicket(addressed, env, isolate, bindings, ctx);
+  if (hub === null) return serve(incoming, bindings, ctx);
+  return hosted.includes(hub) ? app.fetch(addressed, bindings, ctx) : elsewhere(addressed, hub, env, isolate, bindings);
 }
 
 /** Creates stubs for this request. Workers cannot share stubs between requests. */

@@ -16,10 +16,10 @@ export class HubObject extends Hub {
 }
 
 export default {
-  async fetch(request, env, ctx) {
+  fetch(request, env, ctx) {
     const waking = wakeOnce(env);
     if (waking) ctx.waitUntil(waking);
-    return openRequests.during(() => handle(request, env, ctx), request.signal);
+    return openRequests.during(() => handle(request, env, ctx), request);
   },
   async scheduled(_event, env) {
     await wakeHubs(env);

@@ -7,7 +7,6 @@ import { Doubts } from "./doubts/doubts.ts";
 import { Arrivals, Calls, Handovers, OtherRegions, widestFirst } from "./hubs/index.ts";
 import { findWorldPlace, type PlaceFinder, withFederation } from "./position/index.ts";
 import { EdgeRouter } from "./routing/edge-router.ts";
-import { PlainQueries } from "./routing/index.ts";
 import { HubSync } from "./sync/index.ts";
 import { isolateMetrics } from "./telemetry/index.ts";
 import { CatalogFeeds } from "./watch/catalog/feeds.ts";
@@ -28,7 +27,6 @@ export interface Isolate {
   readonly router: EdgeRouter;
   readonly catalogFeeds: CatalogFeeds;
   readonly doubts: Doubts;
-  readonly queries: PlainQueries;
 }
 
 /** Keyed by `env`, which is the same object for the lifetime of an isolate. */
@@ -59,7 +57,6 @@ export function isolateOf(env: Env): Isolate {
     router: new EdgeRouter(sync),
     catalogFeeds: new CatalogFeeds(),
     doubts: new Doubts(() => sync.isolates),
-    queries: new PlainQueries(),
   };
   isolates.set(env, isolate);
   return isolate;

@@ -32,7 +32,7 @@ test("a request that the platform dropped expires", () => {
 test("a client that has left is not waited for", () => {
   const open = new OpenRequests();
   const client = new AbortController();
-  void open.during(() => new Promise(() => undefined), client.signal);
+  void open.during(() => new Promise(() => undefined), client);
   expect(open.count).toBe(1);
   client.abort();
   expect(open.count).toBe(0);

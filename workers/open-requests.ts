@@ -6,42 +6,55 @@ import type { DurationMs, Millis } from "../hub-core/common/types.ts";
 
 /** Entries expire, because the platform may silently cancel a request after its client disconnects. */
 const DROPPED_AFTER_MS: DurationMs = 120_000;
+const SWEEP_EVERY_MS: DurationMs = 1_000;
 
 interface OpenRequest {
   readonly since: Millis;
+  readonly client: Pick<Request, "signal"> | undefined;
+  /** Position in the list of open requests. */
+  index: number;
 }
 
 export class OpenRequests {
-  /** Oldest first. */
-  readonly #open = new Set<OpenRequest>();
+  /** Unordered. A `Set` would be rebuilt constantly, and its discarded tables would keep finished requests alive. */
+  readonly #open: OpenRequest[] = [];
+  #sweptAt: Millis = 0;
 
-  /** Tracks a request while `answering` runs. `left` signals a client disconnect, after which it may never finish. */
-  async during<T>(answering: () => Promise<T>, left?: AbortSignal): Promise<T> {
-    const request = { since: Date.now() };
-    this.#forget(request.since);
-    this.#open.add(request);
-    left?.addEventListener("abort", () => this.#open.delete(request), { once: true });
-    try {
-      return await answering();
-    } finally {
-      this.#open.delete(request);
-    }
-  }
-
-  #forget(now: Millis): void {
-    for (const request of this.#open) {
-      if (now - request.since < DROPPED_AFTER_MS) return;
-      this.#open.delete(request);
-    }
+  /** Tracks a request while `answering` runs. After `client` has disconnected, it may never finish. */
+  during<T>(answering: () => Promise<T>, client?: OpenRequest["client"]): Promise<T> {
+    const since = Date.now();
+    if (since - this.#sweptAt >= SWEEP_EVERY_MS) this.#sweep();
+    const answer = answering();
+    const request = { since, client, index: this.#open.length };
+    this.#open.push(request);
+    const close = (): void => this.#close(request);
+    answer.then(close, close);
+    return answer;
   }
 
   get count(): number {
-    return this.#open.size;
+    this.#sweep();
+    return this.#open.length;
   }
 
   get oldest(): Millis | null {
-    const [first] = this.#open;
-    return first?.since ?? null;
+    return this.count === 0 ? null : this.#open.reduce((oldest, { since }) => Math.min(oldest, since), Infinity);
+  }
+
+  /** Polls for disconnects, because a listener on each request's signal costs as much as a routing decision. */
+  #sweep(): void {
+    this.#sweptAt = Date.now();
+    for (const request of [...this.#open]) {
+      if (this.#sweptAt - request.since >= DROPPED_AFTER_MS || request.client?.signal.aborted) this.#close(request);
+    }
+  }
+
+  #close(request: OpenRequest): void {
+    if (this.#open[request.index] !== request) return;
+    const last = this.#open.pop() as OpenRequest;
+    if (last === request) return;
+    last.index = request.index;
+    this.#open[last.index] = last;
   }
 }
 

@@ -1,8 +1,20 @@
+/** A node of the list that orders the entries by their last use. */
+interface Entry<V> {
+  readonly key: string;
+  readonly value: V;
+  readonly weight: number;
+  older: Entry<V> | null;
+  newer: Entry<V> | null;
+}
+
 /** An LRU cache, bounded by number of entries and by total weight. */
 export class BoundedCache<V> {
-  readonly #entries = new Map<string, { readonly value: V; readonly weight: number }>();
+  readonly #entries = new Map<string, Entry<V>>();
   readonly #maxEntries: number;
   readonly #maxWeight: number;
+  // The map's own order would do, but deleting and adding a key on each hit makes V8 rebuild the map again and again.
+  #oldest: Entry<V> | null = null;
+  #newest: Entry<V> | null = null;
   #weight = 0;
   hits = 0;
   misses = 0;
@@ -28,8 +40,8 @@ export class BoundedCache<V> {
       return undefined;
     }
     this.hits += 1;
-    this.#entries.delete(key);
-    this.#entries.set(key, entry);
+    this.#unlink(entry);
+    this.#append(entry);
     return entry.value;
   }
 
@@ -37,16 +49,18 @@ export class BoundedCache<V> {
   set(key: string, value: V, weight = 1): void {
     this.#drop(key);
     if (weight > this.#maxWeight) return;
-    this.#entries.set(key, { value, weight });
+    const entry: Entry<V> = { key, value, weight, older: null, newer: null };
+    this.#entries.set(key, entry);
+    this.#append(entry);
     this.#weight += weight;
-    for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size <= this.#maxEntries && this.#weight <= this.#maxWeight) break;
-      this.#drop(oldest);
-    }
+    while (this.#oldest && (this.#entries.size > this.#maxEntries || this.#weight > this.#maxWeight))
+      this.#drop(this.#oldest.key);
   }
 
   clear(): void {
     this.#entries.clear();
+    this.#oldest = null;
+    this.#newest = null;
     this.#weight = 0;
   }
 
@@ -55,5 +69,21 @@ export class BoundedCache<V> {
     if (!entry) return;
     this.#weight -= entry.weight;
     this.#entries.delete(key);
+    this.#unlink(entry);
+  }
+
+  #unlink({ older, newer }: Entry<V>): void {
+    if (older) older.newer = newer;
+    else this.#oldest = newer;
+    if (newer) newer.older = older;
+    else this.#newest = older;
+  }
+
+  #append(entry: Entry<V>): void {
+    entry.older = this.#newest;
+    entry.newer = null;
+    if (this.#newest) this.#newest.newer = entry;
+    else this.#oldest = entry;
+    this.#newest = entry;
   }
 }

@@ -44,18 +44,18 @@ export interface DecisionInputs {
   readonly strategy: Strategy;
 }
 
-/** Builds the candidate list lazily, so that explaining does not slow down the decision. */
+/**
+ * Builds the candidate list lazily, so that explaining does not slow down the decision. Each read returns a new list,
+ * because many decisions share one explanation and a reader may change what it receives.
+ */
 export function explain(inputs: DecisionInputs, equal: readonly number[]): Explanation {
-  let rows: readonly ExplainedCandidate[] | null = null;
   return {
     get candidates() {
-      if (rows) return rows;
       const among = new Set(equal);
-      rows = inputs.table.candidates.map((_, row) => ({
+      return inputs.table.candidates.map((_, row) => ({
         ...explained(inputs, row),
         ...(among.has(row) && { equal: true as const }),
       }));
-      return rows;
     },
     rules: RULES,
   };

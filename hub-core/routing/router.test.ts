@@ -362,3 +362,18 @@ describe("paths and topology", () => {
     });
   });
 });
+
+test("decisions share an explanation until the ranking changes, and a reader cannot change it", () => {
+  const catalog = new MemoryCatalog().putHub(hubView({ hubId: "self", at: FRANKFURT }));
+  catalog.putCluster(clusterView("a", { owner: "self", at: SYDNEY }));
+  const router = routerOver(catalog);
+  const explained = (more: Partial<RouteQuestion> = {}): Explanation =>
+    value(router.route({ ...QUESTION, explain: true, ...more }, 1)).explain as Explanation;
+  const first = explained();
+  (first.candidates as unknown[]).pop();
+  expect(explained({ decisionId: "d-2" })).toBe(first);
+  expect(explained({ position: { ...SYDNEY, source: "query" } })).not.toBe(first);
+  catalog.putCluster(clusterView("a", { owner: "self", at: SYDNEY, record: { state: "warning" } }));
+  expect(explained().candidates[0]?.terms?.health).toBeGreaterThan(0);
+  expect(first.candidates[0]?.terms?.health).toBe(0);
+});

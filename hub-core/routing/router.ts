@@ -17,7 +17,7 @@ import type { CandidateTable } from "./candidate-table.ts";
 import { asOf } from "./data-age.ts";
 import { type Decision, decide, scoreAt } from "./decide.ts";
 import { pathTo } from "./dijkstra.ts";
-import { type Explanation, explain } from "./explain.ts";
+import type { Explanation } from "./explain.ts";
 import { hubIdsOf } from "./hub-graph.ts";
 import { slotAt, sourceAt } from "./latency-column.ts";
 import type { LatencyModel, LatencySource } from "./latency-model.ts";
@@ -163,7 +163,7 @@ export class Router {
           decision_id: decisionId,
           catalog_version: catalog.version,
           data_age_ms: age,
-          explain: this.#explain(basis),
+          explain: this.#tables.explanation(basis, []),
         },
       );
     }
@@ -171,19 +171,24 @@ export class Router {
     if (!chosen) throw new Error("invariant broken: a decision names a cluster");
     const { latitude, longitude, source } = question.position;
     this.#options.metrics.count("routing_decisions_total", 1, { outcome: "chosen", source: chosen.latency_source });
+    const { path, path_latency_ms } = this.#pathTo(
+      this.#lastHub(basis, decision.ranked[0] as number),
+      question.position,
+    );
     return answered({
       decision_id: decisionId,
       service: question.service,
       chosen,
       alternatives,
-      ...this.#pathTo(this.#lastHub(basis, decision.ranked[0] as number), question.position),
+      path,
+      path_latency_ms,
       catalog_version: catalog.version,
       data_age_ms: age,
       position: { latitude, longitude, source },
       selection: selectionOf(basis.table, decision),
       ...(decision.spilled ? { spilled: spilledOf(basis, decision.spilled) } : {}),
       ...(question.side ? { split: splitOf(question.side, !isAlone) } : {}),
-      ...(question.explain ? { explain: this.#explain(basis, decision.equal) } : {}),
+      ...(question.explain ? { explain: this.#tables.explanation(basis, decision.equal) } : {}),
     });
   }
 
@@ -242,14 +247,6 @@ export class Router {
     return path ? { path: hubIdsOf(graph, path), path_latency_ms: path.ms } : { path: [], path_latency_ms: null };
   }
 
-  /**
-   * Builds a decision's explanation. It reads the candidate table lazily, so `lend` makes later updates go to a copy.
-   */
-  #explain(basis: Basis, equal: readonly number[] = []): Explanation {
-    this.#tables.table(basis.table.service).lend();
-    return explain(basis, equal);
-  }
-
   #drawId(): string {
     const { self, random } = this.#options;
     return `${self.hubId}-${hex(random.uint32())}${hex(random.uint32())}`;
@@ -294,6 +291,7 @@ function endpointUrl(
   endpoints: readonly { readonly url: string; readonly weight: number }[],
   key: string,
 ): string | null {
+  if (endpoints.length < 2) return endpoints[0]?.url ?? null;
   let chosen: string | null = null;
   let least = Infinity;
   for (const { url, weight } of endpoints) {

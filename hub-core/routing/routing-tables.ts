@@ -10,7 +10,7 @@ import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import { breadthOf, type Ranking, rank } from "./decide.ts";
 import { type PathTree, shortestPathTree } from "./dijkstra.ts";
-import type { DecisionInputs } from "./explain.ts";
+import { type DecisionInputs, type Explanation, explain } from "./explain.ts";
 import { cellKey, cellOf } from "./great-circle.ts";
 import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
 import { buildLatencyColumn, columnKey, type LatencyColumn, vantageKey } from "./latency-column.ts";
@@ -24,16 +24,26 @@ const MAX_CELLS = 4_000_000;
 const CELLS_PER_ROW = 10;
 /** Maximum locations whose kernel values are cached. Further ones are recomputed on each use. */
 const MAX_SITES = 4_096;
+/** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
+const MAX_EXPLANATIONS = 256;
+const MAX_EXPLAINED_ROWS = 4_096;
 
 /** The inputs of a decision, with the ranking derived from them. */
 export interface Basis extends DecisionInputs {
   readonly ranking: Ranking;
+  /** Identifies the ranking among all that this router has computed. */
+  readonly id: number;
 }
 
 type Cached =
   | { readonly kind: "table"; readonly table: ServiceTable }
   | { readonly kind: "column"; readonly column: LatencyColumn; readonly shape: number; readonly model: LatencyModel }
-  | { readonly kind: "basis"; readonly basis: Omit<Basis, "table">; readonly revision: number }
+  | {
+      readonly kind: "basis";
+      readonly basis: Omit<Basis, "table">;
+      readonly revision: number;
+      readonly model: LatencyModel;
+    }
   | { readonly kind: "tree"; readonly tree: PathTree; readonly graph: HubGraph }
   | { readonly kind: "entry"; readonly entry: number; readonly graph: HubGraph }
   | { readonly kind: "client"; readonly client: ClientVantage; readonly model: LatencyModel };
@@ -42,10 +52,12 @@ export class RoutingTables {
   readonly #view: CatalogView;
   readonly #metrics: Metrics;
   readonly #cache: BoundedCache<Cached>;
+  readonly #explanations = new BoundedCache<Explanation>(MAX_EXPLANATIONS, MAX_EXPLAINED_ROWS);
   readonly #sites = new Map<string, Site>();
   #model: LatencyModel | null = null;
   #modelVersion = -1;
   #revisions = 0;
+  #rankings = 0;
   #graph: HubGraph | null = null;
   #graphOf: LatencyModel | null = null;
 
@@ -107,20 +119,41 @@ export class RoutingTables {
     const source = this.table(service);
     const table = source.current();
     if (table === null) return null;
-    const latency = this.#column(source, table, position, strategy);
+    const model = this.model();
     const breadth = breadthOf(limit);
     const key = `basis/${service}/${strategy}/${breadth}/${columnKey(position, strategy)}/${constraintsKey(question)}`;
     const cached = this.#cache.get(key);
-    if (cached?.kind === "basis" && cached.revision === source.revision) {
-      const { validFrom, validUntil } = cached.basis.verdicts;
-      if (cached.basis.latency === latency && now >= validFrom && now < validUntil) return { table, ...cached.basis };
+    if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
+      const { id, verdicts, latency, ranking } = cached.basis;
+      if (now >= verdicts.validFrom && now < verdicts.validUntil)
+        return { table, id, verdicts, latency, strategy, ranking };
     }
+    const latency = this.#column(source, table, position, strategy);
     const verdicts = evaluateRules(table, question, now);
-    const basis = { verdicts, latency, strategy, ranking: rank(table, verdicts, latency, strategy, breadth) };
+    const basis = {
+      id: ++this.#rankings,
+      verdicts,
+      latency,
+      strategy,
+      ranking: rank(table, verdicts, latency, strategy, breadth),
+    };
     const { best, tied, stickyTied } = basis.ranking;
     const weight = best.length + tied.length + stickyTied.length + Math.ceil(table.size / 10);
-    this.#cache.set(key, { kind: "basis", basis, revision: source.revision }, weight);
+    this.#cache.set(key, { kind: "basis", basis, revision: source.revision, model }, weight);
     return { table, ...basis };
+  }
+
+  /** Returns the explanation that all decisions with this ranking and these tied rows share. */
+  explanation(basis: Basis, equal: readonly number[]): Explanation {
+    // Tied rows are those below a cutoff score, so their number identifies them.
+    const key = `${basis.id}/${equal.length}`;
+    const cached = this.#explanations.get(key);
+    if (cached) return cached;
+    // The explanation reads the table lazily, so later updates must go to a copy.
+    this.table(basis.table.service).lend();
+    const explanation = explain(basis, equal);
+    this.#explanations.set(key, explanation, basis.table.size);
+    return explanation;
   }
 
   /** Returns the live hub with the lowest latency from the client, or null if there is none. */

@@ -38,14 +38,18 @@ export function selectionOf(table: CandidateTable, decision: Decision): Selectio
   return { by, reason: reasonOfScore(by, equals), equals };
 }
 
+/** Uses `join`, which returns a flat string. A concatenated one makes V8 encode the whole answer as JSON twice. */
 function reasonOfScore(by: SelectedBy, { count, clusters, margin_ms }: NonNullable<Selection["equals"]>): string {
-  if (count === 1) return `it has the best score, and no other eligible cluster is within ${margin_ms} ms of it`;
+  if (count === 1)
+    return ["it has the best score, and no other eligible cluster is within", margin_ms, "ms of it"].join(" ");
   const unnamed = count - clusters.length;
   const names = `${clusters.join(", ")}${unnamed > 0 ? ` and ${unnamed} more` : ""}`;
   const alike = `${count} clusters count as equal, because their scores are within ${margin_ms} ms of the best (${names})`;
-  return by === "sticky"
-    ? `${alike}: the sticky key always assigns this client to the same one`
-    : `${alike}: clients are spread over them by weight and free capacity, and the id of the decision picked this one`;
+  const picked =
+    by === "sticky"
+      ? "the sticky key always assigns this client to the same one"
+      : "clients are spread over them by weight and free capacity, and the id of the decision picked this one";
+  return [alike, picked].join(": ");
 }
 
 function reasonOfRoom(table: CandidateTable, { by, spilled }: Decision): string {

@@ -22,6 +22,8 @@ export interface WorkerdConfig {
   readonly listenPlain?: string;
   /** Authorities that outgoing connections trust in addition to the public ones, one PEM certificate each. */
   readonly authorities?: readonly string[];
+  /** Size of each half of V8's young generation. Default: `SMALL_SEMI_SPACE_MB`. */
+  readonly semiSpaceMb?: number;
   readonly vars: Readonly<Record<string, string>>;
   /** Names of environment variables that the worker sees as bindings: secrets stay out of the file. */
   readonly secrets: readonly string[];
@@ -29,10 +31,13 @@ export interface WorkerdConfig {
 
 /**
  * Makes V8 collect garbage earlier, because its defaults suit heaps above 1 GB and workerd does not enforce 128 MB.
- * The first full collection runs at 32 MB, and the next whenever the heap has grown by 50 %. The last flag keeps the
- * young generation small. No flag caps the heap, so a large federation still runs.
+ * The first full collection runs at 32 MB, and the next whenever the heap has grown by 50 %. No flag caps the heap,
+ * so a large federation still runs.
  */
-const V8_FLAGS = ["--initial-old-space-size=32", "--heap-growing-percent=50", "--max-semi-space-size=4"];
+const V8_FLAGS = ["--initial-old-space-size=32", "--heap-growing-percent=50"];
+/** A planet runs one process per region on one machine, so memory matters more there than the p99. */
+const SMALL_SEMI_SPACE_MB = 4;
+export const NODE_SEMI_SPACE_MB = 16;
 
 export const PLAIN_SOCKET = "plain";
 
@@ -50,7 +55,7 @@ export function workerdConfig(config: WorkerdConfig): string {
     config.diskDirectory === undefined
       ? ""
       : `\n    (name = "disk", disk = (path = ${text(config.diskDirectory)}, writable = true)),`;
-  const { authorities = [] } = config;
+  const { authorities = [], semiSpaceMb = SMALL_SEMI_SPACE_MB } = config;
   const trusted = authorities.length === 0 ? "" : `, trustedCertificates = [${authorities.map(text).join(", ")}]`;
   const network = (allow: string): string =>
     `network = (allow = [${allow}], tlsOptions = (trustBrowserCas = true${trusted}))`;
@@ -66,7 +71,7 @@ const config :Workerd.Config = (
   sockets = [
     ${socketsOf(config).join(",\n    ")}
   ],
-  v8Flags = [${V8_FLAGS.map(text).join(", ")}],
+  v8Flags = [${[...V8_FLAGS, `--max-semi-space-size=${semiSpaceMb}`].map(text).join(", ")}],
 );
 
 const edge :Workerd.Worker = (

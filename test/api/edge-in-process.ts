@@ -4,11 +4,11 @@ import { type Env, readDeployment } from "../../durable-objects/deployment/index
 import type { Reply } from "../../hub-core/common/problem.ts";
 import { invariant } from "../../hub-core/common/types.ts";
 import type { Hub, Question } from "../../hub-core/hub/index.ts";
-import { app } from "../../workers/app.ts";
 import { anyone, tokenKeysOf } from "../../workers/auth/index.ts";
+import { serve } from "../../workers/direct/index.ts";
 import type { EdgeBindings } from "../../workers/edge-env.ts";
-import { requestIdOf } from "../../workers/http/index.ts";
-import { FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hubs/index.ts";
+import { headOf, requestIdOf } from "../../workers/http/index.ts";
+import { askedOf, FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hubs/index.ts";
 import { findWorldPlace, withFederation } from "../../workers/position/index.ts";
 import { HubSync } from "../../workers/sync/index.ts";
 import { continued } from "../../workers/telemetry/index.ts";
@@ -110,6 +110,9 @@ export async function startEdge(
       const all = new Headers(headers);
       if (role) all.set("authorization", `Bearer ${tokens.get(role)}`);
       if (body !== undefined && !all.has("content-type")) all.set("content-type", "application/json");
+      // Only writes of a known length can take the direct path.
+      if (body !== undefined && path.startsWith("/api/state/") && !all.has("content-length"))
+        all.set("content-length", String(Buffer.byteLength(body)));
       const caller = anyone(requestIdOf(all), continued(all));
       const request = new Request(new URL(path, "http://127.0.0.1:8080"), { method, headers: all, body: body ?? null });
       const asking: EdgeBindings = {
@@ -124,7 +127,7 @@ export async function startEdge(
           ),
         }),
       };
-      return app.fetch(request, asking, OUTLIVED);
+      return serve({ request, head: headOf(request), target: askedOf(request.url) }, asking, OUTLIVED);
     },
     catalog: () => {
       // Let open ballots finish now, so that they do not affect the next request.

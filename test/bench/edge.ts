@@ -1,153 +1,105 @@
 /**
  * Compares the edge with a minimal Worker in one run: a route against a constant response of the same size, and the
- * proxy against a plain `fetch`.
- *   node test/bench/edge.ts [--quick] [--json]
+ * proxy against a plain `fetch`. With `--runtimes`, it compares edges under different settings of workerd instead.
+ *   node test/bench/edge.ts [--runtimes] [--quick] [--json]
  */
-import { mkdtemp, rm } from "node:fs/promises";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import { issueToken } from "../../infra/local/tokens.ts";
-import { DEFAULT_TOPOLOGY, loadTopology } from "../../infra/local/topology.ts";
-import { load } from "./edge/load.ts";
-import { Runtime } from "./edge/runtime.ts";
-import { median, printReport, quantile, span, thisMachine } from "./table.ts";
+import { NODE_SEMI_SPACE_MB } from "../../infra/local/workerd-config.ts";
+import { EXPLAINED, PROXIED, ROUTE, sampleOf, startBare, startEdge, stopAll, topology, WRITER } from "./edge/lab.ts";
+import { CLIENTS, compare, type Subject } from "./edge/measure.ts";
+import { printReport, type Report, thisMachine } from "./table.ts";
 
-const quick = process.argv.includes("--quick");
-const json = process.argv.includes("--json");
-const ROUNDS = quick ? 2 : 8;
-const ROUND_MS = quick ? 1_000 : 2_500;
-const CLIENTS = 16;
-const REST_MS = quick ? 1_000 : 10_000;
-const REGION = "us-east";
-const SECRET = "the key that signs the tokens of this benchmark's users";
+type Results = Pick<Report, "columns" | "rows" | "notes">;
 
-/** Use all clusters, but only one region's hubs, because the other regions do not run. */
-const planet = await loadTopology(DEFAULT_TOPOLOGY);
-const topology = {
-  ...planet,
-  regions: planet.regions.filter(({ id }) => id === REGION),
-  hubs: planet.hubs.filter(({ region }) => region === REGION),
+const ROUNDS = process.argv.includes("--quick") ? 2 : 15;
+const SEMI_SPACES_MB = [4, 8, 16, 32];
+const CLOUDFLARE_HEADERS = {
+  accept: "*/*",
+  "user-agent": "bench",
+  "cf-connecting-ip": "203.0.113.9",
+  "cf-ipcountry": "FR",
+  "cf-ray": "8f1d2c3b4a596877",
+  "cf-visitor": '{"scheme":"https"}',
+  "x-forwarded-proto": "https",
+  "x-real-ip": "203.0.113.9",
 };
-const directory = await mkdtemp(join(tmpdir(), "mpreg-edge-"));
-const origin = createServer((_, answer) => answer.end("ok\n"));
-await new Promise<void>((resolve) => origin.listen(0, "127.0.0.1", resolve));
-const originUrl = `http://127.0.0.1:${(origin.address() as AddressInfo).port}`;
 
-const edge = await Runtime.start({
-  name: "edge",
-  directory,
-  vars: (url) => ({
-    MPREG_REGION: REGION,
-    MPREG_FEDERATION: JSON.stringify({ ...topology, clusters: [] }),
-    MPREG_REGION_URLS: JSON.stringify({ [REGION]: url }),
-    MPREG_LOG_LEVEL: "error",
-    MPREG_PEER_KEY: "the key by which the hubs of this benchmark know each other",
-    JWT_SECRET_KEY: SECRET,
-  }),
-});
-const token = await issueToken(SECRET, topology.settings.security, {
-  role: "operator",
-  subject: "bench",
-  expiresInMs: 600_000,
-});
-
-/** All clusters of the planet register here, as those of other regions would come by gossip. */
-for (const cluster of topology.clusters) {
-  const { id: cluster_id, coordinates, services } = cluster;
-  const offered = services.map(({ name, version, tags }) => ({ name, ...(version && { version }), tags }));
-  const body = JSON.stringify({ cluster_id, coordinates, services: offered, endpoints: [{ url: originUrl }] });
-  const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
-  const answer = await fetch(`${edge.url}/api/clusters`, { method: "POST", headers, body });
-  if (!answer.ok) throw new Error(`${cluster_id}: ${answer.status} ${await answer.text()}`);
-}
-const service = topology.clusters[0]?.services[0]?.name ?? "";
-const question = `/api/route?service=${service}&lat=48.85&lon=2.35`;
-await sleep(2_000);
-const routed = await fetch(edge.url + question);
-const constant = await routed.text();
-const framing = new Set(["content-length", "transfer-encoding", "connection", "date"]);
-const borne = Object.fromEntries([...routed.headers].filter(([name]) => !framing.has(name)));
-const explained = (await (await fetch(`${edge.url}${question}&explain=1`)).text()).length;
-const bare = await Runtime.start({
-  name: "bare",
-  directory,
-  entry: join(import.meta.dirname, "edge/bare-worker.ts"),
-  vars: () => ({ CONSTANT: constant, HEADERS: JSON.stringify(borne), ORIGIN: originUrl }),
-});
-
-interface Subject {
-  readonly title: string;
-  readonly runtime: Runtime;
-  readonly path: string;
-  readonly against: number;
+/** A percent-encoded first letter makes a request unusual without changing its meaning. */
+function onFullPath({ title, path, ...rest }: Subject): Subject {
+  return { ...rest, title: `${title}, full path`, path: `/%${path.charCodeAt(1).toString(16)}${path.slice(2)}` };
 }
 
-const subjects: readonly Subject[] = [
-  { title: "a constant", runtime: bare, path: "/api/route", against: 0 },
-  { title: "with a route's headers", runtime: bare, path: "/api/route/headers", against: 0 },
-  { title: "a route", runtime: edge, path: question, against: 0 },
-  { title: "a route, explained", runtime: edge, path: `${question}&explain=1`, against: 0 },
-  {
-    title: "a route by the word of a hub",
-    runtime: edge,
-    path: `/hubs/${topology.hubs.find(({ region }) => region === REGION)?.id}${question}`,
-    against: 0,
-  },
-  { title: "fetch, passed on", runtime: bare, path: `/proxy/${service}/x`, against: 5 },
-  { title: "the proxy", runtime: edge, path: `/proxy/${service}/x`, against: 5 },
-];
-
-/** The hubs of the region live in the edge's process, and have work of their own. */
-const restedFrom = edge.cpuMs;
-await sleep(REST_MS);
-const hubsShare = (edge.cpuMs - restedFrom) / REST_MS;
-
-const rounds = subjects.map((): { rate: number; cpuUs: number; latencies: readonly number[]; refused: number }[] => []);
-for (let round = 0; round <= ROUNDS; round++) {
-  for (const [i, { runtime, path }] of subjects.entries()) {
-    const busy = runtime.cpuMs;
-    const { requests, refused, elapsedMs, latenciesMs } = await load(runtime.url + path, CLIENTS, ROUND_MS);
-    // The first round is a warm-up.
-    if (round > 0)
-      rounds[i]?.push({
-        rate: requests / (elapsedMs / 1_000),
-        cpuUs: ((runtime.cpuMs - busy - (runtime === edge ? hubsShare * elapsedMs : 0)) * 1_000) / requests,
-        latencies: latenciesMs,
-        refused,
-      });
-  }
+function fromCloudflare(subject: Subject): Subject {
+  return { ...subject, title: `${subject.title}, Cloudflare's headers`, headers: CLOUDFLARE_HEADERS };
 }
 
-const of = (subject: number, value: "rate" | "cpuUs"): number =>
-  median((rounds[subject] ?? []).map((round) => round[value]));
-printReport(
-  {
-    title: `The edge, ${CLIENTS} clients`,
-    machine: thisMachine(),
-    columns: ["", "requests/s", "×", "CPU each", "×", "p50", "p99", "refused"],
-    rows: subjects.map(({ title, against }, i) => {
-      const latencies = (rounds[i] ?? []).flatMap((round) => round.latencies);
-      return [
-        title,
-        Math.round(of(i, "rate")),
-        (of(i, "rate") / of(against, "rate")).toFixed(2),
-        `${Math.round(of(i, "cpuUs"))} µs`,
-        (of(against, "cpuUs") / of(i, "cpuUs")).toFixed(2),
-        span(median(latencies)),
-        span(quantile(latencies, 0.99)),
-        (rounds[i] ?? []).reduce((sum, { refused }) => sum + refused, 0),
-      ];
-    }),
-    notes: [
-      `in the edge's process live ${topology.hubs.length} hubs, which take ${(hubsShare * 100).toFixed(1)} % of a core by themselves: that is not in "CPU each"`,
-      `× is to the first of each kind, 1 being as fast; ${topology.clusters.length} clusters; answers of ${constant.length} bytes, explained ${explained}`,
+async function compareRequests(): Promise<Results> {
+  const edge = await startEdge();
+  const bare = await startBare(edge);
+  const constant = { title: "a constant", runtime: bare, path: "/api/route" };
+  const route = { title: "a route", runtime: edge, path: ROUTE };
+  const proxy = { title: "the proxy", runtime: edge, path: PROXIED };
+  const write = { title: "a write", runtime: edge, path: "/api/state/k", method: "PUT", headers: WRITER, body: "1" };
+  const groups = [
+    [
+      constant,
+      { title: "limit for a route", runtime: bare, path: "/limit/route" },
+      route,
+      { title: "limit for an explained route", runtime: bare, path: "/limit/explained" },
+      { title: "an explained route", runtime: edge, path: EXPLAINED },
+      onFullPath(route),
+      { title: "a route that a hub decides", runtime: edge, path: `/hubs/${topology.hubs[0]?.id}${ROUTE}` },
     ],
-  },
-  json,
-);
-await Promise.all([edge.stop(), bare.stop()]);
-origin.close();
-await rm(directory, { recursive: true, force: true });
+    [constant, route].map(fromCloudflare),
+    [
+      { title: "a forwarded fetch", runtime: bare, path: PROXIED },
+      { title: "limit for the proxy", runtime: bare, path: "/limit/proxy" },
+      proxy,
+      onFullPath(proxy),
+    ],
+    [onFullPath(write), write],
+  ];
+  const sizes = await Promise.all(
+    [ROUTE, EXPLAINED].map(async (path) => (await sampleOf(edge.url + path)).body.length),
+  );
+  const notes = [
+    `${topology.clusters.length} clusters; a route has ${sizes[0]} bytes, and an explained one ${sizes[1]}`,
+    `the edge's CPU time includes that of the ${topology.hubs.length} hubs in its process`,
+  ];
+  return { ...(await compare(groups, ROUNDS)), notes };
+}
+
+async function compareRuntimes(): Promise<Results> {
+  const edges: Pick<Subject, "title" | "runtime">[] = [];
+  for (const semiSpaceMb of SEMI_SPACES_MB) {
+    edges.push({ title: `semi-space of ${semiSpaceMb} MB`, runtime: await startEdge({ semiSpaceMb }) });
+  }
+  edges.push({
+    title: `${NODE_SEMI_SPACE_MB} MB, emulated platform limits`,
+    runtime: await startEdge({ platformLimits: "on" }),
+  });
+  const startMb = edges.map(({ runtime }) => Math.round(runtime.peakMb));
+  const groups = Object.entries({ route: ROUTE, proxy: PROXIED }).map(([kind, path]) =>
+    edges.map(({ title, runtime }) => ({
+      title: `${kind}, ${title}`,
+      runtime,
+      path,
+      headers: { "user-agent": "bench" },
+    })),
+  );
+  const table = await compare(groups, ROUNDS);
+  const notes = edges.map(
+    ({ title, runtime }, i) =>
+      `${title}: peak memory ${startMb[i]} MB before the load, ${Math.round(runtime.peakMb)} MB under it`,
+  );
+  return { ...table, notes };
+}
+
+try {
+  const results = await (process.argv.includes("--runtimes") ? compareRuntimes() : compareRequests());
+  printReport(
+    { title: `The edge, ${CLIENTS} clients`, machine: thisMachine(), ...results },
+    process.argv.includes("--json"),
+  );
+} finally {
+  await stopAll();
+}

@@ -3,7 +3,7 @@
  * document is derived from it. A test checks that every route declares and enforces a permission.
  */
 import type { MiddlewareHandler } from "hono";
-import type { OpenPath } from "../../hub-core/config/index.ts";
+import type { OpenPath, Settings } from "../../hub-core/config/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { type Reach, refusalFor } from "./admission.ts";
 import { refusalOfRevoked } from "./revocation-check.ts";
@@ -24,11 +24,15 @@ export function requires(role: Role, reach: Reach = "federation"): MiddlewareHan
   return declare(role, async (c, next) => (await refusalFor(c, role, reach)) ?? next());
 }
 
+export function isOpen(path: OpenPath, { method, open }: Settings["security"]): boolean {
+  return method === "jwt" && open.includes(path);
+}
+
 /** Requires no token if `authorization.open` lists the path, and the viewer role otherwise. */
 export function opens(path: OpenPath): MiddlewareHandler<EdgeEnv> {
   return declare("public", async (c, next) => {
     const { security } = c.env.deployment.federation.settings;
-    if (security.method === "jwt" && security.open.includes(path)) return next();
+    if (isOpen(path, security)) return next();
     const refusal = await refusalFor(c, "viewer");
     // Hubs check for revoked tokens. No hub is involved in serving /openapi.json, so check explicitly.
     return refusal ?? (path === "/openapi.json" ? await refusalOfRevoked(c) : null) ?? next();

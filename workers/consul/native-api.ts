@@ -94,7 +94,7 @@ export class NativeApi {
     // The last candidate is of the highest tier. Local hubs lack the metadata of other regions' clusters.
     const { candidates } = env.hubs;
     const hubs = env.hubs.among(isPinned ? candidates.slice(-1) : candidates.toReversed());
-    const response = await nativeApp().fetch(request, { ...env, hubs }, executionCtx);
+    const response = await nativeApp().fetch(request, { ...env, hubs, network: env.network }, executionCtx);
     if (response.ok) return response;
     throw await NativeError.of(response);
   }

@@ -7,6 +7,8 @@ import type { Problem } from "../../hub-core/common/problem.ts";
 import { RateLimit as Buckets } from "../../hub-core/common/rate-limit.ts";
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { LimitsConfig } from "../../hub-core/config/index.ts";
+import { type Awaitable, andThen } from "../awaitable.ts";
+import type { HeaderReader } from "./request-head.ts";
 
 /** Cloudflare's rate limit binding supports only periods of 10 and 60 seconds. */
 export const PERIOD_MS: DurationMs = 10_000;
@@ -20,19 +22,21 @@ type Limits = Pick<LimitsConfig, "maxRequestsPerClient">;
 const ofIsolate = new WeakMap<Limits, Buckets>();
 
 /** Returns a 429 problem if the client exceeds its rate, otherwise null. */
-export async function clientRefusal(
-  headers: Headers,
+export function clientRefusal(
+  headers: HeaderReader,
   limits: Limits,
   counter: RateLimit | undefined,
   now: Millis = Date.now(),
-): Promise<Problem | null> {
+): Awaitable<Problem | null> {
   const client = clientOf(headers);
   if (client === null) return null;
-  const freesAt = counter ? await ofLocation(counter, client, now) : bucketsOf(limits).take(client, now);
-  if (freesAt === null) return null;
-  const max = limits.maxRequestsPerClient;
+  const freesAt = counter ? ofLocation(counter, client, now) : bucketsOf(limits).take(client, now);
+  return andThen(freesAt, (at) => (at === null ? null : rateLimited(limits, counter ? "location" : "isolate", at)));
+}
+
+function rateLimited({ maxRequestsPerClient: max }: Limits, countedBy: string, freesAt: Millis): Problem {
   const detail = `one client may make ${max} requests in ${PERIOD_MS / 1_000} seconds`;
-  const extra = { limit: max, counted_by: counter ? "location" : "isolate", frees_at: new Date(freesAt).toISOString() };
+  const extra = { limit: max, counted_by: countedBy, frees_at: new Date(freesAt).toISOString() };
   return { status: 429, code: "rate_limited", detail, extra };
 }
 
@@ -54,7 +58,7 @@ const WORKERS = "2a06:98c0:3600::103";
 const ZONE_HEADER = "cf-worker";
 
 /** The client's rate limit key, or null if its address is unknown. */
-export function clientOf(headers: Headers): string | null {
+export function clientOf(headers: HeaderReader): string | null {
   const address = headers.get(CLIENT_HEADER);
   if (address === null) return null;
   const zone = address === WORKERS ? headers.get(ZONE_HEADER) : null;

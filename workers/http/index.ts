@@ -17,7 +17,8 @@ export {
 } from "./openapi.ts";
 export { cursorSchema, limitSchema } from "./paging.ts";
 export { PROBLEM_TYPE, type ProblemBody, problemBody, problemSchema, retryAfter, sendProblem } from "./problem.ts";
+export { HeaderCopy, type HeaderReader, headOf, type RequestHead } from "./request-head.ts";
 export { REQUEST_ID_HEADER, requestId, requestIdOf } from "./request-id.ts";
-export { MAX_HEADER_BYTES, requestLimits } from "./request-limits.ts";
+export { exceededLimit, requestLimits } from "./request-limits.ts";
 export { allowStyle, securityHeaders, usualHeaders } from "./security-headers.ts";
 export { type ForClients, jsonOf } from "./typed-answer.ts";

@@ -1,5 +1,5 @@
 /** One attempt to send a proxied request to one cluster. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/common/types.ts";
 import { type Ending, endingOfError, endingOfStatus } from "./ending.ts";
 
 export interface Ended {
@@ -20,11 +20,16 @@ export class Attempt<T> {
   readonly ended: Promise<Ended>;
   readonly #given = new AbortController();
   #cancelled: Cancelled | null = null;
+  #timedOut = false;
 
-  /** `leftMs` returns the remaining time. It can grow during an upload, so it is read again when the timer fires. */
-  constructor(target: T, leftMs: () => DurationMs, send: Send<T>) {
+  constructor(target: T, send: Send<T>) {
     this.target = target;
-    this.ended = this.#run(leftMs, send);
+    this.ended = this.#run(send);
+  }
+
+  timeOut(): void {
+    this.#timedOut = true;
+    this.#given.abort();
   }
 
   cancel(because: Cancelled): void {
@@ -33,25 +38,13 @@ export class Attempt<T> {
     void this.ended.then(discard);
   }
 
-  async #run(leftMs: () => DurationMs, send: Send<T>): Promise<Ended> {
-    let timedOut = false;
-    const review = (): void => {
-      const left = leftMs();
-      if (left > 0) {
-        clock = setTimeout(review, left);
-        return;
-      }
-      timedOut = true;
-      this.#given.abort();
-    };
-    let clock = setTimeout(review, leftMs());
+  async #run(send: Send<T>): Promise<Ended> {
     try {
       const answer = await send(this.target, this.#given.signal);
       return { ending: endingOfStatus(answer.status), result: answer };
     } catch (error) {
+      const timedOut = this.#timedOut;
       return { ending: this.#cancelled ?? (timedOut ? "timeout" : endingOfError(error)), result: { timedOut } };
-    } finally {
-      clearTimeout(clock);
     }
   }
 }

@@ -1,5 +1,6 @@
 /** Parses the proxy's `x-mpreg-*` routing headers, which mirror the parameters of `GET /api/route`. */
 import type { z } from "@hono/zod-openapi";
+import type { HeaderReader } from "../http/index.ts";
 import { routeQuerySchema } from "../routing/schemas.ts";
 
 const NAMES = ["tags", "version", "namespace", "jurisdiction", "exclude", "sticky", "strategy", "max_age_ms"] as const;
@@ -7,6 +8,7 @@ const NAMES = ["tags", "version", "namespace", "jurisdiction", "exclude", "stick
 export const CONSTRAINT_HEADERS = Object.fromEntries(
   NAMES.map((name) => [name, `x-mpreg-${name.replaceAll("_", "-")}`]),
 ) as Readonly<Record<(typeof NAMES)[number], string>>;
+const CONSTRAINTS = NAMES.map((name) => ({ name, header: CONSTRAINT_HEADERS[name] }));
 
 type Judged = z.ZodSafeParseResult<z.output<typeof routeQuerySchema>>;
 
@@ -14,10 +16,12 @@ type Judged = z.ZodSafeParseResult<z.output<typeof routeQuerySchema>>;
 const unconstrained = new Map<string, Judged>();
 const MAX_UNCONSTRAINED = 1_024;
 
-export function constraintsOf(service: string, headers: Headers): Judged {
-  const said = NAMES.map((name) => [name, headers.get(CONSTRAINT_HEADERS[name])] as const).filter(
-    ([, value]) => value !== null,
-  );
+export function constraintsOf(service: string, headers: HeaderReader): Judged {
+  const said: [string, string][] = [];
+  for (const { name, header } of CONSTRAINTS) {
+    const value = headers.get(header);
+    if (value !== null) said.push([name, value]);
+  }
   const known = said.length === 0 ? unconstrained.get(service) : undefined;
   if (known) return known;
   const judged = routeQuerySchema.safeParse({ service, ...Object.fromEntries(said) });

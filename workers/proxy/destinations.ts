@@ -81,9 +81,11 @@ function reachable({ chosen, alternatives }: RouteAnswer, { deployment, clusters
   // Cloudflare does not fetch IP literals. It returns its own error page instead.
   const mayBeBare = isLocal || clusters !== null;
   const mayAsk = ({ isPublic, isBare }: Endpoint) => (isPublic || mayBePrivate) && (!isBare || mayBeBare);
-  return [chosen, ...alternatives].flatMap(({ cluster_id, hub_id, url }) =>
-    url !== null && isHttp(url) && mayAsk(endpointOf(url)) ? [{ cluster_id, hub_id, url }] : [],
-  );
+  const targets: Target[] = [];
+  for (const { cluster_id, hub_id, url } of [chosen, ...alternatives]) {
+    if (url !== null && isHttp(url) && mayAsk(endpointOf(url))) targets.push({ cluster_id, hub_id, url });
+  }
+  return targets;
 }
 
 function isOnLoopback({ region, regionUrls }: Deployment): boolean {

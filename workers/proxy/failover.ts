@@ -70,7 +70,7 @@ export async function firstAnswer(named: readonly [Target, ...Target[]], about: 
     const target = candidates.next();
     attempts += 1;
     hedgeAfterMs = outliers.asked(target.cluster_id, now()) ?? hedgeAfterMs;
-    running.push(begin(target, leftMs, about));
+    running.push(begin(target, about));
   };
   const abandon = (): void => {
     for (const attempt of running) attempt.cancel("abandoned");
@@ -81,7 +81,7 @@ export async function firstAnswer(named: readonly [Target, ...Target[]], about: 
     for (;;) {
       const mayHedge = isRead && attempts - unsent < maxAttempts && candidates.hasNext;
       const patienceMs = mayHedge ? (hedgeAfterMs ?? Math.max(MIN_HEDGE_MS, leftMs() / 2)) : null;
-      const first = await firstEnded(running, patienceMs);
+      const first = await firstEnded(running, patienceMs, leftMs);
       if (first === null) {
         const hangs = running.some(({ target, askedAt }) => outliers.isSilent(target.cluster_id, askedAt));
         const isPaid = hangs || (hedgeAfterMs === null ? budget.spendSpare() : budget.spend());
@@ -111,10 +111,10 @@ export async function firstAnswer(named: readonly [Target, ...Target[]], about: 
   }
 }
 
-function begin(target: Target, leftMs: () => DurationMs, about: FailoverOptions): Attempt<Target> {
+function begin(target: Target, about: FailoverOptions): Attempt<Target> {
   const { payload, outliers, gone, now } = about;
   const { cluster_id } = target;
-  const attempt = new Attempt(target, leftMs, about.send);
+  const attempt = new Attempt(target, about.send);
   void attempt.ended.then(({ ending: how, result }) => {
     const isAnswer = result instanceof Response;
     if (!isAnswer && gone.aborted) return;
@@ -143,17 +143,29 @@ interface First {
   readonly ended: Ended;
 }
 
-/** Returns the first attempt to finish, or null if none does within `patienceMs`. */
-async function firstEnded(running: readonly Attempt<Target>[], patienceMs: DurationMs | null): Promise<First | null> {
-  const [only] = running;
-  if (running.length === 1 && only && patienceMs === null) return { attempt: only, ended: await only.ended };
-  const ends: Promise<First | null>[] = running.map(async (attempt) => ({ attempt, ended: await attempt.ended }));
-  if (patienceMs === null) return Promise.race(ends);
-  let clock: ReturnType<typeof setTimeout> | undefined;
-  const patience = new Promise<null>((resolve) => {
-    clock = setTimeout(() => resolve(null), patienceMs);
+/**
+ * Returns the first attempt to finish, or null if none does within `patienceMs`. Ends all attempts when no time is left.
+ * One timer serves both purposes, because timers are expensive in workerd.
+ */
+function firstEnded(
+  running: readonly Attempt<Target>[],
+  patienceMs: DurationMs | null,
+  leftMs: () => DurationMs,
+): Promise<First | null> {
+  return new Promise((resolve) => {
+    const expire = (): void => {
+      // The remaining time can grow during an upload.
+      if (leftMs() > 0) clock = setTimeout(expire, leftMs());
+      else for (const attempt of running) attempt.timeOut();
+    };
+    const left = leftMs();
+    let clock =
+      patienceMs !== null && patienceMs < left ? setTimeout(() => resolve(null), patienceMs) : setTimeout(expire, left);
+    for (const attempt of running) {
+      void attempt.ended.then((ended) => {
+        clearTimeout(clock);
+        resolve({ attempt, ended });
+      });
+    }
   });
-  const first = await Promise.race([...ends, patience]);
-  clearTimeout(clock);
-  return first;
 }

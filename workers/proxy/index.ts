@@ -1,1 +1,1 @@
-export { proxyRoutes } from "./routes.ts";
+export { carry, PROXY_PATH, proxyRoutes } from "./routes.ts";

@@ -16,8 +16,8 @@ export interface RequestedPath {
  * Normalises the path and returns null if it escapes `service`. This is needed because `fetch` resolves `..` (also as
  * `%2e%2e` or between backslashes) and Hono's router does not.
  */
-export function requestedPath(address: string, service: string): RequestedPath | null {
-  const { href, pathname } = new URL(address);
+export function requestedPath(address: string | URL, service: string): RequestedPath | null {
+  const { href, pathname } = typeof address === "string" ? new URL(address) : address;
   const [prefix = "", route = "", name = ""] = PREFIX.exec(pathname) ?? [];
   if (decoded(route) !== "proxy" || decoded(name) !== service) return null;
   const [, search = ""] = /^[^?#]*(\?[^#]*)/.exec(href) ?? [];
@@ -25,6 +25,7 @@ export function requestedPath(address: string, service: string): RequestedPath |
 }
 
 function decoded(segment: string): string | null {
+  if (!segment.includes("%")) return segment;
   try {
     return decodeURIComponent(segment);
   } catch {

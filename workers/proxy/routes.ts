@@ -4,7 +4,7 @@ import type { Context } from "hono";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { opens } from "../auth/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import { idSchema, invalid, problems, refuseLarge, sendProblem } from "../http/index.ts";
+import { headOf, idSchema, invalid, problems, type RequestHead, refuseLarge, sendProblem } from "../http/index.ts";
 import { decisionOf, questionOf } from "../routing/index.ts";
 import type { Target } from "./candidates.ts";
 import { CONSTRAINT_HEADERS, constraintsOf, faultsOf } from "./constraints.ts";
@@ -60,22 +60,27 @@ for (const method of METHODS) {
   });
 }
 
-proxyRoutes.all("/proxy/:service/*", opens("/proxy"), (c) => carry(c, c.req.param("service")));
+export const PROXY_PATH = "/proxy/:service/*";
 
-async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
+proxyRoutes.all(PROXY_PATH, opens("/proxy"), (c) => carry(c, c.req.param("service"), headOf(c.req.raw)));
+
+export async function carry(c: Context<EdgeEnv>, service: string, head: RequestHead): Promise<Response> {
   const request = c.req.raw;
-  const asked = requestedPath(request.url, service);
+  const { method } = head;
+  const { signal: gone } = request;
+  const url = new URL(head.url);
+  const asked = requestedPath(url, service);
   if (!asked) return sendProblem(c, astray(service));
-  const said = constraintsOf(service, request.headers);
+  const said = constraintsOf(service, head.headers);
   if (!said.success) return sendProblem(c, invalid(faultsOf(said.error.issues)));
-  if (passesOf(request.headers) >= MAX_PASSES) return sendProblem(c, loop(service));
+  if (passesOf(head.headers) >= MAX_PASSES) return sendProblem(c, loop(service));
   const { proxy, security } = c.env.deployment.federation.settings;
   const payload = await payloadOf(request, proxy.maxRequestBytes);
   if (payload.kind === "too-large") return refuseLarge(c, proxy.maxRequestBytes, request.body?.getReader() ?? null);
   if (payload.kind === "incomplete") return sendProblem(c, INCOMPLETE_BODY);
-  if (payload.kind === "unexpected") return sendProblem(c, unexpectedBody(request.method));
+  if (payload.kind === "unexpected") return sendProblem(c, unexpectedBody(method));
   const { network, caller, clusters } = c.env;
-  const question = questionOf({ ...said.data, limit: CANDIDATES }, network, request.headers);
+  const question = questionOf({ ...said.data, limit: CANDIDATES }, network, head.headers);
   const reply = await decisionOf(c, question);
   if (!reply.ok) return sendProblem(c, reply.problem);
   const decision = reply.value;
@@ -83,15 +88,15 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
   const { named } = destinations;
   const [best, ...others] = named.length > 0 ? named : await destinations.beyondNamed();
   if (!best) return sendProblem(c, unaddressed(decision));
-  const headers = upstreamHeaders(request, new URL(request.url), { requestId: caller.requestId, tokens: security });
+  const headers = upstreamHeaders(request, url, { requestId: caller.requestId, tokens: security }, head.headers);
   const { outliers, times } = statsOf(service);
-  const isSentOnce = payload.kind === "stream" || !mayRepeat(request.method, "broken");
+  const isSentOnce = payload.kind === "stream" || !mayRepeat(method, "broken");
   let hasBroken = false;
   const outcome = await firstAnswer([best, ...others], {
-    method: request.method,
+    method,
     payload,
-    isUpgrade: isWebSocket(request),
-    gone: request.signal,
+    isUpgrade: isWebSocket(head.headers),
+    gone,
     maxAttempts: proxy.maxAttempts,
     timeoutMs: proxy.timeoutMs,
     hedgeAfterMs: proxy.hedgeAfter === "p95" ? times.p95 : proxy.hedgeAfter,
@@ -112,25 +117,24 @@ async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
       const isDoubtful = hasBroken || (isSentOnce && !outliers.respondedRecently(cluster_id, Date.now()));
       if (clusters && isDoubtful) await findListener(clusters, address, given);
       const signal = payload.kind === "stream" && payload.broken ? AbortSignal.any([given, payload.broken]) : given;
-      const init = { method: request.method, headers, body: bodyOf(payload), signal, redirect: "manual" } as const;
+      const init = { method, headers, body: bodyOf(payload), signal, redirect: "manual" } as const;
       const to = upstreamUrl(address, asked);
       return clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf: UNCACHED });
     },
   });
-  if (request.signal.aborted) return new Response(null, { status: CLIENT_GONE });
+  if (gone.aborted) return new Response(null, { status: CLIENT_GONE });
   if (payload.kind === "stream" && payload.isTooLarge()) return refuseLarge(c, proxy.maxRequestBytes, null);
   if (payload.kind === "stream" && payload.broken?.aborted) return sendProblem(c, INCOMPLETE_BODY);
   const of = { cluster: outcome.target.cluster_id, attempts: outcome.attempts, decision: destinations.decisionId };
   const { result } = outcome;
-  if (!(result instanceof Response))
-    return sendProblem(c, unanswered(request.method, outcome, of), provenanceHeaders(of));
+  if (!(result instanceof Response)) return sendProblem(c, unanswered(method, outcome, of), provenanceHeaders(of));
   if (!isFinalStatus(result.status) && !result.webSocket) return notHttp(c, result, of);
   const prefix = c.env.addressed === null ? "" : `/hubs/${encodeURIComponent(c.env.addressed)}`;
   return clientAnswer(result, of, {
     endpoint: outcome.target.url,
     under: `${prefix}${asked.prefix}`,
-    isBelow: new URL(request.url).pathname.length > asked.prefix.length,
-    location: await locationOf(result, c.executionCtx),
+    isBelow: url.pathname.length > asked.prefix.length,
+    location: result.headers.has("location") ? await locationOf(result, c.executionCtx) : null,
     isSandboxed: proxy.sandboxPages,
   });
 }

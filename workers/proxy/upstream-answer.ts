@@ -2,8 +2,9 @@
  * Builds the client's response from the cluster's. It adds provenance headers and removes anything that could affect
  * other services on the same origin.
  */
+import { HeaderCopy } from "../http/index.ts";
 import { hasLostBytes } from "./header-bytes.ts";
-import { dropHopByHop } from "./upstream-request.ts";
+import { hopByHopOf } from "./upstream-request.ts";
 
 /** Browsers apply these headers to the whole origin, which all proxied services share. */
 const OF_THE_ORIGIN = [
@@ -42,16 +43,18 @@ const SANDBOX = "sandbox allow-scripts allow-forms allow-popups allow-modals all
 export function clientAnswer(answer: Response, of: Provenance, mapping: Mapping): Response {
   const ours = new Response(answer.body, answer);
   const { headers } = ours;
-  dropHopByHop(headers);
-  for (const name of OF_THE_ORIGIN) headers.delete(name);
+  const given = new HeaderCopy(headers);
+  const hopByHop = hopByHopOf(given);
+  for (const name of given.names) if (hopByHop.includes(name) || OF_THE_ORIGIN.includes(name)) headers.delete(name);
   if (mapping.isSandboxed) headers.append("content-security-policy", SANDBOX);
-  const cookies = cookiesUnder(headers.getSetCookie(), mapping);
+  const cookies = given.has("set-cookie") ? cookiesUnder(headers.getSetCookie(), mapping) : null;
   if (cookies) headers.delete("set-cookie");
   for (const cookie of cookies ?? []) headers.append("set-cookie", cookie);
   const { location } = mapping;
   const moved = location === null ? null : relocated(location, answer.url, mapping);
   if (moved !== null && moved !== location) headers.set("location", moved);
-  for (const [name, value] of Object.entries(provenanceHeaders(of))) headers.set(name, value);
+  const provenance = provenanceHeaders(of);
+  for (const name in provenance) headers.set(name, provenance[name] as string);
   return ours;
 }
 

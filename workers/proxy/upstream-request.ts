@@ -2,7 +2,7 @@
 import { decodeJwt } from "jose";
 import { bearerToken } from "../../durable-objects/links/peer-token.ts";
 import type { Federation } from "../../hub-core/config/index.ts";
-import { REQUEST_ID_HEADER } from "../http/index.ts";
+import { HeaderCopy, type HeaderReader, REQUEST_ID_HEADER } from "../http/index.ts";
 import { endpointOf } from "./endpoint.ts";
 import type { RequestedPath } from "./requested-path.ts";
 
@@ -43,46 +43,58 @@ export interface Passing {
   readonly tokens: Pick<Federation["settings"]["security"], "issuer" | "audience">;
 }
 
-export function upstreamHeaders(request: Received, { host, protocol }: URL, { requestId, tokens }: Passing): Headers {
-  const headers = new Headers(request.headers);
-  dropHopByHop(headers);
-  for (const name of [...headers.keys()]) if (OWN.test(name)) headers.delete(name);
-  if (isOurs(bearerToken(headers.get("authorization")), tokens)) headers.delete("authorization");
+/** `given` is a copy of the request's headers, if the caller already has one. */
+export function upstreamHeaders(
+  request: Received,
+  url: URL,
+  { requestId, tokens }: Passing,
+  given: HeaderCopy = new HeaderCopy(request.headers),
+): Headers {
   const peer = peerOf(request);
   // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
-  const known = peer === null ? request.headers.get("cf-connecting-ip") : null;
+  const known = peer === null ? given.get("cf-connecting-ip") : null;
+  const hopByHop = hopByHopOf(given);
+  const headers = new Headers(request.headers);
+  for (const name of given.names) {
+    // Services build links from these headers. On Cloudflare no trusted proxy is in front, so drop the client's values.
+    const isSpoofed = known !== null && OTHER_FORWARDED.test(name);
+    if (name === "host" || isSpoofed || hopByHop.includes(name) || OWN.test(name)) headers.delete(name);
+  }
+  if (isOurs(bearerToken(given.get("authorization")), tokens)) headers.delete("authorization");
+  const kept = (name: string): string | null => (hopByHop.includes(name) ? null : given.get(name));
   const client = known ?? peer;
-  const passed = headers.get("x-forwarded-for");
+  const passed = kept("x-forwarded-for");
   // Earlier entries are client-controlled. The last one is the address that the edge saw.
   if (client !== null && passed?.split(",").at(-1)?.trim() !== client) {
     headers.set("x-forwarded-for", passed === null ? client : `${passed}, ${client}`);
   }
-  // Services build links from these headers. On Cloudflare no trusted proxy is in front, so drop the client's values.
-  if (known !== null) for (const name of [...headers.keys()]) if (OTHER_FORWARDED.test(name)) headers.delete(name);
-  const isSaid = (name: string): boolean => known === null && headers.has(name);
+  const isSaid = (name: string): boolean => known === null && kept(name) !== null;
   headers.set(REQUEST_ID_HEADER, requestId);
-  if (!isSaid("x-forwarded-host")) headers.set("x-forwarded-host", request.headers.get("host") ?? host);
-  if (!isSaid("x-forwarded-proto")) headers.set("x-forwarded-proto", protocol.slice(0, -1));
+  if (!isSaid("x-forwarded-host")) headers.set("x-forwarded-host", given.get("host") ?? url.host);
+  if (!isSaid("x-forwarded-proto")) headers.set("x-forwarded-proto", url.protocol.slice(0, -1));
   headers.append("via", PSEUDONYM);
-  headers.delete("host");
-  if (isWebSocket(request)) headers.set("upgrade", "websocket");
+  if (isWebSocket(given)) headers.set("upgrade", "websocket");
   return headers;
 }
 
-export function isWebSocket(request: Received): boolean {
-  return request.headers.get("upgrade")?.toLowerCase() === "websocket";
+export function isWebSocket(headers: HeaderReader): boolean {
+  return headers.get("upgrade")?.toLowerCase() === "websocket";
 }
 
-export function passesOf(headers: Headers): number {
-  return (headers.get("via") ?? "").split(",").filter((hop) => hop.trim() === PSEUDONYM).length;
+export function passesOf(headers: HeaderReader): number {
+  return (
+    headers
+      .get("via")
+      ?.split(",")
+      .filter((hop) => hop.trim() === PSEUDONYM).length ?? 0
+  );
 }
 
-/** Removes the standard hop-by-hop headers and those listed in `Connection`. */
-export function dropHopByHop(headers: Headers): void {
-  const named = headers.get("connection")?.split(",") ?? [];
-  for (const name of HOP_BY_HOP) headers.delete(name);
-  // `delete` throws on an invalid header name.
-  for (const name of named.map((each) => each.trim())) if (/^[\w!#$%&'*+.^`|~-]+$/.test(name)) headers.delete(name);
+/** The standard hop-by-hop headers and those listed in `Connection`. */
+export function hopByHopOf(headers: HeaderReader): readonly string[] {
+  const listed = headers.get("connection");
+  if (listed === null || listed === "keep-alive") return HOP_BY_HOP;
+  return [...HOP_BY_HOP, ...listed.split(",").map((name) => name.trim().toLowerCase())];
 }
 
 /** The TCP peer's address, which self-hosted workerd provides in `cf.clientIp`. Null on Cloudflare. */

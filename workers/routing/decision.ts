@@ -3,6 +3,7 @@ import { type Refusal, refused } from "../../hub-core/common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
 import { type Caller, REVOKED_SUBJECTS, REVOKED_TOKENS, type ReplyTo } from "../../hub-core/hub/index.ts";
 import type { RouteQuestion } from "../../hub-core/routing/index.ts";
+import { type Awaitable, andThen } from "../awaitable.ts";
 import type { ContextWith, RoutingAccess } from "../edge-env.ts";
 import { answeredBy, askSynced, reading } from "../hubs/index.ts";
 import type { Telemetry } from "../telemetry/index.ts";
@@ -10,13 +11,22 @@ import type { Decided } from "./edge-router.ts";
 
 const PATH = "/api/route";
 
-export async function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQuestion): Promise<ReplyTo<"route">> {
+export function decisionOf(c: ContextWith<RoutingAccess>, question: RouteQuestion): Awaitable<ReplyTo<"route">> {
   const { decider, addressed, caller } = c.env;
   c.env.decisionId = question.decisionId;
   const outside = outsideNamespaces(question, caller.namespaces ?? null);
   if (outside) return outside;
-  const own = decider && addressed === null ? await decider(question) : null;
-  if (own?.sure && !mayBeRevoked(caller, own.revoked)) return answeredBy(c, counted(c, own));
+  return andThen(decider && addressed === null ? decider(question) : null, (own) =>
+    own?.sure && !mayBeRevoked(caller, own.revoked) ? answeredBy(c, counted(c, own)) : hubsDecision(c, question, own),
+  );
+}
+
+/** Asks a hub, and falls back to the edge's `own` decision if none is reachable. */
+async function hubsDecision(
+  c: ContextWith<RoutingAccess>,
+  question: RouteQuestion,
+  own: Decided | null,
+): Promise<ReplyTo<"route">> {
   // For a proxied request, another region must receive a route query instead of the original request.
   const instead = c.req.path === PATH ? null : reading(c, `${PATH}?${queryOf(question)}`);
   const whenSilent = own === null;
@@ -67,7 +77,7 @@ function counted(c: ContextWith<RoutingAccess>, own: Decided): Decided {
 }
 
 /** Counts a decision made at the edge in the same metric that hubs use. */
-export function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
+function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
   const [outcome, source] = reply.ok ? ["chosen", reply.value.chosen.latency_source] : [reply.problem.code, "none"];
   metrics.count("routing_decisions_total", 1, { outcome, source });
 }

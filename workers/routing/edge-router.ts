@@ -3,6 +3,7 @@ import { answered, type Reply, refused } from "../../hub-core/common/problem.ts"
 import type { HubId } from "../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { onItsSide, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
+import { type Awaitable, andThen } from "../awaitable.ts";
 import type { HubClient, HubSync } from "../sync/index.ts";
 import { OwnWrites } from "./own-writes.ts";
 
@@ -26,9 +27,11 @@ export class EdgeRouter {
   }
 
   /** Makes a routing decision from the mirror. Returns null until the first mirror has loaded. */
-  async decide(asked: RouteQuestion, client: HubClient): Promise<Decided | null> {
-    const refresh = this.#sync.refresh(client, asked.maxAgeMs);
-    if (refresh) await refresh;
+  decide(asked: RouteQuestion, client: HubClient): Awaitable<Decided | null> {
+    return andThen(this.#sync.refresh(client, asked.maxAgeMs), () => this.#fromMirror(asked));
+  }
+
+  #fromMirror(asked: RouteQuestion): Decided | null {
     const { held, isCrowded, reports, revoked } = this.#sync;
     if (held === null) return null;
     const { mirror, router, heardAt, synced, splits } = held;
@@ -41,16 +44,18 @@ export class EdgeRouter {
     const offered = (id: string) => mirror.cluster(id)?.record.services.some(({ name }) => name === question.service);
     this.writes.settled(heardAt);
     const sure = isFinal && synced && !this.writes.concern((id) => offered(id) ?? true);
-    if (sure && question.decisionId !== null) {
-      const made = { question: { ...question, decisionId: question.decisionId }, at, heardAt, synced };
-      reports.addDecision({ ...made, version: mirror.version }, mirror.hubId);
-    }
+    if (sure && hasId(question))
+      reports.addDecision({ question, at, heardAt, synced, version: mirror.version }, mirror.hubId);
     return { reply: withSynced(reply, synced), hubId: mirror.hubId, sure, revoked: isCrowded ? revoked : null };
   }
 }
 
+function hasId(question: RouteQuestion): question is RouteQuestion & { readonly decisionId: string } {
+  return question.decisionId !== null;
+}
+
 function withSynced(reply: Reply<RouteAnswer>, synced: boolean): ReplyTo<"route"> {
-  if (reply.ok) return answered({ ...reply.value, synced }, reply.status);
+  if (reply.ok) return answered(Object.assign(reply.value, { synced }), reply.status);
   const { status, code, detail, extra } = reply.problem;
   return refused(status, code, detail, { ...extra, synced });
 }

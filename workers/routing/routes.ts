@@ -1,10 +1,22 @@
 /** HTTP routes for routing decisions, paths, topology and latency reports. */
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
-import type { AnswerTo } from "../../hub-core/hub/index.ts";
+import { answered } from "../../hub-core/common/problem.ts";
+import type { Millis } from "../../hub-core/common/types.ts";
+import type { AnswerTo, ReplyTo } from "../../hub-core/hub/index.ts";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import { opens, requires } from "../auth/index.ts";
-import type { EdgeEnv } from "../edge-env.ts";
-import { body, clientOf, idempotencyHeader, jsonOf, problems, refuseInvalid, sendProblem } from "../http/index.ts";
+import { type Awaitable, andThen } from "../awaitable.ts";
+import type { ContextWith, EdgeBindings, EdgeEnv } from "../edge-env.ts";
+import {
+  body,
+  clientOf,
+  type HeaderReader,
+  idempotencyHeader,
+  jsonOf,
+  problems,
+  refuseInvalid,
+  sendProblem,
+} from "../http/index.ts";
 import { ask, askSynced, writeOptions } from "../hubs/index.ts";
 import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../position/index.ts";
 import { decisionOf } from "./decision.ts";
@@ -70,14 +82,9 @@ const postLatency = createRoute({
 
 export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getRoute, async (c) => {
-    const startedAt = Date.now();
-    const query = c.req.valid("query");
-    const found = clientPosition(query, () => c.env.network, c.env.findPlace);
-    if (!found.ok) return sendProblem(c, found.problem);
-    const reply = await decisionOf(c, questionOf(query, found.position, c.req.raw.headers));
-    c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
+    const reply = await routeFor(c, c.req.valid("query"), c.req.raw.headers, Date.now());
     if (!reply.ok) return sendProblem(c, reply.problem);
-    return c.json(withPlaceTaken(reply.value as Decision, found.taken), 200);
+    return c.json(reply.value as Decision, 200);
   })
   .openapi(getPaths, async (c) => {
     const reply = await askSynced(c, { kind: "paths", ...c.req.valid("query") });
@@ -97,10 +104,25 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
     return c.json(reply.value, 202);
   });
 
+/** Answers a validated query of `GET /api/route`. */
+export function routeFor(
+  c: ContextWith<EdgeBindings>,
+  query: z.output<typeof routeQuerySchema>,
+  headers: HeaderReader,
+  startedAt: Millis,
+): Awaitable<ReplyTo<"route">> {
+  const found = clientPosition(query, () => c.env.network, c.env.findPlace);
+  if (!found.ok) return found;
+  return andThen(decisionOf(c, questionOf(query, found.position, headers)), (reply) => {
+    c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
+    return reply.ok ? answered(withPlaceTaken(reply.value, found.taken)) : reply;
+  });
+}
+
 export function questionOf(
   query: z.output<typeof routeQuerySchema>,
   position: RouteQuestion["position"],
-  headers: Headers,
+  headers: HeaderReader,
 ): RouteQuestion {
   return {
     service: query.service,

@@ -44,7 +44,7 @@ export const stateRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     const { key } = c.req.valid("param");
     const outside = keysOutside(c, key);
     if (outside) return sendProblem(c, outside);
-    const reply = await found(c, key, c.req.valid("query"));
+    const reply = await readKey(c, key, c.req.valid("query"));
     if (!reply.ok) return sendProblem(c, reply.problem);
     const value = reply.value;
     return c.json(value, 200, etagOf(value.version));
@@ -104,7 +104,7 @@ stateRoutes.on(["GET", "PUT", "DELETE"], "/api/state/", requires("viewer"), (c) 
 });
 
 /** Reads a key. Falls back to the eventual key only if no strong key exists and `linearizable` was not requested. */
-async function found(
+export async function readKey(
   c: HubContext,
   key: string,
   { consistency, scope }: z.output<typeof getQuerySchema>,

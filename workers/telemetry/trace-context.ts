@@ -6,11 +6,18 @@ export const TRACEPARENT = "traceparent";
 export const SAMPLED = "-01";
 const TRACESTATE = "tracestate";
 
-/** A random hex id. It is never all zeros, because a v4 UUID has a fixed version digit. */
+const HEX_OF_BYTE = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+const POOL_BYTES = 1_024;
+/** Unused random digits. They are drawn in bulk, because each call into the runtime is expensive. */
+let pool = "";
+
 function hex(digits: 16 | 32): string {
-  const uuid = crypto.randomUUID();
-  const half = uuid.slice(0, 8) + uuid.slice(9, 13) + uuid.slice(14, 18);
-  return digits === 16 ? half : half + uuid.slice(19, 23) + uuid.slice(24);
+  if (pool.length < digits) {
+    for (const byte of crypto.getRandomValues(new Uint8Array(POOL_BYTES))) pool += HEX_OF_BYTE[byte];
+  }
+  const id = pool.slice(0, digits);
+  pool = pool.slice(digits);
+  return id;
 }
 
 /** Reduces a `traceparent` of a later version to the fields of version 00 (§3.2.4). */

@@ -1,25 +1,56 @@
-/** The least that a Worker can do. */
-import { DurableObject } from "cloudflare:workers";
+/**
+ * The baselines, which are minimal Hono handlers, and the limits of the runtime. A limit makes only those calls to the
+ * runtime that the edge's documented behaviour requires. It checks, decides and counts nothing.
+ */
+import { DurableObject, env } from "cloudflare:workers";
 import { Hono } from "hono";
 
-interface Bindings {
-  /** The constant response body. */
-  readonly CONSTANT: string;
-  /** Headers to add to the response on request. */
-  readonly HEADERS: string;
-  /** Where the pass-through goes. */
-  readonly ORIGIN: string;
+/** A response of the edge. */
+export interface Sample {
+  readonly body: string;
+  readonly headers: [string, string][];
 }
+
+const { SAMPLES, ORIGIN } = env as unknown as Readonly<Record<"SAMPLES" | "ORIGIN", string>>;
+const { route, explained, proxied } = JSON.parse(SAMPLES) as Readonly<
+  Record<"route" | "explained" | "proxied", Sample>
+>;
 
 /** The local runtime's configuration requires this class. */
 export class HubObject extends DurableObject {}
 
-const app = new Hono<{ Bindings: Bindings }>();
-app.get("/api/route", (c) => c.json(JSON.parse(c.env.CONSTANT)));
-app.get("/api/route/headers", (c) => c.json(JSON.parse(c.env.CONSTANT), 200, JSON.parse(c.env.HEADERS)));
+const app = new Hono();
+app.get("/api/route", (c) => c.json(JSON.parse(route.body)));
 app.all("/proxy/:service/*", (c) => {
   const { pathname, search } = new URL(c.req.url);
-  return fetch(`${c.env.ORIGIN}${pathname.replace(/^\/proxy\/[^/]+/, "")}${search}`, c.req.raw as RequestInit);
+  return fetch(`${ORIGIN}${pathname.replace(/^\/proxy\/[^/]+/, "")}${search}`, c.req.raw as RequestInit);
 });
 
-export default app;
+const ROUTE_HEADERS = new Headers(route.headers);
+const FORWARDING = ["x-forwarded-for", "x-forwarded-host", "x-forwarded-proto", "x-request-id", "via"];
+const TIMEOUT_MS = 30_000;
+
+/** Forwards a request with the proxy's headers, and cancels it after a timeout or when the client disconnects. */
+async function forward(request: Request): Promise<Response> {
+  const headers = new Headers(request.headers);
+  for (const name of FORWARDING) headers.set(name, "127.0.0.1");
+  const attempt = new AbortController();
+  const cancel = (): void => attempt.abort();
+  const timer = setTimeout(cancel, TIMEOUT_MS);
+  request.signal.addEventListener("abort", cancel);
+  const answer = await fetch(`${ORIGIN}/x`, { headers, signal: attempt.signal, redirect: "manual" });
+  clearTimeout(timer);
+  request.signal.removeEventListener("abort", cancel);
+  const response = new Response(answer.body, answer);
+  for (const [name, value] of proxied.headers) response.headers.set(name, value);
+  return response;
+}
+
+export default {
+  fetch(request: Request): Response | Promise<Response> {
+    const { url } = request;
+    if (url.endsWith("/limit/route")) return new Response(route.body, { headers: ROUTE_HEADERS });
+    if (url.endsWith("/limit/explained")) return new Response(explained.body, { headers: ROUTE_HEADERS });
+    return url.endsWith("/limit/proxy") ? forward(request) : app.fetch(request);
+  },
+};

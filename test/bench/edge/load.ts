@@ -9,9 +9,21 @@ export interface Load {
   readonly latenciesMs: readonly number[];
 }
 
-export async function load(url: string, clients: number, forMs: number): Promise<Load> {
-  const { hostname, port, pathname, search } = new URL(url);
-  const asked = Buffer.from(`GET ${pathname}${search} HTTP/1.1\r\nhost: ${hostname}:${port}\r\n\r\n`);
+export interface Sent {
+  readonly method?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+}
+
+function requestBytes({ host, pathname, search }: URL, { method = "GET", headers, body = "" }: Sent): Buffer {
+  const all = { host, ...headers, ...(body && { "content-length": Buffer.byteLength(body) }) };
+  const lines = Object.entries(all).map(([name, value]) => `${name}: ${value}\r\n`);
+  return Buffer.from(`${method} ${pathname}${search} HTTP/1.1\r\n${lines.join("")}\r\n${body}`);
+}
+
+export async function load(url: string, clients: number, forMs: number, sent: Sent = {}): Promise<Load> {
+  const { hostname, port } = new URL(url);
+  const asked = requestBytes(new URL(url), sent);
   const latenciesMs: number[] = [];
   let refused = 0;
   const from = performance.now();

@@ -2,11 +2,13 @@
 import { readFileSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { bundleWorker } from "../../../infra/local/bundle.ts";
 import { loadPlatformSettings } from "../../../infra/local/platform-settings.ts";
-import { workerdConfig } from "../../../infra/local/workerd-config.ts";
+import { NODE_SEMI_SPACE_MB, workerdConfig } from "../../../infra/local/workerd-config.ts";
 import { listening, startWorkerd, type WorkerdProcess } from "../../../infra/local/workerd-process.ts";
+import { enforceLimits } from "../../../infra/platform/enforce.ts";
+import type { LimitMode } from "../../../infra/platform/limits.ts";
 
 const HOST = "127.0.0.1";
 /** Length of a kernel clock tick (`getconf CLK_TCK`). */
@@ -17,6 +19,9 @@ export interface WorkerOptions {
   readonly directory: string;
   /** Default: the edge itself. */
   readonly entry?: string;
+  /** The defaults of these two options are those of a node. */
+  readonly semiSpaceMb?: number;
+  readonly platformLimits?: LimitMode;
   readonly vars: (url: string) => Readonly<Record<string, string>>;
 }
 
@@ -29,7 +34,8 @@ export class Runtime {
     this.#process = process;
   }
 
-  static async start({ name, directory, entry, vars }: WorkerOptions): Promise<Runtime> {
+  static async start(options: WorkerOptions): Promise<Runtime> {
+    const { name, directory, entry, vars, semiSpaceMb = NODE_SEMI_SPACE_MB, platformLimits = "off" } = options;
     const home = join(directory, name);
     await mkdir(join(home, "storage"), { recursive: true });
     const [{ file }, platform, port] = await Promise.all([
@@ -38,13 +44,16 @@ export class Runtime {
       freePort(),
     ]);
     const url = `http://${HOST}:${port}`;
+    const variables = vars(url);
+    const { modules, secrets } = await enforceLimits(platformLimits, home, { bundle: file, variables });
     const config = workerdConfig({
       ...platform,
       storageKey: name,
-      bundle: file.slice(home.length + 1),
+      bundle: Object.fromEntries(Object.entries(modules).map(([module, path]) => [module, relative(home, path)])),
+      semiSpaceMb,
       storageDirectory: "storage",
       listen: [`${HOST}:${port}`],
-      vars: vars(url),
+      vars: { ...variables, ...secrets },
       secrets: [],
     });
     await writeFile(join(home, "workerd.capnp"), config);
@@ -57,6 +66,12 @@ export class Runtime {
   get cpuMs(): number {
     const fields = readFileSync(`/proc/${this.#process.pid}/stat`, "utf8").split(") ")[1]?.split(" ") ?? [];
     return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+  }
+
+  /** The highest resident memory of the process so far. */
+  get peakMb(): number {
+    const [, kilobytes] = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${this.#process.pid}/status`, "utf8")) ?? [];
+    return Number(kilobytes) / 1_024;
   }
 
   stop(): Promise<void> {

@@ -1,0 +1,59 @@
+/** The direct path of reads, writes and deletions of a strong key. It accepts the same requests as that of a session. */
+import { decodeText } from "../../hub-core/common/decode-text.ts";
+import type { Reply } from "../../hub-core/common/problem.ts";
+import { VALUE_BYTES } from "../../hub-core/wire/log.ts";
+import { keysOutside } from "../auth/index.ts";
+import { askGroup } from "../hubs/index.ts";
+import { type KeyRequest, keyRequestOf } from "../session/direct.ts";
+import { etagOf, KEY_PATH, readKey, writeHeadersSchema } from "../state/index.ts";
+import type { DirectContext, DirectPath } from "./context.ts";
+
+export const KEY: DirectPath = { pattern: KEY_PATH, isApi: true, answer };
+
+const WRITE_HEADERS = Object.keys(writeHeadersSchema.shape);
+
+async function answer(c: DirectContext): Promise<Response | null> {
+  if (!(await c.authorize(c.head.method === "GET" ? "viewer" : "operator"))) return null;
+  const question = c.req.raw.body === null ? questionOf(c, {}) : await questionWithBody(c);
+  if (question === null) return null;
+  const outside = keysOutside(c, question.key);
+  if (outside) return c.refuse(outside);
+  const reply = await ask(c, question);
+  if (!reply.ok) return c.refuse(reply.problem);
+  const { etag } = etagOf((reply.value as { readonly version?: unknown }).version);
+  if (etag !== undefined && question.kind !== "state-delete") c.header("etag", etag);
+  return c.succeed(JSON.stringify(reply.value), reply.status);
+}
+
+function questionOf({ head, target }: DirectContext, content: { readonly body?: string }): KeyRequest | null {
+  const headers: Record<string, string> = {};
+  for (const name of WRITE_HEADERS) {
+    const value = head.headers.get(name);
+    if (value !== null) headers[name] = value;
+  }
+  return keyRequestOf({ method: head.method, path: target.pathname + target.search, headers, ...content });
+}
+
+async function questionWithBody(c: DirectContext): Promise<KeyRequest | null> {
+  const { req } = c;
+  const { method, headers } = c.head;
+  const isSmall = Number(headers.get("content-length") ?? Infinity) <= VALUE_BYTES && !headers.has("transfer-encoding");
+  if (method !== "PUT" || !isSmall || headers.get("content-type") !== "application/json") return null;
+  const bytes = await req.raw.arrayBuffer();
+  const decoded = decodeText(new Uint8Array(bytes));
+  const question = decoded.ok ? questionOf(c, { body: decoded.text }) : null;
+  // The body can be read only once, but the edge of another region or the full path may need it.
+  if (decoded.ok && question) req.text = () => Promise.resolve(decoded.text);
+  else req.raw = new Request(req.raw, { body: bytes });
+  return question;
+}
+
+function ask(c: DirectContext, question: KeyRequest): Promise<Reply> {
+  if (question.kind === "state-get") {
+    // A read that asks for no particular consistency may also find an eventual key.
+    const consistency = c.target.search.includes("consistency=") ? question.consistency : undefined;
+    return readKey(c, question.key, { consistency, scope: question.group });
+  }
+  const { group, idempotencyKey } = question;
+  return askGroup(c, group, question, { effect: "write", ...(idempotencyKey && { idempotencyKey }) });
+}

@@ -1,0 +1,21 @@
+/**
+ * Response headers that are built once. The runtime copies a `Headers` object into a response faster than it validates
+ * each header again, so only the values that differ from the previous response are set.
+ */
+export class ReusedHeaders {
+  readonly #headers: Headers;
+  #previous: Readonly<Record<string, string>> = {};
+
+  constructor(constant: Record<string, string>) {
+    this.#headers = new Headers(constant);
+  }
+
+  /** `own` must not name a constant header, and must not change afterwards. */
+  response(body: string, status: number, own: Readonly<Record<string, string>>): Response {
+    const headers = this.#headers;
+    for (const name in this.#previous) if (own[name] === undefined) headers.delete(name);
+    for (const name in own) if (own[name] !== this.#previous[name]) headers.set(name, own[name] as string);
+    this.#previous = own;
+    return new Response(body, { status, headers });
+  }
+}

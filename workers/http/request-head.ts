@@ -1,0 +1,39 @@
+/** A copy of a request's method, URL and headers. Reading them from a `Request` calls into the runtime each time. */
+
+/** Reads headers by their lower-case names. Both `Headers` and `HeaderCopy` fit. */
+export type HeaderReader = Pick<Headers, "get">;
+
+export class HeaderCopy implements HeaderReader {
+  readonly names: string[] = [];
+  readonly #values: string[] = [];
+  /** Total length of the names and values. */
+  bytes = 0;
+
+  constructor(headers: Headers) {
+    headers.forEach((value, name) => {
+      this.names.push(name);
+      this.#values.push(value);
+      this.bytes += name.length + value.length;
+    });
+  }
+
+  /** Unlike `Headers`, returns only the first of several `set-cookie` values. */
+  get(name: string): string | null {
+    const at = this.names.indexOf(name);
+    return at < 0 ? null : (this.#values[at] as string);
+  }
+
+  has(name: string): boolean {
+    return this.names.includes(name);
+  }
+}
+
+export interface RequestHead {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: HeaderCopy;
+}
+
+export function headOf({ method, url, headers }: Request): RequestHead {
+  return { method, url, headers: new HeaderCopy(headers) };
+}
