@@ -22,8 +22,8 @@ export interface WorkerdConfig {
   readonly listenPlain?: string;
   /** Authorities that outgoing connections trust in addition to the public ones, one PEM certificate each. */
   readonly authorities?: readonly string[];
-  /** Size of each half of V8's young generation. Default: `SMALL_SEMI_SPACE_MB`. */
-  readonly semiSpaceMb?: number;
+  /** Size of each half of V8's young generation. Default: `SEMI_SPACE_MB`. */
+  readonly semiSpaceMb?: number | undefined;
   readonly vars: Readonly<Record<string, string>>;
   /** Names of environment variables that the worker sees as bindings: secrets stay out of the file. */
   readonly secrets: readonly string[];
@@ -35,9 +35,8 @@ export interface WorkerdConfig {
  * so a large federation still runs.
  */
 const V8_FLAGS = ["--initial-old-space-size=32", "--heap-growing-percent=50"];
-/** A planet runs one process per region on one machine, so memory matters more there than the p99. */
-const SMALL_SEMI_SPACE_MB = 4;
-export const NODE_SEMI_SPACE_MB = 16;
+/** A larger young generation needs more memory and does not lower the p99 (`npm run bench -- edge --runtimes`). */
+const SEMI_SPACE_MB = 4;
 
 export const PLAIN_SOCKET = "plain";
 
@@ -55,7 +54,7 @@ export function workerdConfig(config: WorkerdConfig): string {
     config.diskDirectory === undefined
       ? ""
       : `\n    (name = "disk", disk = (path = ${text(config.diskDirectory)}, writable = true)),`;
-  const { authorities = [], semiSpaceMb = SMALL_SEMI_SPACE_MB } = config;
+  const { authorities = [], semiSpaceMb = SEMI_SPACE_MB } = config;
   const trusted = authorities.length === 0 ? "" : `, trustedCertificates = [${authorities.map(text).join(", ")}]`;
   const network = (allow: string): string =>
     `network = (allow = [${allow}], tlsOptions = (trustBrowserCas = true${trusted}))`;

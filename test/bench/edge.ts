@@ -3,7 +3,6 @@
  * proxy against a plain `fetch`. With `--runtimes`, it compares edges under different settings of workerd instead.
  *   node test/bench/edge.ts [--runtimes] [--quick] [--json]
  */
-import { NODE_SEMI_SPACE_MB } from "../../infra/local/workerd-config.ts";
 import { EXPLAINED, PROXIED, ROUTE, sampleOf, startBare, startEdge, stopAll, topology, WRITER } from "./edge/lab.ts";
 import { CLIENTS, compare, type Subject } from "./edge/measure.ts";
 import { printReport, type Report, thisMachine } from "./table.ts";
@@ -74,8 +73,8 @@ async function compareRuntimes(): Promise<Results> {
     edges.push({ title: `semi-space of ${semiSpaceMb} MB`, runtime: await startEdge({ semiSpaceMb }) });
   }
   edges.push({
-    title: `${NODE_SEMI_SPACE_MB} MB, emulated platform limits`,
-    runtime: await startEdge({ platformLimits: "on" }),
+    title: "16 MB, emulated platform limits",
+    runtime: await startEdge({ semiSpaceMb: 16, platformLimits: "on" }),
   });
   const startMb = edges.map(({ runtime }) => Math.round(runtime.peakMb));
   const groups = Object.entries({ route: ROUTE, proxy: PROXIED }).map(([kind, path]) =>

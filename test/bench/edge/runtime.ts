@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { join, relative } from "node:path";
 import { bundleWorker } from "../../../infra/local/bundle.ts";
 import { loadPlatformSettings } from "../../../infra/local/platform-settings.ts";
-import { NODE_SEMI_SPACE_MB, workerdConfig } from "../../../infra/local/workerd-config.ts";
+import { workerdConfig } from "../../../infra/local/workerd-config.ts";
 import { listening, startWorkerd, type WorkerdProcess } from "../../../infra/local/workerd-process.ts";
 import { enforceLimits } from "../../../infra/platform/enforce.ts";
 import type { LimitMode } from "../../../infra/platform/limits.ts";
@@ -35,7 +35,7 @@ export class Runtime {
   }
 
   static async start(options: WorkerOptions): Promise<Runtime> {
-    const { name, directory, entry, vars, semiSpaceMb = NODE_SEMI_SPACE_MB, platformLimits = "off" } = options;
+    const { name, directory, entry, vars, semiSpaceMb, platformLimits = "off" } = options;
     const home = join(directory, name);
     await mkdir(join(home, "storage"), { recursive: true });
     const [{ file }, platform, port] = await Promise.all([
