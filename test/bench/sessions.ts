@@ -1,11 +1,12 @@
 /**
  * Compares strong writes and linearizable reads over sessions with HTTP and with etcd. Both systems have three members
  * on loopback. The contenders take turns, so that a disturbance affects all of them. Needs Linux.
- *   node test/bench/sessions.ts [--rounds 2] [--rtt MS] [--only REGEXP] [--quick] [--json]
+ *   npm run bench -- sessions [--rounds=3] [--rtt=MS] [--only=REGEXP] [--bare-members=3] [--quick] [--json]
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { parseArgs } from "node:util";
+import { type BareGroup, startBareGroup } from "./consensus/bare-group.ts";
 import { type Etcd, startEtcd } from "./consensus/etcd.ts";
 import { Lab } from "./consensus/lab.ts";
 import { failuresOf, Generator, type Job, type JobResult } from "./consensus/load.ts";
@@ -15,7 +16,8 @@ import { median, printReport, quantile, span, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: "string", default: "2" },
+    rounds: { type: "string", default: "3" },
+    "bare-members": { type: "string", default: "3" },
     rtt: { type: "string", default: "0" },
     only: { type: "string", default: "" },
     quick: { type: "boolean", default: false },
@@ -23,7 +25,6 @@ const { values } = parseArgs({
   },
 });
 const rttMs = Number(values.rtt);
-const WARM_UP_MS = 2_000;
 const MS_PER_TICK = 10;
 
 interface Workload {
@@ -31,12 +32,19 @@ interface Workload {
   readonly clients: number;
   readonly at: "all" | "leader" | "follower";
   readonly measureMs: number;
+  readonly pauseMs?: number;
 }
 
+/** V8 optimises code after thousands of calls. Code that runs once per log entry gets them only from single writes. */
+const WARM_UP: readonly Workload[] = [
+  { what: "put", clients: 64, at: "all", measureMs: 2_000 },
+  { what: "put", clients: 1, at: "leader", measureMs: 2_000 },
+];
 const ON_LOOPBACK: readonly Workload[] = [
-  { what: "put", clients: 64, at: "all", measureMs: 1_800 },
+  { what: "put", clients: 64, at: "all", measureMs: 1_000 },
   { what: "put", clients: 1, at: "leader", measureMs: 500 },
-  { what: "get", clients: 64, at: "all", measureMs: 1_000 },
+  { what: "put", clients: 1, at: "leader", measureMs: 1_000, pauseMs: 18 },
+  { what: "get", clients: 64, at: "all", measureMs: 700 },
 ];
 const WITH_LATENCY: readonly Workload[] = [
   { what: "get", clients: 64, at: "leader", measureMs: 1_500 },
@@ -45,7 +53,7 @@ const WITH_LATENCY: readonly Workload[] = [
 
 interface Servers {
   readonly urls: Readonly<Record<Workload["at"], readonly string[]>>;
-  readonly pids: readonly number[];
+  readonly cpuMs: () => number;
   /** Null for etcd. */
   readonly token: string | null;
 }
@@ -53,6 +61,7 @@ interface Servers {
 interface Contender extends Servers {
   readonly name: string;
   readonly via?: Via;
+  readonly writesOnly?: boolean;
 }
 
 interface Sample extends JobResult {
@@ -63,13 +72,15 @@ const loadBefore = loadavg()[0] ?? 0;
 const lab = await Lab.start({ voters: 3, rttMs, timing: "responsive" });
 const generator = new Generator();
 let etcd: Etcd | null = null;
+let bare: BareGroup | null = null;
 try {
   // Only the hubs have proxies that add latency.
   etcd = rttMs === 0 ? await startEtcd() : null;
-  const all = [...(etcd ? etcdContenders(etcd) : []), ...(await ownContenders())];
+  bare = rttMs === 0 ? await startBareGroup(Number(values["bare-members"])) : null;
+  const all = [...(etcd ? etcdContenders(etcd) : []), ...(await ownContenders()), ...(bare ? [bareContender(bare)] : [])];
   const contenders = all.filter(({ name }) => new RegExp(values.only).test(name));
   for (const contender of contenders)
-    await sample(contender, { what: "put", clients: 64, at: "all", measureMs: WARM_UP_MS });
+    for (const workload of rttMs === 0 ? WARM_UP : WITH_LATENCY) await sample(contender, workload);
   const rows: Row[] = [];
   for (const workload of rttMs === 0 ? ON_LOOPBACK : WITH_LATENCY) rows.push(...(await compare(contenders, workload)));
   const notes = [
@@ -93,13 +104,13 @@ try {
   printReport({ title, machine: thisMachine(), columns, rows, notes }, values.json);
 } finally {
   generator.stop();
-  await Promise.all([lab.stop(), etcd?.stop()]);
+  await Promise.all([lab.stop(), etcd?.stop(), bare?.stop()]);
 }
 
 function etcdContenders({ urls, pids }: Etcd): Contender[] {
   const servers: Servers = {
     urls: { all: urls, leader: urls.slice(0, 1), follower: urls.slice(1, 2) },
-    pids,
+    cpuMs: () => cpuMsOf(pids),
     token: null,
   };
   return [
@@ -108,11 +119,16 @@ function etcdContenders({ urls, pids }: Etcd): Contender[] {
   ];
 }
 
+function bareContender({ leader, cpuMs }: BareGroup): Contender {
+  const urls = { all: [leader, leader, leader], leader: [leader], follower: [] };
+  return { name: `${values["bare-members"]} bare objects`, via: "session", writesOnly: true, urls, cpuMs, token: "" };
+}
+
 async function ownContenders(): Promise<Contender[]> {
   const { leader, follower } = await edgesOf(lab);
   const servers: Servers = {
     urls: { all: lab.urls, leader: [leader], follower: [follower] },
-    pids: lab.pids,
+    cpuMs: () => cpuMsOf(lab.pids),
     token: lab.token,
   };
   return [
@@ -125,7 +141,8 @@ async function ownContenders(): Promise<Contender[]> {
 }
 
 async function compare(contenders: readonly Contender[], workload: Workload): Promise<Row[]> {
-  const runs = contenders.map((contender) => ({ contender, samples: [] as Sample[] }));
+  const able = contenders.filter(({ writesOnly }) => !writesOnly || workload.what === "put");
+  const runs = able.map((contender) => ({ contender, samples: [] as Sample[] }));
   for (let round = 0; round < (values.quick ? 1 : Number(values.rounds)); round++)
     for (const { contender, samples } of runs) samples.push(await sample(contender, workload));
   let first: { readonly rate: number; readonly middle: number } | undefined;
@@ -137,7 +154,7 @@ async function compare(contenders: readonly Contender[], workload: Workload): Pr
     const middle = median(latencies);
     first ??= { rate, middle };
     return [
-      `${workload.what} × ${workload.clients} at ${workload.at}`,
+      `${workload.what} × ${workload.clients} at ${workload.at}${workload.pauseMs ? ", with pauses" : ""}`,
       contender.name,
       Math.round(rate),
       (rate / first.rate).toFixed(2),
@@ -152,8 +169,8 @@ async function compare(contenders: readonly Contender[], workload: Workload): Pr
 }
 
 async function sample(
-  { urls, pids, token, via }: Contender,
-  { what, clients, at, measureMs }: Workload,
+  { urls, cpuMs, token, via }: Contender,
+  { what, clients, at, measureMs, pauseMs = 0 }: Workload,
 ): Promise<Sample> {
   const job: Job = {
     what: token === null ? `etcd-${what}` : what,
@@ -161,14 +178,14 @@ async function sample(
     urls: urls[at],
     token,
     clients,
-    pauseMs: 0,
+    pauseMs,
     warmUpMs: 0,
     measureMs,
     most: null,
   };
-  const before = cpuMsOf(pids);
+  const before = cpuMs();
   const result = await generator.run(job);
-  return { ...result, serverMs: cpuMsOf(pids) - before };
+  return { ...result, serverMs: cpuMs() - before };
 }
 
 /** User and system time of the processes and their descendants. The fields are described in proc_pid_stat(5). */
