@@ -62,10 +62,15 @@ export class Reading {
   }
 
   /** Leader side: handles a follower's read index request. */
-  asked(from: HubId, { ids, term }: MessageOf<"raft-read">, loss: QuorumView | null, ctx: Context): void {
+  asked(
+    from: HubId,
+    { ids, term, from: replica }: MessageOf<"raft-read">,
+    loss: QuorumView | null,
+    ctx: Context,
+  ): void {
     const raft = this.#raft;
     if (raft.leadership && term === raft.state.term && this.#mayConfirm(loss)) {
-      raft.read({ from, ids }, ctx);
+      raft.read({ from, replica, ids }, ctx);
     } else this.#answer(from, ids, null, ctx);
   }
 

@@ -77,7 +77,11 @@ try {
   // Only the hubs have proxies that add latency.
   etcd = rttMs === 0 ? await startEtcd() : null;
   bare = rttMs === 0 ? await startBareGroup(Number(values["bare-members"])) : null;
-  const all = [...(etcd ? etcdContenders(etcd) : []), ...(await ownContenders()), ...(bare ? [bareContender(bare)] : [])];
+  const all = [
+    ...(etcd ? etcdContenders(etcd) : []),
+    ...(await ownContenders()),
+    ...(bare ? [bareContender(bare)] : []),
+  ];
   const contenders = all.filter(({ name }) => new RegExp(values.only).test(name));
   for (const contender of contenders)
     for (const workload of rttMs === 0 ? WARM_UP : WITH_LATENCY) await sample(contender, workload);

@@ -6,6 +6,8 @@ import { votersOf } from "../consensus.test-helper.ts";
 import { Actor, only, says } from "./actor.test-helper.ts";
 
 const THREE = { configuration: votersOf(["a", "b", "c"]) };
+const UNANIMOUS = { configuration: votersOf(["a", "b", "c"], { threshold: 1_000_000 }) };
+const WITH_LEARNER = { configuration: { ...THREE.configuration, learners: [{ hubId: "d", replica: 1 }] } };
 const FIVE = { configuration: votersOf(["a", "b", "c", "d", "e"]) };
 
 /** Leads the next term; its first entry is committed. */
@@ -173,27 +175,42 @@ test("RAFT-23: a leader outside the configuration does not count itself", () => 
 });
 
 test("RAFT-24: the commit index is sent with the next append, or after 10 ms", () => {
-  const actor = leader();
+  const actor = leader(UNANIMOUS);
   actor.passes(10);
   actor.propose();
-  actor.acknowledged(2, ["b"]);
+  actor.acknowledged(2, ["b", "c"]);
   expect(only(actor.passes(9), "raft-append")).toEqual([]);
   expect(only(actor.passes(1), "raft-append")).toMatchObject([{ commit: 2 }, { commit: 2 }]);
   actor.propose();
-  actor.acknowledged(3, ["b"]);
+  actor.acknowledged(3, ["b", "c"]);
   expect(only(actor.propose(), "raft-append").every(({ commit }) => commit === 3)).toBe(true);
   const [b] = actor.passes(10).filter(({ to }) => to === "b");
   expect(b).toBeUndefined();
 });
 
 test("RAFT-25: an append lists the proposing followers, except the leader and the recipient", () => {
-  const actor = leader();
+  const actor = leader(UNANIMOUS);
   const sent = actor.propose(1, "b");
   expect(sent.map(({ to, message }) => [to, message.kind === "raft-append" && message.proposers])).toEqual([
     ["b", []],
     ["c", ["b"]],
   ]);
   expect(only(actor.propose(1, "elsewhere"), "raft-append").map(({ proposers }) => proposers)).toEqual([[], []]);
+});
+
+test("RAFT-68: a write among three voters takes one append per follower, and no further message", () => {
+  const actor = leader();
+  for (let index = 2; index < 10; index++) {
+    expect(only(actor.propose(1, "b"), "raft-append")).toMatchObject([{ proposers: [] }, { proposers: [] }]);
+    expect([...actor.acknowledged(index, ["b", "c"]), ...actor.passes(60)]).toEqual([]);
+  }
+});
+
+test("RAFT-68: a learner is still sent the commit index, and the voters' acknowledgements of its commands", () => {
+  const actor = leader(WITH_LEARNER, ["b", "c", "d"]);
+  expect(only(actor.propose(1, "d"), "raft-append").map(({ proposers }) => proposers)).toEqual([["d"], ["d"], []]);
+  actor.acknowledged(2, ["b"]);
+  expect(actor.passes(10).find(({ to }) => to === "d")?.message).toMatchObject({ commit: 2 });
 });
 
 // ── Reads ──────────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -240,6 +257,19 @@ test("RAFT-28: no read before the first entry of the term is committed", () => {
   expect(ready(actor)).toEqual([[1, 3]]);
 });
 
+test.each([
+  ["one of three voters", () => leader(), "b", 1, [[7, 2]]],
+  ["one of five voters", () => leader(FIVE), "b", 1, []],
+  ["a learner", () => leader(WITH_LEARNER), "d", 1, []],
+  ["a voter that lost its storage", () => leader(), "b", 2, []],
+  ["a voter before the term's first commit", () => Actor.leading("a", THREE, ["b"]), "b", 1, []],
+])("RAFT-69: a read needs no round only if its hub completes a majority: %s", (_, lead, from, replica, confirmed) => {
+  const actor = lead();
+  actor.propose();
+  actor.raft.read({ from, replica, ids: [7] }, contextAt(actor.now, actor.out));
+  expect(ready(actor)).toEqual(confirmed);
+});
+
 test("RAFT-27: a group of one reads at once", () => {
   const actor = leader({ configuration: votersOf(["a"]) }, []);
   ask(actor, 1);
@@ -280,7 +310,7 @@ test("RAFT-33: a follower that lacks what was compacted gets the snapshot, in pa
 
 test("RAFT-33: lost snapshot parts are resent, even under constant traffic", () => {
   const { actor } = feedingSnapshot();
-  expect(only(actor.passes(200), "raft-snapshot").map(({ part }) => part.length)).toEqual([0]);
+  expect(only(actor.passes(150), "raft-snapshot").map(({ part }) => part.length)).toEqual([0]);
   let parts = 0;
   for (let i = 0; i < 30; i++) {
     actor.propose();

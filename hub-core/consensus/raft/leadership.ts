@@ -138,6 +138,11 @@ export class Leadership {
   /** Queues reads and returns those that are confirmed now. Returns null if the queue is full. */
   read(asked: ReadAsked, ctx: Context): ReadReady[] | null {
     this.wake(ctx.now);
+    // The follower was in our term after its reads began, which is all that its response to a round would prove.
+    const isInTerm = (member: Replica): boolean =>
+      this.#isSelf(member) || (member.hubId === asked.from && member.replica === asked.replica);
+    if (this.settled && isMajority(this.#s.configuration, isInTerm))
+      return [{ ...asked, index: this.#s.log.lastIndex }];
     return this.#reads.ask(asked) ? this.#runReads(ctx) : null;
   }
 
@@ -279,6 +284,14 @@ export class Leadership {
     this.wake(ctx.now);
     this.#advanceCommit(ctx);
     for (const progress of this.#progress.values()) this.#replicate(progress, ctx);
+    const { log, timing } = this.#s;
+    const reachedAll = [...this.#progress.values()].every(
+      ({ state, next }) => state.kind === "replicate" && next > log.lastIndex,
+    );
+    if (!reachedAll) return;
+    // The append has served as a heartbeat, and has carried the commit index.
+    this.#heartbeatAt = ctx.now + timing.heartbeatMs;
+    this.#commitBroadcastAt = Number.POSITIVE_INFINITY;
   }
 
   #followConfiguration(now: Millis): void {
@@ -312,7 +325,8 @@ export class Leadership {
     const stored = storedByQuorum(s.configuration, (member) => this.#matchOfMember(member));
     if (stored <= s.commit || s.log.termAt(stored) !== s.term) return;
     s.commit = stored;
-    this.#commitBroadcastAt = Math.min(this.#commitBroadcastAt, ctx.now + COMMIT_BROADCAST_MS);
+    if (this.#hasUnsentCommit())
+      this.#commitBroadcastAt = Math.min(this.#commitBroadcastAt, ctx.now + COMMIT_BROADCAST_MS);
     const { configuration } = s;
     if (configuration.outgoing !== null && s.log.configurationIndex <= s.commit) {
       s.appendOwn({ kind: "configuration", configuration: { ...configuration, outgoing: null } }, ctx);
@@ -360,7 +374,8 @@ export class Leadership {
   #hasUnsentCommit(): boolean {
     const { commit, suspected } = this.#s;
     return [...this.#progress.values()].some(
-      ({ member, commitSent }) => commitSent < commit && !suspected.has(member.hubId),
+      ({ member, commitSent }) =>
+        commitSent < commit && !suspected.has(member.hubId) && !this.#s.commitsWith(member.hubId),
     );
   }
 

@@ -6,7 +6,7 @@ import type { Context, Outbox, StoredLog, StoredVote } from "../../common/outbox
 import type { Random } from "../../common/random.ts";
 import { type DurationMs, type GroupId, type HubId, invariant, type Millis } from "../../common/types.ts";
 import type { Configuration, Entry, Replica, Snapshot } from "../../wire/log.ts";
-import { isVoter } from "./configuration.ts";
+import { isCommitQuorum, isVoter } from "./configuration.ts";
 import { type LogEntry, loadLog, logEntry, type RaftLog } from "./log.ts";
 
 export interface RaftTiming {
@@ -100,6 +100,11 @@ export class RaftState {
 
   get isVoter(): boolean {
     return isVoter(this.configuration, this.self, this.replica);
+  }
+
+  /** True if this leader and the follower alone are a commit quorum. The follower then commits entries on receipt. */
+  commitsWith(follower: HubId): boolean {
+    return isCommitQuorum(this.configuration, ({ hubId }) => hubId === this.self || hubId === follower);
   }
 
   join(lineage: number, out: Outbox): void {

@@ -38,17 +38,17 @@ test("RAFT-27: a later round confirms the earlier ones, at the index of each", (
   expect(reads.idle).toBe(true);
 });
 
-test("RAFT-27: at most eight rounds are in flight, and further reads share the ninth", () => {
+test("RAFT-27: at most 64 rounds are in flight, and further reads share the next", () => {
   round = 0;
   const reads = new ReadIndex();
-  for (let i = 0; i < 20; i++) {
+  for (let i = 0; i < 80; i++) {
     reads.ask(read(i));
     reads.begin(next, i);
   }
-  expect(round).toBe(8);
+  expect(round).toBe(64);
   reads.confirmed(1);
   expect(reads.begin(next, 99)).toBe(true);
-  expect(reads.confirmed(9).at(-1)).toEqual({ ...read(19), index: 99 });
+  expect(reads.confirmed(65).at(-1)).toEqual({ ...read(79), index: 99 });
 });
 
 test("RAFT-29: abandoning drops all pending reads and their indexes", () => {

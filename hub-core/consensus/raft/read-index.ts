@@ -6,6 +6,8 @@
 export interface ReadAsked {
   /** The follower that requested the reads, or null for the leader's own reads. */
   readonly from: string | null;
+  /** The replica id of that follower, if it sent the request in the leader's term. */
+  readonly replica?: number;
   readonly ids: readonly number[];
 }
 
@@ -19,8 +21,8 @@ export interface ReadReady extends ReadAsked {
   readonly index: number;
 }
 
-/** Maximum number of rounds in flight. Further reads share the next round. */
-const MAX_ROUNDS = 8;
+/** Maximum number of rounds in flight. Further reads wait up to a round trip, and share the next round. */
+const MAX_ROUNDS = 64;
 /** Maximum number of reads that wait for a round. Further reads get no read index and must retry. */
 export const MAX_WAITING = 16_384;
 

@@ -2,6 +2,8 @@
 import type { Outbox } from "../../common/outbox.ts";
 import type { HubId } from "../../common/types.ts";
 import { MAX_ENTRIES } from "../../wire/consensus-messages.ts";
+import type { Replica } from "../../wire/log.ts";
+import { isVoter } from "./configuration.ts";
 import type { LogEntry } from "./log.ts";
 import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";
@@ -54,7 +56,7 @@ export class Sender {
       commit: s.commit,
       round,
       entries: entries.map(({ bytes }) => bytes),
-      proposers: this.#proposersOf(entries, member.hubId),
+      proposers: this.#proposersOf(entries, member),
       quiesce,
     });
     if (!queued) {
@@ -69,16 +71,19 @@ export class Sender {
     return true;
   }
 
-  /** Returns the followers that proposed these entries. The receiver acknowledges to them as well as to the leader. */
-  #proposersOf(entries: readonly LogEntry[], to: HubId): HubId[] {
+  /** Returns the followers that proposed these entries and need the receiver's acknowledgement to count a quorum. */
+  #proposersOf(entries: readonly LogEntry[], to: Replica): HubId[] {
+    if (!isVoter(this.#s.configuration, to.hubId, to.replica)) return [];
     const proposers = new Set<HubId>();
     for (const { entry } of entries) {
       if (entry.body.kind !== "commands") continue;
       for (const { session } of entry.body.commands) proposers.add(session.hubId);
     }
     proposers.delete(this.#s.self);
-    proposers.delete(to);
-    return [...proposers].filter(this.#isFollower).slice(0, MAX_PROPOSERS);
+    proposers.delete(to.hubId);
+    return [...proposers]
+      .filter((hubId) => this.#isFollower(hubId) && !this.#s.commitsWith(hubId))
+      .slice(0, MAX_PROPOSERS);
   }
 
   #beginSnapshot(progress: Progress, sending: Sending, out: Outbox): void {
