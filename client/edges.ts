@@ -1,7 +1,7 @@
 /** Sends requests to the preferred edge, with retries and failover to the other edges. */
 import { linkAbort, unlinkAfter } from "./abort-link.ts";
 import { problemOf, UnreachableError } from "./errors.ts";
-import { isTransient, mayRepeat, type Sent, waitBefore, wasNotSent } from "./retry.ts";
+import { isGroupWrite, isTransient, mayRepeat, outcomeUnknown, type Sent, waitBefore, wasNotSent } from "./retry.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
 import { EdgeSession, suitsSession, type Transport } from "./transport.ts";
 import { fetchAsMpreg } from "./user-agent.ts";
@@ -65,6 +65,9 @@ export class Edges {
     const { method = "GET", body = null } = init;
     const sent: Sent = { method: method.toUpperCase(), path, headers, body };
     const { attempts = 4 } = this.#o;
+    const isWrite = isGroupWrite(sent);
+    const mayRetry = attempts > 1 || this.#transport !== "http";
+    if (isWrite && mayRetry && !headers.has("idempotency-key")) headers.set("idempotency-key", crypto.randomUUID());
     for (let attempt = 1; ; attempt++) {
       const edge = this.#preferred();
       // Retries use HTTP, because the session's hub may be the cause of the failure.
@@ -76,9 +79,11 @@ export class Edges {
       // Fail over after the last attempt too, so that the next request tries another edge.
       if (outcome.kind === "silent" || (!isDone && outcome.response.status !== 429)) this.#failOver(edge);
       if (wait === null) {
-        if (outcome.kind === "answered") return outcome.response;
-        throw new UnreachableError(this.#edges, outcome.error);
+        if (outcome.kind === "silent") throw new UnreachableError(this.#edges, outcome.error);
+        const isUnknown = isWrite && sent.isInDoubt && !isDone;
+        return isUnknown ? outcomeUnknown(sent, await problemOf(outcome.response)) : outcome.response;
       }
+      sent.isInDoubt ||= leavesDoubt(outcome);
       await paused(wait, init.signal ?? null);
     }
   }
@@ -101,8 +106,7 @@ export class Edges {
     const { token = null, timeoutMs = options.withinMs ?? ANSWER_WITHIN_MS } = this.#o;
     const { signal } = init;
     const bearer = typeof token === "function" ? await token() : token;
-    const headers = new Headers(sent.headers);
-    if (bearer && !headers.has("authorization")) headers.set("authorization", `Bearer ${bearer}`);
+    const authorization = sent.headers.get("authorization") ?? (bearer ? `Bearer ${bearer}`.trim() : undefined);
     const late = new AbortController();
     const giveUp = (): void => late.abort(new DOMException("no answer in time", "TimeoutError"));
     const uploadingMs = uploadMs(sent.body);
@@ -110,13 +114,11 @@ export class Edges {
     const unlink = signal && linkAbort(signal, late);
     let streaming: ReadableStream | null = null;
     try {
-      const authorization = headers.get("authorization") ?? undefined;
       const answer = session && (await session.send(sent, authorization, timeoutMs + (uploadingMs ?? 0), late.signal));
       if (answer && options.isStream) streaming = answer.body;
       if (answer) return { kind: "answered", response: answer };
-      // The session may have applied the write under a key that it added.
-      const key = sent.headers.get("idempotency-key");
-      if (key !== null) headers.set("idempotency-key", key);
+      const headers = new Headers(sent.headers);
+      if (authorization !== undefined) headers.set("authorization", authorization);
       const response = await fetchAsMpreg(`${edge}${sent.path}`, {
         ...init,
         method: sent.method,
@@ -158,6 +160,11 @@ export class Edges {
     this.#first = (edge + 1) % this.#edges.length;
     this.#since = Date.now();
   }
+}
+
+/** A gateway answers 502 or 504 after it may have passed the request on. */
+function leavesDoubt(outcome: Outcome): boolean {
+  return outcome.kind === "silent" ? !wasNotSent(outcome.error) : [502, 504].includes(outcome.response.status);
 }
 
 function paused(ms: number, signal: AbortSignal | null): Promise<void> {

@@ -18,12 +18,15 @@ const SETTLED: ReadonlySet<string> = new Set([
 ]);
 /** Node error codes which prove that no connection was made, so the request was not sent. */
 const NOT_CONNECTED = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|EHOSTUNREACH|ENETUNREACH|CONNECT_TIMEOUT/;
+const GROUP_ROUTES = /^\/api\/(?:state|transactions|leases|consensus)(?:[/?]|$)/;
 
 export interface Sent {
   readonly method: string;
   readonly path: string;
   readonly headers: Headers;
   readonly body: unknown;
+  /** Set once an attempt may have been applied although no result arrived. */
+  isInDoubt?: boolean;
 }
 
 /**
@@ -34,6 +37,28 @@ export function mayRepeat({ method, path, headers, body }: Sent): boolean {
   if (body instanceof ReadableStream) return false;
   if (path.startsWith("/api/state/") && method !== "GET" && path.includes("consistency=eventual")) return false;
   return IDEMPOTENT.has(method) || headers.has("idempotency-key");
+}
+
+/**
+ * Whether a group applies this request, so that a retry needs an Idempotency-Key. Lease renewals are left out. They are
+ * idempotent and frequent, and the group would have to store every key.
+ */
+export function isGroupWrite(sent: Sent): boolean {
+  const { method, path } = sent;
+  if (!GROUP_ROUTES.test(path) || !mayRepeat(sent)) return false;
+  return method === "POST" || method === "DELETE" || (method === "PUT" && path.startsWith("/api/state/"));
+}
+
+/** Replaces the refusal of a retry, which would wrongly state that the write was not applied. */
+export function outcomeUnknown({ headers }: Sent, refusal: Problem): Response {
+  const detail = `An attempt got no result and may be applied. The retry was refused with ${refusal.code}. Check the result, or retry with the same Idempotency-Key.`;
+  const problem: Problem = {
+    status: 504,
+    code: "outcome_unknown",
+    detail,
+    idempotency_key: headers.get("idempotency-key"),
+  };
+  return Response.json(problem, { status: 504, headers: { "content-type": "application/problem+json" } });
 }
 
 export function wasNotSent(error: unknown): boolean {

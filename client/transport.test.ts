@@ -127,3 +127,29 @@ test("an abort ends a stream that has begun, and cancels it at the hub", async (
   await vi.advanceTimersByTimeAsync(1);
   expect(socket.messages).toContainEqual({ id: 1, cancel: true });
 });
+
+const noQuorum = async () => Response.json({ code: "no_quorum", detail: "" }, { status: 503 });
+
+test("a write whose session is lost and whose retry is refused has an unknown outcome", async () => {
+  const { socket, http, send } = await warmedUp();
+  http.mockImplementation(noQuorum);
+  const answer = send(PATH, WRITE);
+  await vi.advanceTimersByTimeAsync(1);
+  socket.close();
+  const key = socket.messages[0]?.headers?.["idempotency-key"];
+  expect(JSON.parse(await answer)).toMatchObject({ code: "outcome_unknown", idempotency_key: key });
+});
+
+test.each([
+  ["ECONNRESET", "outcome_unknown"],
+  ["ECONNREFUSED", "no_quorum"],
+])("over HTTP, a write keeps one key, and %s followed by a refusal gives %s", async (reason, code) => {
+  const cause = Object.assign(new Error(), { code: reason });
+  const http = vi.fn<typeof fetch>(noQuorum).mockRejectedValueOnce(new TypeError("fetch failed", { cause }));
+  vi.stubGlobal("fetch", http);
+  const answer = new Edges({ edges: ["http://a", "http://b"], attempts: 2 }).send(PATH, WRITE);
+  await vi.advanceTimersByTimeAsync(1);
+  expect(await (await answer).json()).toMatchObject({ code });
+  const keys = http.mock.calls.map(([, init]) => new Headers(init?.headers).get("idempotency-key"));
+  expect(keys).toEqual([expect.any(String), keys[0]]);
+});

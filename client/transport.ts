@@ -14,6 +14,7 @@ import {
 import { canOpenSockets } from "./node-socket.ts";
 import { mayRepeat, type Sent } from "./retry.ts";
 import { Session } from "./session.ts";
+import { TextResponse } from "./text-response.ts";
 
 export type Transport = "auto" | "session" | "http";
 
@@ -62,10 +63,7 @@ export class EdgeSession {
     this.#isAdvertised ||= headers.get(SESSION_HEADER) === SESSION_VERSION;
   }
 
-  /**
-   * Sends a request over the session. Returns null if the caller must use HTTP. Adds an Idempotency-Key to a write's
-   * headers, so that all later attempts carry it too.
-   */
+  /** Sends a request over the session. Returns null if the caller must use HTTP. */
   async send(
     sent: Sent,
     authorization: string | undefined,
@@ -78,10 +76,6 @@ export class EdgeSession {
       return null;
     }
     const { method, path, body } = sent;
-    // Lease renewals get no Idempotency-Key. They are idempotent and frequent, and the group would have to store every
-    // key.
-    const needsKey = method === "DELETE" || (method === "PUT" && path.startsWith("/api/state/"));
-    if (needsKey && !sent.headers.has("idempotency-key")) sent.headers.set("idempotency-key", crypto.randomUUID());
     const headers: Record<string, string> = Object.fromEntries(sent.headers);
     if (authorization !== session.authorization) headers.authorization = authorization ?? "";
     if (!Object.entries(headers).every(([name, value]) => REQUEST_HEADERS.has(name) && PLAIN_VALUE.test(value)))
@@ -89,8 +83,11 @@ export class EdgeSession {
     const timeout_ms = Math.min(MAX_TIMEOUT_MS, Math.ceil(timeoutMs) + TIMEOUT_MARGIN_MS);
     const request = { method, path, headers, timeout_ms, ...(typeof body === "string" && { body }) };
     const response = await session.request(request, signal);
+    if (response === null) sent.isInDoubt = true;
     if (response === null || response.status === USE_HTTP) return null;
-    return new Response(response.body || null, response);
+    return typeof response.body === "string"
+      ? new TextResponse(response.body, response)
+      : new Response(response.body, response);
   }
 
   /** Closes the session after a timeout, so that the edge selects a responsive hub for the next one. */

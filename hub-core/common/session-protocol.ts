@@ -10,7 +10,7 @@ export const SESSION_VERSION = "1";
 /** Status of a request that the client must repeat over HTTP. */
 export const USE_HTTP = 421;
 
-export const SESSION_ROUTES = /^\/api\/(?:state|leases|consensus|watch|route)(?:[/?]|$)/;
+export const SESSION_ROUTES = /^\/api\/(?:state|transactions|leases|consensus|watch|route)(?:[/?]|$)/;
 /**
  * The headers that an individual request may set. All other headers come from the handshake, so that a request cannot
  * claim another address or origin.

@@ -64,7 +64,7 @@ const OTHER_ROUTE: Problem = {
   status: USE_HTTP,
   code: "use_http",
   detail:
-    "A session carries /api/state, /api/leases, /api/consensus, /api/watch and /api/route. Use HTTP for this path.",
+    "A session carries /api/state, /api/transactions, /api/leases, /api/consensus, /api/watch and /api/route. Use HTTP for this path.",
 };
 const HEADER_VALUE = /^[ -~]{0,8200}$/;
 /** An object needs no `waitUntil`, because its work outlives the event that started it. */
