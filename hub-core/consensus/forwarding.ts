@@ -124,7 +124,8 @@ export class Forwarding {
       const own = batch.commands.length;
       this.#intake.fill(batch);
       if (batch.commands.length === 0) return;
-      leadership.propose(batch.commands, ctx);
+      const commands = this.#answerLateRetries(batch, ctx.now);
+      if (commands.length > 0) leadership.propose(commands, ctx);
       const handed = batch.commands.slice(0, own);
       this.writers.handed(handed, state.term);
       this.#logTraces(this.#o.self, this.writers.tracesOf(handed), ctx);
@@ -137,8 +138,9 @@ export class Forwarding {
     for (;;) {
       const batch = new Batch();
       this.writers.fill(batch, term);
-      const { commands } = batch;
-      if (commands.length === 0) return;
+      if (batch.commands.length === 0) return;
+      const commands = this.#answerLateRetries(batch, ctx.now);
+      if (commands.length === 0) continue;
       this.#retryAt = Math.min(this.#retryAt, ctx.now + retryMs);
       if (!ctx.send(leader, { kind: "raft-forward", ...raft.state.envelope(0), commands })) return;
       raft.expectLeader(ctx.now);
@@ -146,6 +148,21 @@ export class Forwarding {
       const traces = this.writers.tracesOf(commands);
       if (traces.length > 0) ctx.send(leader, { kind: "raft-traced", ...raft.state.envelope(0), traces });
     }
+  }
+
+  /**
+   * Returns the commands that may enter the log. If the leader drops a follower's command, the follower answers it here
+   * when it is about to forward it again.
+   */
+  #answerLateRetries({ commands }: Batch, now: Millis): Command[] {
+    const { raft, state } = this.#o;
+    return commands.filter((command) => {
+      const reply = state.lateReply(command, raft.state.logTime(now));
+      if (!reply) return true;
+      this.#intake.applied(command.session);
+      this.writers.applied(command.session, reply);
+      return false;
+    });
   }
 
   /** Leader side: logs the trace ids of the commands that were forwarded just before. */

@@ -57,8 +57,7 @@ export class GroupState implements ReplicatedState {
     this.proposals = new Proposals(group, keyValues, validate);
   }
 
-  apply(entry: Entry, context: ApplyContext): readonly Applied[] {
-    const bytes = encodeEntry(entry);
+  apply(entry: Entry, context: ApplyContext, bytes: Uint8Array = encodeEntry(entry)): readonly Applied[] {
     this.#chain(hashBytes(bytes, 0, bytes.length));
     if (entry.body.kind === "noop") this.keyValues.refill(context.at);
     this.keyValues.lapse(context.at);
@@ -72,6 +71,11 @@ export class GroupState implements ReplicatedState {
 
   outcome(session: SessionName): Reply | undefined {
     return this.#sessions.outcome(session);
+  }
+
+  /** Returns the reply to a retry that `apply` might no longer recognise as one. */
+  lateReply({ idempotency }: Command, at: Millis): Reply | undefined {
+    return idempotency === null ? undefined : this.#idempotency.recallLate(idempotency, at);
   }
 
   verdicts(voter: HubId): readonly Verdict[] {

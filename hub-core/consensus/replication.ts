@@ -45,9 +45,9 @@ export class Replication {
       const index = this.#applied + 1;
       const found = log.entry(index);
       invariant(found !== undefined, "what is committed is in the log until it is applied");
-      const { entry } = found;
+      const { entry, bytes } = found;
       const context = { index, term: entry.term, at: entry.at, configuration: log.configurationAt(index) };
-      for (const applied of this.#state.apply(entry, context)) all.push(applied);
+      for (const applied of this.#state.apply(entry, context, bytes)) all.push(applied);
       log.applied(index);
       this.#applied = index;
     }

@@ -99,8 +99,8 @@ const CLIENTS: readonly Mutant[] = [
   {
     name: "forgets the Idempotency-Keys in a snapshot",
     file: "hub-core/consensus/idempotency-keys.ts",
-    find: "this.#outcomes = new Map(outcomes.map((outcome) => [outcome.key, outcome]));",
-    replace: "this.#outcomes = new Map();",
+    find: "for (const outcome of outcomes) this.#hold(outcome);",
+    replace: "",
     scenario: group(4, "storage-loss,eviction,crash", 4),
     withinSeeds: 12,
   },
