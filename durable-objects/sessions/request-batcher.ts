@@ -3,10 +3,14 @@
  * log entry, a transaction and a frame per follower.
  */
 import type { Reply } from "../../hub-core/common/problem.ts";
+import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 
 /** Calls `replied` once for each request, with its index. */
 export type Submit = (questions: readonly Question[], replied: (at: number, reply: Reply) => void) => void;
+
+/** Writes wait until the last batch is answered or this old, because each batch of writes waits for the disk. */
+const GATHER_MS: DurationMs = 10;
 
 export class RequestBatcher {
   readonly #submit: Submit;
@@ -14,6 +18,8 @@ export class RequestBatcher {
   #resolvers: ((reply: Reply) => void)[] = [];
   /** Number of requests in progress. It excludes long polls, which do not indicate load. */
   #unanswered = 0;
+  #submittedAt: Millis = 0;
+  #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(submit: Submit) {
     this.#submit = submit;
@@ -24,21 +30,30 @@ export class RequestBatcher {
       // If the hub is idle, submit the batch right after this frame. If it is busy, first collect the frames that wait
       // on other sockets.
       if (this.#unanswered === 0) void Promise.resolve().then(() => this.#flush());
-      else setTimeout(() => this.#flush(), 0);
+      else this.#flushIn("idempotencyKey" in question ? this.#submittedAt + GATHER_MS - Date.now() : 0);
     }
     return new Promise((resolve) => this.#resolvers.push(resolve));
+  }
+
+  #flushIn(delayMs: DurationMs): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#flush(), Math.max(0, Math.min(delayMs, GATHER_MS)));
   }
 
   #flush(): void {
     const questions = this.#questions;
     const resolvers = this.#resolvers;
+    if (questions.length === 0) return;
     this.#questions = [];
     this.#resolvers = [];
+    this.#submittedAt = Date.now();
     const isLoad = questions.map((question) => !("waitMs" in question));
     this.#unanswered += isLoad.filter(Boolean).length;
     this.#submit(questions, (at, reply) => {
-      if (isLoad[at]) this.#unanswered -= 1;
       resolvers[at]?.(reply);
+      if (!isLoad[at]) return;
+      this.#unanswered -= 1;
+      if (this.#unanswered === 0 && this.#questions.length > 0) this.#flushIn(0);
     });
   }
 }

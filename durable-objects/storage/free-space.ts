@@ -38,16 +38,19 @@ export class FreeSpace {
 
   /** Returns a description of the storage shortage, or null if none was detected. */
   shortage(): Promise<string | null> {
-    const { databaseBytes, disk, now } = this.#o;
-    if (databaseBytes() > FULL_FROM) return Promise.resolve("this hub's database is close to its limit of 10 GB");
-    if (!disk) return Promise.resolve(null);
+    const { now } = this.#o;
     if (now() - this.#probedAt >= PROBE_INTERVAL_MS) {
       this.#probedAt = now();
-      this.#probe = withDeadline(PROBE_TIMEOUT_MS, (signal) => isFull(disk, signal)).then((full) =>
-        full ? "the disk that holds this hub's data is full" : null,
-      );
+      this.#probe = this.#measure();
     }
     return this.#probe;
+  }
+
+  async #measure(): Promise<string | null> {
+    const { databaseBytes, disk } = this.#o;
+    if (databaseBytes() > FULL_FROM) return "this hub's database is close to its limit of 10 GB";
+    const full = disk && (await withDeadline(PROBE_TIMEOUT_MS, (signal) => isFull(disk, signal)));
+    return full ? "the disk that holds this hub's data is full" : null;
   }
 }
 

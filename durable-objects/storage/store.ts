@@ -68,6 +68,8 @@ export class Store {
 
   /** Applies the writes atomically. */
   write(writes: readonly StoredWrite[]): void {
+    // A single statement is atomic by itself, and a savepoint would cost half as much again.
+    if (writes.length === 1 && writes[0]?.table === "raft-entry") return this.#apply(writes[0]);
     this.#storage.transactionSync(() => {
       for (const write of writes) this.#apply(write);
     });

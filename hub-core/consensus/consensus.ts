@@ -334,7 +334,8 @@ export class Consensus {
     const operation = operationOf(request, {
       self: options.self,
       fresh: (prefix) => `${prefix}-${options.random.uint48().toString(36)}`,
-      ...options.config,
+      proposalTimeoutMs: options.config.proposalTimeoutMs,
+      maxProposals: options.config.maxProposals,
     });
     this.#forwarding.writers.submit({
       operation,

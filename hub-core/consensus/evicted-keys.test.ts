@@ -16,7 +16,8 @@ function flood(stage: Stage, at: HubId, count: number): void {
     stage.run(25);
     stage.step(at, (consensus, out) => {
       const ctx = contextAt(stage.now, out);
-      for (let n = first; n < Math.min(count, first + 512); n++) consensus.request(`other-${n}`, put(`other-${n}`), ctx);
+      for (let n = first; n < Math.min(count, first + 512); n++)
+        consensus.request(`other-${n}`, put(`other-${n}`), ctx);
       consensus.settle(ctx);
     });
   }

@@ -136,3 +136,14 @@ test("RAFT-52: a write whose leader fails times out with an unknown outcome", ()
   expect(stage.runUntil(() => stage.replies.has(name), 5_000)).toBe(true);
   expect(replyOf(stage, name)).toBe("504 outcome_unknown");
 });
+
+test("RAFT-18: a lone write is appended at once, and those of the next 10 ms share one entry", () => {
+  const { stage, leader } = settledGroup(["a", "b", "c"]);
+  const { log } = stage.of(leader).raft.state;
+  const before = log.lastIndex;
+  const names = ["k", "l", "m"].map((key) => stage.put(leader, key));
+  expect(log.lastIndex).toBe(before + 1);
+  stage.run(30);
+  expect(log.lastIndex).toBe(before + 2);
+  expect(names.map((name) => stage.replies.get(name)?.ok)).toEqual([true, true, true]);
+});

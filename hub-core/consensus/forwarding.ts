@@ -12,6 +12,8 @@ import { Writers } from "./writers.ts";
 
 /** Maximum number of uncommitted entries in flight. Further commands are batched into the next entry. */
 const PIPELINE = 4;
+/** New commands wait until the last entry is committed or this old, because an entry costs as much as ten commands. */
+const GATHER_MS: DurationMs = 10;
 
 export interface ForwardingOptions {
   readonly group: GroupId;
@@ -28,6 +30,8 @@ export class Forwarding {
   readonly #o: ForwardingOptions;
   readonly #intake = new Intake();
   #retryAt: Millis = Number.POSITIVE_INFINITY;
+  #appendedAt: Millis = Number.NEGATIVE_INFINITY;
+  #gatherUntil: Millis = Number.POSITIVE_INFINITY;
 
   constructor(options: ForwardingOptions) {
     this.#o = options;
@@ -35,7 +39,7 @@ export class Forwarding {
   }
 
   nextDeadline(): Millis {
-    return Math.min(this.#retryAt, this.writers.nextDeadline());
+    return Math.min(this.#retryAt, this.#gatherUntil, this.writers.nextDeadline());
   }
 
   tick(now: Millis, quorum: QuorumView): void {
@@ -54,6 +58,7 @@ export class Forwarding {
   settle(loss: QuorumView | null, ctx: Context): void {
     const { raft } = this.#o;
     const { state, leadership } = raft;
+    this.#gatherUntil = Number.POSITIVE_INFINITY;
     if (loss) this.writers.failUnhanded(loss);
     if (leadership) {
       this.#intake.begin(state.term);
@@ -118,6 +123,11 @@ export class Forwarding {
     // A newly bootstrapped log may never reach a quorum. Keep commands out until its first commit, so that they can
     // fail as "not written".
     if (state.commit === 0) return;
+    const dueAt = this.#appendedAt + GATHER_MS;
+    if (state.commit < state.log.lastIndex && ctx.now < dueAt) {
+      if (this.#intake.queued > 0 || this.writers.hasUnhanded(state.term)) this.#gatherUntil = dueAt;
+      return;
+    }
     while (leadership?.mayPropose && state.log.lastIndex - state.commit < PIPELINE) {
       const batch = new Batch();
       this.writers.fill(batch, state.term);
@@ -126,6 +136,7 @@ export class Forwarding {
       if (batch.commands.length === 0) return;
       const commands = this.#answerLateRetries(batch, ctx.now);
       if (commands.length > 0) leadership.propose(commands, ctx);
+      this.#appendedAt = ctx.now;
       const handed = batch.commands.slice(0, own);
       this.writers.handed(handed, state.term);
       this.#logTraces(this.#o.self, this.writers.tracesOf(handed), ctx);

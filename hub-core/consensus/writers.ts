@@ -19,7 +19,8 @@ export interface WriteAsked extends PendingRequest {
   readonly trace?: string | null;
 }
 
-interface Waiting extends WriteAsked {
+interface Waiting extends PendingRequest {
+  readonly trace: WriteAsked["trace"];
   readonly command: Command;
   /** The term in which the command was sent to the leader, or 0 if it must be sent (again). */
   handedIn: number;
@@ -59,11 +60,13 @@ export class Writers {
       return asked.finish(refused(429, "too_many_writes", detail, { limits: { max_writes: MAX_WRITES } }));
     }
     const seq = this.#seq + 1;
-    const session = { ...this.#hub, seq, floor: this.#waiting.keys().next().value ?? seq };
+    const { hubId, replica, incarnation } = this.#hub;
+    const session = { hubId, replica, incarnation, seq, floor: this.#waiting.keys().next().value ?? seq };
     const command = asCarried({ session, idempotency: asked.idempotency, operation: asked.operation });
     if (command instanceof RangeError) return asked.finish(refused(413, "too_large", tooLarge(command)));
     this.#seq = seq;
-    this.#waiting.set(this.#seq, { ...asked, command, handedIn: 0, lastTerm: 0, refusedIn: 0, leaders: 0 });
+    const { deadline, finish, trace } = asked;
+    this.#waiting.set(seq, { deadline, finish, trace, command, handedIn: 0, lastTerm: 0, refusedIn: 0, leaders: 0 });
   }
 
   /** Fills the batch with the commands that the leader of `term` has neither been sent nor rejected. */
@@ -71,6 +74,11 @@ export class Writers {
     for (const { command, handedIn, refusedIn } of this.#waiting.values()) {
       if (handedIn !== term && refusedIn !== term && !batch.add(command)) return;
     }
+  }
+
+  hasUnhanded(term: number): boolean {
+    for (const { handedIn } of this.#waiting.values()) if (handedIn !== term) return true;
+    return false;
   }
 
   handed(commands: readonly Command[], term: number): void {

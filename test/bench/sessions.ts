@@ -37,7 +37,7 @@ interface Workload {
 
 /** V8 optimises code after thousands of calls. Code that runs once per log entry gets them only from single writes. */
 const WARM_UP: readonly Workload[] = [
-  { what: "put", clients: 64, at: "all", measureMs: 2_000 },
+  { what: "put", clients: 64, at: "all", measureMs: 4_000 },
   { what: "put", clients: 1, at: "leader", measureMs: 2_000 },
 ];
 const ON_LOOPBACK: readonly Workload[] = [

@@ -202,6 +202,14 @@ test("a session carries leases, proposals, eventual keys and routes, and leaves 
   expect(await put(mpreg, "far", 1, { scope: "region:eu-west" })).toMatchObject({ group: "eu-west", value: 1 });
 });
 
+test("a session carries transactions", async () => {
+  const ask = await open();
+  const body = JSON.stringify({ writes: [{ op: "put", key: "together", value: 1 }] });
+  const written = await ask("POST", "/api/transactions", { body });
+  expect(written.status, written.body).toBe(200);
+  expect((await ask("GET", "/api/state/together")).json).toMatchObject({ value: 1 });
+});
+
 test("writes of one frame share a log entry, and an idempotency key is valid on both transports", async () => {
   const ask = await open();
   const index = async (): Promise<number> => {

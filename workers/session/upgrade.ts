@@ -36,7 +36,8 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   if (!reply.ok) return sendProblem(c, reply.problem);
   try {
     const { webSocket } = await hubs.stub(hubId).fetch(sessionRequest(handshakeOf(c)));
-    const headers = { [REQUEST_ID_HEADER]: caller.requestId, [HUB_HEADER]: hubId };
+    // The empty value declines compression, for which Node would pass every frame to another thread and back.
+    const headers = { [REQUEST_ID_HEADER]: caller.requestId, [HUB_HEADER]: hubId, "sec-websocket-extensions": "" };
     if (webSocket) return new Response(null, { status: 101, webSocket, headers });
   } catch (error) {
     telemetry.log("warn", "hub_unreachable", { hub_id: hubId, error: String(error) });
