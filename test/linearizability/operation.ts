@@ -12,7 +12,8 @@ const revision = z.int().nonnegative();
 const found = z.strictObject({ kind: z.literal("found"), value: json, version });
 /** 404: no such key. */
 const absent = z.strictObject({ kind: z.literal("absent") });
-const written = z.strictObject({ kind: z.literal("written"), version, revision, created: z.boolean() });
+/** `created` is null for a transaction, whose response does not report it. */
+const written = z.strictObject({ kind: z.literal("written"), version, revision, created: z.boolean().nullable() });
 const deleted = z.strictObject({ kind: z.literal("deleted"), revision });
 /** A 412 response with the key's actual version, or null if the response omitted it. */
 const mismatch = z.strictObject({

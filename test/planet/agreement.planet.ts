@@ -3,11 +3,15 @@ import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { type Client, connect } from "../../client/index.ts";
+import { Session } from "../../client/session.ts";
 import { check, findingOf } from "../linearizability/check.ts";
 import { toLines } from "../linearizability/history-file.ts";
+import { isPair } from "../linearizability/key-pair.ts";
 import { Recorder } from "../linearizability/recorder.ts";
 import { describeVerdict } from "../linearizability/report.ts";
+import { type WatchedChange, watchedChange, watchViolations } from "../linearizability/watched-changes.ts";
 import {
   cutApart,
   decided,
@@ -24,6 +28,7 @@ import {
 import { LocalPlanet, until } from "./local-planet.ts";
 import { everyHubSees, hubsNamed, PATIENCE_MS, route } from "./questions.ts";
 import { LEDGER, ledgerOf, StrongClient } from "./strong-client.ts";
+import { overClient, overHttp } from "./strong-transports.ts";
 
 const REGIONS = ["us-east", "eu-west", "ap-southeast", "sa-east"];
 const HUBS = 5;
@@ -31,6 +36,8 @@ const VOTERS = 5;
 const CLUSTERS = 3;
 /** A version of a key is the group's revision of its last change, so it goes up by more than one. */
 const VERSIONS = { rewrite: "higher", recreate: "higher" } as const;
+/** Seven single keys, and three pairs for transactions. */
+const KEYS = Array.from({ length: 10 }, (_, n) => (n < 7 ? `store/${n}` : `pairs/${n}/`));
 const COUNTER = "/api/state/halves/counter?consistency=eventual";
 /** A holder that stops renewing loses the lock after this long. */
 const LEASE_MS = 1_500;
@@ -269,17 +276,36 @@ test("when the leader's region dies under load, another leads and no acknowledge
   }
 });
 
-test("under kills and partitions the store stays linearizable and loses no acknowledged write", async () => {
+test("under kills and partitions, keys and transactions stay linearizable over HTTP and sessions", async () => {
   const recorder = new Recorder(() => performance.now());
+  const sessionRequests = vi.spyOn(Session.prototype, "request").mock;
+  const token = planet.state.tokens.operator;
+  const urls = REGIONS.map((region) => planet.region(region).url);
+  const since = await writeMarker();
+  const watched: WatchedChange[][] = [];
   let over = false;
-  const clients = REGIONS.flatMap((edge, at) => {
-    const edges = [...REGIONS.slice(at), ...REGIONS.slice(0, at)];
-    return [0, 1, 2].map((n) => {
-      const keys = Array.from({ length: 10 }, (_, key) => `store/${key}`);
-      const name = `${edge}-${n}`;
-      return new StrongClient({ planet, recorder, name, edges, keys, asksAgain: n !== 0, seed: 10 * at + n });
+  const clients: StrongClient[] = [];
+  for (const [at, region] of REGIONS.entries()) {
+    const edges = [...urls.slice(at), ...urls.slice(0, at)];
+    const roaming = connect({ edges, token });
+    await until("the client has a session for its watch", PATIENCE_MS, async () => {
+      const before = sessionRequests.calls.length;
+      await roaming.call(({ api }) => api.state.$get({ query: { consistency: "stale", limit: "1" } }));
+      return sessionRequests.calls.slice(before).some(([{ path }]) => path.startsWith("/api/state"));
     });
-  });
+    watched.push(collectChanges(roaming, since));
+    const transports = {
+      http: overHttp(edges.slice(0, 1), token),
+      "http-roaming": overHttp(edges, token),
+      // Roaming clients leave a failed region for 30 s. This one stays, so that every fault hits a session.
+      session: overClient(connect({ edges: edges.slice(0, 1), token })),
+      "session-roaming": overClient(roaming),
+    };
+    for (const [kind, transport] of Object.entries(transports)) {
+      const name = `${region}-${kind}`;
+      clients.push(new StrongClient({ recorder, name, transport, keys: KEYS, seed: clients.length }));
+    }
+  }
   const runs = Promise.all(clients.map((client) => client.runUntil(() => over)));
   try {
     await hurt(planet, VOTERS);
@@ -294,12 +320,47 @@ test("under kills and partitions the store stays linearizable and loses no ackno
     expect(ledger.acknowledged.filter((key) => !present.includes(key))).toEqual([]);
     expect(present.filter((key) => !ledger.acknowledged.includes(key) && !ledger.inDoubt.includes(key))).toEqual([]);
   }
-  for (const client of clients) {
-    for (let key = 0; key < 10; key++)
-      await client.perform({ kind: "read", key: `store/${key}`, consistency: "linearizable" });
-  }
+  for (const key of KEYS)
+    await Promise.all(clients.map((client) => client.perform({ kind: "read", key, consistency: "linearizable" })));
   const history = recorder.history();
   const verdict = check(history, { versions: VERSIONS });
   if (findingOf(verdict) !== "linearizable") writeFileSync(join(tmpdir(), "agreement-history.jsonl"), toLines(history));
   expect(findingOf(verdict), describeVerdict(verdict)).toBe("linearizable");
+
+  const last = await writeMarker();
+  for (const changes of watched) {
+    await until("a watch has caught up", PATIENCE_MS, async () => changes.some(({ revision }) => revision === last));
+    expect(watchViolations(history, changes, since)).toEqual([]);
+  }
+
+  // The client falls back to HTTP silently, which would leave sessions untested.
+  const responses = sessionRequests.settledResults.map(({ value }) => value);
+  const transactions = history.filter(({ key, outcome }) => isPair(key) && outcome.kind === "written");
+  expect(responses.filter((response) => response?.status === 200).length).toBeGreaterThan(50);
+  expect(responses, "a request that lost its session").toContain(null);
+  expect(sessionRequests.calls.some(([{ path }]) => path.startsWith("/api/watch"))).toBe(true);
+  expect(transactions.length).toBeGreaterThan(10);
 });
+
+/** Returns the revision of a new write. */
+function writeMarker(): Promise<number> {
+  return until("a marker is written", PATIENCE_MS, async () => {
+    const { body } = await write(planet, "us-east", "/api/state/marker", { body: null });
+    return (body as { revision?: number }).revision;
+  });
+}
+
+/** Watches all keys until the test ends. The returned list grows with each change. */
+function collectChanges(client: Client, since: number): WatchedChange[] {
+  const changes: WatchedChange[] = [];
+  const ended = new AbortController();
+  onTestFinished(() => ended.abort());
+  const collect = async (): Promise<void> => {
+    for await (const change of client.watch({ kinds: ["state"], since: String(since), signal: ended.signal }))
+      changes.push(watchedChange.parse(change));
+  };
+  collect().catch((error: unknown) => {
+    if (!ended.signal.aborted) throw error;
+  });
+  return changes;
+}
