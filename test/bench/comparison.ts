@@ -1,0 +1,164 @@
+/**
+ * Compares MPREG with etcd, Consul, nginx, HAProxy and Traefik on loopback, and prints Markdown tables. Needs Linux.
+ *   node test/bench/comparison.ts [--only=writes,reads,watches,look-ups,proxy,failover] [--quick] [--json]
+ */
+import { once } from "node:events";
+import { parseArgs } from "node:util";
+import { Workspace } from "../neighbours/workspace.ts";
+import { startConsul } from "./comparison/consul.ts";
+import { etcdSystem } from "./comparison/etcd.ts";
+import { inService, killFirstInstance } from "./comparison/failover.ts";
+import { mpregSystem } from "./comparison/mpreg.ts";
+import { missingPrograms, versions } from "./comparison/programs.ts";
+import { proxyAt, startProxies } from "./comparison/proxies.ts";
+import { type Service, startInstance } from "./comparison/services.ts";
+import type { Balancer, Contender, Store, System } from "./comparison/system.ts";
+import { type Result, type Schedule, takeTurns, type Workload } from "./comparison/turns.ts";
+import { lookUps, proxiedRequests, reads, WATCHERS, watches, writes } from "./comparison/workloads.ts";
+import { startEtcd } from "./consensus/etcd.ts";
+import { Lab } from "./consensus/lab.ts";
+import { median, printReport, quantile, thisMachine } from "./table.ts";
+
+const TABLES = ["writes", "reads", "watches", "look-ups", "proxy", "failover"];
+const { values } = parseArgs({
+  options: {
+    only: { type: "string", default: TABLES.join() },
+    quick: { type: "boolean", default: false },
+    json: { type: "boolean", default: false },
+  },
+});
+const wanted = values.only.split(",");
+const QUICK = values.quick && { warmUpMs: 100, turnMs: 300, rounds: 1 };
+const MANY_CLIENTS: Schedule = { clients: 64, warmUpMs: 3_000, turnMs: 800, rounds: 3, ...QUICK };
+const ONE_CLIENT: Schedule = { clients: 1, warmUpMs: 0, turnMs: 200, rounds: 3, ...QUICK };
+const ONE_WRITER: Schedule = { clients: 1, warmUpMs: 1_000, turnMs: 1_200, rounds: 2, ...QUICK };
+const KILLS = values.quick ? 1 : 9;
+
+const obstacles = [
+  ...wanted
+    .filter((name) => !TABLES.includes(name))
+    .map((name) => `There is no table "${name}". Choose from ${TABLES.join(", ")}.`),
+  ...missingPrograms(),
+];
+if (obstacles.length > 0) {
+  console.error(obstacles.join("\n"));
+  process.exit(2);
+}
+
+const workspace = new Workspace();
+// The workspace's programs have their own process groups, so they would outlive an interrupted run.
+const interrupted = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
+const starting = [startEtcd(), Lab.start({ voters: 3, rttMs: 0, timing: "responsive" })] as const;
+try {
+  const signal = await Promise.race([compare(), interrupted]);
+  if (signal) process.exitCode = 1;
+} catch (error) {
+  workspace.printOutput();
+  console.error(error);
+  process.exitCode = 1;
+}
+await Promise.allSettled(starting.map(async (group) => (await group)?.stop()));
+await workspace.remove();
+process.exit();
+
+async function compare(): Promise<undefined> {
+  const [etcd, lab, consul] = await Promise.all([...starting, startConsul(workspace)]);
+  if (!etcd) throw new Error("etcd --version failed");
+  const mpreg = await mpregSystem(lab);
+  const systems = [etcdSystem(etcd), consul, mpreg];
+  const { cpu, cores, node } = thisMachine();
+  console.error(
+    `${cpu}, ${cores} cores, Node ${node}, etcd ${etcd.version}, ${(await versions(workspace)).join(", ")}`,
+  );
+
+  const stores = systems.flatMap((system) => system.stores);
+  if (wanted.includes("writes")) await throughput("writes", stores, writes);
+  if (wanted.includes("reads")) await throughput("linearizable reads", stores, reads);
+  if (wanted.includes("watches")) await fanOut(stores);
+
+  // Each kill has its own service, so that no system remembers an earlier failure.
+  const survivors = [await startInstance(workspace), await startInstance(workspace)];
+  const startService = async (name: string): Promise<Service> => ({
+    name,
+    instances: [await startInstance(workspace), ...survivors],
+  });
+  const steady = await startService("steady");
+  const doomed = await Promise.all(Array.from({ length: KILLS }, (_, n) => startService(`doomed-${n}`)));
+  const catalogs = systems.flatMap((system) => system.catalogs);
+  const proxies = [...(await startProxies(workspace, [steady, ...doomed])), mpreg.proxy];
+  const balancers = [...catalogs, ...proxies];
+  await offer(systems, balancers, steady);
+  if (wanted.includes("look-ups")) await throughput("look-ups", catalogs, lookUps(steady));
+  if (wanted.includes("proxy")) {
+    const [{ port, pid }] = steady.instances;
+    await throughput("proxied requests", [...proxies, proxyAt("no proxy", port, pid)], proxiedRequests(steady));
+  }
+  if (wanted.includes("failover")) {
+    await Promise.all(doomed.map((service) => offer(systems, balancers, service)));
+    await failover(balancers, doomed);
+  }
+}
+
+async function offer(systems: readonly System[], balancers: readonly Balancer[], service: Service): Promise<void> {
+  await Promise.all(systems.map((system) => system.register(service)));
+  await inService(balancers, service);
+}
+
+async function throughput<Target extends Contender>(
+  title: string,
+  contenders: readonly Target[],
+  workload: Workload<Target>,
+): Promise<void> {
+  const loaded = await takeTurns(contenders, workload, MANY_CLIENTS);
+  const alone = await takeTurns(contenders, workload, ONE_CLIENT);
+  const rate = ({ latencies, elapsedMs }: Result): number => (1_000 * latencies.length) / elapsedMs;
+  printTable(
+    [title, `per second, ${MANY_CLIENTS.clients} clients`, "ratio", "p99", "CPU time", "median, 1 client"],
+    loaded.map((result, row) => [
+      result.name,
+      rounded(rate(result), 3),
+      (rate(result) / rate(loaded[0] as Result)).toFixed(2),
+      ms(quantile(result.latencies, 0.99)),
+      `${rounded((1_000 * result.cpuMs) / result.latencies.length, 2)} µs`,
+      ms(median((alone[row] as Result).latencies)),
+    ]),
+  );
+}
+
+async function fanOut(stores: readonly Store[]): Promise<void> {
+  const results = await takeTurns(stores, watches, ONE_WRITER);
+  printTable(
+    [`a write reaches ${WATCHERS} watchers`, "writes", "median", "worst", "CPU time"],
+    results.map(({ name, latencies, cpuMs }) => [
+      name,
+      String(latencies.length),
+      ...[median(latencies), Math.max(...latencies), cpuMs / latencies.length].map(ms),
+    ]),
+  );
+}
+
+async function failover(balancers: readonly Balancer[], services: readonly Service[]): Promise<void> {
+  const trials: number[][] = [];
+  for (const service of services) trials.push(await killFirstInstance(balancers, service));
+  printTable(
+    ["last use of a killed instance", "best", "median", `worst of ${trials.length}`],
+    balancers.map(({ name }, row) => {
+      const times = trials.map((trial) => trial[row] as number);
+      return [name, ...[0, 0.5, 1].map((share) => ms(quantile(times, share)))];
+    }),
+  );
+}
+
+function printTable(columns: readonly [string, ...string[]], rows: readonly string[][]): void {
+  if (values.json) return printReport({ title: columns[0], machine: thisMachine(), columns, rows, notes: [] }, true);
+  const alignments = columns.map((_, column) => (column === 0 ? "---" : "---:"));
+  console.log(`\n${[columns, alignments, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n")}`);
+}
+
+function ms(value: number): string {
+  return `${rounded(value, 2)} ms`;
+}
+
+function rounded(value: number, digits: number): string {
+  return value.toLocaleString("en", { maximumSignificantDigits: digits });
+}

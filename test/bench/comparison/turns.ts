@@ -1,0 +1,94 @@
+/** Runs a workload against several contenders. They take turns, so that a disturbance affects all of them. */
+import { readFileSync } from "node:fs";
+import type { Contender } from "./system.ts";
+
+const PATIENCE_MS = 30_000;
+const MS_PER_TICK = 10;
+
+export interface Turn {
+  /** Runs before each request, and does not count towards its latency. */
+  prepare?(): Promise<void>;
+  request(client: number): Promise<void>;
+  end?(): Promise<unknown>;
+}
+
+export type Workload<Target> = (contender: Target) => Promise<Turn>;
+
+export interface Schedule {
+  readonly clients: number;
+  readonly warmUpMs: number;
+  readonly turnMs: number;
+  readonly rounds: number;
+}
+
+export interface Result {
+  readonly name: string;
+  readonly latencies: number[];
+  elapsedMs: number;
+  /** CPU time of the contender's processes. */
+  cpuMs: number;
+}
+
+export async function takeTurns<Target extends Contender>(
+  contenders: readonly Target[],
+  workload: Workload<Target>,
+  { clients, warmUpMs, turnMs, rounds }: Schedule,
+): Promise<Result[]> {
+  const run = (contender: Target, forMs: number, result: Result): Promise<void> =>
+    supervised(contender.name, async () => {
+      const turn = await workload(contender);
+      // The first request of each client opens its connection.
+      await load(turn, clients, 0, []);
+      const [cpuBefore, since] = [cpuMsOf(contender.pids), performance.now()];
+      await load(turn, clients, forMs, result.latencies);
+      result.elapsedMs += performance.now() - since;
+      result.cpuMs += cpuMsOf(contender.pids) - cpuBefore;
+      await turn.end?.();
+    });
+  for (const contender of contenders) await run(contender, warmUpMs, emptyResult(contender));
+  const results = new Map(contenders.map((contender) => [contender, emptyResult(contender)]));
+  for (let round = 0; round < rounds; round++)
+    for (const [contender, result] of results) await run(contender, turnMs, result);
+  return [...results.values()];
+}
+
+function emptyResult({ name }: Contender): Result {
+  return { name, latencies: [], elapsedMs: 0, cpuMs: 0 };
+}
+
+/** Each client sends its next request as soon as it has an answer. */
+async function load({ prepare, request }: Turn, clients: number, forMs: number, latencies: number[]): Promise<void> {
+  const end = performance.now() + forMs;
+  await Promise.all(
+    Array.from({ length: clients }, async (_, client) => {
+      do {
+        await prepare?.();
+        const since = performance.now();
+        await request(client);
+        latencies.push(performance.now() - since);
+      } while (performance.now() < end);
+    }),
+  );
+}
+
+/** Names the contender if its work fails or hangs. */
+export function supervised<Value>(name: string, work: () => Promise<Value>): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(() => reject(new Error(`${name} did not finish within ${PATIENCE_MS} ms`)), PATIENCE_MS);
+    void work()
+      .then(resolve, (cause: unknown) => reject(new Error(`${name} failed`, { cause })))
+      .finally(() => clearTimeout(timer));
+  });
+}
+
+/** User and system time of the processes and their descendants. The fields are described in proc_pid_stat(5). */
+function cpuMsOf(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => {
+    const [user, system] = readFileSync(`/proc/${pid}/stat`, "utf8")
+      .replace(/^.*\) /, "")
+      .split(" ")
+      .slice(11);
+    const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [];
+    return sum + MS_PER_TICK * (Number(user) + Number(system)) + cpuMsOf(children.map(Number));
+  }, 0);
+}
