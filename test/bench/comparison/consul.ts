@@ -83,10 +83,10 @@ async function connect(url: string): Promise<Connection> {
   const http = new Http(url);
   const read = (key: string, query: string): Promise<Reply> => http.send("GET", `/v1/kv/${key}?${query}`);
   const valueIn = (reply: Reply): string => atob(parsed<[{ Value: string }]>(reply)[0].Value);
-  /** With `stale`, each server answers from its own replica, as in the watches of the other systems. */
+  /** `stale` would be slower, because followers learn late that an isolated write is committed. */
   async function* valuesAfter(key: string, first: Reply): AsyncGenerator<string> {
     for (let last = first; ; ) {
-      last = await read(key, `stale&index=${last.headers["x-consul-index"]}`);
+      last = await read(key, `index=${last.headers["x-consul-index"]}`);
       yield valueIn(last);
     }
   }
