@@ -29,7 +29,7 @@ const { values } = parseArgs({
 });
 const wanted = values.only.split(",");
 const QUICK = values.quick && { warmUpMs: 100, turnMs: 300, rounds: 1 };
-const MANY_CLIENTS: Schedule = { clients: 64, warmUpMs: 4_000, turnMs: 800, rounds: 3, ...QUICK };
+const MANY_CLIENTS: Schedule = { clients: 64, warmUpMs: 4_000, turnMs: 500, rounds: 5, ...QUICK };
 const ONE_CLIENT: Schedule = { clients: 1, warmUpMs: 0, turnMs: 200, rounds: 3, ...QUICK };
 const ONE_WRITER: Schedule = { clients: 1, warmUpMs: 1_000, turnMs: 1_200, rounds: 2, ...QUICK };
 const KILLS = values.quick ? 1 : 9;

@@ -24,10 +24,12 @@ export function proxyAt(name: string, port: number, pid: number): ReverseProxy {
   return {
     name,
     pids: [pid],
-    async get(service) {
-      const { status, body } = await http.send("GET", `/${service}/`);
-      return { body, missed: status !== 200 };
-    },
+    get: (service) =>
+      http.send("GET", `/${service}/`).then(
+        ({ status, body }) => ({ body, missed: status !== 200 }),
+        // HAProxy closes the client's connection if a reused connection to an instance breaks.
+        (error: unknown) => ({ body: String(error), missed: true }),
+      ),
   };
 }
 
