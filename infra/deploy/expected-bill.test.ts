@@ -35,6 +35,8 @@ test("log volume follows invocation logs, sampling and export", () => {
 test("each exceeded limit of the free plan is named", () => {
   expect(paidPlanReasons(federation("smallest"))).toEqual([]);
   expect(paidPlanReasons(federation("smallest"), at(2)).join()).toContain("edge requests");
+  const logged = federation("smallest", "observability: { logs: { invocations: true } }");
+  expect(paidPlanReasons(logged, at(3)).join()).toMatch(/logs and traces, GB: 0\.\d+ a day \(free: 0.5\)/);
   expect(paidPlanReasons(federation("planet")).join()).toMatch(/hubs awake.*cron triggers: 7/);
   expect(paidPlanReasons(federation("smallest", "observability: { logs: { otlp_destinations: [a] } }"))).toEqual([
     "OTLP export",

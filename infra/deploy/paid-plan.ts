@@ -8,6 +8,7 @@ const FREE_PER_DAY: readonly (readonly [Meter, number])[] = [
   ["hub_requests", 100_000],
   ["hub_gb_seconds", 13_000],
   ["rows_written", 100_000],
+  ["log_gb", 0.5],
 ];
 
 export function paidPlanReasons(federation: Federation, traffic: Traffic = { rps: 0, scrapeInterval: 0 }): string[] {
@@ -15,8 +16,8 @@ export function paidPlanReasons(federation: Federation, traffic: Traffic = { rps
   // Without a profile hubs stay awake, so estimate them as `responsive`.
   const usage = expectedUsage(federation, settings.profile ?? "responsive", traffic);
   const reasons = FREE_PER_DAY.flatMap(([meter, free]) => {
-    const daily = Math.round((usage[meter] ?? 0) / 30);
-    return daily > free ? `${PRICES[meter].item}: ${daily} a day (free: ${free})` : [];
+    const daily = (usage[meter] ?? 0) / 30;
+    return daily > free ? `${PRICES[meter].item}: ${daily.toFixed(daily < 100 ? 2 : 0)} a day (free: ${free})` : [];
   });
   if (regions.length > FREE_CRON_TRIGGERS)
     reasons.push(`cron triggers: ${regions.length} (free: ${FREE_CRON_TRIGGERS})`);
