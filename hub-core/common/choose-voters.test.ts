@@ -27,6 +27,12 @@ test("CONFIG-23: a second hub of a region waits until each region has one, a thi
   expect(chooseVoters([...members, child("c1", "c")], 5)).toEqual(["a1", "b1", "c1", "a2", "b2"]);
 });
 
+test("CONFIG-23: failure domains take turns, and so do the regions within a domain", () => {
+  const guest = { ...child("b1", "b"), failureDomain: "a" };
+  const members = [parent("a1", "a"), child("a2", "a"), guest, child("c1", "c"), child("d1", "d")];
+  expect(chooseVoters(members)).toEqual(["a1", "c1", "d1", "b1", "a2"]);
+});
+
 const anyMembers = fc.uniqueArray(
   fc.record({ hubId: fc.string({ maxLength: 3 }), region: fc.constantFrom("a", "b", "c"), isParent: fc.boolean() }),
   { selector: ({ hubId }) => hubId, maxLength: 20 },

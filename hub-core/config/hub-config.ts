@@ -1,5 +1,5 @@
 /** One hub's resolved configuration. All defaults are applied, durations are in milliseconds and sizes in bytes. */
-import type { DurationMs, HubId, HubIdentity } from "../common/types.ts";
+import type { DurationMs, HubId, HubIdentity, RegionId } from "../common/types.ts";
 
 export const GOSSIP_STRATEGIES = ["random", "proximity", "topology_aware", "hybrid"] as const;
 export type GossipStrategy = (typeof GOSSIP_STRATEGIES)[number];
@@ -23,6 +23,8 @@ export interface HubConfig {
   readonly above: readonly HubIdentity[];
   /** Every hub that the federation file names, this one included. */
   readonly named: readonly HubId[];
+  /** For each region, the region with which it fails on Cloudflare. A region that is not listed fails alone. */
+  readonly failureDomains?: ReadonlyMap<RegionId, RegionId>;
   readonly network: NetworkConfig;
   readonly gossip: GossipConfig;
   readonly membership: MembershipConfig;

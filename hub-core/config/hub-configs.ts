@@ -2,6 +2,7 @@
 import type { HubId, HubIdentity, RegionId } from "../common/types.ts";
 import type { Federation, FederationHub } from "./federation-file.ts";
 import type { HubConfig } from "./hub-config.ts";
+import { failureDomains } from "./placement.ts";
 
 /** Returns the base URL of a region's edge, which can depend on the caller's location. */
 export type AddressOf = (region: RegionId) => string;
@@ -39,7 +40,14 @@ function configOf(federation: Federation, hub: FederationHub, addressOf: Address
     .map((other) => hubIdentity(other, addressOf));
   const sections = { network, gossip, membership, consensus, registry, state, routing, limits };
   const named = federation.hubs.map(({ id }) => id);
-  return { hub: hubIdentity(hub, addressOf), seeds, above, named, ...sections };
+  return {
+    hub: hubIdentity(hub, addressOf),
+    seeds,
+    above,
+    named,
+    failureDomains: failureDomains(federation.regions),
+    ...sections,
+  };
 }
 
 /** True if `other` is the hub's parent, sibling or child. */

@@ -1,5 +1,5 @@
 /** Computes a group's fault tolerance: how many voters it can lose, and which regions it needs for a quorum. */
-import { chooseVoters, type Electable } from "../common/choose-voters.ts";
+import { chooseVoters, domainOf, type Electable } from "../common/choose-voters.ts";
 import { inMillionths, requiredVotes } from "../common/required-votes.ts";
 import { downGroupOf, type GroupId, type HubId, type RegionId } from "../common/types.ts";
 import { MAX_VOTERS } from "../wire/log.ts";
@@ -8,8 +8,6 @@ import type { FederationHub } from "./federation-file.ts";
 export interface GroupMember extends Electable {
   /** True if the member is up and able to vote. */
   readonly alive: boolean;
-  /** The region with which the member fails. Defaults to its own. Voters are still chosen by `region`. */
-  readonly failureDomain?: RegionId | undefined;
 }
 
 export interface RegionLoss {
@@ -62,10 +60,6 @@ export function survivalOf(
     inOneRegion: regions.length === 1,
     atRisk: regions.length === 1 ? [] : domains.map((region) => lossOf(region, up)).filter(({ left }) => left < needed),
   };
-}
-
-function domainOf({ failureDomain, region }: GroupMember): RegionId {
-  return failureDomain ?? region;
 }
 
 function lossOf(region: RegionId, up: readonly GroupMember[]): RegionLoss {

@@ -1,4 +1,5 @@
 /** Runs consensus for each of a hub's groups, and passes membership changes and client requests to it. */
+import type { Electable } from "../common/choose-voters.ts";
 import type { Metrics } from "../common/metrics.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { Random } from "../common/random.ts";
@@ -232,7 +233,7 @@ export class Agreement {
     });
   }
 
-  #members({ id, membership }: Group): RosterMember[] {
+  #members({ id, membership }: Group): (RosterMember & Electable)[] {
     const { catalog } = this.#o.registry;
     // Acting coordinators do not take part in the consensus of the group above.
     const own = membership.members().filter(({ standsIn }) => standsIn === null);
@@ -241,6 +242,7 @@ export class Agreement {
       return {
         hubId,
         region,
+        failureDomain: this.#o.config.failureDomains?.get(region),
         isParent: downGroupOf({ ...identity, region }) === id,
         replica: record?.replica ?? 0,
         // A record relayed by an older hub has lost its replica id and log ids.

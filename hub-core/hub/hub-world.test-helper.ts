@@ -20,6 +20,8 @@ export interface WorldHub {
   readonly region: string;
   readonly tier: Tier;
   readonly parent: HubId | null;
+  /** The hint of the hub's region, if this is the region's first hub. */
+  readonly locationHint?: string;
 }
 
 /** The default topology for tests with several hubs. */
@@ -182,7 +184,7 @@ function federationOf(hubs: readonly WorldHub[]): Federation {
     regions: regions.map((id, i) => ({
       id,
       coordinates: { latitude: 10 * i, longitude: 10 * i },
-      location_hint: "weur",
+      location_hint: hubs.find(({ region }) => region === id)?.locationHint ?? "weur",
     })),
     hubs: hubs.map(({ id, region, tier, parent }) => ({
       id,

@@ -94,7 +94,7 @@ export function costOf(hub: Pick<Hub, "metrics" | "startedAt">, now: Millis): Co
 // Returns the consensus status and fault tolerance of each group.
 
 export function consensusOf(
-  hub: Pick<Hub, "agreement" | "groups">,
+  hub: Pick<Hub, "agreement" | "config" | "groups">,
   now: Millis,
 ): Record<string, GroupStatus & { survives: GroupSurvives }> {
   return Object.fromEntries(
@@ -104,7 +104,10 @@ export function consensusOf(
       const { threshold } = consensus.raft.state.configuration;
       return [
         consensus.group,
-        { ...status, ...(group ? { survives: survives(group, threshold, status.voters) } : {}) },
+        {
+          ...status,
+          ...(group ? { survives: survives(group, threshold, status.voters, hub.config.failureDomains) } : {}),
+        },
       ];
     }),
   ) as Record<string, GroupStatus & { survives: GroupSurvives }>;

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { inMillionths } from "../../common/required-votes.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
+import { consensusOf } from "./status.ts";
 import { type GroupSurvives, survives } from "./survives.ts";
 
 const REGIONS = ["a", "b", "c", "d"];
@@ -36,4 +37,25 @@ test("CONFIG-22: fault tolerance uses the group's actual voters", () => {
   if (!group) throw new Error("the global hub is in its own group");
   const told = survives(group, inMillionths(0.6), ["g", "r-a", "gone-since"]);
   expect(told).toMatchObject({ required_votes: 2, votes: 2, may_lose: 0, regions_at_risk: ["a"] });
+});
+
+/** Region a is in `enam`, where Cloudflare also runs the hubs of region b. */
+function withColocatedRegions(...others: string[]): GroupSurvives | undefined {
+  const world = new HubWorld([
+    { id: "g", region: "a", tier: "global", parent: null, locationHint: "enam" },
+    { id: "r-b", region: "b", tier: "regional", parent: "g", locationHint: "sam" },
+    ...["a", ...others].map((region): WorldHub => ({ id: `r-${region}`, region, tier: "regional", parent: "g" })),
+  ]);
+  world.run(5_000);
+  return consensusOf(world.hubs.get("g") as Hub, world.now).global?.survives;
+}
+
+test("CONFIG-22: a hub reports regions that run in one place if the quorum needs that place", () => {
+  expect(withColocatedRegions("c", "d")).toMatchObject({ regions_at_risk: [], colocated_at_risk: [["a", "b"]] });
+});
+
+test("RAFT-41: a region that runs in the place of a voter leaves its vote to a region elsewhere", () => {
+  const report = withColocatedRegions("c", "d", "e", "f", "h", "i");
+  expect(report?.voters).toEqual(["g", "r-c", "r-d", "r-e", "r-f", "r-h", "r-i"]);
+  expect(report).not.toHaveProperty("colocated_at_risk");
 });

@@ -1,3 +1,4 @@
+import { domainOf } from "../../common/choose-voters.ts";
 import { downGroupOf, type GroupId, type HubId, type RegionId } from "../../common/types.ts";
 import { survivalOf } from "../../config/index.ts";
 import { isGone } from "../../wire/catalog.ts";
@@ -15,6 +16,11 @@ export interface GroupSurvives {
   readonly may_lose: number;
   /** Regions whose loss would cost the quorum; null if the whole group is in one region. */
   readonly regions_at_risk: readonly RegionId[] | null;
+  /**
+   * Sets of regions that Cloudflare runs in one place, and whose joint loss would cost the quorum. Absent if there are
+   * none. They are not part of `regions_at_risk`, because an update or a removal stops only one region.
+   */
+  readonly colocated_at_risk?: readonly (readonly RegionId[])[];
 }
 
 /**
@@ -25,6 +31,7 @@ export function survives(
   { id, membership }: Pick<Group, "id" | "membership">,
   threshold: number,
   voters?: readonly HubId[],
+  failureDomains?: ReadonlyMap<RegionId, RegionId>,
 ): GroupSurvives {
   const members = membership
     .members()
@@ -36,6 +43,11 @@ export function survives(
       alive: !isGone(state),
     }));
   const survival = survivalOf(id, members, threshold, voters);
+  const placed = members.map((member) => ({ ...member, failureDomain: failureDomains?.get(member.region) }));
+  const regionsIn = (domain: RegionId): RegionId[] =>
+    [...new Set(placed.filter((member) => domainOf(member) === domain).map(({ region }) => region))].sort();
+  const { atRisk } = survivalOf(id, placed, threshold, survival.voters);
+  const colocated = atRisk.map(({ region }) => regionsIn(region)).filter(({ length }) => length > 1);
   return {
     group: id,
     voters: survival.voters,
@@ -43,6 +55,7 @@ export function survives(
     votes: survival.votes,
     may_lose: survival.mayLose,
     regions_at_risk: survival.inOneRegion ? null : survival.atRisk.map(({ region }) => region),
+    ...(colocated.length > 0 && { colocated_at_risk: colocated }),
   };
 }
 

@@ -61,7 +61,7 @@ export function groupTable(agreement: Agreement, hubs: readonly NamedHub[]): str
     lines,
     width,
   );
-  const risks = lines.flatMap(([group, status]) => atRisk(group, status) ?? []);
+  const risks = lines.flatMap(([group, status]) => atRisk(group, status));
   return [rows, ...risks.map((risk) => wrapped(risk, width, "  "))].join("\n");
 }
 
@@ -81,11 +81,15 @@ function canLose({ leader, quorum, survives }: GroupStatus): string | number | u
   return survives?.may_lose;
 }
 
-function atRisk(group: string, status: GroupStatus | null): string | null {
-  const regions = status?.survives?.regions_at_risk ?? [];
-  if (!status || regions.length === 0 || typeof canLose(status) === "string") return null;
+function atRisk(group: string, status: GroupStatus | null): string[] {
+  if (!status || typeof canLose(status) === "string") return [];
+  const regions = status.survives?.regions_at_risk ?? [];
+  const colocated = status.survives?.colocated_at_risk ?? [];
   const which = regions.length === 1 ? regions[0] : `any one of ${regions.join(", ")}`;
-  return `${group} would lose its quorum if ${which} failed`;
+  return [
+    ...(regions.length > 0 ? [`${which} failed`] : []),
+    ...colocated.map((all) => `${all.join(" and ")} failed together. On Cloudflare, expect their hubs in one place`),
+  ].map((failure) => `${group} would lose its quorum if ${failure}`);
 }
 
 /** Describes whether a group survives the loss of a region. `atRisk` is null if the whole group is in one region. */

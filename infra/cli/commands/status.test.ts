@@ -84,6 +84,12 @@ test("regions at risk are shown even in narrow terminals, except for groups with
   expect((await at({ leader: null, quorum: { have: 2, need: 2 } }))[1]?.at(-1)).toBe("no leader");
 });
 
+test("status names regions that fail together", async () => {
+  const survives = { may_lose: 1, regions_at_risk: [], colocated_at_risk: [["sa", "us"]] };
+  const shown = await groupsShown(120, { "r-us": { global: group({ survives }) } });
+  expect(shown.at(-1)?.[0]).toContain("global would lose its quorum if sa and us failed together");
+});
+
 test("cluster health is unknown for a region without a live hub", async () => {
   const told = (region: string) => ({ region, hubs: 1, clusters: 8, healthy: 8, services: [], updated_at: "12:00" });
   edge.says = ({ url }) =>
