@@ -6,28 +6,31 @@ import { mapConcurrently, type Session } from "./session.ts";
 const CHAIN_TIMEOUT_MS = 30_000;
 
 export const links: Check = {
-  expected: "every hub has joined, is healthy and has a link to each of its neighbours",
+  expected: "every hub has joined, is healthy and has every link that both ends want",
   advice:
     "Check that every region is deployed at the url in the federation file, with the same MPREG_PEER_KEY, and that no firewall rule or Access policy covers /peer/. mpreg logs shows why dials fail.",
   async run(session) {
-    const since = Date.now();
     const regionOf = new Map(session.hubs.map(({ hub_id, region }) => [hub_id, region]));
     const betweenRegions = new Set<string>();
-    const failures = await mapConcurrently(session.hubs, ({ hub_id: hub, region }) =>
-      session
-        .eventually(async () => {
-          const status = await session.call(({ api }) => api.status.$get(), { hub });
-          const faults = faultsOf(status);
-          if (faults.length > 0) throw new Error(faults.join("; "));
-          for (const { peer } of status.links)
-            if (regionOf.get(peer) !== region) betweenRegions.add([hub, peer].sort().join());
-          return null;
-        }, since)
-        .catch(failureAt(hub)),
+    const unconfirmed = new Set(regionOf.keys());
+    const confirm = async (hub: string): Promise<null> => {
+      const status = await statusOf(session, hub);
+      const faults = await faultsOf(session, hub, status);
+      if (faults.length > 0) throw new Error(faults.join("; "));
+      for (const { peer } of status.links)
+        if (regionOf.get(peer) !== regionOf.get(hub)) betweenRegions.add([hub, peer].sort().join());
+      unconfirmed.delete(hub);
+      return null;
+    };
+    // The wait begins after every hub was asked once, because with hundreds of hubs that alone can use it up.
+    await mapConcurrently([...unconfirmed], (hub) => confirm(hub).catch(() => null));
+    const since = Date.now();
+    const failures = await mapConcurrently([...unconfirmed], (hub) =>
+      session.eventually(() => confirm(hub), since).catch(failureAt(hub)),
     );
     return summarised(
       [await neverJoined(session), ...failures],
-      `healthy hubs: ${failures.length}, links between regions: ${betweenRegions.size}`,
+      `healthy hubs: ${regionOf.size}, links between regions: ${betweenRegions.size}`,
     );
   },
 };
@@ -43,11 +46,27 @@ async function neverJoined(session: Session): Promise<Finding | null> {
   return missing.length === 0 ? null : failed(`in the federation file, but not joined: ${missing.join(", ")}`);
 }
 
-function faultsOf({ groups, links, checks }: HubStatus): string[] {
-  const unlinked = Object.values(groups)
-    .flatMap(({ neighbours }) => neighbours)
-    .filter((neighbour) => !links.some(({ peer }) => peer === neighbour));
-  const unhealthy = Object.values(checks).filter(({ status }) => status !== "healthy");
+function statusOf(session: Session, hub: string): Promise<HubStatus> {
+  return session.call(({ api }) => api.status.$get(), { hub });
+}
+
+function neighboursOf({ groups }: HubStatus): string[] {
+  return Object.values(groups).flatMap(({ neighbours }) => neighbours);
+}
+
+/**
+ * A regional hub divides its links between two groups, so in large groups it refuses some hubs that count it as their
+ * neighbour. Such a link is not missing.
+ */
+async function missingLinks(session: Session, hub: string, status: HubStatus): Promise<string[]> {
+  const unlinked = neighboursOf(status).filter((neighbour) => !status.links.some(({ peer }) => peer === neighbour));
+  const theirs = await Promise.all(unlinked.map((peer) => statusOf(session, peer).then(neighboursOf, () => null)));
+  return unlinked.filter((_, index) => theirs[index]?.includes(hub) ?? true);
+}
+
+async function faultsOf(session: Session, hub: string, status: HubStatus): Promise<string[]> {
+  const unlinked = await missingLinks(session, hub, status);
+  const unhealthy = Object.values(status.checks).filter(({ status }) => status !== "healthy");
   return [
     ...(unlinked.length > 0 ? [`no link to ${unlinked.join(", ")}`] : []),
     ...unhealthy.map(({ status, details }) => `${status} (${details})`),

@@ -25,3 +25,19 @@ test("Ctrl-C skips the remaining checks and exits with 1", async () => {
   expect(out).not.toContain("failed");
   expect(process.exitCode).toBe(1);
 });
+
+test.each([
+  ["only one end wants", [], "links: ok"],
+  ["both ends want", ["a"], "a: no link to b"],
+  ["leads to a hub that does not answer", null, "a: no link to b"],
+])("for an absent link that %s (%j), the result is %s", async (_, neighboursOfB, result) => {
+  const status = (neighbours: string[]) => ({ groups: { r: { neighbours } }, links: [], checks: {} });
+  edge.says = ({ url }) => {
+    if (url === "/hubs/a/api/status") return [200, status(["b"])];
+    if (url === "/hubs/b/api/status") return neighboursOfB ? [200, status(neighboursOfB)] : [503, {}];
+    if (url === "/admin/diagnostics/hubs") return [200, { hubs: ["a", "b"] }];
+    return [200, { role: "admin", hubs: [{ hub_id: "a" }, { hub_id: "b" }] }];
+  };
+  const { out } = await edge.run("verify", "--only", "links", "--wait", "0", "--report", devNull);
+  expect(out).toContain(result);
+});
