@@ -66,7 +66,7 @@ test("a cluster registered at one edge is routed to from everywhere, with reason
 test("a client of HTTP/1.0 gets a whole answer without chunks, though it names no host", async () => {
   const { port, hostname } = new URL(planet.state.url);
   const socket = connect(Number(port), hostname);
-  socket.write("GET /openapi.json HTTP/1.0\r\n\r\n");
+  socket.write("GET /openapi.json HTTP/1.0\r\nUser-Agent: test\r\n\r\n");
   const [head = "", body = ""] = (await text(socket)).split("\r\n\r\n");
   expect(head).toMatch(/^HTTP\/1.0 200 OK\r\n/);
   expect(head.toLowerCase()).not.toContain("transfer-encoding");

@@ -4,6 +4,8 @@ import { defineConfig } from "vitest/config";
 export default defineConfig({
   test: {
     include: ["test/{planet,deploy}/*.planet.ts"],
+    // These tests run our own programs, which must all send a User-Agent.
+    env: { MPREG_PLATFORM_LIMITS: process.env.MPREG_PLATFORM_LIMITS || "strict" },
     fileParallelism: false,
     // Each condition has a deadline of its own and says what it waited for. A test waits for several, one after the other.
     testTimeout: 300_000,

@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import { reasonOf } from "../../../client/errors.ts";
+import { USER_AGENT } from "../../../client/user-agent.ts";
 import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
 import type { Check, Probe } from "../../../hub-core/consul/index.ts";
 import { check } from "../check.ts";
@@ -43,7 +44,13 @@ async function statusCode({ url, method, headers, body, verifiesTls }: Probe, si
     const own: Record<string, string> = {};
     for (const [name, value] of target.origin === first.origin ? headers : [])
       own[name] = own[name] ? `${own[name]}, ${value}` : value;
-    const request = send(target.href, { method, headers: own, signal, agent: false, rejectUnauthorized: verifiesTls });
+    const request = send(target.href, {
+      method,
+      headers: { "user-agent": USER_AGENT, ...own },
+      signal,
+      agent: false,
+      rejectUnauthorized: verifiesTls,
+    });
     const [response] = (await once(request.on("error", () => null).end(body), "response", { signal })) as [
       IncomingMessage,
     ];
