@@ -26,6 +26,11 @@ export function withOwnSettings(generated: string, own: EditedConfig | null): st
   return heading + settings;
 }
 
+/** False if the file differs only in what is always regenerated, as it does after an update of MPREG. */
+export function hasOwnSettings({ base, edited }: EditedConfig): boolean {
+  return stringify(merged(base, edited, base, [])) !== stringify(base);
+}
+
 function merged(base: Value, edited: Value, fresh: Value, path: readonly string[]): Value {
   if (edited === undefined || isDeepStrictEqual(base, edited) || MANAGED.test(path.join("."))) return fresh;
   if (base === undefined && fresh === undefined) return edited;

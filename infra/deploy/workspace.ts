@@ -2,11 +2,10 @@
 import { createHash } from "node:crypto";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { isDeepStrictEqual } from "node:util";
 import { buildConsole } from "../console/build.ts";
 import { bundleWorker } from "../local/bundle.ts";
 import type { Deployable } from "./deployable.ts";
-import { withOwnSettings } from "./own-settings.ts";
+import { hasOwnSettings, withOwnSettings } from "./own-settings.ts";
 import { readEditedConfig } from "./repository-files.ts";
 import { renderWranglerToml } from "./wrangler-toml.ts";
 
@@ -29,7 +28,7 @@ export async function writeWorkspace(
   const edited = await readEditedConfig(deployable);
   // Another federation must not take over these routes or this account.
   const own = edited?.federation === deployable.federation.name ? edited : null;
-  if (edited && !own && !isDeepStrictEqual(edited.edited, edited.base))
+  if (edited && !own && hasOwnSettings(edited))
     warn(
       `warning: your routes and other settings in wrangler.toml are ignored, because it was written for the federation ${edited.federation}. To use them for ${deployable.federation.name}, first run npx --no-install mpreg plan FILE --write`,
     );

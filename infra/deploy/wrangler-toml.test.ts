@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { parse } from "smol-toml";
 import { expect, test } from "vitest";
 import { deployable } from "./deployable.ts";
-import { withOwnSettings } from "./own-settings.ts";
+import { hasOwnSettings, withOwnSettings } from "./own-settings.ts";
 import { repositoryFiles } from "./repository-files.ts";
 import { isWrittenByMpreg, renderWranglerToml } from "./wrangler-toml.ts";
 
@@ -33,6 +33,13 @@ test("a host name of one's own is bound to the region's script, and the platform
   expect(own).toContain('routes = [{ pattern = "eu.example.com", custom_domain = true }]');
   expect(own).toContain("workers_dev = false");
   expect(rendered("")).toContain("workers_dev = true");
+});
+
+test("plain wrangler updates running hubs at once, and a file without that setting does not count as edited", () => {
+  const base = parse(rendered(""));
+  expect(base).toHaveProperty("env.eu-west.durable_objects.code_update_strategy.mode", "immediate");
+  const edited = parse(rendered("").replace(/^.*code_update_strategy.*$/m, ""));
+  expect(hasOwnSettings({ base, edited })).toBe(false);
 });
 
 test("the platform counts a client's requests up to the limit of the federation file", () => {

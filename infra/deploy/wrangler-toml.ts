@@ -47,6 +47,7 @@ name = "${scriptOf(id)}"
 main = ${pathFrom(directory, WORKER_ENTRY)}
 ${check}vars = { ${written.join(", ")} }
 durable_objects.bindings = [{ name = "HUB", class_name = "HubObject" }]
+durable_objects.code_update_strategy = { mode = "immediate" }
 ratelimits = [{ name = "CLIENT_RATE", namespace_id = "${numberOf(name)}", simple = ${rate} }]
 ${address(url)}`;
 }

@@ -206,3 +206,11 @@ test("a region that is well is not rolled back for a question about its clusters
   const { code, calls } = await update({ regions: ALL_OLD, silent: ["/api/registry/status"] });
   expect([code, did(calls)]).toEqual([0, ["deploy small", "deploy large", "deploy center"]]);
 });
+
+test("a dry run prints a warning of wrangler once for all regions, without colours", async () => {
+  const warning = "\u001b[33m[WARNING]\u001b[0m Unexpected fields found: rutes";
+  const { code, told, calls } = await deploy({ regions: {}, warning }, KEYS, "--dry-run");
+  expect([code, calls.length]).toEqual([0, 3]);
+  expect(told.match(/wrangler: .*/g)).toEqual(["wrangler: [WARNING] Unexpected fields found: rutes"]);
+  expect((await deploy({ regions: {} }, KEYS, "--dry-run", "--region", "small")).told).not.toContain("wrangler:");
+});

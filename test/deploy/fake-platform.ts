@@ -18,6 +18,8 @@ export interface PlatformState {
   readonly regions: Readonly<Record<string, DeployedRegion>>;
   /** Regions whose deployment the platform refuses. */
   readonly refuses?: readonly string[];
+  /** A warning that every dry run prints. */
+  readonly warning?: string;
   /** Regions whose hubs are unhealthy after a deployment. */
   readonly ill?: readonly string[];
   /** URLs that contain one of these strings get no response. */

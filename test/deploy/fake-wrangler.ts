@@ -17,6 +17,8 @@ const [command, part] = given;
 if (command === "secret" && part === "list") {
   if (!there) fail(`Worker "mpreg-${region}" (env: ${region}) not found.`);
   else console.log(JSON.stringify(there.secrets.map((name) => ({ name, type: "secret_text" }))));
+} else if (given.includes("--dry-run")) {
+  if (state.warning) console.error(state.warning);
 } else if (command === "deploy") {
   const secrets = new Set([...(there?.secrets ?? []), ...Object.keys(JSON.parse(input || "{}") as object)]);
   if (state.refuses?.includes(region)) fail("A request to the Cloudflare API failed.");
