@@ -26,6 +26,14 @@ export interface HubCalls {
   readonly sync_interval_ms: number;
 }
 
+export interface HubShortage {
+  readonly region: string;
+  readonly hubs: number;
+  readonly needed: number;
+}
+
+/** A change waits half an interval on average. This leaves 200 ms of a second for gossip and the call itself. */
+const LONGEST_GOOD_INTERVAL_MS = 1_600;
 /** Approximate number of Cloudflare data centres. Each one that has traffic runs at least one isolate. */
 const DATA_CENTRES = 300;
 /** At low traffic, each request causes two syncs: one to refresh the mirror and one to report the decision. */
@@ -35,6 +43,17 @@ const RANK: Readonly<Record<Tier, number>> = { global: 0, regional: 1, local: 2 
 /** By default, one isolate for each request a second, up to one in every data centre. */
 export function isolatesOf({ regions }: Federation, { rps, isolates }: ClientTraffic): number {
   return isolates ?? Math.min(DATA_CENTRES, Math.ceil(rps / regions.length));
+}
+
+/** Returns the regions whose hubs have too few slots to bring a change to half of the isolates within a second. */
+export function hubShortages(calls: readonly HubCalls[], isolates: number): HubShortage[] {
+  const needed = Math.ceil((isolates * 1_000) / LONGEST_GOOD_INTERVAL_MS / SYNCS_PER_SECOND);
+  const slow = calls.filter(({ sync_interval_ms }) => sync_interval_ms > LONGEST_GOOD_INTERVAL_MS);
+  return [...Map.groupBy(slow, ({ region }) => region)].map(([region, { length }]) => ({
+    region,
+    hubs: length,
+    needed,
+  }));
 }
 
 export function hubCalls(federation: Federation, traffic: ClientTraffic): HubCalls[] {

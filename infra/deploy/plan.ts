@@ -2,7 +2,7 @@
 import { type Bill, type Federation, scriptOf } from "../../hub-core/config/index.ts";
 import type { Deployable } from "./deployable.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";
-import { type HubCalls, hubCalls, isolatesOf } from "./hub-calls.ts";
+import { type HubCalls, type HubShortage, hubCalls, hubShortages, isolatesOf } from "./hub-calls.ts";
 import type { BilledProfile } from "./idle-work.ts";
 import { paidPlanReasons } from "./paid-plan.ts";
 import { inOrder } from "./roll-out-order.ts";
@@ -42,6 +42,7 @@ export interface Plan {
   /** Busy edge isolates in each region. */
   readonly isolates: number;
   readonly hub_calls: readonly HubCalls[];
+  readonly hub_shortages: readonly HubShortage[];
   /** The limits of the free plan that the federation exceeds. */
   readonly paid_plan_reasons: readonly string[];
   readonly bills: Readonly<Partial<Record<BilledProfile, Bill>>>;
@@ -65,6 +66,8 @@ export function planOf(
     jurisdiction,
   }));
   const updates = regions.map(({ region: id, hubs }) => ({ id, hubs, change: "update" as const }));
+  const isolates = isolatesOf(federation, traffic);
+  const calls = hubCalls(federation, traffic);
   return {
     federation: federation.name,
     topology: file,
@@ -76,8 +79,9 @@ export function planOf(
     obstacles,
     rps: traffic.rps,
     scrape_interval: traffic.scrapeInterval,
-    isolates: isolatesOf(federation, traffic),
-    hub_calls: hubCalls(federation, traffic),
+    isolates,
+    hub_calls: calls,
+    hub_shortages: hubShortages(calls, isolates),
     paid_plan_reasons: paidPlanReasons(federation, traffic),
     bills: Object.fromEntries(profiles.map((profile) => [profile, expectedBill(federation, profile, traffic)])),
   };
