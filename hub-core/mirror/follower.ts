@@ -44,7 +44,7 @@ export class Follower {
       this.#mirror = mirror;
       return true;
     }
-    // Older builds send the snapshot in one piece.
+    // A small snapshot comes in one piece, and so does any snapshot from an older build.
     if (!part) {
       this.#mirror = new Mirror(answer, new PackedClusters());
       return true;

@@ -19,7 +19,7 @@ export interface MirrorRequest {
   readonly standing: MirrorPosition | null;
   /** Highest protocol version that the edge can read. Edges and hubs run different builds during a deployment. */
   readonly protocolVersion: number;
-  /** The snapshot part to send. If absent, the snapshot is sent in one piece. */
+  /** The snapshot part to send. If absent, or if the catalog is small, the snapshot is sent in one piece. */
   readonly part?: SnapshotPart;
 }
 
@@ -107,13 +107,20 @@ export class MirrorSource {
     const isFollowing = standing?.hubId === this.#self && standing.version <= version;
     const known = isFollowing ? this.#changes(standing.version, protocol) : null;
     if (known) return { ...answer, whole: null, changes: known };
-    if (part) return { ...answer, ...this.#part(part, protocol) };
+    // Parts cost the edge a further call for the changes since the first, so a small catalog is sent in one piece.
+    if (part && this.#needsParts()) return { ...answer, ...this.#part(part, protocol) };
     const whole = this.#whole?.protocol === protocol ? this.#whole : null;
     const later = whole && this.#changes(whole.version, protocol);
     if (whole && later && later.length <= whole.bytes.length * STALE_PART)
       return { ...answer, whole: whole.bytes, changes: later };
     this.#whole = { version, protocol, bytes: encodeItems(this.#all(), protocol) };
     return { ...answer, whole: this.#whole.bytes, changes: new Uint8Array() };
+  }
+
+  #needsParts(): boolean {
+    let clusters = 0;
+    for (const _ of this.#catalog.clusters()) if (++clusters > PART_CLUSTERS) return true;
+    return false;
   }
 
   /**

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { call, eventually, Planet } from "../hubs/region.ts";
 import { oneRegion } from "./isolates/federation.ts";
-import type { Result, Setup } from "./isolates/worker.ts";
+import type { Phase, Result, Setup } from "./isolates/worker.ts";
 import { median, printReport, quantile, span, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
@@ -40,8 +40,12 @@ try {
   await planet.stop();
 }
 
-function report({ starting, steady, delays }: Result): void {
-  const all = delays.flatMap((arrived) => Array.from({ length: setup.isolates }, (_, i) => arrived[i] ?? Infinity));
+function propagation({ delays }: Phase): string {
+  const all = delays.flat().map((delay) => delay ?? Infinity);
+  return `${delays.length} changes reached the isolates after ${span(median(all))} (median, aim 1 s), ${span(quantile(all, 0.99))} (p99, aim 3 s)`;
+}
+
+function report({ starting, steady }: Result): void {
   const seconds = Math.max(...Object.values(steady.calls).map(({ length }) => length));
   const { 200: answered = 0, ...failed } = steady.statuses;
   const rows = hubs.map(({ id }) => {
@@ -55,7 +59,8 @@ function report({ starting, steady, delays }: Result): void {
       columns: ["hub", "median", "busiest second", "busiest second while isolates start"],
       rows,
       notes: [
-        `${delays.length} changes reached the isolates after ${span(median(all))} (median, aim 1 s), ${span(quantile(all, 0.99))} (p99, aim 3 s)`,
+        propagation(steady),
+        `While the isolates started, ${propagation(starting)}`,
         `${Math.round(answered / seconds)} of ${setup.isolates * setup.rps} intended routes a second were answered. Other statuses: ${JSON.stringify(failed)}`,
       ],
     },

@@ -99,7 +99,7 @@ test("ROUTE-80: 1,000 busy isolates call no hub 300 times a second, and receive 
   const [delays, observed] = await Promise.all([region.fleet.delaysUntil("second", 3_000), region.run(3)]);
   expect(observed.statuses).toEqual({ 200: 3_000 });
   expect(busiestSecond(observed)).toBeLessThan(300);
-  expect(delays).toHaveLength(1_000);
+  expect(delays.filter(Number.isFinite)).toHaveLength(1_000);
   expect(median(delays)).toBeLessThan(1_000);
   expect(quantile(delays, 0.99)).toBeLessThan(3_000);
   // The model of `mpreg plan` agrees within 5 %.
@@ -109,6 +109,17 @@ test("ROUTE-80: 1,000 busy isolates call no hub 300 times a second, and receive 
   }))
     expect(median(observed.calls[hub] ?? []) / calls_per_second).toBeCloseTo(1, 1);
 }, 120_000);
+
+test("ROUTE-80: no hub gets 300 calls a second while 50 isolates start each second", async () => {
+  const observed = await new Region(3, 1_000).run(10, { rampMs: 20_000 });
+  expect(Object.keys(observed.statuses)).toEqual(["200"]);
+  expect(busiestSecond(observed)).toBeLessThan(300);
+}, 120_000);
+
+test("a new isolate makes two calls, and decides its first routes itself", async () => {
+  const region = new Region(3, 1);
+  expect(await region.run(0.2, { rps: 50 })).toEqual({ calls: { "hub-0": [2] }, statuses: { 200: 10 } });
+});
 
 test("a busy isolate calls one hub four times a second, and stops after it has reported everything", async () => {
   const region = new Region(3, 1);
@@ -133,7 +144,7 @@ test.each([
   region.register("second");
   const [delays] = await Promise.all([region.fleet.delaysUntil("second", 1_000), region.run(2, { rps: 50 })]);
   await region.run(1, { rps: 0 });
-  expect(delays).toHaveLength(1);
+  expect(delays.filter(Number.isFinite)).toHaveLength(1);
   expect(region.requestsCounted).toBe(150);
   expect(decisions()).toBeGreaterThan(130);
 });
@@ -161,7 +172,7 @@ test("ROUTE-81: a crowded hub is asked only about tokens that a revocation names
   await route("ada", "a");
   expect(await route("ada", "a")).toEqual([200, 1]);
 
-  for (const { pacer } of region.world.hubs.values()) vi.spyOn(pacer, "reserve").mockReturnValue(1_000);
+  for (const { pacer } of region.world.hubs.values()) vi.spyOn(pacer, "reserveSync").mockReturnValue(1_000);
   await route("ada", "a");
   expect(await route("ada", "a")).toEqual([200, 0]);
   expect(await route("ada", "a", "/api/route?service=none")).toEqual([404, 0]);

@@ -26,6 +26,8 @@ const REFRESH_AFTER = 1 / 4;
 const REPORT_WITHIN_MS: DurationMs = 2_000;
 /** How long a decision waits for a refresh before it uses the old mirror. */
 const PATIENCE_MS: DurationMs = 1_000;
+/** How long after a new isolate's first decision its decisions wait for the mirror, before they ask a hub instead. */
+const FIRST_PATIENCE_MS: DurationMs = 250;
 /**
  * A sync or its timer is started again after these timeouts, because the platform may silently cancel background work.
  */
@@ -39,8 +41,8 @@ export class HubSync {
   readonly #hubCount: number;
   readonly #gossipIntervalMs: DurationMs;
   #revoked: { readonly digest: number; readonly keys: ReadonlySet<string> } | null = null;
-  /** False until the isolate's first routing request. Until then, syncs send metrics but fetch no catalog. */
-  #wantsCatalog = false;
+  /** Time of the isolate's first routing request. Until then, syncs send metrics but fetch no catalog. */
+  #wantedAt: Millis | null = null;
   #running: Promise<void> | null = null;
   #startedAt: Millis = -Infinity;
   #slotAt: Millis = -Infinity;
@@ -87,24 +89,24 @@ export class HubSync {
     this.#schedule(client, REPORT_WITHIN_MS);
   }
 
-  /** Call this before using `held`. Returns a promise only if the mirror is too old to be used without waiting. */
+  /** Call this before using `held`. Returns a promise only if the mirror is missing or too old to be used at once. */
   refresh(client: HubClient, maxAgeMs: DurationMs | null): Promise<unknown> | null {
     const now = Date.now();
     // Fetch the first mirror immediately, ignoring the hub's pacing. Until it arrives, every decision needs a request
     // to a hub.
-    const isFirst = !this.#wantsCatalog;
-    this.#wantsCatalog = true;
+    const isFirst = this.#wantedAt === null;
+    this.#wantedAt ??= now;
     const isDue = now - this.#startedAt >= this.#gossipIntervalMs * REFRESH_AFTER;
     if (isFirst || (isDue && this.#mayStart(now))) this.#start(client, now);
     this.#schedule(client, MIN_SYNC_INTERVAL_MS);
-    const ageMs = now - (this.held?.heardAt ?? now);
+    const ageMs = now - (this.held?.heardAt ?? -Infinity);
     const isOld = ageMs > Math.min(this.#gossipIntervalMs + this.#waitMs, maxAgeMs ?? Infinity);
-    const patienceMs = this.#startedAt + PATIENCE_MS - now;
+    const patienceMs = (this.held ? this.#startedAt + PATIENCE_MS : this.#wantedAt + FIRST_PATIENCE_MS) - now;
     return isOld && this.#running && patienceMs > 0 ? within(patienceMs, this.#running) : null;
   }
 
   /**
-   * Like `refresh`, but also waits for the first mirror. Used for requests such as DNS, which cannot fall back to a
+   * Like `refresh`, but waits longer for the first mirror. Used for requests such as DNS, which cannot fall back to a
    * hub.
    */
   async loaded(client: HubClient): Promise<Held | null> {
@@ -136,7 +138,7 @@ export class HubSync {
   #start({ hubs, keep }: HubClient, now: Millis): void {
     this.#startedAt = now;
     this.#timerAt = Infinity;
-    const running = this.#sync(hubs, this.#wantsCatalog, now).finally(() => {
+    const running = this.#sync(hubs, this.#wantedAt !== null, now).finally(() => {
       if (this.#running !== running) return;
       this.#running = null;
       this.#slotAt = Math.max(now + MIN_SYNC_INTERVAL_MS, Date.now() + this.#waitMs);

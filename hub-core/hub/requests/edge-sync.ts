@@ -38,11 +38,16 @@ export function syncEdge(
   hub.metrics.absorb(request.counts);
   hub.decided.add(request.decisions);
   const { listed } = hub.decisions.revocations;
+  const catalog = request.mirror && catalogUpdate(hub, request.mirror, now);
   return {
-    catalog: request.mirror && catalogUpdate(hub, request.mirror, now),
+    catalog,
     revoked: request.mirror === null || request.revokedDigest === listed.digest ? null : listed,
-    wait_ms: hub.pacer.reserve(now),
+    wait_ms: hub.pacer.reserveSync(now, catalog !== null && beginsSnapshot(catalog)),
   };
+}
+
+function beginsSnapshot({ whole, part }: MirrorAnswer): boolean {
+  return whole !== null && (part?.number ?? 0) === 0;
 }
 
 export function catalogUpdate(hub: CatalogParts, request: MirrorRequest, now: Millis): CatalogUpdate {

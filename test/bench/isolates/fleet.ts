@@ -34,6 +34,7 @@ export class Fleet {
   #observed: Observed = { calls: {}, statuses: {} };
   #startedAt = Date.now();
   #next = 0;
+  #busy = 0;
 
   constructor(size: number, env: Env, ctx: ExecutionContext) {
     const HUB = counting(env.HUB, (hub) => this.#count(hub));
@@ -49,9 +50,9 @@ export class Fleet {
     let due = 0;
     for (let before = -TICK_MS, at = 0; at < forMs; before = at, at = Date.now() - this.#startedAt) {
       const tick = sleep(TICK_MS);
-      const busy = Math.ceil(this.#isolates.length * Math.min(1, (at + 1) / rampMs));
-      for (due += (busy * rps * Math.min(at - before, MAX_CATCH_UP_MS)) / 1_000; due >= 1; due--) {
-        this.#next = (this.#next + 1) % busy;
+      this.#busy = Math.ceil(this.#isolates.length * Math.min(1, (at + 1) / rampMs));
+      for (due += (this.#busy * rps * Math.min(at - before, MAX_CATCH_UP_MS)) / 1_000; due >= 1; due--) {
+        this.#next = (this.#next + 1) % this.#busy;
         const request = new Request(`https://edge.example${path}`, { headers });
         void handle(request, this.#isolates[this.#next] as Env, this.#ctx).then(({ status }) => {
           observed.statuses[status] = (observed.statuses[status] ?? 0) + 1;
@@ -62,10 +63,10 @@ export class Fleet {
     return structuredClone(observed);
   }
 
-  /** Each isolate's time from now until its mirror has the cluster. Isolates that take longer than `limitMs` are missing. */
+  /** Each busy isolate's time from now until its mirror has the cluster. It is Infinity beyond `limitMs`. */
   async delaysUntil(cluster: string, limitMs: DurationMs): Promise<DurationMs[]> {
     const since = Date.now();
-    const waiting = new Set(this.#isolates);
+    const waiting = new Set(this.#isolates.slice(0, this.#busy));
     const delays: DurationMs[] = [];
     while (waiting.size > 0 && Date.now() - since < limitMs) {
       await sleep(TICK_MS);
@@ -75,7 +76,7 @@ export class Fleet {
         delays.push(Date.now() - since);
       }
     }
-    return delays;
+    return [...delays, ...Array.from(waiting, () => Infinity)];
   }
 
   #count(hub: HubId): void {

@@ -14,12 +14,12 @@ export interface Setup {
   readonly seconds: number;
 }
 
-export interface Result {
-  readonly starting: Observed;
-  readonly steady: Observed;
-  /** For each change, the delay at each isolate. */
-  readonly delays: readonly number[][];
+export interface Phase extends Observed {
+  /** For each change, the delay at each busy isolate. Null, which is JSON for Infinity, means that it did not arrive. */
+  readonly delays: readonly (number | null)[][];
 }
+
+export type Result = Readonly<Record<"starting" | "steady", Phase>>;
 
 const RAMP_MS = 20_000;
 const SETTLE_MS = 10_000;
@@ -37,16 +37,26 @@ async function measure({ isolates, rps, seconds }: Setup, env: Env, ctx: Executi
   const fleet = new Fleet(isolates, env, ctx);
   const traffic = { path: "/api/route?service=shop", rps };
   for (let i = 0; i < 10; i++) await register(env, `first-${i}`, "shop");
-  const starting = await fleet.run({ ...traffic, rampMs: RAMP_MS, forMs: RAMP_MS + SETTLE_MS });
-  const steady = fleet.run({ ...traffic, forMs: seconds * 1_000 + LONGEST_DELAY_MS });
+  const phase = async (name: string, changesMs: number, run: Promise<Observed>): Promise<Phase> => ({
+    delays: await makeChanges(fleet, env, name, changesMs),
+    ...(await run),
+  });
+  const steadyMs = seconds * 1_000;
+  return {
+    starting: await phase("starting", RAMP_MS, fleet.run({ ...traffic, rampMs: RAMP_MS, forMs: RAMP_MS + SETTLE_MS })),
+    steady: await phase("steady", steadyMs, fleet.run({ ...traffic, forMs: steadyMs + LONGEST_DELAY_MS })),
+  };
+}
+
+async function makeChanges(fleet: Fleet, env: Env, prefix: string, forMs: number): Promise<number[][]> {
   const delays: Promise<number[]>[] = [];
-  for (const until = Date.now() + seconds * 1_000; Date.now() < until; ) {
-    const cluster = `later-${delays.length}`;
+  for (const until = Date.now() + forMs; Date.now() < until; ) {
+    const cluster = `${prefix}-${delays.length}`;
     delays.push(fleet.delaysUntil(cluster, LONGEST_DELAY_MS));
     // A change of the routed service would make all isolates rank its clusters again, and here they share one thread.
     await Promise.all([register(env, cluster, "other"), sleep(CHANGE_EVERY_MS)]);
   }
-  return { starting, steady: await steady, delays: await Promise.all(delays) };
+  return Promise.all(delays);
 }
 
 /** Registers at the lowest hub, so that the change must also reach the region's other hubs. */
