@@ -28,8 +28,8 @@ test("Ctrl-C skips the remaining checks and exits with 1", async () => {
 
 test.each([
   ["only one end wants", [], "links: ok"],
-  ["both ends want", ["a"], "a: no link to b"],
-  ["leads to a hub that does not answer", null, "a: no link to b"],
+  ["both ends want", ["a"], "a: no link"],
+  ["leads to a hub that does not answer", null, "a: no link"],
 ])("for an absent link that %s (%j), the result is %s", async (_, neighboursOfB, result) => {
   const status = (neighbours: string[]) => ({ groups: { r: { neighbours } }, links: [], checks: {} });
   edge.says = ({ url }) => {
