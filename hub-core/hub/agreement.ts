@@ -81,14 +81,13 @@ export class Agreement {
     const { stored, ...kept } = options;
     this.#o = kept;
     const { config, groups, registry, metrics } = kept;
+    const membershipOf = (id: GroupId) => groups().find((group) => group.id === id)?.membership;
     this.relay = new Relay({
       self: config.hub.hubId,
       catalog: registry.catalog,
       metrics,
-      neighbours: (id) =>
-        groups()
-          .find((group) => group.id === id)
-          ?.membership.neighbours() ?? [],
+      neighbours: (id) => membershipOf(id)?.neighbours() ?? [],
+      backbone: (id) => membershipOf(id)?.backbone() ?? new Map(),
     });
     for (const group of groups()) this.#byGroup.set(group.id, this.#open(group, stored));
   }

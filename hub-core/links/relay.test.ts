@@ -3,9 +3,11 @@ import type { CatalogView } from "../common/catalog-view.ts";
 import { contextAt } from "../common/context.test-helper.ts";
 import { Metrics } from "../common/metrics.ts";
 import type { HubId } from "../common/types.ts";
+import { Overlay } from "../membership/overlay.ts";
 import { encode } from "../wire/codec.ts";
 import { type Message, type MessageOf, message as messageCodec } from "../wire/messages.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
+import type { LinkGraph } from "./next-hops.ts";
 import { Relay } from "./relay.ts";
 
 const VOTED: MessageOf<"raft-voted"> = {
@@ -23,7 +25,7 @@ const VOTED: MessageOf<"raft-voted"> = {
  * Builds a network in which the `published` hubs' links are in the catalog. Directions in `swallowed` drop all
  * messages.
  */
-function network(links: readonly (readonly [HubId, HubId])[], published: readonly HubId[] = []) {
+function network(links: readonly (readonly [HubId, HubId])[], published: readonly HubId[] = [], expected?: LinkGraph) {
   const swallowed = new Set<string>();
   /** `a>b` means that a's request to b is unanswered. */
   const silent = new Set<string>();
@@ -46,8 +48,9 @@ function network(links: readonly (readonly [HubId, HubId])[], published: readonl
   const catalog = {
     links: () => published.map((origin) => ({ origin, record: { links: peersOf(origin).map((peer) => ({ peer })) } })),
   } as unknown as CatalogView;
+  const backbone = () => expected ?? new Map(links.flat().map((id) => [id, []]));
   for (const id of new Set(links.flat())) {
-    relays.set(id, new Relay({ self: id, catalog, metrics: new Metrics(), neighbours: () => peersOf(id) }));
+    relays.set(id, new Relay({ self: id, catalog, metrics: new Metrics(), neighbours: () => peersOf(id), backbone }));
   }
   const run = (): void => {
     for (let next = queue.shift(); next; next = queue.shift()) {
@@ -111,22 +114,12 @@ test("RAFT-57: without a known relay, neighbours are tried in turn, except the p
   expect(carried.filter((hop) => hop.endsWith(">a"))).toEqual([]);
 });
 
-test("RAFT-57: the limit of four hops ends a forwarding loop", () => {
-  const ids = ["a", "b", "c", "d", "e", "f"];
-  const ring = ids.map((id, i) => [id, ids[(i + 1) % ids.length] as HubId] as const);
-  const { send, carried } = network(ring);
-  send("a", "nobody");
-  expect(carried.length).toBeLessThanOrEqual(4);
-  const chain = network([
-    ["a", "b"],
-    ["b", "c"],
-    ["c", "d"],
-    ["d", "e"],
-    ["e", "f"],
-  ]);
-  chain.send("a", "e");
-  chain.send("a", "f");
-  expect(chain.received.map(({ at }) => at)).toEqual(["e", "f"]);
+test("RAFT-57: a message is relayed at most six times", () => {
+  const ids = [..."abcdefghi"];
+  const chain = network(ids.slice(1).map((id, i) => [ids[i] as HubId, id] as const));
+  expect(chain.ways("a", "nobody")).toHaveLength(6);
+  for (const to of ["g", "h", "i"]) chain.send("a", to);
+  expect(chain.received.map(({ at }) => at)).toEqual(["g", "h"]);
 });
 
 test("RAFT-57: sending fails if there is no path", () => {
@@ -138,6 +131,7 @@ test("RAFT-57: sending fails if there is no path", () => {
     catalog: { links: () => [] } as unknown as CatalogView,
     metrics: new Metrics(),
     neighbours: () => [],
+    backbone: () => new Map(),
   });
   expect(
     relay.send("global", "z", VOTED, { now: 0, connected: () => false, silent: () => false, send: () => true }),
@@ -249,4 +243,17 @@ test("RAFT-61: a replacement link resets the relay state", () => {
   send("a", "b");
   forget("b", "a");
   expect(ways("b", "a")).toEqual(["b>a"]);
+});
+
+test.each([11, 21])("RAFT-57: among %i hubs with four links each, every message arrives", (count) => {
+  const ids = Array.from({ length: count }, (_, i) => `hub-${i}`);
+  const overlay = new Overlay(4);
+  const coordinates = { latitude: 0, longitude: 0 };
+  for (const hubId of ids) overlay.put({ hubId, tier: "local", region: "r", coordinates, parent: "p", address: "" });
+  const links = ids.flatMap((a) => overlay.neighboursOf(a).flatMap((b) => (a < b ? [[a, b] as const] : [])));
+  for (const published of [[], ids.slice(count / 2), ids]) {
+    const { send, received } = network(links, published, overlay.backbone());
+    for (const from of ids) for (const to of ids) if (from !== to) send(from, to);
+    expect(received).toHaveLength(count * (count - 1));
+  }
 });

@@ -8,13 +8,14 @@ import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
 import { DecodeError, decode, encode } from "../wire/codec.ts";
 import { consensusMessages, traceMessages } from "../wire/consensus-messages.ts";
 import { type Message, type MessageOf, message as messageCodec, messageSince } from "../wire/messages.ts";
+import { type LinkGraph, nextHops } from "./next-hops.ts";
 
 /**
  * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
  */
 const RELAYED_VERSION = 2;
 /** Hop limit that stops forwarding loops. */
-const MAX_HOPS = 4;
+const MAX_HOPS = 6;
 /**
  * Maximum extra delay of a relayed path. A relayed message this soon after a direct one does not indicate a broken
  * link.
@@ -27,6 +28,8 @@ export interface RelayOptions {
   readonly metrics: Metrics;
   /** Returns this hub's overlay neighbours in the group. */
   readonly neighbours: (group: GroupId) => readonly HubId[];
+  /** Returns the group's live members, each with the links that it is expected to have. */
+  readonly backbone: (group: GroupId) => LinkGraph;
 }
 
 type Relayable = MessageOf<keyof typeof consensusMessages | keyof typeof traceMessages>;
@@ -117,8 +120,11 @@ export class Relay {
     const relays = this.#o
       .neighbours(relayed.group)
       .filter((hubId) => hubId !== cameBy && hubId !== relayed.from && ctx.connected(hubId) && !ctx.silent(hubId));
-    const direct = relays.filter((hubId) => this.#links(hubId).has(relayed.to));
-    const choice = direct.length > 0 ? direct : relays;
+    const backbone = this.#o.backbone(relayed.group);
+    const avoid = [this.#o.self, cameBy, relayed.from];
+    const journey = { to: relayed.to, candidates: relays, avoid, hopsLeft: MAX_HOPS - relayed.hops + 1 };
+    // Published links reflect failures. But a link is published only after it was measured, which can take minutes.
+    const choice = nextHops(this.#publishedLinks(backbone), journey) ?? nextHops(backbone, journey) ?? relays;
     this.#turn += 1;
     const next = choice[this.#turn % choice.length];
     if (next === undefined) return false;
@@ -126,10 +132,8 @@ export class Relay {
     return ctx.send(next, relayed);
   }
 
-  #links(hubId: HubId): ReadonlySet<HubId> {
-    for (const { origin, record } of this.#o.catalog.links()) {
-      if (origin === hubId) return new Set(record.links.map(({ peer }) => peer));
-    }
-    return new Set();
+  #publishedLinks(members: LinkGraph): LinkGraph {
+    const records = [...this.#o.catalog.links()].filter(({ origin }) => members.has(origin));
+    return new Map(records.map(({ origin, record }) => [origin, record.links.map(({ peer }) => peer)]));
   }
 }

@@ -290,6 +290,10 @@ export class Membership {
     return this.#own.state === "left" || this.#own.refusal !== null ? [] : this.#neighbours.all();
   }
 
+  backbone(): ReadonlyMap<HubId, readonly HubId[]> {
+    return this.#shared.roster.overlay.backbone();
+  }
+
   /**
    * Returns the time of the last sign of life from any other member. Null if there is no other member or all have left.
    */

@@ -17,6 +17,8 @@ interface Place {
 }
 
 const NEAR_RING = 2;
+/** With the default link limit, even a hub that is in two groups has this many rings in each. */
+const BACKBONE_RINGS = 2;
 
 export class Overlay {
   #maxNeighbours = 0;
@@ -88,6 +90,21 @@ export class Overlay {
     const found = this.nearest(hubId, () => true);
     this.#neighbours.set(hubId, found);
     return found;
+  }
+
+  /** Returns each member with its neighbours on the first rings, or with all others in a small group. */
+  backbone(): ReadonlyMap<HubId, readonly HubId[]> {
+    const ids = [...this.#members.keys()];
+    if (ids.length - 1 <= this.#maxNeighbours) return new Map(ids.map((hubId) => [hubId, this.neighboursOf(hubId)]));
+    const links = new Map<HubId, HubId[]>(ids.map((hubId) => [hubId, []]));
+    for (const ring of this.#rings.slice(0, BACKBONE_RINGS)) {
+      for (const [at, { hubId }] of ring.entries()) {
+        const previous = (ring.at(at - 1) as Place).hubId;
+        links.get(hubId)?.push(previous);
+        links.get(previous)?.push(hubId);
+      }
+    }
+    return links;
   }
 
   /** Like `neighboursOf`, but skips the members for which `isFit` is false. */
