@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { contextAt } from "../common/context.test-helper.ts";
 import { World } from "./federation.test-helper.ts";
 import { hub, planet } from "./planet.test-helper.ts";
@@ -270,6 +270,22 @@ test("REG-23: probe results do not apply while the regional hub is only suspect,
     published.filter(({ body }) => body.kind === "hub-state" && body.state !== "alive"),
   );
   expect(words).toEqual([]);
+});
+
+test.each([
+  [0, true],
+  [9_000, false],
+])("REG-23: with a beat of %i ms, a short suspicion causes probes: %s", (restMs, isProbed) => {
+  const world = new World({ hubs: planet(3, 2), restMs });
+  world.run(1_000);
+  const results = ["g", "r1", "r2"].map((id) => vi.spyOn(world.registry(id), "probed"));
+  const wasProbed = () => results.some(({ mock }) => mock.calls.length > 0);
+  world.freeze("r3");
+  world.run(3_000);
+  expect(wasProbed()).toBe(isProbed);
+  // The failure of the regional hub ends the wait.
+  world.run(3_000);
+  expect([world.registry("g").catalog.hub("r3")?.state, wasProbed()]).toEqual(["failed", true]);
 });
 
 test("REG-23: a local hub that answers after a pause of the allowed length is not failed", () => {

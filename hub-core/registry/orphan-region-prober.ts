@@ -1,6 +1,6 @@
 /**
  * Probes the local hubs of a region that has no coordinator, and publishes their states. The nearest live regional or
- * global hub does this. Probing starts as soon as the regional hub is suspected, but the results apply only once it has
+ * global hub does this. Probing starts while the regional hub is suspected, but the results apply only once it has
  * failed. A hub counts as failed after two refused dials, or after being silent for the pause tolerance.
  */
 import type { HubView } from "../common/catalog-view.ts";
@@ -19,6 +19,11 @@ export interface OrphanRegionProberOptions {
   readonly succession: Succession;
   /** How long a hub may stay silent. Two consecutive probes fit into this time. */
   readonly pauseToleranceMs: DurationMs;
+  /**
+   * Delay of the first probe while the regional hub is only suspected. Hibernating hubs have few connections for their
+   * requests. Probing a whole region would delay this hub's own traffic, and it would be suspected next.
+   */
+  readonly refutationMs: DurationMs;
   readonly withdrawnTtlMs: DurationMs;
 }
 
@@ -63,10 +68,11 @@ export class OrphanRegionProber {
     if (catalog.hubsVersion === this.#seenHubs) return;
     this.#seenHubs = catalog.hubsVersion;
     const orphans = this.#orphans();
-    for (const hubId of orphans) {
-      if (!this.#probes.has(hubId)) {
-        this.#probes.set(hubId, { ...NO_MISSES, startedAt: ctx.now, nextAt: ctx.now });
-      }
+    for (const [hubId, parent] of orphans) {
+      const firstAt = isGone(parent.state) ? ctx.now : ctx.now + this.#o.refutationMs;
+      const planned = this.#probes.get(hubId);
+      if (planned && planned.startedAt <= firstAt) continue;
+      this.#probes.set(hubId, { ...NO_MISSES, startedAt: firstAt, nextAt: firstAt });
     }
     for (const hubId of this.#probes.keys()) if (!orphans.has(hubId)) this.#probes.delete(hubId);
     this.#withdrawReports(orphans, ctx);
@@ -121,10 +127,10 @@ export class OrphanRegionProber {
     return !silent || now - missingSince >= this.#o.pauseToleranceMs;
   }
 
-  /** Returns the local hubs of the orphaned regions for which this hub is responsible. */
-  #orphans(): Set<HubId> {
+  /** Returns the local hubs of the orphaned regions for which this hub is responsible, each with its parent. */
+  #orphans(): Map<HubId, HubView> {
     const { self, catalog, succession } = this.#o;
-    const orphans = new Set<HubId>();
+    const orphans = new Map<HubId, HubView>();
     if (self.tier === "local") return orphans;
     for (const regional of [...catalog.hubs()].filter(isOrphaning)) {
       if (
@@ -134,14 +140,14 @@ export class OrphanRegionProber {
       )
         continue;
       for (const child of catalog.directory.childrenOf(regional.hubId)) {
-        if (catalog.hub(child)?.state !== "left") orphans.add(child);
+        if (catalog.hub(child)?.state !== "left") orphans.set(child, regional);
       }
     }
     return orphans;
   }
 
   /** Withdraws our reports about hubs whose region has a coordinator again. */
-  #withdrawReports(orphans: ReadonlySet<HubId>, ctx: Context): void {
+  #withdrawReports(orphans: ReadonlyMap<HubId, HubView>, ctx: Context): void {
     const { self, catalog, log, withdrawnTtlMs } = this.#o;
     for (const { body } of log.rumors()) {
       if (body.kind !== "hub-state" || orphans.has(body.hubId) || catalog.directory.isMember(body.hubId)) continue;

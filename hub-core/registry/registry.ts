@@ -165,6 +165,7 @@ export class Registry {
       log,
       succession,
       pauseToleranceMs: config.membership.pauseToleranceMs,
+      refutationMs: config.network.restMs,
       withdrawnTtlMs: tombstoneTtlMs,
     });
     this.#upkeep = new Upkeep({ self: self.hubId, config, store, catalog, log });
