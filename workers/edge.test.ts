@@ -6,6 +6,7 @@ import { answered, type Reply, refused } from "../hub-core/common/problem.ts";
 import type { Request as HubRequest } from "../hub-core/hub/index.ts";
 import { handle } from "./edge.ts";
 import { Handovers } from "./hubs/index.ts";
+import { isolateOf } from "./isolate.ts";
 
 const USER_KEY = "the key that signs the tokens of this test's users";
 const PEER_KEY = "the key by which the hubs of this test know each other";
@@ -182,4 +183,16 @@ test.each(["eu.example:99999", "my host", "a|b"])("a request with the Host %s is
     const response = await handle(request, envOf("eu-west"), ctx);
     expect([response.status, await response.json()]).toMatchObject([400, { code: "invalid_request" }]);
   }
+});
+
+test.each([
+  ["a client", {}, 1],
+  ["a hub", { "x-mpreg-depth": "7" }, 0],
+])("a refused peer request from %s starts a report only if that extends no chain", async (_, headers, reports) => {
+  const env = envOf("us-east");
+  const reportSoon = vi.spyOn(isolateOf(env).sync, "reportSoon");
+  const ctx = { waitUntil: () => undefined } as unknown as ExecutionContext;
+  const response = await handle(new Request("https://us.example/peer/nobody", { headers }), env, ctx);
+  expect(response.ok).toBe(false);
+  expect(reportSoon).toHaveBeenCalledTimes(reports);
 });

@@ -1,6 +1,7 @@
 /** The edge's request entry point. It resolves the addressed hub, then forwards the request or passes it to the app. */
 
 import { DeploymentError, type Env, hubObject } from "../durable-objects/deployment/index.ts";
+import { DEPTH_HEADER } from "../durable-objects/links/index.ts";
 import type { Problem } from "../hub-core/common/problem.ts";
 import type { HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
@@ -55,13 +56,13 @@ export async function handle(request: Request, env: Env, ctx: ExecutionContext):
     const target = askedOf(head.url);
     const answer = admit({ request, head, target }, scope);
     const response = answer instanceof Promise ? await answer : answer;
-    isPeerTraffic = target.pathname.startsWith("/peer/") && response.ok;
+    isPeerTraffic = target.pathname.startsWith("/peer/") && (response.ok || head.headers.has(DEPTH_HEADER));
     return response;
   } catch (error) {
     return failure(error, head, env, caller);
   } finally {
     // Schedule sending this request's metrics to a hub. Metrics of hub-to-hub requests wait for the next sync instead,
-    // because otherwise every probe would cause an extra billed request.
+    // because otherwise every probe would cause an extra billed request, and would extend the caller's chain.
     if (!isPeerTraffic) scope?.isolate.sync.reportSoon(scope.hubClient);
   }
 }

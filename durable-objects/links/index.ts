@@ -1,4 +1,4 @@
-export { CallBudget, MAX_CALL_DEPTH } from "./call-budget.ts";
+export { CallBudget, DEPTH_HEADER, MAX_CALL_DEPTH } from "./call-budget.ts";
 export { dial } from "./dial.ts";
 export { FederationKeys } from "./federation-keys.ts";
 export { edgeUrl, peerUrl } from "./peer-address.ts";
