@@ -102,6 +102,14 @@ test("AUDIT-2: an unanswered consensus write is published after a restart", () =
   expect(entries("g")).toMatchObject([{ action: "state.put", target: "east:rate", count: 0, unsettled: 1 }]);
 });
 
+test("AUDIT-2: the reply to a write that is only counted waits for no storage, and the count is stored later", () => {
+  for (let i = 0; i <= RECORDS_PER_WINDOW; i++) ask("r-east", put("rate"), ada, 200);
+  const replying = world.trace.findLast(({ effects }) => effects.some(({ kind }) => kind === "reply"));
+  expect(replying?.effects.filter(({ kind }) => kind === "persist")).toEqual([]);
+  world.run(6_000);
+  expect(entries("g")[0]).toMatchObject({ count: 2, unsettled: 0 });
+});
+
 test("AUDIT-3: every hub lists a record, even after its origin fails or loses its storage", () => {
   ask("l-west-1", count("hits"));
   for (const { id } of TWO_REGIONS) expect(entries(id), id).toMatchObject([{ hub_id: "l-west-1", target: "hits" }]);

@@ -99,7 +99,10 @@ export class AuditTrail {
     entry.awaited -= 1;
     if (reply.ok) {
       const last = { until: ctx.now, target: cut(change.target, TARGET_BYTES), requestId: cut(caller.requestId) };
+      const { stored } = entry;
       this.#change(entry, { ...last, at: count === 0 ? ctx.now : at, count: count + 1, unsettled: unsettled - 1 });
+      // A consensus write is already stored as unsettled. Its reply need not wait for the disk merely to raise a count.
+      if (count > 0) entry.stored = stored;
     } else if (isUnknown) this.#change(entry, {});
     else this.#change(entry, { unsettled: unsettled - 1 });
   }
