@@ -57,10 +57,10 @@ export class AntiEntropy {
     this.compare(ctx);
   }
 
-  /** Starts an exchange with a random peer. */
-  compare(out: Outbox): void {
+  /** Starts an exchange with the preferred hub if it is a peer, and otherwise with a random peer. */
+  compare(out: Outbox, preferred: HubId | null = null): void {
     const { random, peers } = this.#state;
-    const peer = random.pick([...peers.values()]);
+    const peer = (preferred !== null && peers.get(preferred)) || random.pick([...peers.values()]);
     if (peer) this.#begin(peer, out);
   }
 

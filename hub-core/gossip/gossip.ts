@@ -125,8 +125,8 @@ export class Gossip {
   }
 
   /** Runs anti-entropy with one peer ahead of schedule, so that a hub syncs quickly after it starts. */
-  compare(out: Outbox): void {
-    this.#antiEntropy.compare(out);
+  compare(out: Outbox, preferred: HubId | null = null): void {
+    this.#antiEntropy.compare(out, preferred);
   }
 
   nextDeadline(): Millis {

@@ -29,6 +29,7 @@ export class CatchUp {
   readonly #received = new Set<HubId>();
   #nextAt: Millis = Number.NEGATIVE_INFINITY;
   #pauseMs = FIRST_PAUSE_MS;
+  #rounds = 0;
   readonly #isFirstRun: boolean;
 
   constructor(hub: CatchUpParts, isFirstRun: boolean) {
@@ -49,7 +50,10 @@ export class CatchUp {
     if (this.done(ctx.now)) return;
     this.#nextAt = ctx.now + this.#pauseMs;
     this.#pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * this.#pauseMs);
-    if (this.#completeSince === null) for (const { gossip } of this.#hub.groups) gossip.compare(ctx);
+    if (this.#completeSince !== null) return;
+    // Every other round asks the parent, because siblings that started together lack the same logs.
+    const preferred = this.#rounds++ % 2 === 1 ? this.#hub.self.parent : null;
+    for (const { gossip } of this.#hub.groups) gossip.compare(ctx, preferred);
   }
 
   #isComplete(now: Millis): boolean {

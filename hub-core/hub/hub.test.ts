@@ -164,6 +164,13 @@ test("HUB-8: a hub locates every hub of the federation and reports an unknown on
   expect(world.replies.get("stranger")).toMatchObject({ ok: false, problem: { status: 404, code: "hub_unknown" } });
 });
 
+test.each([0, 1, 2, 3, 4, 5])("all hubs are synced within 5 s if hub %i starts first", (first) => {
+  const started = new HubWorld([...TWO_REGIONS.slice(first), ...TWO_REGIONS.slice(0, first)]);
+  started.run(5_000);
+  const unsynced = [...started.hubs].filter(([, { catchUp }]) => !catchUp.done(started.now));
+  expect(unsynced.map(([id]) => id)).toEqual([]);
+});
+
 test("HUB-8: a hub locates a hub that was only introduced", () => {
   const address = "https://elsewhere.example";
   const newcomer = { hubId: "r-south", region: "south", tier: "regional", parent: "g", address } as const;
