@@ -1,5 +1,5 @@
 /** Builds the console's static files. In a git clone, they are rebuilt when their sources change. */
-import { copyFile, cp, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
+import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
 import { BUILT, IS_BUILT, ROOT } from "../package/layout.ts";
@@ -28,11 +28,13 @@ async function build(): Promise<void> {
   const outDir = await mkdtemp(join(tmpdir(), "mpreg-console-"));
   try {
     await vite.build({ configFile: join(SOURCES, "vite.config.ts"), logLevel: "warn", build: { outDir } });
-    await cp(join(outDir, "assets"), join(CONSOLE_FILES, "assets"), { recursive: true });
+    const needed = new Set(await readdir(join(outDir, "assets")));
+    await mkdir(join(CONSOLE_FILES, "assets"), { recursive: true });
+    // Unlike `cp`, this does not delete a file first. Nodes that start together can therefore build at the same time.
+    for (const name of needed) await copyFile(join(outDir, "assets", name), join(CONSOLE_FILES, "assets", name));
     await copyFile(join(outDir, "index.html"), PAGE);
     // Backdate the page, so that sources saved during the build trigger another one.
     await utimes(PAGE, begun, begun);
-    const needed = new Set(await readdir(join(outDir, "assets")));
     const old = (await readdir(join(CONSOLE_FILES, "assets"))).filter((name) => !needed.has(name));
     await Promise.all(old.map((name) => rm(join(CONSOLE_FILES, "assets", name), { force: true })));
   } finally {

@@ -217,7 +217,7 @@ export class Lab {
       const stateDir = join(this.#directory, id);
       this.#nodes.push({ id, url: `http://127.0.0.1:${port}`, file, stateDir, proxy, process: null });
     }
-    // In a fresh clone the first node builds the console, and concurrent builds delete each other's files.
+    // In a fresh clone the first node builds the console, which the others then reuse.
     for (const node of this.#nodes) await this.#run(node);
     await this.whole();
   }
