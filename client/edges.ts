@@ -3,7 +3,7 @@ import { linkAbort, unlinkAfter } from "./abort-link.ts";
 import { problemOf, UnreachableError } from "./errors.ts";
 import { isGroupWrite, isTransient, mayRepeat, outcomeUnknown, type Sent, waitBefore, wasNotSent } from "./retry.ts";
 import { ANSWER_WITHIN_MS, uploadMs } from "./timeouts.ts";
-import { EdgeSession, suitsSession, type Transport } from "./transport.ts";
+import { EdgeSession, suitsSession, TRANSPORTS, type Transport } from "./transport.ts";
 import { fetchAsMpreg } from "./user-agent.ts";
 
 type Token = string | null | undefined;
@@ -50,6 +50,8 @@ export class Edges {
     if (options.edges.length === 0) throw new TypeError("name at least one edge");
     for (const url of options.edges)
       if (!URL.canParse(url) || !/^https?:/i.test(url)) throw new TypeError(`${url} is not an http or https URL`);
+    if (!TRANSPORTS.includes(transport))
+      throw new TypeError(`transport is "${transport}", expected one of ${TRANSPORTS.join(", ")}`);
     this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
     this.#sessions = this.#edges.map((url) => new EdgeSession(url, transport));
     this.#transport = transport;

@@ -26,6 +26,7 @@ export function routeLocally(
   given: true | LocalRoutingOptions,
 ): (query: RouteQuery) => Promise<Decision> {
   const options = given === true ? {} : given;
+  checkTypes(options);
   const { refreshMs = MIN_REFRESH_MS, maxAgeMs = 0 } = options;
   if (!(refreshMs >= MIN_REFRESH_MS && refreshMs <= MAX_REFRESH_MS))
     throw new RangeError(`localRouting.refreshMs is ${refreshMs}, expected ${MIN_REFRESH_MS} to ${MAX_REFRESH_MS}`);
@@ -34,4 +35,19 @@ export function routeLocally(
   // Each call of `route` reports the failure.
   loading.catch(() => undefined);
   return async (query) => (await loading).route(query);
+}
+
+/** Without this, a mistake in a JavaScript program would surface later, in a background update. */
+function checkTypes(options: LocalRoutingOptions): void {
+  if (typeof options !== "object" || Array.isArray(options))
+    throw new TypeError("localRouting must be a boolean or an object of options");
+  const { services = [], signal } = options;
+  if (!Array.isArray(services) || services.some((name) => typeof name !== "string"))
+    throw new TypeError("localRouting.services must be an array of service names");
+  if (signal && typeof signal.throwIfAborted !== "function")
+    throw new TypeError("localRouting.signal must be an AbortSignal");
+  for (const [name, type] of Object.entries({ refreshMs: "number", maxAgeMs: "number", onStatus: "function" })) {
+    const value = options[name as keyof LocalRoutingOptions];
+    if (value !== undefined && typeof value !== type) throw new TypeError(`localRouting.${name} must be a ${type}`);
+  }
 }

@@ -16,7 +16,8 @@ import { mayRepeat, type Sent } from "./retry.ts";
 import { Session } from "./session.ts";
 import { TextResponse } from "./text-response.ts";
 
-export type Transport = "auto" | "session" | "http";
+export const TRANSPORTS = ["auto", "session", "http"] as const;
+export type Transport = (typeof TRANSPORTS)[number];
 
 const FIRST_REOPEN_MS = 1_000;
 const LONGEST_REOPEN_MS = 60_000;

@@ -69,7 +69,8 @@ export class LocalCatalog {
     const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);
     if (!reply.ok) return errorOf(reply.problem, catalog_version);
     const decision = Object.assign(reply.value, { catalog_version, synced: true }) as Decision;
-    if (place) decision.position.place = place.label;
+    const label = place?.label ?? question.position?.place;
+    if (label) decision.position.place = label;
     if (place?.others.length) decision.position.other_places = [...place.others];
     // The explanation refers to the router's own tables, and the caller may change what it receives.
     if (decision.explain)

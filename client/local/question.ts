@@ -3,6 +3,7 @@
  * is left to the edge, which also words the error.
  */
 import { versionRange } from "../../hub-core/common/version-range.ts";
+import { coordinatesLabel, writtenCoordinates } from "../../hub-core/common/written-coordinates.ts";
 import {
   MAX_EXCLUDED,
   MAX_LIMIT,
@@ -16,6 +17,7 @@ export interface Question {
   readonly constraints: Omit<RouteQuestion, "position" | "decisionId">;
   /** Null if the position comes from `from` or from the caller's address. */
   readonly position: Position | null;
+  /** The name of a place, in lower case. */
   readonly from: string | null;
 }
 
@@ -65,9 +67,20 @@ export function readQuestion(query: RouteQuery): Question | null {
       limit: Number(limit),
       explain: explain === "1",
     },
-    position: hasPosition ? { latitude: Number(lat), longitude: Number(lon), source: "query" } : null,
-    from: hasPosition ? null : from,
+    ...(hasPosition
+      ? { position: { latitude: Number(lat), longitude: Number(lon), source: "query" }, from: null }
+      : readPlace(from)),
   };
+}
+
+/** Coordinates need no edge. The edge ignores case and surrounding spaces, so such spellings share one entry. */
+function readPlace(from: string | null): Pick<Question, "position" | "from"> {
+  if (from === null) return { position: null, from };
+  const at = /\d/.test(from) && writtenCoordinates(from);
+  if (at) return { position: { source: "place", place: coordinatesLabel(at), ...at }, from: null };
+  const name = from.trim().toLowerCase();
+  // An empty or overlong name would make every update invalid.
+  return { position: null, from: fits(name, 128) ? name : from };
 }
 
 function listOf(text: string | undefined): string[] {

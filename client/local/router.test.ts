@@ -54,6 +54,9 @@ test("a local decision equals the edge's in every field", async () => {
     { from: "Paris" },
     { from: "Portland" },
     { from: "hub" },
+    { from: " Portland, ME" },
+    { from: "NBO" },
+    { from: "40.712345 N, 74 W" },
     { lat: 48.1, lon: 11 },
   );
   const constraints = fc.record(
@@ -147,6 +150,17 @@ test("decisions continue while the edge is unreachable, and do not wait for it o
   expect(await router.route({ service: "db" })).toMatchObject({ ...LOCAL, data_age_ms: 0 });
 });
 
+test("in a known outage, coordinates and respelled places work, and a new place gets one attempt", async () => {
+  const router = new LocalRouter({ edges: edge.edges, token: await tokenWith() }, MANUAL);
+  await router.route({ ...API, from: "Paris" });
+  edge.isDown = true;
+  await router.update();
+  edge.paths.length = 0;
+  for (const from of ["paris", " PARIS ", "10,10"]) expect(await router.route({ ...API, from })).toMatchObject(LOCAL);
+  await expect(router.route({ ...API, from: "Rome" })).rejects.toThrow(/no answer.*local copy.*"api" from "Rome"/);
+  expect(edge.paths).toEqual(["/api/route"]);
+});
+
 test("the incomplete catalog of a restarted hub does not replace the copy", async () => {
   const router = await loadedRouter();
   edge.isSynced = false;
@@ -187,6 +201,9 @@ test("beyond the limit, a name replaces only one that is idle and not permanent"
 });
 
 test("invalid options are refused by name", async () => {
+  expect(() => connect({ edges: edge.edges, transport: "HTTP" as never })).toThrow('transport is "HTTP"');
+  for (const name of ["services", "refreshMs", "maxAgeMs", "onStatus", "signal"])
+    await expect(client({ [name]: "100" })).rejects.toThrow(`localRouting.${name} must be`);
   await expect(client({ refreshMs: 0 })).rejects.toThrow("localRouting.refreshMs is 0");
   await expect((await client({ services: ["a b"] })).route(API)).rejects.toThrow('"a b" is not a service name');
 });

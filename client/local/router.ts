@@ -21,7 +21,7 @@ const BACK_OFF = 5;
 
 export class LocalRouter {
   readonly #edges: Edges;
-  /** For requests that have a fallback. It tries each edge once. */
+  /** For requests that have a fallback, and during an outage. It tries each edge once. */
   readonly #quickEdges: Edges;
   readonly #refreshMs: DurationMs;
   readonly #maxAgeMs: DurationMs;
@@ -62,14 +62,15 @@ export class LocalRouter {
   }
 
   async route(query: RouteQuery): Promise<Decision> {
-    const question = this.#signal?.aborted ? null : readQuestion(query);
-    if (question === null) return askRoute(this.#edges, query);
+    if (this.#signal?.aborted) return askRoute(this.#edges, query);
+    const question = readQuestion(query);
+    if (question === null) return this.#routeAtEdge(query);
     // An update that is already running may not include this question, so it can take a second one.
     for (let round = 0; round < 2 && this.#needsUpdate(question); round++) await this.update();
     const now = Date.now();
     const catalog = this.#catalog;
     const own = catalog?.decide(question, now);
-    if (!catalog || !own) return askRoute(this.#edges, query);
+    if (!catalog || !own) return this.#routeAtEdge(query);
     // The edge confirms a refusal, because it may already know a cluster that has just registered or recovered.
     const isSure = !(own instanceof ProblemError) && now - catalog.askedAt <= this.#maxAgeMs;
     if (isSure || isOutage(this.#failure)) return unwrap(own);
@@ -96,6 +97,18 @@ export class LocalRouter {
       (error: unknown) => this.#finishUpdate(error instanceof Error ? error : new Error(String(error))),
     );
     return this.#updating;
+  }
+
+  /** During an outage each edge still gets one short attempt, because it may have recovered since the last update. */
+  async #routeAtEdge(query: RouteQuery): Promise<Decision> {
+    try {
+      return await askRoute(isOutage(this.#failure) ? this.#quickEdges : this.#edges, query);
+    } catch (error) {
+      const place = query.from === undefined ? "" : ` from "${query.from}"`;
+      if (error instanceof UnreachableError)
+        error.message += `, and the local copy cannot route this request for "${query.service}"${place}`;
+      throw error;
+    }
   }
 
   /** Adds the question's names to future slices, and returns whether it is worth waiting for one. */

@@ -1,10 +1,10 @@
 /** Resolves a city, airport code, cloud region or coordinate string to a position. */
 import type { Coordinates } from "../common/types.ts";
+import { coordinatesLabel, writtenCoordinates } from "../common/written-coordinates.ts";
 import { nearestOf } from "./edit-distance.ts";
 import { type Candidate, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
 import { cityInRegion, placesOfRegion, regionIds } from "./places/cloud-region.ts";
 import { type City, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
-import { writtenCoordinates } from "./places/written-coordinates.ts";
 
 export interface Place {
   readonly name: string;
@@ -32,7 +32,7 @@ export function findPlace(query: string): Place | undefined {
   if (query.length > LONGEST_QUERY) return undefined;
   const coordinates = writtenCoordinates(query);
   if (coordinates) {
-    const label = [coordinates.latitude, coordinates.longitude].map((degrees) => Number(degrees.toFixed(4))).join(",");
+    const label = coordinatesLabel(coordinates);
     return { name: label, country: "", coordinates, matched: "coordinates", label, others: [] };
   }
   return regionPlace(placesOfRegion(query)) ?? placeOf(citiesMeant(query)) ?? placeInRegionId(query);

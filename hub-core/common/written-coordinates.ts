@@ -1,5 +1,5 @@
 /** Parses coordinates in the common notations. */
-import type { Coordinates } from "../../common/types.ts";
+import type { Coordinates } from "./types.ts";
 
 /** Typographic quotes are escaped, because one character beyond Latin-1 doubles the bundle's memory. */
 const ANGLE = String.raw`([+-]?\d{1,3}(?:\.\d+)?)\s*\u00b0?(?:\s*(\d{1,2}(?:\.\d+)?)\s*['\u2032\u2019]\s*(?:(\d{1,2}(?:\.\d+)?)\s*(?:["\u2033\u201d]|''))?)?`;
@@ -31,6 +31,10 @@ export function writtenCoordinates(text: string): Coordinates | undefined {
   if (/[EW]/.test(latitude.side) || /[NS]/.test(longitude.side)) return undefined;
   if (Math.abs(latitude.degrees) > 90 || Math.abs(longitude.degrees) > 180) return undefined;
   return { latitude: latitude.degrees, longitude: longitude.degrees };
+}
+
+export function coordinatesLabel({ latitude, longitude }: Coordinates): string {
+  return [latitude, longitude].map((degrees) => Number(degrees.toFixed(4))).join(",");
 }
 
 /** Strips enclosing brackets and normalizes minus signs, degree signs and commas for `ANGLE`. */
