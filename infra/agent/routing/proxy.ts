@@ -139,7 +139,12 @@ function queryOf(service: string, headers: Headers): RouteQuery {
 async function outgoingOf(request: IncomingMessage, url: URL, given: Headers, settings: Settings): Promise<Outgoing> {
   const { method = "GET" } = request;
   const payload = await bodyOf(request, method, given, settings.max_request_bytes);
-  const headers = upstreamHeaders({ headers: given }, url, { requestId: requestIdOf(given), tokens: settings.tokens });
+  // Pass the peer as workerd does. The brackets keep the end of an IPv6 address from being read as a port.
+  const cf = { clientIp: `[${request.socket.remoteAddress ?? "unknown"}]` };
+  const headers = upstreamHeaders({ headers: given, cf }, url, {
+    requestId: requestIdOf(given),
+    tokens: settings.tokens,
+  });
   // Node has already answered `Expect: 100-continue`.
   headers.delete("expect");
   if (headers.has("upgrade")) headers.set("connection", "upgrade");

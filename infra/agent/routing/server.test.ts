@@ -94,7 +94,7 @@ test("the proxy keeps compressed bodies, rewrites redirects and cookies, and rem
   const seen: unknown[] = [];
   const { send, token } = await start([
     ({ url, headers }, response) => {
-      seen.push(url, headers.authorization, headers["x-own"]);
+      seen.push(url, headers.authorization, headers["x-own"], headers["x-forwarded-for"]);
       response.writeHead(302, { "content-encoding": "gzip", location: "next", "set-cookie": ["a=1", "b=2"] }).end(body);
     },
   ]);
@@ -105,7 +105,7 @@ test("the proxy keeps compressed bodies, rewrites redirects and cookies, and rem
     body,
     headers: { location: "/proxy/api/a%20b/next", "set-cookie": ["a=1; Path=/proxy/api", "b=2; Path=/proxy/api"] },
   });
-  expect(seen).toEqual(["/base/a%20b/c?q=1", undefined, "1"]);
+  expect(seen).toEqual(["/base/a%20b/c?q=1", undefined, "1", host]);
 });
 
 test.each([

@@ -117,7 +117,8 @@ async function run(options: AgentCommandOptions): Promise<void> {
   );
   // A token file that is missing or empty ends the agent now, instead of failing every request.
   await context.token();
-  const ending = endsSoon(options.token ?? file?.token ?? "", Date.now());
+  const registers = file !== null || options.consul !== undefined || options.kubernetes !== undefined;
+  const ending = endsSoon(options.token ?? file?.token ?? "", Date.now(), registers);
   if (ending !== null) context.log("token_ends", ending);
   const parts: AgentPart[] = file === null ? [] : [new Agent({ ...context, file })];
   try {
