@@ -30,7 +30,7 @@ import type { GroupRequest } from "./requests.ts";
 import type { RosterMember } from "./roster.ts";
 import { StartupLiveness } from "./startup-liveness.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
-import { revisionUnknown, Watchers } from "./watchers.ts";
+import { type Recheck, revisionUnknown, Watchers } from "./watchers.ts";
 import { noQuorum } from "./writers.ts";
 
 export interface ConsensusConfig {
@@ -190,12 +190,12 @@ export class Consensus {
   }
 
   /** Queues a request. Call `settle` after the last request of a step, so that its writes are batched. */
-  request(id: string, request: GroupRequest, ctx: ConsensusContext): void {
+  request(id: string, request: GroupRequest, ctx: ConsensusContext, recheck?: Recheck): void {
     const { now } = ctx;
     this.#begin(ctx);
     const finish = (reply: Reply): void => ctx.reply(id, reply);
     if (isWrite(request)) this.#write(id, request, now);
-    else if (request.kind === "state-watch") this.#watch(id, request, now);
+    else if (request.kind === "state-watch") this.#watch(id, request, now, recheck);
     else this.#read(id, request, now, finish);
   }
 
@@ -251,6 +251,12 @@ export class Consensus {
   dismissWatchers(ctx: ConsensusContext): void {
     this.#begin(ctx);
     this.#watchers.expire(Number.POSITIVE_INFINITY);
+    this.settle(ctx);
+  }
+
+  cancelWatch(watchId: string, ctx: ConsensusContext): void {
+    this.#begin(ctx);
+    this.#watchers.cancel(watchId);
     this.settle(ctx);
   }
 
@@ -373,10 +379,11 @@ export class Consensus {
    * Starts a watch. If `since` is ahead of this replica, a linearizable read determines whether the replica lags or the
    * revision does not exist.
    */
-  #watch(id: string, page: Extract<GroupRequest, { kind: "state-watch" }>, now: Millis): void {
+  #watch(id: string, page: Extract<GroupRequest, { kind: "state-watch" }>, now: Millis, recheck?: Recheck): void {
     const { keyValues } = this.state;
-    const finish = this.#later(id);
-    const begin = (): void => this.#watchers.submit({ page, until: now + page.waitMs, finish });
+    const later = this.#later(id);
+    const finish = (reply: Reply): void => later(recheck?.(this.#now) ?? reply);
+    const begin = (): void => this.#watchers.submit({ page, watchId: page.watchId, until: now + page.waitMs, finish });
     if (page.since <= keyValues.revision) return begin();
     this.#reading.readers.submit({
       answer: () =>

@@ -14,3 +14,4 @@ export {
 } from "./requests.ts";
 export type { RosterMember } from "./roster.ts";
 export type { GroupStatus } from "./status.ts";
+export type { Recheck } from "./watchers.ts";

@@ -121,6 +121,8 @@ export type StrongStateRequest =
       readonly prefix: string;
       readonly since: number;
       readonly waitMs: DurationMs;
+      /** A random id, with which `watch-cancel` can end the poll. */
+      readonly watchId?: string;
       readonly limit?: number;
       readonly maxBytes?: number;
     }

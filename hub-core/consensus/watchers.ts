@@ -6,10 +6,14 @@ import type { GroupId, Millis } from "../common/types.ts";
 import type { ChangesPage, KeyValues } from "../wire/key-values.ts";
 
 interface Watching {
+  readonly watchId?: string | undefined;
   readonly page: ChangesPage;
   readonly until: Millis;
   readonly finish: (reply: Reply) => void;
 }
+
+/** Authorizes a long poll again when it ends. Returns the error that replaces its result, or null. */
+export type Recheck = (now: Millis) => Reply | null;
 
 export const MAX_WATCHERS = 1_024;
 
@@ -54,8 +58,17 @@ export class Watchers {
   }
 
   expire(now: Millis): void {
-    this.#watching = this.#watching.filter(({ page, until, finish }) => {
-      if (until > now) return true;
+    this.#dismiss(({ until }) => until <= now);
+  }
+
+  cancel(id: string): void {
+    this.#dismiss(({ watchId }) => watchId === id);
+  }
+
+  #dismiss(isOver: (watching: Watching) => boolean): void {
+    this.#watching = this.#watching.filter((watching) => {
+      if (!isOver(watching)) return true;
+      const { page, finish } = watching;
       // Return the current revision, so that the next poll does not scan unrelated changes again.
       finish(answered({ changes: [], revision: Math.max(page.since, this.#keyValues.revision), group: this.#group }));
       return false;

@@ -26,6 +26,7 @@ import {
   isWrite,
   listProposals,
   type OverviewRequest,
+  type Recheck,
   type RosterMember,
 } from "../consensus/index.ts";
 import type { Coordination, Led } from "../coordination/index.ts";
@@ -155,6 +156,11 @@ export class Agreement {
     for (const consensus of this.all()) consensus.dismissWatchers(this.#contextFor(consensus, ctx));
   }
 
+  cancelWatch(group: GroupId, watchId: string, ctx: StepContext): void {
+    const consensus = this.of(group);
+    consensus?.cancelWatch(watchId, this.#contextFor(consensus, ctx));
+  }
+
   tick(ctx: StepContext): void {
     for (const consensus of this.all()) {
       if (consensus.nextDeadline() <= ctx.now) consensus.tick(this.#contextFor(consensus, ctx));
@@ -167,7 +173,7 @@ export class Agreement {
   }
 
   /** Answers request `id` now or in a later step. Call `requested` after the last request of a step. */
-  request(id: string, request: ConsensusRequest, ctx: StepContext): void {
+  request(id: string, request: ConsensusRequest, ctx: StepContext, recheck?: Recheck): void {
     if (request.kind === "consensus-status") return ctx.reply(id, answered(this.status(ctx.now)));
     const misuse = reservedKey(request) ?? this.#unfounded(request);
     if (misuse) return ctx.reply(id, misuse);
@@ -184,7 +190,7 @@ export class Agreement {
       ...groupContext,
       reply: (each, reply) => groupContext.reply(each, this.#asFarAsKnown(request, reply)),
     };
-    consensus.request(id, request, isVouchedFor(request) ? groupContext : cautious);
+    consensus.request(id, request, isVouchedFor(request) ? groupContext : cautious, recheck);
     this.#asked.add(consensus);
   }
 

@@ -65,6 +65,19 @@ test("revoking a subject affects its existing tokens but not later ones", async 
   expect((await call("GET", "/api/status", await tokenOf("bob", "t3"))).status).toBe(200);
 });
 
+test("an open catalog watch ends when its subject is revoked, even for the second time", async () => {
+  await revoke({ subject: "ada", issued_before_at: new Date(Date.now() - 600_000).toISOString() });
+  const headers = { authorization: `Bearer ${await tokenOf("ada", "t1")}` };
+  const reader = (await edge.send("/api/watch?kinds=hubs", { headers })).body?.getReader();
+  const next = async (): Promise<string> => new TextDecoder().decode((await reader?.read())?.value);
+  await next();
+  await edge.send("/admin/drain", { method: "POST", role: "admin" });
+  expect(await next()).toContain("event: hubs");
+  await revoke({ subject: "ada" });
+  await edge.send("/admin/undrain", { method: "POST", role: "admin" });
+  expect(await next()).toContain("token_revoked");
+});
+
 test("revocations are paginated and can be undone by name", async () => {
   const root = await tokenOf("root", "r");
   for (const id of ["a", "b/c", "d e"]) await revoke({ token_id: id });

@@ -29,4 +29,6 @@ export interface Source {
   readonly first: EventBatch;
   /** Waits for the next batch, which is empty after a timeout. Null ends the stream, and the client reconnects. */
   next(): Promise<Reply<EventBatch> | null>;
+  /** Makes a waiting `next` return early, because the client is gone. */
+  cancel(): void;
 }

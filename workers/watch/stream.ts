@@ -15,6 +15,7 @@ export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Respo
   const text = new TextEncoder();
   const positions = sources.map(({ from }) => from);
   const waiting = new Map<number, Promise<SourceResult>>();
+  let isCancelled = false;
   const tell = (of: number, batch: EventBatch): string => {
     const idAt = (position: string) => positions.with(of, position).join();
     const lines = written(batch, idAt);
@@ -37,6 +38,7 @@ export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Respo
       : batch && !batch.ok
         ? problemBody(batch.problem)
         : null;
+    if (isCancelled) return;
     // Close without an error if the hub left or the subrequest limit is near, so that the client resumes.
     if (!refusal && (batch === null || problem?.code === "hub_left")) return controller.close();
     if (problem) {
@@ -50,7 +52,13 @@ export function streamOf(c: Context<EdgeEnv>, sources: readonly Source[]): Respo
     const first = sources.map((source, of) => (source.first.told.length > 0 ? tell(of, source.first) : ""));
     controller.enqueue(text.encode(begun + first.join("")));
   };
+  // Resolve only when the polls have ended, because a session counts the watch towards its limit until then.
+  const cancel = async (): Promise<void> => {
+    isCancelled = true;
+    for (const source of sources) source.cancel();
+    await Promise.allSettled(waiting.values());
+  };
   // A high-water mark of 0 polls the sources only when the client reads.
-  const stream = new ReadableStream<Uint8Array>({ start, pull }, { highWaterMark: 0 });
+  const stream = new ReadableStream<Uint8Array>({ start, pull, cancel }, { highWaterMark: 0 });
   return new Response(stream, { headers: { "content-type": EVENT_STREAM_TYPE, "cache-control": "no-store" } });
 }

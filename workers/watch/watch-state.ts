@@ -65,6 +65,7 @@ async function begin(polls: Polls): Promise<Reply<Source>> {
       since = reply.value.revision;
       return answered(batchOf(reply.value));
     },
+    cancel: () => polls.cancel(),
   });
 }
 
@@ -83,6 +84,8 @@ class Polls {
   readonly #watched: Watched;
   /** Hubs to poll, starting with the one that replied last. */
   #order: readonly HubId[];
+  readonly #watchId = crypto.randomUUID();
+  #waitingAt: HubId | null = null;
   asked = 0;
 
   constructor(c: HubContext, order: readonly HubId[], watched: Watched) {
@@ -103,14 +106,22 @@ class Polls {
     this.asked += 1;
     const { group, prefix } = this.#watched;
     const question = { kind: "state-watch", group, prefix, since, waitMs, limit: CHANGES_AT_ONCE } as const;
-    return this.#ask({ ...question, maxBytes: MAX_BATCH_BYTES }, waitMs);
+    return this.#ask({ ...question, maxBytes: MAX_BATCH_BYTES, ...(waitMs > 0 && { watchId: this.#watchId }) }, waitMs);
+  }
+
+  /** If this request is lost, or the hub runs an older build, the poll ends at its deadline. */
+  cancel(): void {
+    const question = { kind: "watch-cancel", group: this.#watched.group, watchId: this.#watchId } as const;
+    if (this.#waitingAt !== null) void this.#c.env.hubs.askAt(this.#waitingAt, question);
   }
 
   /** Returns the reply of the first hub that is reachable and has not left. */
   async #ask<K extends RequestKind>(question: RequestOf<K>, waitMs: DurationMs): Promise<ReplyTo<K>> {
     let refusal: Refusal | null = null;
     for (const hub of this.#order) {
+      this.#waitingAt = hub;
       const { reply } = await this.#c.env.hubs.askAt(hub, question, waitMs + MARGIN_MS);
+      this.#waitingAt = null;
       const passed = !reply.ok && ["hub_left", "hub_unreachable"].includes(reply.problem.code);
       if (passed) refusal ??= reply;
       else {

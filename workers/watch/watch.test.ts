@@ -44,6 +44,7 @@ test("changes come as events whose id is the revision, and each question goes on
     { kind: "state-watch", group: "global", prefix: "x/", since: 5, waitMs: 0, limit: 100, maxBytes: MAX_BATCH_BYTES },
     {
       kind: "state-watch",
+      watchId: expect.any(String),
       group: "global",
       prefix: "x/",
       since: 7,

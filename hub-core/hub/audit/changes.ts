@@ -89,6 +89,7 @@ const CHANGES: Changes = {
   "state-get": null,
   "state-list": null,
   "state-watch": null,
+  "watch-cancel": null,
   status: null,
   "test-message-report": null,
   "test-message-start": null,

@@ -21,6 +21,12 @@ export class Revocations {
   readonly #keys = new Map<string, Millis>();
   #nextExpiry: Millis = Number.POSITIVE_INFINITY;
   #listed: RevokedKeys | null = null;
+  #fingerprint = 0;
+
+  /** Unlike the digest of the keys, this also changes when a subject is revoked again. It is 0 without revocations. */
+  get fingerprint(): number {
+    return this.#fingerprint;
+  }
 
   get listed(): RevokedKeys {
     if (this.#listed === null) {
@@ -45,6 +51,7 @@ export class Revocations {
       if (parsed?.success) this.#add(key, parsed.data);
     }
     this.#listed = null;
+    this.#fingerprint = this.size === 0 ? 0 : hash32(JSON.stringify([...this.#tokens, ...this.#subjects]));
     this.#nextExpiry = Math.min(...this.#keys.values());
   }
 

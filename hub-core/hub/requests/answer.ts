@@ -53,7 +53,8 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     }
     hub.audit.asked(asked, now);
     const own = withinNamespaces(request, caller);
-    if (isConsensusRequest(own)) hub.agreement.request(id, own, ctx);
+    if (own.kind === "state-watch") hub.agreement.request(id, own, ctx, (later) => refusalFor(hub, asked, later));
+    else if (isConsensusRequest(own)) hub.agreement.request(id, own, ctx);
     else if (own.kind === "mirror" && own.waitMs !== undefined) awaitChanges(hub, id, own, own.waitMs, ctx);
     else {
       const reply = answerNow(hub, own, ctx);
@@ -128,6 +129,9 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
     case "audit-note":
     case "log-read":
       return answered(null);
+    case "watch-cancel":
+      hub.agreement.cancelWatch(request.group, request.watchId, ctx);
+      return answered(null);
     case "locate":
       return locate(hub, request.hubId);
     case "drain":
@@ -170,14 +174,16 @@ export function answerNow(hub: Hub, request: Exclude<Request, ConsensusRequest>,
 }
 
 function awaitChanges(
-  hub: Pick<Hub, "catchUp" | "waits">,
+  hub: Pick<Hub, "catchUp" | "decisions" | "waits">,
   id: string,
   request: MirrorRequest,
   waitMs: DurationMs,
   ctx: StepContext,
 ) {
   hub.waits.submit(request, waitMs, ctx, (answer, later) => {
-    later.reply(id, answered<AnswerTo<"mirror">>({ ...answer, synced: hub.catchUp.done(later.now) }));
+    const synced = hub.catchUp.done(later.now);
+    const { fingerprint } = hub.decisions.revocations;
+    later.reply(id, answered<AnswerTo<"mirror">>({ ...answer, synced, revocations: fingerprint }));
   });
 }
 

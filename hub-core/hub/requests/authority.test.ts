@@ -62,6 +62,19 @@ test("DECIDE-10: a token that an admin revokes is refused by every hub within a 
   expect(refusedAt(by({}))).toEqual([]);
 });
 
+test("DECIDE-10: a waiting watch receives no change after it is cancelled or its token is revoked", () => {
+  const watch = { kind: "state-watch", group: "global", prefix: "n/", since: 0, waitMs: 15_000 };
+  for (const id of ["revoked", "cancelled", "valid"])
+    world.ask("r-east", id, { ...watch, watchId: id, caller: by({ tokenId: id }) } as never);
+  ask("r-east", { kind: "watch-cancel", group: "global", watchId: "cancelled" });
+  expect(world.replies.get("cancelled")).toMatchObject({ value: { changes: [] } });
+  ask("g", put("mpreg/revoked/tokens/revoked", revoked(3_600_000)), admin);
+  ask("g", put("n/x", {}));
+  world.run(1_000);
+  expect(world.replies.get("revoked")).toMatchObject({ problem: { code: "token_revoked" } });
+  expect(world.replies.get("valid")).toMatchObject({ value: { changes: [{ key: "n/x" }] } });
+});
+
 test("DECIDE-10: revoking a subject covers its earlier tokens and those without an issue time", () => {
   const at = world.now;
   ask("g", put("mpreg/revoked/subjects/ada", revoked(3_600_000, { issued_before_at: iso(at) })), admin);

@@ -3,7 +3,7 @@
 import type { LogPage, LogQuery } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Reply } from "../../common/problem.ts";
-import type { DurationMs, HubId, Millis, RegionId } from "../../common/types.ts";
+import type { DurationMs, GroupId, HubId, Millis, RegionId } from "../../common/types.ts";
 import type { ConsensusAnswers, ConsensusRequest } from "../../consensus/index.ts";
 import type { GossipAnswers, GossipRequest } from "../../gossip/index.ts";
 import type { MirrorRequest } from "../../mirror/index.ts";
@@ -61,6 +61,8 @@ export type HubRequest =
   | { readonly kind: "metrics" }
   /** Returns catalog changes for an edge's mirror. With `waitMs` it is a long poll. */
   | ({ readonly kind: "mirror"; readonly waitMs?: DurationMs } & MirrorRequest)
+  /** Ends a waiting `state-watch` with an empty result, because its client is gone. */
+  | { readonly kind: "watch-cancel"; readonly group: GroupId; readonly watchId: string }
   | ({ readonly kind: "edge-sync" } & SyncRequest)
   /** Reports routing decisions that an edge made from its mirror, so that they can be replayed. */
   | { readonly kind: "decisions-made"; readonly decisions: readonly MadeDecision[] }
@@ -94,7 +96,9 @@ interface HubAnswers {
   health: Health;
   status: HubStatus;
   metrics: MetricsSnapshot;
-  mirror: CatalogUpdate;
+  /** A long poll also returns the fingerprint of the token revocations. Older hubs omit it. */
+  mirror: CatalogUpdate & { readonly revocations?: number };
+  "watch-cancel": null;
   "edge-sync": SyncAnswer;
   "decisions-made": null;
   "decision-get": DecisionAnswer;

@@ -71,6 +71,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "state-get": false,
   "state-list": false,
   "state-watch": false,
+  "watch-cancel": false,
   "state-eventual-get": false,
   "state-eventual-list": false,
   "state-conflicts": false,

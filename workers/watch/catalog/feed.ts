@@ -43,6 +43,8 @@ export class CatalogFeed {
   #asking: Promise<Reply<null>> | null = null;
   #askedAt: Millis = Number.NEGATIVE_INFINITY;
   #isBehind = false;
+  /** Fingerprint of the token revocations at the time of the last reply. */
+  revocations = 0;
   usedAt: Millis = Date.now();
 
   constructor(hubId: HubId) {
@@ -93,8 +95,8 @@ export class CatalogFeed {
     return this.#asking && this.#changes ? answered(null) : this.hear(hubs, 0);
   }
 
-  /** Starts or joins a long poll, which ends on a change or after `waitMs`. */
-  async hear(hubs: Hubs, waitMs: DurationMs): Promise<Reply<null>> {
+  /** Starts or joins a long poll, which ends on a change or after `waitMs`. `signal` ends only this caller's wait. */
+  async hear(hubs: Hubs, waitMs: DurationMs, signal?: AbortSignal): Promise<Reply<null>> {
     const now = Date.now();
     this.usedAt = now;
     const overdue = now - this.#askedAt > WAIT_MS + 3 * MARGIN_MS;
@@ -107,9 +109,9 @@ export class CatalogFeed {
       hubs.keep(asking);
     }
     // Use a timeout, because the request that owns the poll may be cancelled silently.
-    const heard = await inTime(this.#asking as Promise<Reply<null>>);
+    const heard = await inTime(this.#asking as Promise<Reply<null>>, signal);
     const isOfAsker = !heard.ok && heard.problem.code === "token_revoked";
-    return isOfAsker && !isOwn ? this.hear(hubs, waitMs) : heard;
+    return isOfAsker && !isOwn ? this.hear(hubs, waitMs, signal) : heard;
   }
 
   async #ask(hubs: Hubs, waitMs: DurationMs): Promise<Reply<null>> {
@@ -128,7 +130,10 @@ export class CatalogFeed {
     const answer = reply.value;
     // Ignore an unsynced hub, whose missing entries would look like deletions.
     this.#isBehind = this.#mirror !== null && !answer.synced;
-    if (this.#askedAt === askedAt && !this.#isBehind) this.#take(answer);
+    if (this.#askedAt === askedAt && !this.#isBehind) {
+      this.revocations = answer.revocations ?? 0;
+      this.#take(answer);
+    }
     return answered(null);
   }
 
@@ -196,15 +201,19 @@ function isSame(before: CatalogEntry | null, after: CatalogEntry | null): boolea
   return JSON.stringify(put(before)) === JSON.stringify(put(after));
 }
 
-async function inTime(asking: Promise<Reply<null>>): Promise<Reply<null>> {
+async function inTime(asking: Promise<Reply<null>>, signal?: AbortSignal): Promise<Reply<null>> {
   let clock: ReturnType<typeof setTimeout> | undefined;
+  let giveUp = (): void => undefined;
   const late = new Promise<Reply<null>>((resolve) => {
     const reply = refused(503, "hub_unreachable", "no hub of this region answered in time");
-    clock = setTimeout(() => resolve(reply), WAIT_MS + 2 * MARGIN_MS);
+    giveUp = () => resolve(reply);
+    clock = setTimeout(giveUp, WAIT_MS + 2 * MARGIN_MS);
   });
+  signal?.addEventListener("abort", giveUp);
   try {
     return await Promise.race([asking, late]);
   } finally {
     clearTimeout(clock);
+    signal?.removeEventListener("abort", giveUp);
   }
 }

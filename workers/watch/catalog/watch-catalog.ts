@@ -4,7 +4,7 @@ import { answered, type Refusal, type Reply, refused } from "../../../hub-core/c
 import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
 import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
 import { revocationOf } from "../../auth/index.ts";
-import type { EdgeEnv } from "../../edge-env.ts";
+import type { EdgeBindings, EdgeEnv } from "../../edge-env.ts";
 import type { CatalogPosition, Kind } from "../position.ts";
 import { type EventBatch, MAX_BATCH_BYTES, type Source, type WatchEvent } from "../source.ts";
 import type { Change, HubVersion } from "./changes.ts";
@@ -77,6 +77,7 @@ class CatalogWatch implements Source {
   readonly #c: Context<EdgeEnv>;
   readonly #kinds: readonly Kind[];
   readonly #o: Beginning;
+  readonly #cancelled = new AbortController();
   /** The client's position once `#changes` has been sent. */
   #standing: HubVersion;
   /** Changes waiting to be sent. */
@@ -105,6 +106,7 @@ class CatalogWatch implements Source {
   async next(): Promise<Reply<EventBatch> | null> {
     if (this.#sentOfWhole !== null) return answered(this.#nextOfWhole(this.#sentOfWhole));
     const { feed, hubs } = this.#o;
+    const { signal } = this.#cancelled;
     const until = Date.now() + QUIET_MS;
     for (;;) {
       if (this.#changes.length === 0) {
@@ -114,13 +116,19 @@ class CatalogWatch implements Source {
         this.#standing = feed.standing ?? this.#standing;
       }
       const batch = this.#nextChanges();
-      if (batch.told.length > 0 || Date.now() >= until) return answered(batch);
-      if (hubs.asked > MAX_QUESTIONS) return null;
-      const revoked = await hubs.revocation();
+      const revoked = await hubs.revocation(feed);
       if (revoked) return revoked;
-      const heard = await feed.hear(hubs, WAIT_MS);
+      if (batch.told.length > 0 || Date.now() >= until) return answered(batch);
+      if (hubs.asked > MAX_QUESTIONS || signal.aborted) return null;
+      // The feed may have advanced during the check.
+      if (feed.since(this.#standing)?.length !== 0) continue;
+      const heard = await feed.hear(hubs, WAIT_MS, signal);
       if (!heard.ok) return heard;
     }
+  }
+
+  cancel(): void {
+    this.#cancelled.abort();
   }
 
   /** Returns the next chunk of the snapshot, which can have 100,000 entries. A `complete` event ends the last chunk. */
@@ -194,26 +202,37 @@ class CatalogWatch implements Source {
 export class CountedHubs implements Hubs {
   readonly #c: Context<EdgeEnv>;
   #lookedAt: Millis = Number.NEGATIVE_INFINITY;
+  #checkedRevocations = 0;
   asked = 0;
 
   constructor(c: Context<EdgeEnv>) {
     this.#c = c;
   }
 
-  /** Checks periodically for revocation. The shared poll may use another client's token, so hubs never see this one. */
-  async revocation(): Promise<Refusal | null> {
+  /**
+   * Checks the token periodically, and whenever the feed's hub reports different revocations. The shared poll may use
+   * another client's token, so hubs never see this one.
+   */
+  async revocation(feed?: CatalogFeed): Promise<Refusal | null> {
     const now = Date.now();
-    if (now - this.#lookedAt < QUIET_MS) return null;
+    const revocations = feed?.revocations ?? 0;
+    const isChanged = revocations !== this.#checkedRevocations;
+    if (!isChanged && now - this.#lookedAt < QUIET_MS) return null;
+    this.#checkedRevocations = revocations;
     this.#lookedAt = now;
     this.asked += 1;
-    return revocationOf(this.#c);
+    // Other hubs may not have applied the change yet.
+    return revocationOf(this.#c, feed && isChanged ? this.#startingWith(feed.follows) : undefined);
   }
 
   async ask(first: HubId, request: RequestOf<"mirror">, withinMs: DurationMs): Promise<ReplyTo<"mirror">> {
     this.asked += 1;
+    return (await this.#startingWith(first).ask(request, withinMs)).reply;
+  }
+
+  #startingWith(first: HubId): EdgeBindings["hubs"] {
     const { hubs } = this.#c.env;
-    const others = hubs.candidates.filter((id) => id !== first);
-    return (await hubs.among([first, ...others]).ask(request, withinMs)).reply;
+    return hubs.among([first, ...hubs.candidates.filter((id) => id !== first)]);
   }
 
   keep(work: Promise<unknown>): void {
