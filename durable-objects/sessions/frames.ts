@@ -7,6 +7,7 @@ import {
 } from "../../hub-core/common/session-protocol.ts";
 
 const METHODS: readonly unknown[] = ["GET", "PUT", "POST", "DELETE"];
+const KIND_FIELDS = ["method", "ack", "cancel", "credit"];
 
 /**
  * Returns a frame's messages, or the reason for closing the session. The reason must fit into the 123 bytes of a close
@@ -32,6 +33,8 @@ export function parseFrame(data: ArrayBuffer | string): readonly ClientMessage[]
 
 function faultOf(message: unknown): string | null {
   if (!isRecord(message)) return "a message must be an object";
+  const kinds = KIND_FIELDS.filter((field) => field in message);
+  if (kinds.length > 1) return `${kinds.join(" and ")} must be in separate messages`;
   if ("ack" in message) return isCount(message.ack) ? null : "ack must be a whole number";
   if (!isCount(message.id)) return "id must be a whole number";
   if ("cancel" in message) return message.cancel === true ? null : "cancel must be true";

@@ -48,7 +48,7 @@ export interface SessionHost {
 }
 
 /** Returns the request handlers of one session. The Worker supplies it, because it defines the API. */
-export type SessionApi = (handshake: Handshake) => Pick<SessionOptions, "serve" | "refuse">;
+export type SessionApi = (handshake: Handshake) => Pick<SessionOptions, "serve" | "refuse" | "retryKeyOf">;
 
 /** Builds the request with which an edge passes an authenticated client to the hub. */
 export function sessionRequest(handshake: Handshake): Request {

@@ -22,7 +22,8 @@ function sessionWith(body: (path: string) => SessionResponse["body"] | Promise<s
   const session = new Session({
     send: (frame) => frames.push(JSON.parse(frame)),
     serve: async ({ path }) => ({ status: 200, headers: {}, body: await body(path) }),
-    refuse: ({ status, code }) => ({ status, headers: {}, body: code }),
+    refuse: ({ status, code, extra }) => ({ status, headers: {}, body: code, ...extra }),
+    retryKeyOf: () => "key",
     close,
     capacity,
   });
@@ -46,7 +47,7 @@ test("each request has its own timeout, and an idle session holds no timer", asy
   const { send, after } = sessionWith(never);
   await send(get(1, { method: "PUT", timeout_ms: 200 }), get(2, { timeout_ms: 100 }), get(3, { timeout_ms: 900 }));
   expect(await after(100)).toMatchObject([[{ id: 2, status: 504, body: "deadline_exceeded" }]]);
-  expect(await after(100)).toMatchObject([[{ id: 1, status: 504, body: "outcome_unknown" }]]);
+  expect(await after(100)).toMatchObject([[{ id: 1, status: 504, body: "outcome_unknown", idempotency_key: "key" }]]);
   await send({ id: 3, cancel: true });
   expect(vi.getTimerCount()).toBe(0);
 });
@@ -83,6 +84,16 @@ test("a stream is read only as far as its credit allows, and is cancelled when t
   expect([cancel.mock.calls.length, capacity.free]).toEqual([1, 1]);
 });
 
+test("a cancelled idle stream frees its slot as soon as its source has stopped", async () => {
+  const cancel = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 5));
+  const { send, after, capacity } = sessionWith(() => new ReadableStream({ cancel }), 1);
+  await send(get(1));
+  await send({ id: 1, cancel: true });
+  expect(capacity.free).toBe(0);
+  await after(5);
+  expect(capacity.free).toBe(1);
+});
+
 test.each([
   ["must be an object", [null]],
   ["id must", [get(-1)]],
@@ -92,6 +103,8 @@ test.each([
   ["body must", [get(1, { body: {} })]],
   ["timeout_ms must", [get(1, { timeout_ms: 0 })]],
   ["credit must", [{ id: 1, credit: -1 }]],
+  ["method and ack", [get(1, { ack: 1 })]],
+  ["cancel and credit", [{ id: 1, cancel: true, credit: 1 }]],
   ["still open", [get(1), get(1)]],
   ["characters", ["x".repeat(MAX_FRAME_LENGTH)]],
 ])("a malformed frame closes the session with the reason: %s", async (reason, messages) => {

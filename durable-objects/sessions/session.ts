@@ -24,8 +24,10 @@ const POLICY_VIOLATION = 1008;
 export interface SessionOptions {
   readonly send: (frame: string) => void;
   readonly close: (code: number, reason: string) => void;
+  /** Chooses the Idempotency-Key of a write in advance, so that a timeout can report it. */
+  readonly retryKeyOf: (request: SessionRequest) => string | null;
   /** Handles one request. Errors are returned as responses, so the promise never rejects. */
-  readonly serve: (request: SessionRequest) => Promise<SessionResponse>;
+  readonly serve: (request: SessionRequest, retryKey: string | null) => Promise<SessionResponse>;
   readonly refuse: (problem: Problem) => SessionResponse & { readonly body: string };
   /** Requests that the hub can still take. All its sessions share this object. */
   readonly capacity: { free: number };
@@ -33,10 +35,12 @@ export interface SessionOptions {
 
 interface OpenRequest {
   readonly method: string;
+  readonly retryKey: string | null;
   deadline: Millis;
   credit: number;
   /** Resumes a response stream that is paused until the client allows more chunks. */
   resume?: () => void;
+  cancelStream?: () => void;
 }
 
 export class Session {
@@ -94,12 +98,13 @@ export class Session {
 
   async #run(id: number, request: SessionRequest, now: Millis): Promise<void> {
     const { method, timeout_ms: timeoutMs = Infinity } = request;
-    const open: OpenRequest = { method, deadline: now + timeoutMs, credit: INITIAL_CREDIT };
+    const retryKey = this.#o.retryKeyOf(request);
+    const open: OpenRequest = { method, retryKey, deadline: now + timeoutMs, credit: INITIAL_CREDIT };
     this.#open.set(id, open);
     if (open.deadline < this.#timerAt) this.#setTimer(open.deadline);
     this.#running += 1;
     this.#o.capacity.free -= 1;
-    const { status, headers, body } = await this.#o.serve(request);
+    const { status, headers, body } = await this.#o.serve(request, retryKey);
     if (typeof body === "string") this.#finish(open, { id, status, headers, body });
     else {
       open.deadline = Infinity;
@@ -115,16 +120,24 @@ export class Session {
   async #relay(id: number, open: OpenRequest, stream: ReadableStream<Uint8Array>): Promise<void> {
     const decoder = new TextDecoder();
     const isOpen = (): boolean => this.#open.get(id) === open;
-    for await (const bytes of stream) {
-      if (!isOpen()) return;
+    const reader = stream.getReader();
+    let cancelled: Promise<void> | undefined;
+    open.cancelStream = () => {
+      cancelled ??= reader.cancel().catch(() => undefined);
+    };
+    while (isOpen()) {
+      const { done, value: bytes } = await reader.read();
+      if (done || !isOpen()) break;
       this.#out.write({ id, chunk: decoder.decode(bytes, { stream: true }) });
       open.credit -= 1;
       while (open.credit === 0 && isOpen())
         await new Promise<void>((resolve) => {
           open.resume = resolve;
         });
-      if (!isOpen()) return;
     }
+    open.cancelStream();
+    // The request keeps its slot until the stream has released its resources.
+    await cancelled;
   }
 
   #grant(id: number, credit: number): void {
@@ -142,7 +155,9 @@ export class Session {
   }
 
   #forget(id: number): void {
-    this.#open.get(id)?.resume?.();
+    const open = this.#open.get(id);
+    open?.resume?.();
+    open?.cancelStream?.();
     this.#open.delete(id);
     // A pending timer would keep the hub from hibernating.
     if (this.#open.size === 0) this.#setTimer(Infinity);
@@ -158,7 +173,7 @@ export class Session {
     let next = Infinity;
     for (const [id, open] of this.#open) {
       if (open.deadline > now) next = Math.min(next, open.deadline);
-      else this.#finish(open, { id, ...this.#o.refuse(timedOut(open.method)) });
+      else this.#finish(open, { id, ...this.#o.refuse(timedOut(open)) });
     }
     this.#setTimer(next);
   }
@@ -176,9 +191,12 @@ export class Session {
   }
 }
 
-function timedOut(method: string): Problem {
+function timedOut({ method, retryKey }: OpenRequest): Problem {
   const late = "The request was not answered within its timeout_ms.";
   if (method === "GET") return { status: 504, code: "deadline_exceeded", detail: late };
-  const detail = `${late} The write may still be applied. Check the result, or retry with the same Idempotency-Key.`;
-  return { status: 504, code: "outcome_unknown", detail };
+  const advice = retryKey
+    ? "Check the result, or retry with the Idempotency-Key in this response."
+    : "Check the result before you retry.";
+  const detail = `${late} The write may still be applied. ${advice}`;
+  return { status: 504, code: "outcome_unknown", detail, extra: retryKey ? { idempotency_key: retryKey } : {} };
 }

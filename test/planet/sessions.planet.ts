@@ -100,6 +100,24 @@ async function usesSession(mpreg: Client): Promise<Client> {
 const connected = (options: Partial<ConnectOptions> = {}): Promise<Client> =>
   usesSession(connect({ edges: [us.url.origin], token, ...options }));
 
+test.each(["state&prefix=idle", "clusters"])("cancelled idle watches of kinds=%s free their slots", async (kinds) => {
+  const session = await Session.open(us.url.origin, `Bearer ${token}`);
+  onTestFinished(() => session?.close());
+  const watch = () => session?.request({ method: "GET", path: `/api/watch?kinds=${kinds}` });
+  for (let opened = 0; opened < 1_200; opened += 100) {
+    for (const response of await Promise.all(Array.from({ length: 100 }, watch))) {
+      expect(response?.status).toBe(200);
+      if (response?.body instanceof ReadableStream) await response.body.cancel();
+    }
+  }
+  // The hub has its own limit of waiting polls, which a watch only meets after its first chunk.
+  const live = await session?.request({ method: "GET", path: "/api/watch?kinds=state&prefix=live" });
+  const reader = new Response(live?.body).body?.getReader();
+  await reader?.read();
+  await call(us, "/api/state/live", { method: "PUT", body: 1, role: "admin" });
+  expect(new TextDecoder().decode((await reader?.read())?.value)).toContain("event: state");
+});
+
 test("a session answers like HTTP, for ordinary, unusual and invalid requests", async () => {
   const ask = await open();
   const CURRENT = "the latest ETag";

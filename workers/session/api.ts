@@ -50,6 +50,7 @@ import {
   type SessionResponse,
   USE_HTTP,
 } from "./protocol.ts";
+import { retryKeyOf } from "./retry-key.ts";
 
 /**
  * The reply that makes the client repeat a request for another region over HTTP. Forwarding it would use up the few
@@ -91,7 +92,7 @@ export function sessionApi(host: SessionHost): SessionApi {
   let server: Server | undefined;
   return (handshake) => {
     server ??= new Server(host);
-    return { serve: server.handlerFor(handshake), refuse };
+    return { serve: server.handlerFor(handshake), refuse, retryKeyOf };
   };
 }
 
@@ -111,16 +112,22 @@ class Server {
     this.#groups = groups.filter((group) => hostedMembers(group, deployment)[0] === host.hubId);
   }
 
-  handlerFor(handshake: Handshake): (request: SessionRequest) => Promise<SessionResponse> {
+  handlerFor(handshake: Handshake): ReturnType<SessionApi>["serve"] {
     const headers = new Headers(handshake.headers);
     const client = clientOf(headers) === null ? null : headers;
-    return (request) => openRequests.during(() => this.#serve(request, handshake, client));
+    return (request, retryKey) => openRequests.during(() => this.#serve(request, retryKey, handshake, client));
   }
 
-  async #serve(given: SessionRequest, handshake: Handshake, client: Headers | null): Promise<SessionResponse> {
+  async #serve(
+    given: SessionRequest,
+    retryKey: string | null,
+    handshake: Handshake,
+    client: Headers | null,
+  ): Promise<SessionResponse> {
     const { env, metrics } = this.#host;
     const { limits, monitoring } = this.#isolate.deployment.federation.settings;
     const { headers, problem: badHeader } = readHeaders(given.headers);
+    if (retryKey !== null) headers["idempotency-key"] ??= retryKey;
     const request = { ...given, headers };
     const lookup = { get: (name: string): string | null => headers[name] ?? null };
     const caller = anyone(requestIdOf(lookup), continued(lookup));
@@ -187,7 +194,7 @@ class Server {
         return OTHER_REGION;
       },
     });
-    const response = await app.fetch(httpRequest(url, call, attempt?.question), bindings, CONTEXT);
+    const response = await app.fetch(httpRequest(url, call), bindings, CONTEXT);
     if (!isMisdirected) return sessionResponse(response, url);
     await response.body?.cancel();
     return refuse(OTHER_REGION.problem);
@@ -195,7 +202,10 @@ class Server {
 }
 
 /** Normalises names and values as HTTP does. */
-function readHeaders(given: HeaderMap = {}): { readonly headers: HeaderMap; readonly problem: Problem | null } {
+function readHeaders(given: HeaderMap = {}): {
+  readonly headers: Record<string, string>;
+  readonly problem: Problem | null;
+} {
   const headers: Record<string, string> = {};
   for (const [spelling, value] of Object.entries(given)) {
     const name = spelling.toLowerCase();
@@ -210,13 +220,11 @@ function readHeaders(given: HeaderMap = {}): { readonly headers: HeaderMap; read
   return { headers, problem: null };
 }
 
-function httpRequest(url: URL, { request, handshake }: Call, attempted: KeyRequest | undefined): Request {
+function httpRequest(url: URL, { request, handshake }: Call): Request {
   const body = request.body === undefined ? null : new TextEncoder().encode(request.body);
-  const key = attempted?.kind === "state-get" ? undefined : attempted?.idempotencyKey;
   const headers = {
     ...handshake.headers,
     ...(body && { "content-type": "application/json", "content-length": String(body.length) }),
-    ...(key !== undefined && { "idempotency-key": key }),
     ...request.headers,
   };
   return new Request(url, { method: request.method, headers, body });

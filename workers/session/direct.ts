@@ -13,7 +13,7 @@ export type KeyRequest = RequestOf<"state-get" | "state-put" | "state-delete">;
 
 /** Matches ASCII keys that URL parsing leaves unchanged, so no segment begins with a dot. */
 const KEY_PATH = /^\/api\/state\/((?:[\w:@~-][\w:@~.-]*\/)*[\w:@~-][\w:@~.-]*)(?:\?(.*))?$/;
-const SCOPE = /^scope=(?:global|region(?::|%3A)(?!global$)([\w.-]+))$/;
+const SCOPE = /^scope=(?:global|region(?::|%3A)(?!global$)([A-Za-z0-9][\w.-]{0,127}))$/;
 const CONSISTENCY = "consistency=";
 const UTF8_BYTES_PER_UNIT = 3;
 
