@@ -1,6 +1,6 @@
 /** Typical Raft bugs that the exploration must find when they are injected. */
 import type { Planted } from "../../simulation/mutants/mutant.ts";
-import { AS_THEY_ARE, FIGURE_8, PLAIN, type Scenario } from "./scenarios.ts";
+import { AS_THEY_ARE, FIGURE_8, PLAIN, type Scenario, STRANGER } from "./scenarios.ts";
 
 export interface RaftMutant extends Planted {
   readonly scenario: Scenario;
@@ -118,9 +118,10 @@ export const MUTANTS: readonly RaftMutant[] = [
     file: `${RAFT}/following.ts`,
     find: "Math.min(message.commit, last, log.lastIndex)",
     replace: "Math.min(message.commit, log.lastIndex)",
-    scenario: { ...FIGURE_8, lastTerm: 4, heartbeats: 1 },
+    // Only a learner makes the leader of three voters broadcast its commit index without entries (RAFT-68).
+    scenario: { ...FIGURE_8, beginning: [...FIGURE_8.beginning, STRANGER], change: "add", lastTerm: 4, heartbeats: 1 },
     breaks: "state machine safety",
-    actions: 13,
+    actions: 16,
   },
   {
     name: "appends after an entry of another term",

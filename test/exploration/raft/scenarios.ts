@@ -56,7 +56,7 @@ const ANY_VOTERS: readonly Renaming[] = [
 ];
 
 const VOTER: Start = { term: 1, votedFor: null, log: [1] };
-const STRANGER: Start = { term: 0, votedFor: null, log: [] };
+export const STRANGER: Start = { term: 0, votedFor: null, log: [] };
 
 export const PLAIN: Scenario = {
   name: "plain",
