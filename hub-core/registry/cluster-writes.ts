@@ -167,7 +167,7 @@ export class ClusterWrites {
     if (endsAt <= Math.max(startsAt, now)) {
       return refused(422, "maintenance_over", "ends_at must lie in the future and after starts_at.");
     }
-    const short = shortfalls(this.#o.catalog, clusterId, { startsAt, endsAt });
+    const short = shortfalls(this.#o.catalog, clusterId, { startsAt, endsAt }, this.#o.owned.inFlight(clusterId));
     if (short.length === 0) return null;
     const names = short.map(({ service }) => service).join(", ");
     const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}.`;

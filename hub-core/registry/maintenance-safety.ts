@@ -16,8 +16,11 @@ export interface Window {
   readonly endsAt: Millis;
 }
 
-/** Returns the services that would lack capacity, including those that no other cluster offers. */
-export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window): Shortfall[] {
+/**
+ * Returns the services that would lack capacity, including those that no other cluster offers. `inFlight` is the cluster's
+ * latest report, because the published one can be minutes old (REG-99).
+ */
+export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window, inFlight: number): Shortfall[] {
   const leaving = catalog.cluster(clusterId);
   if (!leaving) return [];
   return leaving.record.services.flatMap(({ name }): Shortfall[] => {
@@ -25,7 +28,7 @@ export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: W
     const others = offering.filter((other) => other !== leaving && stands(other, name, window));
     if (others.some((other) => offered(other, name)?.capacity === null)) return [];
     const capacity = others.reduce((sum, other) => sum + (offered(other, name)?.capacity ?? 0), 0);
-    const demand = [leaving, ...others].reduce((sum, cluster) => sum + demandOn(cluster, name), 0);
+    const demand = [leaving, ...others].reduce((sum, cluster) => sum + (demandOn(cluster, name) ?? inFlight), 0);
     return others.length === 0 || demand > capacity ? [{ service: name, demand: Math.ceil(demand), capacity }] : [];
   });
 }
@@ -40,10 +43,10 @@ function offered({ record }: ClusterView, service: string): OfferedService | und
   return record.services.find(({ name }) => name === service);
 }
 
-/** Returns the concurrent requests of a service: load × capacity, or the reported count if it has no capacity. */
-function demandOn(cluster: ClusterView, service: string): number {
+/** Returns the concurrent requests of a service: load × capacity, or null if it has no capacity. */
+function demandOn(cluster: ClusterView, service: string): number | null {
   const entry = offered(cluster, service);
   if (!entry) return 0;
-  if (entry.capacity === null) return cluster.record.inFlight;
+  if (entry.capacity === null) return null;
   return Math.max(entry.load, cluster.record.load) * entry.capacity;
 }

@@ -127,6 +127,11 @@ export class OwnedCluster {
     return cluster;
   }
 
+  /** The requests in flight as last reported, even if that is not published yet. */
+  get inFlight(): number {
+    return this.#load.over(this.record).inFlight;
+  }
+
   get checkUrl(): string | null {
     return this.record.healthCheck?.url ?? probedUrls(this.record)[this.#endpoint.next] ?? null;
   }

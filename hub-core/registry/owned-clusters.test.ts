@@ -178,6 +178,20 @@ test.each([
   expect(record()).toMatchObject(report);
 });
 
+test("REG-39: maintenance is judged by the latest requests in flight, even if they are not published", () => {
+  const { world, node, heartbeat, record } = single();
+  world.register("h", "a");
+  world.register("h", "b", { services: [{ name: "web", capacity: 100 }] });
+  heartbeat({ inFlight: 500 });
+  expect(record()?.inFlight).toBe(0);
+  const window = { clusterId: "a", startsAt: world.now, endsAt: world.now + 60_000 };
+  const reply = node.registry.request(
+    { kind: "cluster-maintenance", ...window },
+    contextAt(world.now, world.outbox(node)),
+  );
+  expect(reply).toMatchObject({ problem: { detail: expect.stringContaining("could not carry the load of: web") } });
+});
+
 function withBusyLoads() {
   const hub = single();
   hub.world.register("h", "a");

@@ -72,6 +72,10 @@ export class OwnedClusters {
     return this.#clusters.get(id)?.record;
   }
 
+  inFlight(id: ClusterId): number {
+    return this.#clusters.get(id)?.inFlight ?? 0;
+  }
+
   *records(): IterableIterator<ClusterRecord> {
     for (const { record } of this.#clusters.values()) yield record;
   }
