@@ -86,6 +86,7 @@ class Polls {
   #order: readonly HubId[];
   readonly #watchId = crypto.randomUUID();
   #waitingAt: HubId | null = null;
+  #isCancelled = false;
   asked = 0;
 
   constructor(c: HubContext, order: readonly HubId[], watched: Watched) {
@@ -111,6 +112,7 @@ class Polls {
 
   /** If this request is lost, or the hub runs an older build, the poll ends at its deadline. */
   cancel(): void {
+    this.#isCancelled = true;
     const question = { kind: "watch-cancel", group: this.#watched.group, watchId: this.#watchId } as const;
     if (this.#waitingAt !== null) void this.#c.env.hubs.askAt(this.#waitingAt, question);
   }
@@ -123,7 +125,7 @@ class Polls {
       const { reply } = await this.#c.env.hubs.askAt(hub, question, waitMs + MARGIN_MS);
       this.#waitingAt = null;
       const passed = !reply.ok && ["hub_left", "hub_unreachable"].includes(reply.problem.code);
-      if (passed) refusal ??= reply;
+      if (passed && !this.#isCancelled) refusal ??= reply;
       else {
         this.#order = [hub, ...this.#order.filter((other) => other !== hub)];
         return reply;
