@@ -17,12 +17,13 @@ export interface Window {
 }
 
 /**
- * Returns the services that would lack capacity, including those that no other cluster offers. `inFlight` is the cluster's
- * latest report, because the published one can be minutes old (REG-99).
+ * Returns the services that would lack capacity, including those that no other cluster offers. `reported` is the cluster's
+ * latest number of requests in flight, because the published one can be minutes old (REG-99).
  */
-export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window, inFlight: number): Shortfall[] {
+export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window, reported?: number): Shortfall[] {
   const leaving = catalog.cluster(clusterId);
   if (!leaving) return [];
+  const inFlight = reported ?? leaving.record.inFlight;
   return leaving.record.services.flatMap(({ name }): Shortfall[] => {
     const offering = [...catalog.clustersOffering(name)];
     const others = offering.filter((other) => other !== leaving && stands(other, name, window));

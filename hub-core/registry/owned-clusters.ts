@@ -72,8 +72,8 @@ export class OwnedClusters {
     return this.#clusters.get(id)?.record;
   }
 
-  inFlight(id: ClusterId): number {
-    return this.#clusters.get(id)?.inFlight ?? 0;
+  inFlight(id: ClusterId): number | undefined {
+    return this.#clusters.get(id)?.inFlight;
   }
 
   *records(): IterableIterator<ClusterRecord> {
