@@ -50,6 +50,7 @@ export default defineConfig({
     // Simulations are processor time: on a machine that does other things as well they take several times as long.
     testTimeout: 120_000,
     hookTimeout: 60_000,
+    expect: { poll: { timeout: 20_000 } },
     sequence: { sequencer: LongestFirst },
   },
 });

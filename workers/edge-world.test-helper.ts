@@ -6,6 +6,7 @@ import { type RpcMessage, received, sent } from "../durable-objects/rpc-message.
 import { answered, type Reply } from "../hub-core/common/problem.ts";
 import type { Caller, Request as HubRequest, Question } from "../hub-core/hub/index.ts";
 import { handle } from "./edge.ts";
+import { inVirtualTime } from "./virtual-time.test-helper.ts";
 
 const USER_KEY = "the key that signs the tokens of this test's users";
 const PEER_KEY = "the key by which the hubs of this test know each other";
@@ -77,7 +78,7 @@ export function edgeWorld(): EdgeWorld {
     down: new Set(),
     assets: null,
     send: async (path, options = {}) => arrive(world, await requestOf(path, options)),
-    sendAndWait: (path, options) => passingTime(world.send(path, options)),
+    sendAndWait: (path, options) => inVirtualTime(() => world.send(path, options)),
   };
   beforeEach(() => {
     world.asked.length = 0;
@@ -182,20 +183,4 @@ function tokenOf(role: string): Promise<string> {
     .setIssuer("mpreg-federation")
     .setExpirationTime("10m")
     .sign(new TextEncoder().encode(USER_KEY));
-}
-
-const realTimeout = setTimeout;
-
-async function passingTime(response: Promise<Response>): Promise<Response> {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "Date"] });
-  let settled = false;
-  void response.finally(() => {
-    settled = true;
-  });
-  while (!settled) {
-    // Signing tokens takes real time, which fake timers cannot advance.
-    await new Promise((resolve) => realTimeout(resolve, 5));
-    await vi.advanceTimersByTimeAsync(500);
-  }
-  return response;
 }

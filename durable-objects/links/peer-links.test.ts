@@ -1,5 +1,5 @@
 import { decodeJwt } from "jose";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { Metrics } from "../../hub-core/common/metrics.ts";
 import type { HubIdentity } from "../../hub-core/common/types.ts";
 import type { HubEvent } from "../../hub-core/hub/contract.ts";
@@ -77,11 +77,11 @@ test("LINK-16: a superseded dial that still opens a POST link closes it at the p
   };
   const links = linksThrough([slow, refuse], events, true);
   const first = links.dial(PEER, 60_000);
-  await vi.waitFor(() => expect(told).toEqual(["open"]));
+  await expect.poll(() => told).toEqual(["open"]);
   await links.dial(PEER, 60_000);
   accept();
   await first;
-  await vi.waitFor(() => expect(told).toEqual(["open", "closed"]));
+  await expect.poll(() => told).toEqual(["open", "closed"]);
   expect(events).toEqual([{ kind: "dial-failed", peer: "b", reason: "unreachable" }]);
 });
 

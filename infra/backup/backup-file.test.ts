@@ -54,7 +54,7 @@ test.each<[string, string, (lines: string[]) => string[]]>([
   [
     "one character changed",
     "modified",
-    ([first, a, b]) => [first, `A${a?.slice(1)}`.replace(/^AA/, "BA"), b] as string[],
+    ([first, a, b]) => [first, a?.replace(/^./, (old) => (old === "A" ? "B" : "A")), b] as string[],
   ],
 ])("an encrypted file is refused: %s", async (name, why, change) => {
   const path = await written(name, KEY);

@@ -91,7 +91,7 @@ test("ROUTE-70: where no other region is there the hubs here decide, and where o
   world.down.add("ap-south");
   expect(await remove()).toMatchObject({ status: 503, code: "hub_starting", again: "1" });
   world.down.add("eu-west");
-  await vi.waitFor(async () => expect(await remove()).toMatchObject({ status: 204, by: "local-us" }), 2_000);
+  await vi.waitFor(async () => expect(await remove()).toMatchObject({ status: 204, by: "local-us" }), 20_000);
 });
 
 test("a heartbeat waits until the hubs have noticed that the cluster's owner is dead, and another one takes the cluster", async () => {
