@@ -44,6 +44,7 @@ export default defineConfig({
         },
       },
     ],
+    setupFiles: ["test/seeded.test-helper.ts"],
     exclude: ["**/node_modules/**", ".mpreg/**"],
     // One core is left idle by default: on a machine of two that is half of it.
     maxWorkers: "100%",
