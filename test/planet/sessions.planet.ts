@@ -100,6 +100,13 @@ async function usesSession(mpreg: Client): Promise<Client> {
 const connected = (options: Partial<ConnectOptions> = {}): Promise<Client> =>
   usesSession(connect({ edges: [us.url.origin], token, ...options }));
 
+test("a self-hosted edge declines compression", async () => {
+  const socket = new WebSocket(`ws://${us.url.host}/api/session`, { headers: { authorization: `Bearer ${token}` } });
+  onTestFinished(() => socket.close());
+  await once(socket, "open");
+  expect(socket.extensions).toBe("");
+});
+
 test.each(["state&prefix=idle", "clusters"])("cancelled idle watches of kinds=%s free their slots", async (kinds) => {
   const session = await Session.open(us.url.origin, `Bearer ${token}`);
   onTestFinished(() => session?.close());

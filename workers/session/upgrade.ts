@@ -9,6 +9,11 @@ import { SESSION_HEADER, SESSION_ROUTES, SESSION_VERSION, USE_HTTP } from "./pro
 
 /** Handshake headers that the session keeps, because authorization and the rate limit need them for each request. */
 const KEPT_HEADERS = ["authorization", "cf-connecting-ip", "cf-worker"];
+/**
+ * Declines compression, for which Node would pass every frame to another thread and back. workerd then omits the header,
+ * whereas it ignores an empty value. Cloudflare does not document this, so sessions there stay compressed.
+ */
+const UNCOMPRESSED = { "sec-websocket-extensions": "none" };
 
 /** Clients try an upgrade only after seeing this header, so older edges never receive one. */
 export const advertiseSessions: MiddlewareHandler<EdgeEnv> = async (c, next) => {
@@ -34,10 +39,10 @@ export const upgradeToSession: MiddlewareHandler<EdgeEnv> = async (c, next) => {
   const candidates = addressed === null ? hubs.among(broadestFirst(deployment)) : hubs;
   const { hubId, reply } = await candidates.ask({ kind: "health" });
   if (!reply.ok) return sendProblem(c, reply.problem);
+  const isSelfHosted = c.env.clusters !== null;
   try {
     const { webSocket } = await hubs.stub(hubId).fetch(sessionRequest(handshakeOf(c)));
-    // The empty value declines compression, for which Node would pass every frame to another thread and back.
-    const headers = { [REQUEST_ID_HEADER]: caller.requestId, [HUB_HEADER]: hubId, "sec-websocket-extensions": "" };
+    const headers = { [REQUEST_ID_HEADER]: caller.requestId, [HUB_HEADER]: hubId, ...(isSelfHosted && UNCOMPRESSED) };
     if (webSocket) return new Response(null, { status: 101, webSocket, headers });
   } catch (error) {
     telemetry.log("warn", "hub_unreachable", { hub_id: hubId, error: String(error) });

@@ -31,7 +31,8 @@ export class HubObject extends DurableObject<Env> {
   override fetch(): Response {
     const { 0: client, 1: server } = new WebSocketPair();
     this.ctx.acceptWebSocket(server);
-    return new Response(null, { status: 101, webSocket: client });
+    // Like a session, the socket is not compressed.
+    return new Response(null, { status: 101, webSocket: client, headers: { "sec-websocket-extensions": "none" } });
   }
 
   override webSocketMessage(socket: WebSocket, frame: string): void {
