@@ -81,3 +81,10 @@ test("an early alarm re-arms for the remaining time", () => {
   timers.rang();
   expect(fired).toEqual(["hub#1"]);
 });
+
+test("a deadline between two milliseconds is rounded up", () => {
+  const { clocks, timers } = fixture();
+  timers.set("hub", 100.4, 1);
+  timers.replan();
+  expect([...clocks.state.pending]).toMatchObject([{ at: 101 }]);
+});

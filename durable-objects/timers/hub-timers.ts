@@ -59,7 +59,8 @@ export class HubTimers {
   }
 
   #arm(at: Millis): { at: Millis; cancel: () => void } {
-    const cancel = this.#clocks.after(Math.max(0, at - this.#clocks.now()), () => {
+    // The runtime truncates a delay to whole milliseconds, and a timer that fires early would have to be set again.
+    const cancel = this.#clocks.after(Math.max(0, Math.ceil(at - this.#clocks.now())), () => {
       this.#memory = null;
       this.#run();
     });
