@@ -56,3 +56,15 @@ test("a missing or unresponsive disk service does not block writes", async () =>
   for (const disk of [broken, undefined])
     expect(await new FreeSpace({ disk, databaseBytes: () => 0, now: () => 0 }).shortage()).toBeNull();
 });
+
+test("a disk with ample space is probed every two seconds, which still detects a quota", async () => {
+  const { disk, state, room } = fixture();
+  disk.files.set("/ample", 0);
+  await room.shortage();
+  disk.asked = 0;
+  for (; state.now < 2_000; state.now += 100) await room.shortage();
+  expect(disk.asked).toBe(0);
+  disk.files.delete("/probe");
+  disk.free = 0;
+  expect(await room.shortage()).toContain("is full");
+});

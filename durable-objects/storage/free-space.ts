@@ -14,10 +14,14 @@ const MAX_DATABASE_BYTES = 10_000_000_000;
 const FULL_FROM = 0.95 * MAX_DATABASE_BYTES;
 
 const RESERVE = "http://disk/reserve";
+/** The supervisor keeps this file while the disk has gigabytes of free space. */
+const AMPLE = "http://disk/ample";
 const PROBE = "http://disk/probe";
 /** Size of the test write, which is larger than most transactions. */
 const PROBE_BYTES = 262_144;
 const PROBE_INTERVAL_MS: DurationMs = 100;
+/** A probe costs more than a write. With ample space it is still needed, because the supervisor cannot see quotas. */
+const AMPLE_PROBE_INTERVAL_MS: DurationMs = 2_000;
 /** Timeout of the disk probe. It is short because writes wait for the result. */
 const PROBE_TIMEOUT_MS: DurationMs = 1_000;
 
@@ -31,6 +35,7 @@ export class FreeSpace {
   readonly #o: FreeSpaceOptions;
   #probe: Promise<string | null> = Promise.resolve(null);
   #probedAt: Millis = Number.NEGATIVE_INFINITY;
+  #intervalMs = PROBE_INTERVAL_MS;
 
   constructor(options: FreeSpaceOptions) {
     this.#o = options;
@@ -39,7 +44,7 @@ export class FreeSpace {
   /** Returns a description of the storage shortage, or null if none was detected. */
   shortage(): Promise<string | null> {
     const { now } = this.#o;
-    if (now() - this.#probedAt >= PROBE_INTERVAL_MS) {
+    if (now() - this.#probedAt >= this.#intervalMs) {
       this.#probedAt = now();
       this.#probe = this.#measure();
     }
@@ -49,12 +54,15 @@ export class FreeSpace {
   async #measure(): Promise<string | null> {
     const { databaseBytes, disk } = this.#o;
     if (databaseBytes() > FULL_FROM) return "this hub's database is close to its limit of 10 GB";
-    const full = disk && (await withDeadline(PROBE_TIMEOUT_MS, (signal) => isFull(disk, signal)));
-    return full ? "the disk that holds this hub's data is full" : null;
+    const space = disk && (await withDeadline(PROBE_TIMEOUT_MS, (signal) => spaceOn(disk, signal)));
+    this.#intervalMs = space === "ample" ? AMPLE_PROBE_INTERVAL_MS : PROBE_INTERVAL_MS;
+    return space === "none" ? "the disk that holds this hub's data is full" : null;
   }
 }
 
-async function isFull(disk: NonNullable<FreeSpaceOptions["disk"]>, signal: AbortSignal): Promise<boolean> {
+type Space = "none" | "some" | "ample";
+
+async function spaceOn(disk: NonNullable<FreeSpaceOptions["disk"]>, signal: AbortSignal): Promise<Space> {
   const isWritten = async (url: string, body: Uint8Array<ArrayBuffer>): Promise<boolean> => {
     const answer = await disk.fetch(url, { method: "PUT", body, signal });
     await answer.body?.cancel();
@@ -62,13 +70,14 @@ async function isFull(disk: NonNullable<FreeSpaceOptions["disk"]>, signal: Abort
   };
   try {
     const reserve = await disk.fetch(RESERVE, { method: "HEAD", signal });
-    if (reserve.ok && reserve.headers.get("content-length") === "0") return true;
-    if (await isWritten(PROBE, new Uint8Array(PROBE_BYTES))) return false;
+    if (reserve.ok && reserve.headers.get("content-length") === "0") return "none";
+    if (await isWritten(PROBE, new Uint8Array(PROBE_BYTES)))
+      return (await disk.fetch(AMPLE, { method: "HEAD", signal })).ok ? "ample" : "some";
     // Release the reserve immediately, because the hub's next write may not fit.
     if (reserve.ok) await isWritten(RESERVE, new Uint8Array(0));
-    return true;
+    return "none";
   } catch {
     // A failure to reach the disk service does not mean that the disk is full.
-    return false;
+    return "some";
   }
 }

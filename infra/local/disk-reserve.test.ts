@@ -39,6 +39,17 @@ test("the reserve is released when the disk is full, and restored when there is 
   expect(await readdir(stateDir)).toEqual([]);
 });
 
+test("hubs can see whether gigabytes are free", async () => {
+  setFree(5_000);
+  const reserve = new DiskReserve(stateDir, [], (line) => lines.push(line));
+  await reserve.start();
+  expect(await readdir(join(stateDir, "disk"))).toEqual(["ample", "reserve"]);
+  setFree(4_000);
+  await reserve.check();
+  await expect.poll(() => readdir(join(stateDir, "disk"))).toEqual(["reserve"]);
+  await reserve.stop();
+});
+
 test("a planet that starts on a small disk leaves half of it free", async () => {
   setFree(10);
   const reserve = new DiskReserve(stateDir, [], (line) => lines.push(line));

@@ -13,6 +13,8 @@ const RESERVE_BYTES = 8 * MIB;
 const LEAST_FREE = 4 * MIB;
 /** Free space needed, in addition to the reserve, before the disk no longer counts as full. */
 const ENOUGH_FREE = 16 * MIB;
+/** With this much free space, the disk is unlikely to fill within seconds, so hubs probe it less often. */
+const AMPLE_FREE = 4_096 * MIB;
 const POLL_MS = 250;
 /** Database preallocation runs once per this many disk checks. */
 const CHECKS_PER_ROUND = 4;
@@ -35,6 +37,7 @@ export class DiskReserve {
   #timer: NodeJS.Timeout | null = null;
   #checking: Promise<void> = Promise.resolve();
   #isFull = false;
+  #isAmple = false;
 
   /** `databases` lists the directories that contain the hubs' SQLite files. */
   constructor(home: string, databases: readonly string[], log: (line: string) => void) {
@@ -76,6 +79,7 @@ export class DiskReserve {
     let held = await this.#held();
     if (held > 0 && free < LEAST_FREE) await this.#empty();
     else if (held === 0 && free >= this.#bytes + ENOUGH_FREE) await this.#fill();
+    await this.#markAmple(free >= AMPLE_FREE);
     held = await this.#held();
     if (this.#isFull === (held === 0)) return;
     this.#isFull = held === 0;
@@ -95,6 +99,15 @@ export class DiskReserve {
 
   async #preallocate(free: number): Promise<void> {
     this.#preallocates &&= await preallocate(this.#databases, free, ENOUGH_FREE);
+  }
+
+  async #markAmple(isAmple: boolean): Promise<void> {
+    if (isAmple === this.#isAmple) return;
+    this.#isAmple = isAmple;
+    const marker = join(this.#directory, "ample");
+    // A quota can prevent the marker, and then hubs rightly keep probing often.
+    if (isAmple) await writeFile(marker, "", { mode: 0o600 }).catch(() => undefined);
+    else await rm(marker, { force: true });
   }
 
   async #free(): Promise<number> {
