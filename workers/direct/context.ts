@@ -15,7 +15,7 @@ import {
   sendProblem,
   usualHeaders,
 } from "../http/index.ts";
-import { SESSION_HEADER, SESSION_VERSION } from "../session/protocol.ts";
+import { SESSION_HEADER, SESSION_ROUTES, SESSION_VERSION } from "../session/protocol.ts";
 import { count, TRACEPARENT } from "../telemetry/index.ts";
 import { ReusedHeaders } from "./reused-headers.ts";
 
@@ -34,12 +34,8 @@ export interface DirectPath {
   answer(c: DirectContext): Awaitable<Response | null>;
 }
 
-function apiHeaders(url: string): Record<string, string> {
-  return { ...usualHeaders(url), [SESSION_HEADER]: SESSION_VERSION };
-}
-
 const jsonHeaders = (url: string): ReusedHeaders =>
-  new ReusedHeaders({ ...apiHeaders(url), "content-type": "application/json" });
+  new ReusedHeaders({ ...usualHeaders(url), "content-type": "application/json" });
 const OVER_HTTP = jsonHeaders("http:");
 const OVER_TLS = jsonHeaders("https:");
 
@@ -99,7 +95,7 @@ export class DirectContext extends Context<EdgeEnv> {
   succeed(json: string, status: number): Response {
     const headers = this.head.url.startsWith("https:") ? OVER_TLS : OVER_HTTP;
     this.#count(status);
-    return headers.response(json, status, this.#addIds(this.#headers));
+    return headers.response(json, status, this.#addOwn(this.#headers));
   }
 
   refuse(problem: Problem): Response {
@@ -109,7 +105,7 @@ export class DirectContext extends Context<EdgeEnv> {
   /** Completes a response that code of the full path has built. */
   finish(response: Response): Response {
     const { headers, status } = response;
-    const added = this.#addIds(this.#path.isApi ? apiHeaders(this.head.url) : {});
+    const added = this.#addOwn(this.#path.isApi ? { ...usualHeaders(this.head.url) } : {});
     for (const name in added) headers.set(name, added[name] as string);
     this.#count(status);
     return response;
@@ -120,10 +116,11 @@ export class DirectContext extends Context<EdgeEnv> {
     return this.finish(failed(error, this));
   }
 
-  #addIds(headers: Record<string, string>): Record<string, string> {
+  #addOwn(headers: Record<string, string>): Record<string, string> {
     const { requestId, trace } = this.env.caller;
     headers[REQUEST_ID_HEADER] = requestId;
     if (trace) headers[TRACEPARENT] = trace;
+    if (SESSION_ROUTES.test(this.#path.pattern)) headers[SESSION_HEADER] = SESSION_VERSION;
     return headers;
   }
 

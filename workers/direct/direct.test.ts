@@ -217,6 +217,21 @@ const keys = fc
     method,
     body: method === "PUT" ? body : null,
   }));
+const heartbeats = fc.record({
+  path: mostly("c1/heartbeat", "%631/heartbeat", "-/heartbeat", "c1/heartbeat?x=1", "c1/drain").map(
+    (rest) => `/api/clusters/${rest}`,
+  ),
+  method: mostly("PUT", "POST"),
+  body: mostly<string | null>(
+    '{"load":0.5}',
+    null,
+    "",
+    "null",
+    '{"load":2}',
+    '{"load":0,"load":1}',
+    '{"services":{"api":{"healthy":false}}}',
+  ),
+});
 
 const extraHeader = fc.constantFrom<[string, string]>(
   ["x-request-id", "mine"],
@@ -229,6 +244,7 @@ const extraHeader = fc.constantFrom<[string, string]>(
   ["idempotency-key", "once"],
   ["if-match", '"3"'],
   ["if-match", "3"],
+  ["idempotency-key", "x".repeat(300)],
   ["if-none-match", "*"],
   ["x-mpreg-sticky", "ada"],
   ["x-mpreg-strategy", "furthest"],
@@ -248,6 +264,7 @@ test.each<[string, fc.Arbitrary<Sent & { readonly path: string }>]>([
   ["a route", routes],
   ["a proxied request", proxied],
   ["a key", keys],
+  ["a heartbeat", heartbeats],
 ])("%s has the same response, metrics and effects on both paths", async (_, requests) => {
   const [open, closed] = [await loaded(edge()), await loaded(edge(""))];
   let directSuccesses = 0;

@@ -1,12 +1,11 @@
 /** The direct path of reads, writes and deletions of a strong key. It accepts the same requests as that of a session. */
-import { decodeText } from "../../hub-core/common/decode-text.ts";
 import type { Reply } from "../../hub-core/common/problem.ts";
-import { VALUE_BYTES } from "../../hub-core/wire/log.ts";
 import { keysOutside } from "../auth/index.ts";
 import { askGroup } from "../hubs/index.ts";
 import { type KeyRequest, keyRequestOf } from "../session/direct.ts";
 import { etagOf, KEY_PATH, readKey, writeHeadersSchema } from "../state/index.ts";
 import type { DirectContext, DirectPath } from "./context.ts";
+import { readSmallBody } from "./small-body.ts";
 
 export const KEY: DirectPath = { pattern: KEY_PATH, isApi: true, answer };
 
@@ -14,7 +13,8 @@ const WRITE_HEADERS = Object.keys(writeHeadersSchema.shape);
 
 async function answer(c: DirectContext): Promise<Response | null> {
   if (!(await c.authorize(c.head.method === "GET" ? "viewer" : "operator"))) return null;
-  const question = c.req.raw.body === null ? questionOf(c, {}) : await questionWithBody(c);
+  const question =
+    c.req.raw.body === null ? questionOf(c, {}) : await readSmallBody(c, (body) => questionOf(c, { body }));
   if (question === null) return null;
   const outside = keysOutside(c, question.key);
   if (outside) return c.refuse(outside);
@@ -32,20 +32,6 @@ function questionOf({ head, target }: DirectContext, content: { readonly body?: 
     if (value !== null) headers[name] = value;
   }
   return keyRequestOf({ method: head.method, path: target.pathname + target.search, headers, ...content });
-}
-
-async function questionWithBody(c: DirectContext): Promise<KeyRequest | null> {
-  const { req } = c;
-  const { method, headers } = c.head;
-  const isSmall = Number(headers.get("content-length") ?? Infinity) <= VALUE_BYTES && !headers.has("transfer-encoding");
-  if (method !== "PUT" || !isSmall || headers.get("content-type") !== "application/json") return null;
-  const bytes = await req.raw.arrayBuffer();
-  const decoded = decodeText(new Uint8Array(bytes));
-  const question = decoded.ok ? questionOf(c, { body: decoded.text }) : null;
-  // The body can be read only once, but the edge of another region or the full path may need it.
-  if (decoded.ok && question) req.text = () => Promise.resolve(decoded.text);
-  else req.raw = new Request(req.raw, { body: bytes });
-  return question;
 }
 
 function ask(c: DirectContext, question: KeyRequest): Promise<Reply> {

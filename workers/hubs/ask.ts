@@ -4,6 +4,7 @@ import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/h
 import type { HubContext } from "../edge-env.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
+import { knownOwner, rememberOwner } from "./known-owners.ts";
 import { locateHub } from "./locate-hub.ts";
 import { forwardedWithin } from "./patience.ts";
 
@@ -64,7 +65,10 @@ export async function askNearest<K extends RequestKind>(
   question: RequestOf<K>,
   options: AskOptions,
 ): Promise<Asked<K>> {
-  return followed(c, question, await c.env.hubs.ask(question, options.withinMs), options);
+  const first = await c.env.hubs.preferring(knownOwner(question)).ask(question, options.withinMs);
+  const asked = await followed(c, question, first, options);
+  rememberOwner(question, asked);
+  return asked;
 }
 
 /** Asks a specific hub, in this or another region. */

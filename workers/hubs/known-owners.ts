@@ -1,0 +1,21 @@
+/**
+ * Remembers which hub accepted each cluster's last heartbeat. Asking that hub first saves a redirect. An outdated entry
+ * is harmless, because a former owner redirects like any other hub.
+ */
+import type { ClusterId, HubId } from "../../hub-core/common/types.ts";
+import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { Asked } from "./hubs.ts";
+
+const MAX_OWNERS = 10_000;
+const owners = new Map<ClusterId, HubId>();
+
+export function knownOwner(question: HubRequest): HubId | undefined {
+  return question.kind === "cluster-heartbeat" ? owners.get(question.clusterId) : undefined;
+}
+
+export function rememberOwner(question: HubRequest, { hubId, reply }: Asked): void {
+  if (question.kind !== "cluster-heartbeat") return;
+  if (owners.size >= MAX_OWNERS) owners.clear();
+  if (reply.ok) owners.set(question.clusterId, hubId);
+  else owners.delete(question.clusterId);
+}
