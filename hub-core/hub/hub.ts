@@ -93,6 +93,7 @@ export class Hub {
   #linkEvents: LinkEvent[] = [];
   #overlayStale = true;
   #catalogStale = false;
+  #rosterStale = false;
   #clonedAt: Millis | null = null;
 
   constructor(options: HubOptions, now: Millis) {
@@ -358,7 +359,8 @@ export class Hub {
       if (this.#catalogStale) {
         this.#catalogStale = false;
         this.registry.rumorsApplied(ctx);
-        this.agreement.catalogChanged(ctx);
+        if (this.#rosterStale) this.agreement.catalogChanged(ctx);
+        this.#rosterStale = false;
         continue;
       }
       if (!this.#overlayStale) return;
@@ -384,7 +386,11 @@ export class Hub {
         this.metrics.count("federation_clones_detected_total");
         return;
       case "rumor-applied":
-        if (notice.from !== null) this.#catalogStale = true;
+        if (notice.from !== null) {
+          this.#catalogStale = true;
+          // Most rumors carry a cluster's load, which cannot change who votes.
+          this.#rosterStale ||= notice.rumor.body.kind !== "cluster";
+        }
         return passOn(this, notice, ctx);
       default:
         return unreachable(notice);

@@ -23,7 +23,8 @@ function partsOfMetadata({ body }: Rumor): number {
 
 /** Deep equality that includes key order, because metadata is returned in the order in which it was written. */
 function isSame(a: unknown, b: unknown): boolean {
-  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return Object.is(a, b);
+  if (Object.is(a, b)) return true;
+  if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b)) return false;
   const names = Object.keys(a);
   const others = Object.keys(b);
