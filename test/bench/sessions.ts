@@ -38,7 +38,8 @@ interface Workload {
 /** V8 optimises code after thousands of calls. Code that runs once per log entry gets them only from single writes. */
 const WARM_UP: readonly Workload[] = [
   { what: "put", clients: 64, at: "all", measureMs: 4_000 },
-  { what: "put", clients: 1, at: "leader", measureMs: 2_000 },
+  { what: "put", clients: 1, at: "leader", measureMs: 6_000 },
+  { what: "get", clients: 64, at: "all", measureMs: 4_000 },
 ];
 const ON_LOOPBACK: readonly Workload[] = [
   { what: "put", clients: 64, at: "all", measureMs: 1_000 },
@@ -61,7 +62,6 @@ interface Servers {
 interface Contender extends Servers {
   readonly name: string;
   readonly via?: Via;
-  readonly writesOnly?: boolean;
 }
 
 interface Sample extends JobResult {
@@ -74,17 +74,12 @@ const generator = new Generator();
 let etcd: Etcd | null = null;
 let bare: BareGroup | null = null;
 try {
-  // Only the hubs have proxies that add latency.
+  // etcd has no proxies that add latency.
   etcd = rttMs === 0 ? await startEtcd() : null;
-  bare = rttMs === 0 ? await startBareGroup(Number(values["bare-members"])) : null;
-  const all = [
-    ...(etcd ? etcdContenders(etcd) : []),
-    ...(await ownContenders()),
-    ...(bare ? [bareContender(bare)] : []),
-  ];
+  bare = await startBareGroup(Number(values["bare-members"]), rttMs);
+  const all = [...(etcd ? etcdContenders(etcd) : []), ...(await ownContenders()), bareContender(bare)];
   const contenders = all.filter(({ name }) => new RegExp(values.only).test(name));
-  for (const contender of contenders)
-    for (const workload of rttMs === 0 ? WARM_UP : WITH_LATENCY) await sample(contender, workload);
+  for (const contender of contenders) for (const workload of WARM_UP) await sample(contender, workload);
   const rows: Row[] = [];
   for (const workload of rttMs === 0 ? ON_LOOPBACK : WITH_LATENCY) rows.push(...(await compare(contenders, workload)));
   const notes = [
@@ -125,7 +120,7 @@ function etcdContenders({ urls, pids }: Etcd): Contender[] {
 
 function bareContender({ leader, cpuMs }: BareGroup): Contender {
   const urls = { all: [leader, leader, leader], leader: [leader], follower: [] };
-  return { name: `${values["bare-members"]} bare objects`, via: "session", writesOnly: true, urls, cpuMs, token: "" };
+  return { name: `${values["bare-members"]} bare objects`, via: "session", urls, cpuMs, token: "" };
 }
 
 async function ownContenders(): Promise<Contender[]> {
@@ -145,7 +140,7 @@ async function ownContenders(): Promise<Contender[]> {
 }
 
 async function compare(contenders: readonly Contender[], workload: Workload): Promise<Row[]> {
-  const able = contenders.filter(({ writesOnly }) => !writesOnly || workload.what === "put");
+  const able = contenders.filter(({ urls }) => urls[workload.at].length > 0);
   const runs = able.map((contender) => ({ contender, samples: [] as Sample[] }));
   for (let round = 0; round < (values.quick ? 1 : Number(values.rounds)); round++)
     for (const { contender, samples } of runs) samples.push(await sample(contender, workload));

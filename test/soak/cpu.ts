@@ -7,12 +7,14 @@ import { parseArgs } from "node:util";
 import { Random } from "../../hub-core/common/random.ts";
 import { loadTopology } from "../../infra/local/topology.ts";
 import { LocalPlanet } from "../planet/local-planet.ts";
+import { BarePlanet } from "./bare-planet.ts";
 
 const TOPOLOGY = join(import.meta.dirname, "../../infra/topologies/planet.yaml");
 /** V8 optimizes code only after many calls, which would take minutes at the measured rates. */
 const WARM_UP = { seconds: 15, heartbeats: 400, writes: 100 };
 const SETTLE_SECONDS = 5;
-const SECONDS = 10;
+/** Long enough to average out full garbage collections. */
+const SECONDS = 30;
 const REFRESH_SECONDS = 30;
 /** Linux reports CPU time in hundredths of a second. */
 const TICK_MS = 10;
@@ -39,6 +41,7 @@ try {
   idleMs = await measure("idle", 0, heartbeat(0));
   await measure("stale reads, which involve one edge and one hub", 50, staleRead);
   await measure("heartbeats, each with an unrelated load", 50, heartbeat(1));
+  await measureBareHeartbeats(50);
   await measure("writes to the global group", 50, write);
   const total = Number(values.clusters);
   if (total > clusters.length + federation.clusters.length) {
@@ -106,6 +109,21 @@ async function measure(name: string, perSecond: number, send: Send, duration = S
   const each = perSecond === 0 ? "" : ` at ${perSecond}/s, ${eachMs.toFixed(1)} ms each above idle, ${failed} failed`;
   console.log(`${name}: ${(usedMs / seconds / 1_000).toFixed(2)} cores${each}`);
   return usedMs / seconds;
+}
+
+async function measureBareHeartbeats(perSecond: number): Promise<void> {
+  const bare = new BarePlanet();
+  const send: Send = (n) => bare.heartbeat(n % clusters.length, random.float());
+  try {
+    await bare.start(federation, folder);
+    await sendFor(WARM_UP.seconds, WARM_UP.heartbeats, send);
+    const before = bare.cpuMs;
+    const failed = await sendFor(SECONDS, perSecond, send);
+    const eachMs = (bare.cpuMs - before) / (perSecond * SECONDS);
+    console.log(`the same with bare objects: ${eachMs.toFixed(1)} ms each, ${failed} failed`);
+  } finally {
+    await bare.stop();
+  }
 }
 
 /** Returns the number of failed requests. */

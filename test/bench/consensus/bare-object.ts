@@ -1,6 +1,7 @@
 /**
  * The least that a replicated write costs on this runtime. The leader stores a client's frame as one row and passes it
- * on. Each follower stores it and acknowledges it. There are no keys, tokens, elections or audit records.
+ * on. Each follower stores it and acknowledges it. Reads take the same way without the row. There are no keys, tokens,
+ * elections or audit records.
  */
 import { DurableObject } from "cloudflare:workers";
 
@@ -36,7 +37,7 @@ export class HubObject extends DurableObject<Env> {
   }
 
   override webSocketMessage(socket: WebSocket, frame: string): void {
-    this.ctx.storage.sql.exec("INSERT INTO log (entry) VALUES (?)", frame);
+    if (frame.includes('"PUT"')) this.ctx.storage.sql.exec("INSERT INTO log (entry) VALUES (?)", frame);
     if (this.#followers.length === 0) return socket.send(frame.slice(0, frame.indexOf(" ")));
     const index = String(++this.#index);
     this.#uncommitted.set(index, { client: socket, frame, copies: 1 });
