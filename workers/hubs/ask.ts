@@ -4,7 +4,7 @@ import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/h
 import type { HubContext } from "../edge-env.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
-import { knownOwner, rememberOwner } from "./known-owners.ts";
+import { ownerFirst, rememberOwner } from "./known-owners.ts";
 import { locateHub } from "./locate-hub.ts";
 import { forwardedWithin } from "./patience.ts";
 
@@ -65,7 +65,7 @@ export async function askNearest<K extends RequestKind>(
   question: RequestOf<K>,
   options: AskOptions,
 ): Promise<Asked<K>> {
-  const first = await c.env.hubs.preferring(knownOwner(question)).ask(question, options.withinMs);
+  const first = await ownerFirst(c.env.hubs, question).ask(question, options.withinMs);
   const asked = await followed(c, question, first, options);
   rememberOwner(question, asked);
   return asked;

@@ -39,13 +39,6 @@ export class Hubs {
     return new Hubs({ ...this.#o, candidates });
   }
 
-  /** Returns these hubs with `hub` in front, if it is one of them. */
-  preferring(hub: HubId | undefined): Hubs {
-    const { candidates } = this.#o;
-    if (hub === undefined || !candidates.includes(hub, 1)) return this;
-    return this.among([hub, ...candidates.filter((other) => other !== hub)]);
-  }
-
   stub(hub: HubId): HubStub {
     return this.#o.stubOf(hub);
   }

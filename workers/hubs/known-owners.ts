@@ -4,13 +4,15 @@
  */
 import type { ClusterId, HubId } from "../../hub-core/common/types.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
-import type { Asked } from "./hubs.ts";
+import type { Asked, Hubs } from "./hubs.ts";
 
 const MAX_OWNERS = 10_000;
 const owners = new Map<ClusterId, HubId>();
 
-export function knownOwner(question: HubRequest): HubId | undefined {
-  return question.kind === "cluster-heartbeat" ? owners.get(question.clusterId) : undefined;
+export function ownerFirst(hubs: Hubs, question: HubRequest): Hubs {
+  const owner = question.kind === "cluster-heartbeat" ? owners.get(question.clusterId) : undefined;
+  if (owner === undefined || !hubs.candidates.includes(owner)) return hubs;
+  return hubs.among([owner, ...hubs.candidates.filter((hub) => hub !== owner)]);
 }
 
 export function rememberOwner(question: HubRequest, { hubId, reply }: Asked): void {
