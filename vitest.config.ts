@@ -1,3 +1,4 @@
+import { availableParallelism } from "node:os";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
@@ -46,8 +47,8 @@ export default defineConfig({
     ],
     setupFiles: ["test/seeded.test-helper.ts"],
     exclude: ["**/node_modules/**", ".mpreg/**"],
-    // One core is left idle by default: on a machine of two that is half of it.
-    maxWorkers: "100%",
+    // More workers than cores, because tests on the real runtime mostly wait.
+    maxWorkers: availableParallelism() + 1,
     // Simulations are processor time: on a machine that does other things as well they take several times as long.
     testTimeout: 120_000,
     hookTimeout: 60_000,
