@@ -122,7 +122,8 @@ test("ROUTE-69: an unsynced hub never answers 404 and refuses conditional cluste
   expect(ask({ kind: "cluster-register", cluster, onlyIfSynced: true }, 1)).toEqual([503, "hub_starting"]);
   expect(ask({ kind: "cluster-register", cluster, assigned: true }, 1)).toEqual([201, undefined]);
   expect(ask({ kind: "cluster-get", clusterId: "mine" }, 1)).toEqual([200, false]);
-  expect(ask({ kind: "cluster-heartbeat", clusterId: "mine", onlyIfSynced: true }, 1)).toEqual([200, undefined]);
+  expect(ask({ kind: "cluster-heartbeat", clusterId: "mine", onlyIfSynced: true }, 1)).toEqual([503, "hub_starting"]);
+  expect(ask({ kind: "cluster-heartbeat", clusterId: "mine" }, 1)).toEqual([200, undefined]);
   expect(ask({ kind: "cluster-remove", clusterId: "mine", onlyIfSynced: true }, 1)).toEqual([503, "hub_starting"]);
   const later = PATIENCE_MS;
   expect(ask({ kind: "cluster-get", clusterId: "mine" }, later)).toEqual([200, undefined]);

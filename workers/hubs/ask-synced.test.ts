@@ -153,3 +153,24 @@ test("after another region timed out, a hub here that has caught up meanwhile an
   const heartbeat = { method: "PUT", json: { load: 0.5 } };
   expect(await answerOf("/api/clusters/c/heartbeat", heartbeat)).toMatchObject({ status: 200, by: "local-us" });
 });
+
+test("ROUTE-70: while all regions start, a hub here takes a heartbeat", async () => {
+  world.says = (_, question) =>
+    "onlyIfSynced" in question && question.onlyIfSynced ? starting : answered({ ttl_ms: null });
+  expect(await answerOf("/api/clusters/early/heartbeat", { method: "PUT" })).toMatchObject({
+    status: 200,
+    by: "local-us",
+  });
+});
+
+test.each(["local-eu", "regional-us"])(
+  "a write for a cluster of %s, which has just left, waits for the next owner",
+  async (left) => {
+    world.says = (hub) => {
+      if (hub === left) return refused(503, "hub_left", "gone");
+      if (hub === "regional-eu") return answered(null, 204);
+      return refused(421, "redirect", "", { hub_id: askedIn([left]) < 2 ? left : "regional-eu", region: "eu-west" });
+    };
+    expect(await answerOf("/api/clusters/c", { method: "DELETE" })).toMatchObject({ status: 204, by: "regional-eu" });
+  },
+);

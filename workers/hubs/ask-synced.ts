@@ -57,8 +57,8 @@ async function askOnce<K extends RequestKind>(
       ? await otherRegions.ask(c, question, { ...options, mayRepeat, isStartingHere: isRefused })
       : UNASKED;
   if (there.answer) return answeredBy(c, there.answer);
-  // Accept an unsynced hub if no other region will know more. A registration is self-contained, so it never waits.
-  const isUpToUs = !there.isStarting || question.kind === "cluster-register";
+  // Accept an unsynced hub if no other region will know more. Registrations and heartbeats never wait for one.
+  const isUpToUs = !there.isStarting || HARMLESS.has(question.kind);
   const isConditional = "onlyIfSynced" in question && question.onlyIfSynced === true;
   const mayDecide = isRefused && isConditional && isUpToUs && handover.passed.length === 0;
   return answeredBy(c, mayDecide ? await askNearest<K>(c, { ...question, onlyIfSynced: false }, options) : here);

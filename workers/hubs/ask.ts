@@ -102,9 +102,17 @@ async function followed<K extends RequestKind>(
     const target = redirectOf(asked.reply);
     if (target === null) return asked;
     if (redirects > MAX_REDIRECTS) return unsettled(target);
-    if (!deployment.hosted.includes(target)) return askElsewhere(c, target, redirects, options);
-    asked = await hubs.askAt(target, sentOn(question, redirects), options.withinMs);
+    if (!deployment.hosted.includes(target)) return markLeftOwner(await askElsewhere<K>(c, target, redirects, options));
+    asked = markLeftOwner(await hubs.askAt(target, sentOn(question, redirects), options.withinMs));
   }
+}
+
+/** A redirect to a hub that has just left is worth a retry, because the record of its successor is on the way. */
+function markLeftOwner<K extends RequestKind>(asked: Asked<K>): Asked<K> {
+  const { hubId, reply } = asked;
+  if (reply.ok || reply.problem.code !== "hub_left") return asked;
+  const { status, code, detail, extra } = reply.problem;
+  return { hubId, reply: refused(status, code, detail, { ...extra, changing_owner: true }) };
 }
 
 /** Asks all hubs of the region after a 404, for data that only one of them has. */

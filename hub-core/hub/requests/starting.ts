@@ -22,13 +22,12 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
   "state-conflicts",
   "audit-list",
 ]);
-/** These requests only report the state of a cluster, so any hub may accept them. */
-const HARMLESS: ReadonlySet<Request["kind"]> = new Set(["cluster-heartbeat", "cluster-check"]);
 
 /** Rejects a conditional cluster write, because another hub may own the cluster by now. Returns null to proceed. */
 export function refusalWhileStarting(self: HubId, request: Request): Reply | null {
   const isConditional = "onlyIfSynced" in request && request.onlyIfSynced === true;
-  return isConditional && !HARMLESS.has(request.kind) ? starting(self, "Nothing was changed.") : null;
+  // A request for a health check carries nothing that could be lost.
+  return isConditional && request.kind !== "cluster-check" ? starting(self, "Nothing was changed.") : null;
 }
 
 /** Marks a successful `reply` as unsynced, and replaces a 404 with 503 `hub_starting`. */
