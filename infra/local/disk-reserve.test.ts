@@ -39,6 +39,17 @@ test("the reserve is released when the disk is full, and restored when there is 
   expect(await readdir(stateDir)).toEqual([]);
 });
 
+test.each([
+  [0, true],
+  [100, false],
+])("with %i MiB free, a failed start blames the disk: %s", async (mib, isBlamed) => {
+  setFree(mib);
+  const reserve = new DiskReserve(stateDir, [], () => undefined);
+  await reserve.start();
+  await reserve.stop();
+  expect(String(reserve.explain(new Error("the runtime ended"))).includes("free at least 24 MiB")).toBe(isBlamed);
+});
+
 test("hubs can see whether gigabytes are free", async () => {
   setFree(5_000);
   const reserve = new DiskReserve(stateDir, [], (line) => lines.push(line));

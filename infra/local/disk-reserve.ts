@@ -4,7 +4,7 @@
  */
 import { open, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { makeDirectory } from "./files.ts";
+import { makeDirectory, UnusablePath } from "./files.ts";
 import { giveBack, preallocate } from "./preallocated.ts";
 
 const MIB = 1_048_576;
@@ -71,6 +71,15 @@ export class DiskReserve {
     await this.#checking;
     await rm(this.#directory, { recursive: true, force: true });
     await giveBack(this.#databases);
+  }
+
+  /** Names a full disk as the likely cause of a failed start, because the runtime could not even log it. */
+  explain(error: unknown): unknown {
+    if (!this.#isFull || !(error instanceof Error)) return error;
+    const needed = (RESERVE_BYTES + ENOUGH_FREE) / MIB;
+    return new UnusablePath(
+      `${error.message}. The disk of ${this.#directory} is full: free at least ${needed} MiB, and start again`,
+    );
   }
 
   async check(): Promise<void> {

@@ -210,7 +210,7 @@ class Launch {
         );
     } catch (error) {
       await stop();
-      throw error;
+      throw this.#reserve.explain(error);
     }
     await this.#writing;
     if (!this.#state) throw new Error("the planet was stopped while it started");
