@@ -19,6 +19,7 @@ export function tooManyRequests(
 ): Awaitable<Problem | null> {
   if (handover !== FROM_CLIENT) return null;
   const refusal = clientRefusal(headers, deployment.federation.settings.limits, env.CLIENT_RATE);
+  if (refusal === null) return null;
   return andThen(
     refusal,
     (problem) => problem && isFromHub(headers, path, env, deployment).then((isHub) => (isHub ? null : problem)),

@@ -1,31 +1,27 @@
 /** Builds the dependencies of the route handlers for one request. */
-import type { Env } from "../durable-objects/deployment/index.ts";
-import type { Coordinates, HubId, Millis } from "../hub-core/common/types.ts";
+import type { Coordinates, HubId } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
 import type { Position } from "../hub-core/routing/index.ts";
 import type { SendReport } from "./doubts/doubts.ts";
 import { reportToOwner } from "./doubts/report-to-owner.ts";
 import type { EdgeBindings, Reporter } from "./edge-env.ts";
-import { Hubs, nearestFirst, onBehalfOf, type StubOf } from "./hubs/index.ts";
+import { Hubs, nearestFirst, onBehalfOf } from "./hubs/index.ts";
 import type { Isolate } from "./isolate.ts";
-import { clientPosition, coordinatesOf } from "./position/index.ts";
-import type { HubClient } from "./sync/index.ts";
-import type { Telemetry } from "./telemetry/index.ts";
-
-export interface RequestScope {
-  readonly env: Env;
-  readonly isolate: Isolate;
-  readonly ctx: ExecutionContext;
-  readonly startedAt: Millis;
-  readonly caller: Caller;
-  readonly telemetry: Telemetry;
-  readonly stubOf: StubOf;
-  readonly hubClient: HubClient;
-}
+import { clientPosition, coordinatesOf, networkPosition } from "./position/index.ts";
+import type { RequestScope } from "./request-scope.ts";
 
 interface Arrival extends Pick<EdgeBindings, "addressed" | "handover"> {
   /** The client's position, or a function that determines it on first use. */
   readonly network: Position | (() => Position);
+}
+
+/** Geolocates the client of an HTTP request. `forwarded` is its position according to the previous edge. */
+export function networkOf(
+  request: Request,
+  { deployment, findPlace }: Isolate,
+  forwarded: Coordinates | null,
+): Position {
+  return networkPosition({ cf: request.cf ?? null, forwarded, region: deployment.region }, findPlace);
 }
 
 export function bindingsOf(scope: RequestScope, arrival: Arrival, search: string): EdgeBindings {
@@ -33,7 +29,7 @@ export function bindingsOf(scope: RequestScope, arrival: Arrival, search: string
 }
 
 /**
- * Creates `hubs` and `network` on first use, because most route requests need neither. This is a class because V8
+ * Creates `hubs`, `network` and `reporter` on use, because most requests need few of them. This is a class because V8
  * allocates the getters of an object literal in the old generation, where they keep the whole request alive.
  */
 class Bindings implements EdgeBindings {
@@ -46,7 +42,6 @@ class Bindings implements EdgeBindings {
   readonly handovers: EdgeBindings["handovers"];
   readonly otherRegions: EdgeBindings["otherRegions"];
   readonly catalogFeeds: EdgeBindings["catalogFeeds"];
-  readonly reporter: EdgeBindings["reporter"];
   readonly findPlace: EdgeBindings["findPlace"];
   readonly assets: EdgeBindings["assets"];
   readonly clusters: EdgeBindings["clusters"];
@@ -61,7 +56,7 @@ class Bindings implements EdgeBindings {
   #hubs: Hubs | null = null;
 
   constructor(scope: RequestScope, { addressed, handover, network }: Arrival, search: string) {
-    const { env, isolate, caller, telemetry, hubClient } = scope;
+    const { env, isolate, caller, telemetry } = scope;
     this.#scope = scope;
     this.#search = search;
     this.#network = network;
@@ -78,10 +73,13 @@ class Bindings implements EdgeBindings {
     this.peerKeys = isolate.peerKeys;
     this.assets = env.ASSETS ?? null;
     this.clusters = env.CLUSTERS ?? null;
-    this.reporter = reporterOf(isolate, hubClient, telemetry);
-    this.decider = (question) => isolate.router.decide(question, hubClient);
-    this.mirrored = () => isolate.sync.loaded(hubClient);
+    this.decider = (question) => isolate.router.decide(question, scope);
+    this.mirrored = () => isolate.sync.loaded(scope);
     this.revokedKeys = () => isolate.sync.revoked;
+  }
+
+  get reporter(): Reporter {
+    return reporterOf(this.#scope);
   }
 
   get network(): Position {
@@ -107,11 +105,8 @@ class Bindings implements EdgeBindings {
   }
 }
 
-function reporterOf(
-  { deployment, doubts, peerKeys, sync }: Isolate,
-  { hubs, keep }: HubClient,
-  telemetry: Telemetry,
-): Reporter {
+function reporterOf({ isolate, hubs, keep, telemetry }: RequestScope): Reporter {
+  const { deployment, doubts, peerKeys, sync } = isolate;
   return {
     unreachable: (cluster, owner) => {
       const send: SendReport = (to, clusters) => reportToOwner(to, clusters, { deployment, hubs, peerKeys, telemetry });

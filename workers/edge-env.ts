@@ -55,7 +55,7 @@ export interface RoutingAccess extends HubAccess {
 
 /**
  * Route handlers receive all of this. The functions that they call take only the part that they use. A spread does not
- * copy `hubs` and `network`, because they are getters.
+ * copy `hubs`, `network` and `reporter`, because they are getters.
  */
 export interface EdgeBindings extends RoutingAccess {
   /** The mirror that `decider` uses, for DNS. Null if no hub has sent one. */

@@ -10,8 +10,8 @@ import { tooManyRequests } from "./admission.ts";
 import { app } from "./app.ts";
 import { anyone, refuseRemoteWhenAuthIsOff } from "./auth/index.ts";
 import { type Awaitable, andThen } from "./awaitable.ts";
-import { bindingsOf, type RequestScope } from "./bindings.ts";
-import { type Incoming, serve } from "./direct/index.ts";
+import { bindingsOf, networkOf } from "./bindings.ts";
+import { type Incoming, serve, serveAtOnce } from "./direct/index.ts";
 import type { EdgeBindings } from "./edge-env.ts";
 import {
   DEFECT,
@@ -35,13 +35,13 @@ import {
   Hubs,
   locateHub,
   namespaceStubs,
-  type StubOf,
 } from "./hubs/index.ts";
-import { type Isolate, isolateOf } from "./isolate.ts";
-import { networkPosition } from "./position/index.ts";
-import type { HubClient } from "./sync/index.ts";
+import type { Isolate } from "./isolate.ts";
+import { HttpScope, type RequestScope } from "./request-scope.ts";
 import { continued, count, telemetryOf } from "./telemetry/index.ts";
 import { hasTicket, redeemed, ticketOf } from "./tickets/index.ts";
+
+type Address = ReturnType<typeof addressOf>;
 
 /** workerd builds the request URL from `Host` without validating it. RFC 9112 §3.2 requires a 400 response. */
 const INVALID_HOST = invalid([{ path: "header.host", message: "expected a host name or an IP address, and a port" }]);
@@ -53,7 +53,7 @@ export function handle(request: Request, env: Env, ctx: ExecutionContext): Await
   let scope: RequestScope | undefined;
   const failed = (error: unknown): Response => reported(failure(error, head, env, caller), incoming, scope);
   try {
-    scope = scopeOf(env, ctx, caller);
+    scope = new HttpScope(env, ctx, caller);
     const answer = admit(incoming, scope);
     if (answer instanceof Promise) return answer.then((response) => reported(response, incoming, scope), failed);
     return reported(answer, incoming, scope);
@@ -68,7 +68,7 @@ export function handle(request: Request, env: Env, ctx: ExecutionContext): Await
  */
 function reported(response: Response, { head, target }: Incoming, scope: RequestScope | undefined): Response {
   const isPeerTraffic = target.pathname.startsWith("/peer/") && (response.ok || head.headers.has(DEPTH_HEADER));
-  if (!isPeerTraffic) scope?.isolate.sync.reportSoon(scope.hubClient);
+  if (!isPeerTraffic) scope?.isolate.sync.reportSoon(scope);
   return response;
 }
 
@@ -89,32 +89,32 @@ function failure(error: unknown, { url }: RequestHead, env: Env, caller: Caller)
   return refusal(caller, DEFECT);
 }
 
-function scopeOf(env: Env, ctx: ExecutionContext, caller: Caller): RequestScope {
-  const isolate = isolateOf(env);
-  const telemetry = telemetryOf(env, caller, isolate.deployment.federation.settings.monitoring.logLevel);
-  const stubOf = stubsFor(env, isolate, ctx);
-  const hubClient: HubClient = {
-    hubs: new Hubs({ candidates: isolate.widest, stubOf, telemetry }),
-    keep: (work) => ctx.waitUntil(work),
-  };
-  return { env, isolate, ctx, startedAt: Date.now(), caller, telemetry, stubOf, hubClient };
-}
-
 /** Checks the host and the client's rate, and then dispatches the request. */
 function admit(incoming: Incoming, scope: RequestScope): Awaitable<Response> {
   const { request, head, target } = incoming;
-  const { env, isolate, startedAt, caller, telemetry } = scope;
-  const refuse = (problem: Problem): Response => {
-    count(telemetry, caller, { method: head.method, route: "none", status: problem.status, startedAt });
-    return refusal(caller, problem);
-  };
-  if (!hasValidHost(head.url)) return refuse(INVALID_HOST);
+  if (!hasValidHost(head.url)) return refuseEarly(INVALID_HOST, head, scope);
   const address = addressOf(target.pathname);
-  const forwarding = address.hub === null ? FROM_CLIENT : isolate.handovers.read(request.headers, address.hub);
-  return andThen(forwarding, (handover) => {
-    const tooMany = tooManyRequests(head.headers, address.path, env, isolate.deployment, handover);
-    return andThen(tooMany, (problem) => (problem ? refuse(problem) : dispatch(incoming, address, handover, scope)));
-  });
+  if (address.hub === null) return limitRate(incoming, address, FROM_CLIENT, scope);
+  const forwarding = scope.isolate.handovers.read(request.headers, address.hub);
+  return andThen(forwarding, (handover) => limitRate(incoming, address, handover, scope));
+}
+
+function limitRate(incoming: Incoming, address: Address, handover: Handover, scope: RequestScope): Awaitable<Response> {
+  const { head } = incoming;
+  const tooMany = tooManyRequests(head.headers, address.path, scope.env, scope.isolate.deployment, handover);
+  if (tooMany === null) return dispatch(incoming, address, handover, scope);
+  return andThen(tooMany, (problem) =>
+    problem ? refuseEarly(problem, head, scope) : dispatch(incoming, address, handover, scope),
+  );
+}
+
+function refuseEarly(
+  problem: Problem,
+  { method }: RequestHead,
+  { telemetry, caller, startedAt }: RequestScope,
+): Response {
+  count(telemetry, caller, { method, route: "none", status: problem.status, startedAt });
+  return refusal(caller, problem);
 }
 
 /** Most requests have the origin of the previous one, which need not be parsed again. */
@@ -129,27 +129,22 @@ function hasValidHost(url: string): boolean {
 
 function dispatch(
   incoming: Incoming,
-  { hub, path }: ReturnType<typeof addressOf>,
+  { hub, path }: Address,
   handover: Handover,
   scope: RequestScope,
 ): Awaitable<Response> {
   const { request, head, target } = incoming;
   const { env, isolate, ctx } = scope;
-  const { region, hosted } = isolate.deployment;
-  const network = (): Position =>
-    networkPosition({ cf: request.cf ?? null, forwarded: handover.client, region }, isolate.findPlace);
+  const isTicket = hasTicket(target.search);
+  const answer = hub === null && !isTicket ? serveAtOnce(incoming, scope) : null;
+  if (answer) return answer;
+  const network = (): Position => networkOf(request, isolate, handover.client);
   const bindings = bindingsOf(scope, { addressed: hub, handover, network }, target.search);
   const addressed = hub === null ? request : new Request(withPath(head.url, path), request);
-  if (hasTicket(target.search)) return answerTicket(addressed, env, isolate, bindings, ctx);
+  if (isTicket) return answerTicket(addressed, env, isolate, bindings, ctx);
   if (hub === null) return serve(incoming, bindings, ctx);
-  return hosted.includes(hub) ? app.fetch(addressed, bindings, ctx) : elsewhere(addressed, hub, env, isolate, bindings);
-}
-
-/** Creates stubs for this request. Workers cannot share stubs between requests. */
-function stubsFor({ HUB }: Env, { deployment, calls, arrivals, router }: Isolate, ctx: ExecutionContext): StubOf {
-  const keep = (call: Promise<unknown>): void => ctx.waitUntil(call);
-  const stubOf = namespaceStubs(HUB, deployment.region);
-  return arrivals.through(router.writes.noted(calls.through(stubOf, keep)), keep);
+  const isHosted = isolate.deployment.hosted.includes(hub);
+  return isHosted ? app.fetch(addressed, bindings, ctx) : elsewhere(addressed, hub, env, isolate, bindings);
 }
 
 /**

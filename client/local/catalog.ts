@@ -5,7 +5,7 @@ import type { Problem } from "../../hub-core/common/problem.ts";
 import { Random } from "../../hub-core/common/random.ts";
 import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/common/types.ts";
 import { SliceCopy } from "../../hub-core/mirror/index.ts";
-import { onItsSide, type Position, partOf, Router } from "../../hub-core/routing/index.ts";
+import { onItsSide, type Position, partOf, type RouteAnswer, Router } from "../../hub-core/routing/index.ts";
 import type { Slice, SliceRequest } from "../../workers/slices/index.ts";
 import { ProblemError } from "../errors.ts";
 import type { Decision } from "../typed.ts";
@@ -68,7 +68,7 @@ export class LocalCatalog {
     const edgeNow = this.#answeredAt + Math.max(0, now - this.askedAt);
     const reply = this.#router.route(asked, edgeNow, this.#answeredAt - data_age_ms);
     if (!reply.ok) return errorOf(reply.problem, catalog_version);
-    const decision = Object.assign(reply.value, { catalog_version, synced: true }) as Decision;
+    const decision = Object.assign(reply.value, ownCopies(reply.value), { catalog_version, synced: true }) as Decision;
     const label = place?.label ?? question.position?.place;
     if (label) decision.position.place = label;
     if (place?.others.length) decision.position.other_places = [...place.others];
@@ -77,6 +77,18 @@ export class LocalCatalog {
       decision.explain = { candidates: decision.explain.candidates, rules: [...decision.explain.rules] };
     return decision;
   }
+}
+
+/** The router shares these parts between decisions, and the caller may change what it receives. */
+function ownCopies({ chosen, alternatives, path, selection, spilled }: RouteAnswer): Partial<RouteAnswer> {
+  const { equals } = selection;
+  return {
+    chosen: { ...chosen },
+    alternatives: alternatives.map((target) => ({ ...target })),
+    path: [...path],
+    selection: { ...selection, ...(equals && { equals: { ...equals, clusters: [...equals.clusters] } }) },
+    ...(spilled && { spilled: { ...spilled } }),
+  };
 }
 
 function errorOf({ status, code, detail, extra = {} }: Problem, catalog_version: number): ProblemError {

@@ -13,6 +13,7 @@ export {
   type RoutingRequest,
   STRATEGIES,
 } from "./question.ts";
-export { type RouteAnswer, Router, type RouteTarget, type RoutingAnswers, type Share } from "./router.ts";
+export { type RouteAnswer, Router, type RoutingAnswers, type Share } from "./router.ts";
 export { SELECTED_BY } from "./selection.ts";
 export { onItsSide, partOf } from "./splits.ts";
+export type { RouteTarget } from "./targets.ts";

@@ -1,9 +1,8 @@
 /** Answers routing requests from the current catalog with a cluster, a path through the hubs and the reason. */
 import type { CatalogView } from "../common/catalog-view.ts";
-import { isHttp } from "../common/endpoint-address.ts";
 import type { Metrics } from "../common/metrics.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
-import { hash32, type Random } from "../common/random.ts";
+import type { Random } from "../common/random.ts";
 import {
   type ClusterId,
   type DurationMs,
@@ -13,14 +12,15 @@ import {
   unreachable,
 } from "../common/types.ts";
 import type { LimitsConfig } from "../config/hub-config.ts";
+import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
 import { asOf } from "./data-age.ts";
-import { type Decision, decide, scoreAt } from "./decide.ts";
+import { type Decision, decide } from "./decide.ts";
 import { pathTo } from "./dijkstra.ts";
 import type { Explanation } from "./explain.ts";
 import { hubIdsOf } from "./hub-graph.ts";
-import { slotAt, sourceAt } from "./latency-column.ts";
-import type { LatencyModel, LatencySource } from "./latency-model.ts";
+import { slotAt } from "./latency-column.ts";
+import type { LatencyModel } from "./latency-model.ts";
 import type { LatencyReport } from "./latency-report.ts";
 import { answerPaths, answerTopology, type PathsAnswer, type TopologyAnswer } from "./paths.ts";
 import { positionOf } from "./position-of.ts";
@@ -30,23 +30,14 @@ import { type Selection, selectionOf } from "./selection.ts";
 import { sharesOf } from "./shares.ts";
 import type { SpillReason } from "./spill.ts";
 import { type SplitAnswer, splitOf } from "./splits.ts";
+import { hasOneTarget, type RouteTarget, targetOf } from "./targets.ts";
 
 /** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
 const SHORTER_PART = 0.8;
 const SHORTER_MS = 2;
-
-export interface RouteTarget {
-  readonly cluster_id: string;
-  readonly hub_id: HubId;
-  readonly region: string;
-  /** Null when the cluster has registered no endpoint. */
-  readonly url: string | null;
-  /** The cluster's non-HTTP endpoints. Set only if it also has an HTTP endpoint, which is then in `url`. */
-  readonly other_urls?: readonly string[];
-  readonly expected_latency_ms: number;
-  readonly latency_source: LatencySource;
-  readonly score: number;
-}
+/** Bounds of the cached outcomes. An edge also keeps their JSON text. */
+const MAX_OUTCOMES = 512;
+const MAX_CACHED_TARGETS = 2_048;
 
 export interface RouteAnswer {
   readonly decision_id: string;
@@ -67,6 +58,10 @@ export interface RouteAnswer {
   readonly split?: SplitAnswer;
   readonly explain?: Explanation;
 }
+
+/** The part of an answer that many decisions share. Callers must not change it. */
+type Outcome = Pick<RouteAnswer, "chosen" | "alternatives" | "path" | "path_latency_ms" | "selection" | "spilled">;
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 export interface RoutingAnswers {
   /** `synced` is false while the hub has not caught up with the others since its start. */
@@ -100,6 +95,7 @@ export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-re
 export class Router {
   readonly #options: RouterOptions;
   readonly #tables: RoutingTables;
+  readonly #outcomes = new BoundedCache<Outcome>(MAX_OUTCOMES, MAX_CACHED_TARGETS);
 
   constructor(options: RouterOptions) {
     this.#options = options;
@@ -167,15 +163,11 @@ export class Router {
         },
       );
     }
-    const [chosen, ...alternatives] = decision.ranked.map((row) => target(basis, question.sticky ?? decisionId, row));
-    if (!chosen) throw new Error("invariant broken: a decision names a cluster");
+    const outcome = this.#outcome(basis, decision, question.position, question.sticky, decisionId);
+    const { chosen, alternatives, path, path_latency_ms, selection, spilled } = outcome;
     const { latitude, longitude, source } = question.position;
     this.#options.metrics.count("routing_decisions_total", 1, { outcome: "chosen", source: chosen.latency_source });
-    const { path, path_latency_ms } = this.#pathTo(
-      this.#lastHub(basis, decision.ranked[0] as number),
-      question.position,
-    );
-    return answered({
+    const answer: Writable<RouteAnswer> = {
       decision_id: decisionId,
       service: question.service,
       chosen,
@@ -185,11 +177,12 @@ export class Router {
       catalog_version: catalog.version,
       data_age_ms: age,
       position: { latitude, longitude, source },
-      selection: selectionOf(basis.table, decision),
-      ...(decision.spilled ? { spilled: spilledOf(basis, decision.spilled) } : {}),
-      ...(question.side ? { split: splitOf(question.side, !isAlone) } : {}),
-      ...(question.explain ? { explain: this.#tables.explanation(basis, decision.equal) } : {}),
-    });
+      selection,
+    };
+    if (spilled) answer.spilled = spilled;
+    if (question.side) answer.split = splitOf(question.side, !isAlone);
+    if (question.explain) answer.explain = this.#tables.explanation(basis, decision.equal);
+    return answered(answer);
   }
 
   /**
@@ -219,14 +212,39 @@ export class Router {
     });
   }
 
+  /** Returns the same object for equal decisions, unless a cluster has several endpoints. Its `chosen` is then frozen. */
+  #outcome(basis: Basis, decision: Decision, position: Position, sticky: string | null, decisionId: string): Outcome {
+    const { ranked, by, spilled } = decision;
+    const first = ranked[0] as number;
+    const reason = spilled ? `${by}/${spilled.from}/${spilled.because}` : by;
+    const key = `${basis.id}/${first}/${ranked.length}/${sticky === null ? 0 : 1}${reason}`;
+    const cached = this.#outcomes.get(key);
+    if (cached) return cached;
+    const [chosen, ...alternatives] = ranked.map((row) => targetOf(basis, sticky ?? decisionId, row));
+    if (!chosen) throw new Error("invariant broken: a decision names a cluster");
+    const outcome = {
+      chosen,
+      alternatives,
+      ...this.#pathTo(this.#lastHub(basis, first), position),
+      selection: selectionOf(basis.table, decision),
+      ...(spilled && { spilled: spilledOf(basis, spilled) }),
+    };
+    if (ranked.every((row) => hasOneTarget(basis, row))) {
+      Object.freeze(chosen);
+      this.#outcomes.set(key, outcome, ranked.length);
+    }
+    return outcome;
+  }
+
   /**
    * Returns when the chosen cluster's record was last known to be current. Without a choice, uses the stalest
    * candidate.
    */
   #asOf({ table }: Basis, chosen: number | null, heardAt: Millis): Millis {
     const { catalog, self } = this.#options;
-    const rests = chosen === null ? table.candidates : table.candidates.slice(chosen, chosen + 1);
-    return rests.reduce((at, { cluster }) => Math.min(at, asOf(catalog, self, cluster, heardAt)), heardAt);
+    const candidate = chosen === null ? undefined : table.candidates[chosen];
+    if (candidate) return asOf(catalog, self, candidate.cluster, heardAt);
+    return table.candidates.reduce((at, { cluster }) => Math.min(at, asOf(catalog, self, cluster, heardAt)), heardAt);
   }
 
   /**
@@ -263,44 +281,6 @@ function spilledOf(
   { from, because }: NonNullable<Decision["spilled"]>,
 ): RouteAnswer["spilled"] & object {
   return { from: (table.candidates[from] as CandidateTable["candidates"][number]).cluster.record.clusterId, because };
-}
-
-function target({ table, latency, strategy }: Basis, key: string, row: number): RouteTarget {
-  const { cluster } = table.candidates[row] as CandidateTable["candidates"][number];
-  const slot = slotAt(table, latency, row);
-  const { endpoints } = cluster.record;
-  // If a cluster has both HTTP and other endpoints, choose `url` among the HTTP ones, because the proxy and HTTP
-  // clients rely on it.
-  const isMixed = endpoints.length > 1 && endpoints.some(speaksHttp) && !endpoints.every(speaksHttp);
-  const ranked = {
-    cluster_id: cluster.record.clusterId,
-    hub_id: cluster.owner,
-    region: cluster.record.region,
-    url: endpointUrl(isMixed ? endpoints.filter(speaksHttp) : endpoints, key),
-    expected_latency_ms: latency.expected[slot] as number,
-    latency_source: sourceAt(latency, slot),
-    score: scoreAt(table, latency, strategy, row),
-  };
-  return isMixed ? { ...ranked, other_urls: endpoints.map(({ url }) => url).filter((url) => !isHttp(url)) } : ranked;
-}
-
-const speaksHttp = ({ url }: { readonly url: string }): boolean => isHttp(url);
-
-/** Picks an endpoint by weighted rendezvous hashing of `key`. Endpoints with weight 0 are a last resort. */
-function endpointUrl(
-  endpoints: readonly { readonly url: string; readonly weight: number }[],
-  key: string,
-): string | null {
-  if (endpoints.length < 2) return endpoints[0]?.url ?? null;
-  let chosen: string | null = null;
-  let least = Infinity;
-  for (const { url, weight } of endpoints) {
-    const draw = -Math.log((hash32(url, hash32(key)) + 0.5) / 0x1_0000_0000) / Math.max(weight, 1e-12);
-    if (draw >= least) continue;
-    least = draw;
-    chosen = url;
-  }
-  return chosen;
 }
 
 function hex(value: number): string {

@@ -16,7 +16,7 @@ import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
 import { buildLatencyColumn, columnKey, type LatencyColumn, vantageKey } from "./latency-column.ts";
 import { type ClientVantage, LatencyModel, type Site } from "./latency-model.ts";
 import type { Position, RouteQuestion, Strategy } from "./question.ts";
-import { constraintsKey, evaluateRules } from "./rules.ts";
+import { constraintsKey, evaluateRules, type Verdicts } from "./rules.ts";
 import { ServiceTable } from "./service-table.ts";
 
 /** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
@@ -33,6 +33,14 @@ export interface Basis extends DecisionInputs {
   readonly ranking: Ranking;
   /** Identifies the ranking among all that this router has computed. */
   readonly id: number;
+}
+
+interface Latest {
+  readonly question: RouteQuestion;
+  /** The catalog's version. */
+  readonly version: number;
+  readonly model: LatencyModel;
+  readonly basis: Basis;
 }
 
 type Cached =
@@ -54,6 +62,7 @@ export class RoutingTables {
   readonly #cache: BoundedCache<Cached>;
   readonly #explanations = new BoundedCache<Explanation>(MAX_EXPLANATIONS, MAX_EXPLAINED_ROWS);
   readonly #sites = new Map<string, Site>();
+  #latest: Latest | null = null;
   #model: LatencyModel | null = null;
   #modelVersion = -1;
   #revisions = 0;
@@ -115,18 +124,28 @@ export class RoutingTables {
 
   /** Returns the candidates and their ranking for a request, or null if no cluster offers the service. */
   basis(question: RouteQuestion, now: Millis): Basis | null {
+    const { version } = this.#view;
+    const model = this.model();
+    const latest = this.#latest;
+    // A busy client repeats its question, and comparing two questions is much cheaper than building a cache key.
+    if (latest?.version === version && latest.model === model && isRankedAlike(latest.question, question))
+      if (isValid(latest.basis.verdicts, now)) return latest.basis;
+    const basis = this.#cachedBasis(question, model, now);
+    this.#latest = basis && { question, version, model, basis };
+    return basis;
+  }
+
+  #cachedBasis(question: RouteQuestion, model: LatencyModel, now: Millis): Basis | null {
     const { service, position, strategy, limit } = question;
     const source = this.table(service);
     const table = source.current();
     if (table === null) return null;
-    const model = this.model();
     const breadth = breadthOf(limit);
     const key = `basis/${service}/${strategy}/${breadth}/${columnKey(position, strategy)}/${constraintsKey(question)}`;
     const cached = this.#cache.get(key);
     if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
       const { id, verdicts, latency, ranking } = cached.basis;
-      if (now >= verdicts.validFrom && now < verdicts.validUntil)
-        return { table, id, verdicts, latency, strategy, ranking };
+      if (isValid(verdicts, now)) return { table, id, verdicts, latency, strategy, ranking };
     }
     const latency = this.#column(source, table, position, strategy);
     const verdicts = evaluateRules(table, question, now);
@@ -223,4 +242,16 @@ export class RoutingTables {
     if (this.#sites.size < MAX_SITES) this.#sites.set(cellKey(cell), site);
     return site;
   }
+}
+
+function isValid({ validFrom, validUntil }: Verdicts, now: Millis): boolean {
+  return now >= validFrom && now < validUntil;
+}
+
+function isRankedAlike(a: RouteQuestion, b: RouteQuestion): boolean {
+  const [here, there] = [a.position, b.position];
+  const isSamePlace =
+    here.latitude === there.latitude && here.longitude === there.longitude && here.place === there.place;
+  const isSameList = a.service === b.service && a.strategy === b.strategy && a.limit === b.limit;
+  return isSamePlace && isSameList && constraintsKey(a) === constraintsKey(b);
 }

@@ -17,7 +17,7 @@ import {
 } from "../http/index.ts";
 import { SESSION_HEADER, SESSION_ROUTES, SESSION_VERSION } from "../session/protocol.ts";
 import { count, TRACEPARENT } from "../telemetry/index.ts";
-import { ReusedHeaders } from "./reused-headers.ts";
+import { jsonResponse } from "./reused-headers.ts";
 
 export interface Incoming {
   readonly request: Request;
@@ -33,11 +33,6 @@ export interface DirectPath {
   /** Returns null to leave the request to the full path. It may do so only before it has asked a hub or a cluster. */
   answer(c: DirectContext): Awaitable<Response | null>;
 }
-
-const jsonHeaders = (url: string): ReusedHeaders =>
-  new ReusedHeaders({ ...usualHeaders(url), "content-type": "application/json" });
-const OVER_HTTP = jsonHeaders("http:");
-const OVER_TLS = jsonHeaders("https:");
 
 export class DirectContext extends Context<EdgeEnv> {
   readonly head: RequestHead;
@@ -93,9 +88,8 @@ export class DirectContext extends Context<EdgeEnv> {
   }
 
   succeed(json: string, status: number): Response {
-    const headers = this.head.url.startsWith("https:") ? OVER_TLS : OVER_HTTP;
     this.#count(status);
-    return headers.response(json, status, this.#addOwn(this.#headers));
+    return jsonResponse(this.head.url, json, status, this.#addOwn(this.#headers));
   }
 
   refuse(problem: Problem): Response {

@@ -105,8 +105,10 @@ async function loaded(env: Env): Promise<Env> {
 
 async function seenOnBothPaths(env: Env, path: string, sent: Sent = {}): ReturnType<typeof seen> {
   const direct = await seen(env, path, sent);
-  vi.spyOn(paths, "directPathOf").mockReturnValueOnce(null);
-  expect({ ...direct, isDirect: false }).toEqual(await seen(env, path, sent));
+  const off = vi.spyOn(paths, "directPathOf").mockReturnValue(null);
+  const full = await seen(env, path, sent);
+  off.mockRestore();
+  expect({ ...direct, isDirect: false }).toEqual(full);
   return direct;
 }
 

@@ -2,7 +2,9 @@
  * Response headers that are built once. The runtime copies a `Headers` object into a response faster than it validates
  * each header again, so only the values that differ from the previous response are set.
  */
-export class ReusedHeaders {
+import { usualHeaders } from "../http/index.ts";
+
+class ReusedHeaders {
   readonly #headers: Headers;
   #previous: Readonly<Record<string, string>> = {};
 
@@ -18,4 +20,19 @@ export class ReusedHeaders {
     this.#previous = own;
     return new Response(body, { status, headers });
   }
+}
+
+const jsonHeaders = (url: string): ReusedHeaders =>
+  new ReusedHeaders({ ...usualHeaders(url), "content-type": "application/json" });
+const OVER_HTTP = jsonHeaders("http:");
+const OVER_TLS = jsonHeaders("https:");
+
+/** A JSON response to a request for `url`, with the API's usual headers and its `own`. */
+export function jsonResponse(
+  url: string,
+  json: string,
+  status: number,
+  own: Readonly<Record<string, string>>,
+): Response {
+  return (url.startsWith("https:") ? OVER_TLS : OVER_HTTP).response(json, status, own);
 }

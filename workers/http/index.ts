@@ -17,7 +17,7 @@ export {
 } from "./openapi.ts";
 export { cursorSchema, limitSchema } from "./paging.ts";
 export { PROBLEM_TYPE, type ProblemBody, problemBody, problemSchema, retryAfter, sendProblem } from "./problem.ts";
-export { HeaderCopy, type HeaderReader, headOf, type RequestHead } from "./request-head.ts";
+export { HeaderCopy, type HeaderReader, hasBody, headOf, type RequestHead } from "./request-head.ts";
 export { REQUEST_ID_HEADER, requestId, requestIdOf } from "./request-id.ts";
 export { exceededLimit, requestLimits } from "./request-limits.ts";
 export { allowStyle, securityHeaders, usualHeaders } from "./security-headers.ts";

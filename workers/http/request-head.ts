@@ -37,3 +37,8 @@ export interface RequestHead {
 export function headOf({ method, url, headers }: Request): RequestHead {
   return { method, url, headers: new HeaderCopy(headers) };
 }
+
+/** Whether the headers announce a body (RFC 9112 §6.3). */
+export function hasBody({ headers }: RequestHead): boolean {
+  return headers.has("content-length") || headers.has("transfer-encoding");
+}

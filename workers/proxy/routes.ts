@@ -140,10 +140,10 @@ export async function carry(c: Context<EdgeEnv>, service: string, head: RequestH
 }
 
 function learn(c: Context<EdgeEnv>, { cluster_id, hub_id }: Target, end: AttemptEnd): void {
-  const { telemetry, reporter } = c.env;
+  const { telemetry } = c.env;
   telemetry.metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
   if (end.isEjected) telemetry.metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
-  if (end.isDoubtful) reporter.unreachable(cluster_id, hub_id);
+  if (end.isDoubtful) c.env.reporter.unreachable(cluster_id, hub_id);
 }
 
 const latencyBounds = new LatencyBounds();

@@ -1,6 +1,6 @@
 /** Makes routing decisions from the isolate's mirror. If the hubs are unreachable, it keeps using the mirror and reports the data's age. */
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId, Millis } from "../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { onItsSide, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import { type Awaitable, andThen } from "../awaitable.ts";
@@ -28,15 +28,21 @@ export class EdgeRouter {
 
   /** Makes a routing decision from the mirror. Returns null until the first mirror has loaded. */
   decide(asked: RouteQuestion, client: HubClient): Awaitable<Decided | null> {
-    return andThen(this.#sync.refresh(client, asked.maxAgeMs), () => this.#fromMirror(asked));
+    return andThen(this.#sync.refresh(client, asked.maxAgeMs), () => this.#fromMirror(asked, Date.now()));
   }
 
-  #fromMirror(asked: RouteQuestion): Decided | null {
+  /** Like `decide`, but returns null instead of waiting for a newer mirror. */
+  decideAtOnce(asked: RouteQuestion, client: HubClient, now: Millis): Decided | null {
+    if (!this.#sync.isFresh(asked.maxAgeMs, now)) return null;
+    this.#sync.keepFresh(client, now);
+    return this.#fromMirror(asked, now);
+  }
+
+  #fromMirror(asked: RouteQuestion, at: Millis): Decided | null {
     const { held, isCrowded, reports, revoked } = this.#sync;
     if (held === null) return null;
     const { mirror, router, heardAt, synced, splits } = held;
     const question = onItsSide(asked, splits);
-    const at = Date.now();
     const reply = router.route(question, at, heardAt);
     // If the mirror yields no route, a hub is normally asked again. Skip that if the hub is very busy, because it would
     // receive every request for a service that is down.

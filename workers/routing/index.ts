@@ -1,3 +1,3 @@
-export { decisionOf, outsideNamespaces } from "./decision.ts";
-export { questionOf, routeFor, routingRoutes } from "./routes.ts";
+export { countDecision, decisionOf, outsideNamespaces } from "./decision.ts";
+export { questionOf, routeFor, routingRoutes, SERVER_TIMING, timingSince } from "./routes.ts";
 export { type Decision, decisionSchema, routeQuerySchema } from "./schemas.ts";

@@ -106,6 +106,12 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
     return c.json(reply.value, 202);
   });
 
+export const SERVER_TIMING = "server-timing";
+
+export function timingSince(startedAt: Millis): string {
+  return `hub;dur=${Date.now() - startedAt}`;
+}
+
 /** Answers a validated query of `GET /api/route`. */
 export function routeFor(
   c: ContextWith<EdgeBindings>,
@@ -116,7 +122,7 @@ export function routeFor(
   const found = clientPosition(query, () => c.env.network, c.env.findPlace);
   if (!found.ok) return found;
   return andThen(decisionOf(c, questionOf(query, found.position, headers)), (reply) => {
-    c.header("server-timing", `hub;dur=${Date.now() - startedAt}`);
+    c.header(SERVER_TIMING, timingSince(startedAt));
     return reply.ok ? answered(withPlaceTaken(reply.value, found.taken)) : reply;
   });
 }

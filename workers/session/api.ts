@@ -184,8 +184,8 @@ class Server {
     };
     const stubs = namespaceStubs(env.HUB, isolate.deployment.region);
     const stubOf: StubOf = (hub) => ({ ...stubs(hub), ask: (question) => askHub(hub, question) });
-    const hubClient = { hubs: new Hubs({ candidates: isolate.widest, stubOf, telemetry }), keep: CONTEXT.waitUntil };
-    const scope = { env, isolate, ctx: CONTEXT, startedAt, caller, telemetry, stubOf, hubClient };
+    const hubs = new Hubs({ candidates: isolate.widest, stubOf, telemetry });
+    const scope = { env, isolate, ctx: CONTEXT, startedAt, caller, telemetry, stubOf, hubs, keep: CONTEXT.waitUntil };
     const bindings = Object.assign(bindingsOf(scope, { ...handshake, handover: FROM_CLIENT }, url.search), {
       // Hubs decide routes from their own catalogs, so the object needs no mirror.
       decider: null,

@@ -86,23 +86,32 @@ export class HubSync {
 
   /** Call this at the end of every request, so that its metrics reach a hub. */
   reportSoon(client: HubClient): void {
-    this.#schedule(client, REPORT_WITHIN_MS);
+    this.#schedule(client, REPORT_WITHIN_MS, Date.now());
   }
 
   /** Call this before using `held`. Returns a promise only if the mirror is missing or too old to be used at once. */
   refresh(client: HubClient, maxAgeMs: DurationMs | null): Promise<unknown> | null {
     const now = Date.now();
+    this.keepFresh(client, now);
+    const patienceMs = (this.held ? this.#startedAt + PATIENCE_MS : (this.#wantedAt ?? now) + FIRST_PATIENCE_MS) - now;
+    return !this.isFresh(maxAgeMs, now) && this.#running && patienceMs > 0 ? within(patienceMs, this.#running) : null;
+  }
+
+  /** Whether a decision may use `held` without waiting for a sync. */
+  isFresh(maxAgeMs: DurationMs | null, now: Millis): boolean {
+    const ageMs = now - (this.held?.heardAt ?? -Infinity);
+    return ageMs <= Math.min(this.#gossipIntervalMs + this.#waitMs, maxAgeMs ?? Infinity);
+  }
+
+  /** Starts or schedules the next sync, in the background. */
+  keepFresh(client: HubClient, now: Millis): void {
     // Fetch the first mirror immediately, ignoring the hub's pacing. Until it arrives, every decision needs a request
     // to a hub.
     const isFirst = this.#wantedAt === null;
     this.#wantedAt ??= now;
     const isDue = now - this.#startedAt >= this.#gossipIntervalMs * REFRESH_AFTER;
     if (isFirst || (isDue && this.#mayStart(now))) this.#start(client, now);
-    this.#schedule(client, MIN_SYNC_INTERVAL_MS);
-    const ageMs = now - (this.held?.heardAt ?? -Infinity);
-    const isOld = ageMs > Math.min(this.#gossipIntervalMs + this.#waitMs, maxAgeMs ?? Infinity);
-    const patienceMs = (this.held ? this.#startedAt + PATIENCE_MS : this.#wantedAt + FIRST_PATIENCE_MS) - now;
-    return isOld && this.#running && patienceMs > 0 ? within(patienceMs, this.#running) : null;
+    this.#schedule(client, MIN_SYNC_INTERVAL_MS, now);
   }
 
   /**
@@ -119,8 +128,7 @@ export class HubSync {
     return this.#running ? now - this.#startedAt >= CALL_LOST_MS : now >= this.#slotAt;
   }
 
-  #schedule(client: HubClient, afterMs: DurationMs): void {
-    const now = Date.now();
+  #schedule(client: HubClient, afterMs: DurationMs, now: Millis): void {
     const at = Math.max(now + afterMs, this.#slotAt);
     if (this.#timerAt <= at && now < this.#timerAt + TIMER_LOST_MS) return;
     this.#timerAt = at;
@@ -132,7 +140,7 @@ export class HubSync {
     this.#timerAt = Infinity;
     const now = Date.now();
     if (this.#mayStart(now)) this.#start(client, now);
-    else this.#schedule(client, this.#running ? MIN_SYNC_INTERVAL_MS : 0);
+    else this.#schedule(client, this.#running ? MIN_SYNC_INTERVAL_MS : 0, now);
   }
 
   #start({ hubs, keep }: HubClient, now: Millis): void {

@@ -1,0 +1,41 @@
+/**
+ * Answers the most common request of all: a route that needs no token and that a fresh mirror decides. Building the
+ * handlers' dependencies and a context would take as long as the decision.
+ */
+import { isOpen } from "../auth/index.ts";
+import { networkOf } from "../bindings.ts";
+import { exceededLimit, hasBody, REQUEST_ID_HEADER } from "../http/index.ts";
+import { HUB_HEADER } from "../hubs/index.ts";
+import { clientPosition, withPlaceTaken } from "../position/index.ts";
+import type { RequestScope } from "../request-scope.ts";
+import { countDecision, questionOf, SERVER_TIMING, timingSince } from "../routing/index.ts";
+import { SESSION_HEADER, SESSION_VERSION } from "../session/protocol.ts";
+import { count, TRACEPARENT } from "../telemetry/index.ts";
+import type { Incoming } from "./context.ts";
+import { decisionJson } from "./decision-json.ts";
+import { jsonResponse } from "./reused-headers.ts";
+import { ROUTE } from "./route.ts";
+import { routeQueryOf } from "./route-query.ts";
+
+/** Returns null to leave the request to `route.ts`. */
+export function routeFromMirror({ request, head, target }: Incoming, scope: RequestScope): Response | null {
+  const { isolate, caller, telemetry, startedAt } = scope;
+  if (!isOpen("/api/route", isolate.deployment.federation.settings.security)) return null;
+  const query = routeQueryOf(target.search);
+  if (query === null || head.headers.has("origin") || exceededLimit(head) || hasBody(head)) return null;
+  const found = clientPosition(query, () => networkOf(request, isolate, null), isolate.findPlace);
+  if (!found.ok) return null;
+  const own = isolate.router.decideAtOnce(questionOf(query, found.position, head.headers), scope, startedAt);
+  if (!own?.sure || !own.reply.ok) return null;
+  const decision = withPlaceTaken(own.reply.value, found.taken);
+  countDecision(telemetry, own.reply);
+  const decisionId = decision.decision_id;
+  count(telemetry, caller, { method: "GET", route: ROUTE.pattern, status: 200, startedAt, decisionId });
+  return jsonResponse(head.url, decisionJson(decision), 200, {
+    [HUB_HEADER]: own.hubId,
+    [SERVER_TIMING]: timingSince(startedAt),
+    [REQUEST_ID_HEADER]: caller.requestId,
+    [TRACEPARENT]: caller.trace as string,
+    [SESSION_HEADER]: SESSION_VERSION,
+  });
+}
