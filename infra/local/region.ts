@@ -199,6 +199,7 @@ export class Region {
       compatibilityDate: platform.compatibilityDate,
       compatibilityFlags: platform.compatibilityFlags,
       listen: [`${HOST}:${port}`],
+      v8Flags: process.env.MPREG_V8_FLAGS?.match(/\S+/g) ?? [],
       vars,
       secrets,
     });

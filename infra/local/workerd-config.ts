@@ -24,6 +24,8 @@ export interface WorkerdConfig {
   readonly authorities?: readonly string[];
   /** Size of each half of V8's young generation. Default: `SEMI_SPACE_MB`. */
   readonly semiSpaceMb?: number | undefined;
+  /** Further flags for V8, such as `--trace-gc`. */
+  readonly v8Flags?: readonly string[];
   readonly vars: Readonly<Record<string, string>>;
   /** Names of environment variables that the worker sees as bindings: secrets stay out of the file. */
   readonly secrets: readonly string[];
@@ -54,7 +56,7 @@ export function workerdConfig(config: WorkerdConfig): string {
     config.diskDirectory === undefined
       ? ""
       : `\n    (name = "disk", disk = (path = ${text(config.diskDirectory)}, writable = true)),`;
-  const { authorities = [], semiSpaceMb = SEMI_SPACE_MB } = config;
+  const { authorities = [], semiSpaceMb = SEMI_SPACE_MB, v8Flags = [] } = config;
   const trusted = authorities.length === 0 ? "" : `, trustedCertificates = [${authorities.map(text).join(", ")}]`;
   const network = (allow: string): string =>
     `network = (allow = [${allow}], tlsOptions = (trustBrowserCas = true${trusted}))`;
@@ -70,7 +72,7 @@ const config :Workerd.Config = (
   sockets = [
     ${socketsOf(config).join(",\n    ")}
   ],
-  v8Flags = [${[...V8_FLAGS, `--max-semi-space-size=${semiSpaceMb}`].map(text).join(", ")}],
+  v8Flags = [${[...V8_FLAGS, `--max-semi-space-size=${semiSpaceMb}`, ...v8Flags].map(text).join(", ")}],
 );
 
 const edge :Workerd.Worker = (

@@ -6,7 +6,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { LocalPlanet } from "../planet/local-planet.ts";
-import { memoryOf, type Sample } from "./memory.ts";
+import { liveMbOf, TRACE_GC } from "./live-memory.ts";
+import { memoryOf } from "./memory.ts";
+import { PooledEdges } from "./pooled-edges.ts";
 import { KINDS, type Made, type Rates, SteadyRequests } from "./steady-requests.ts";
 
 const TOPOLOGY = join(import.meta.dirname, "five-regions.yaml");
@@ -26,14 +28,22 @@ interface Outage {
   until: number;
 }
 
+/** The memory of all processes in MB. */
+interface Sample {
+  readonly at: number;
+  readonly live: number;
+  readonly resident: number;
+}
+
 const { values } = parseArgs({
   options: { minutes: { type: "string", default: "15" }, topology: { type: "string", default: TOPOLOGY } },
 });
 const durationMs = Number(values.minutes) * 60_000;
 if (!(durationMs > 0)) throw new Error(`--minutes ${values.minutes}: a number above 0`);
 const outages: Outage[] = [];
-/** Just before each death, when all regions run. */
+/** At the end of each round, when all regions run. */
 const samples: Sample[] = [];
+process.env.MPREG_V8_FLAGS = TRACE_GC;
 const planet = await LocalPlanet.at(values.topology);
 let broken: string[];
 try {
@@ -48,28 +58,30 @@ process.exit(broken.length === 0 ? 0 : 1);
 async function run(): Promise<string[]> {
   const { regions } = await planet.start();
   const ids = regions.map(({ region }) => region);
-  const requests = new SteadyRequests(planet, () => ids.filter((id) => !outages.some((each) => isUnderWay(each, id))));
+  const running = (): string[] => ids.filter((id) => !outages.some((each) => isUnderWay(each, id)));
+  const requests = new SteadyRequests(new PooledEdges(planet), running);
   await requests.start(RATES);
   const startedAt = Date.now();
   console.log(`${values.minutes} minutes, ${ids.length} regions: ${ids.join(", ")}`);
   await sleep(REST_MS);
   for (let i = 0; Date.now() < startedAt + durationMs; i++) {
-    samples.push(memoryOf(planet.state.supervisor.pid));
     const region = ids[i % ids.length] as string;
     await killForAWhile(region);
     await sleep(REST_MS);
     const failed = faultsOf(requests.made, startedAt);
-    console.log(`${region} was killed and has returned; ${failed.length} failures so far. ${failed.at(-1) ?? ""}`);
+    const { live, resident } = sampleMemory();
+    const memory = `${live.toFixed()} MB live, ${resident.toFixed()} MB resident`;
+    console.log(`${region} has returned; ${memory}; ${failed.length} failures so far. ${failed.at(-1) ?? ""}`);
   }
   await requests.stop();
-  samples.push(memoryOf(planet.state.supervisor.pid));
   const { made } = requests;
   report(made);
   return [
     ...faultsOf(made, startedAt),
     ...(await requests.missingWrites(ids[0] as string)),
     ...(await requests.missingWrites(ids.at(-1) as string)),
-    ...memoryFaults(startedAt),
+    ...memoryFaults("live", startedAt),
+    ...memoryFaults("resident", startedAt),
   ];
 }
 
@@ -112,20 +124,27 @@ function report(made: readonly Made[]): void {
         const median = took[Math.floor(took.length / 2)];
         const p99 = took[Math.floor(took.length * 0.99)];
         const row = { requests: all.length, "on their way to a killed region": onTheirWay };
-        return [kind, { ...row, "failed otherwise": failed.length - onTheirWay, "median ms": median, "p99 ms": p99 }];
+        const times = { "median ms": median, "p99 ms": p99, "worst ms": took.at(-1) };
+        return [kind, { ...row, "failed otherwise": failed.length - onTheirWay, ...times }];
       }),
     ),
   );
-  for (const sample of samples) console.log(`memory of all processes: ${sum(sample).toFixed()} MB`);
 }
 
-function sum({ processes }: Sample): number {
-  return [...processes.values()].reduce((all, each) => all + each, 0);
+function sampleMemory(): Sample {
+  const { at, processes } = memoryOf(planet.state.supervisor.pid);
+  const sample = { at, live: sum(liveMbOf(planet)), resident: sum([...processes.values()]) };
+  samples.push(sample);
+  return sample;
 }
 
-function memoryFaults(startedAt: number): string[] {
-  const settled = samples.filter(({ at }) => at - startedAt > SETTLED_AFTER_MS).map(sum);
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((all, each) => all + each, 0);
+}
+
+function memoryFaults(kind: "live" | "resident", startedAt: number): string[] {
+  const settled = samples.filter(({ at }) => at - startedAt > SETTLED_AFTER_MS).map((sample) => sample[kind]);
   const half = Math.ceil(settled.length / 2);
   const [before, after] = [Math.max(...settled.slice(0, half)), Math.max(...settled.slice(half))];
-  return after > before * LEVEL ? [`memory grew from ${before.toFixed()} to ${after.toFixed()} MB`] : [];
+  return after > before * LEVEL ? [`${kind} memory grew from ${before.toFixed()} to ${after.toFixed()} MB`] : [];
 }
