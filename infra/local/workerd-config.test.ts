@@ -37,6 +37,10 @@ test("a text literal survives quotes, backslashes, newlines and control characte
   expect(text('a"b\\c\nd\u0007')).toBe(String.raw`"a\"b\\c\nd\x07"`);
 });
 
+test("further flags for V8 come last, so that they override the defaults", () => {
+  expect(workerdConfig({ ...CONFIG, v8Flags: ["--trace-gc"] })).toContain('"--max-semi-space-size=2", "--trace-gc"]');
+});
+
 test("the runtime is told to collect garbage early, and has no hard limit that would end it", () => {
   const [, flags = ""] = /v8Flags = \[(.*)\]/.exec(workerdConfig(CONFIG)) ?? [];
   expect(flags).toContain('"--heap-growing-percent=50"');
