@@ -1,4 +1,6 @@
+import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
@@ -6,6 +8,13 @@ import { BaseSequencer, type TestSpecification } from "vitest/node";
 const LONGEST = ["/test/simulation/", "/test/exploration/", "/test/hubs/"];
 
 const PURE = ["hub-core/**/*.test.ts", "test/{simulation,exploration,linearizability}/**/*.test.ts"];
+
+/** The tests of these modules share a process, which loads each module once, unless they change something global. */
+const TOOLS = ["{infra,durable-objects}/**/*.test.ts", "test/{docs,house,released,soak}/**/*.test.ts"];
+const CHANGES_GLOBALS = /\bvi\.(mock|stub|spyOn|useFakeTimers)|process\.exitCode/;
+const SHARED = globSync(TOOLS, { cwd: import.meta.dirname }).filter(
+  (file) => !CHANGES_GLOBALS.test(readFileSync(join(import.meta.dirname, file), "utf8")),
+);
 
 /** These tests cover the edge's direct paths. They run a second time without them, so that the paths cannot differ. */
 const ON_BOTH_PATHS = ["workers/state/state.test.ts", "test/api/{proxy,namespaces,exact-values,endpoints}.test.ts"];
@@ -34,7 +43,8 @@ export default defineConfig({
           experimental: { viteModuleRunner: false, nodeLoader: false },
         },
       },
-      { extends: true, test: { name: "isolated", include: ["**/*.test.ts"], exclude: PURE } },
+      { extends: true, test: { name: "shared", include: SHARED, isolate: false } },
+      { extends: true, test: { name: "isolated", include: ["**/*.test.ts"], exclude: [...PURE, ...SHARED] } },
       {
         extends: true,
         test: {
@@ -46,6 +56,8 @@ export default defineConfig({
       },
     ],
     setupFiles: ["test/seeded.test-helper.ts"],
+    // The commands that tests start would otherwise compile the same sources again and again.
+    env: { NODE_COMPILE_CACHE: join(import.meta.dirname, "node_modules/.cache/mpreg") },
     exclude: ["**/node_modules/**", ".mpreg/**"],
     // More workers than cores, because tests on the real runtime mostly wait.
     maxWorkers: availableParallelism() + 1,

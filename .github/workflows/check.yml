@@ -28,15 +28,15 @@ jobs:
           - npm test
           - npm run check
           - npm run deploy:check
+          - npm run explore -- commands figure-8 newcomer two-terms-restarts shrinking-again
+          - npm run mutants
+          - npm run simulate -- --seeds 6 --hubs 12 --minutes 3 --faults all
+          - npm run simulate -- --profile economy --seeds 4 --hubs 9 --minutes 3 --faults all
           - npm run test:planet
           - npm run test:install
           - npm run test:console
           - npm run test:monitoring
           - npm run test:neighbours
-          - npm run explore -- commands figure-8 newcomer two-terms-restarts shrinking-again
-          - npm run mutants
-          - npm run simulate -- --seeds 6 --hubs 12 --minutes 3 --faults all
-          - npm run simulate -- --profile economy --seeds 4 --hubs 9 --minutes 3 --faults all
           - npm run bench -- --quick edge mirror load linearizability
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0

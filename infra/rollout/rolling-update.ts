@@ -3,6 +3,7 @@
  * stops. Earlier regions stay updated, because both builds can run side by side.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { counted } from "../cli/plural.ts";
 import { type Access, type Drain, hasHandedOver, regionDrained, undrain } from "./hub-duties.ts";
 import { awaitRegion, buildsOf, type RegionAddress } from "./region-health.ts";
 import { clustersAt, isNeeded, probe } from "./region-probe.ts";
@@ -105,7 +106,7 @@ class RegionUpdate {
     const { id, tiers } = this.#region;
     const progress = (answers: readonly Drain[]): void => {
       const left = answers.reduce((sum, { clusters }) => sum + clusters, 0);
-      this.#say(`draining, ${left} clusters to hand over`);
+      this.#say(`draining, ${counted(left, "cluster")} to hand over`);
     };
     const last = await regionDrained(this.#access, tiers, { withinMs, progress });
     const stuck = last.filter((answer) => !hasHandedOver(answer)).map(({ hub_id }) => hub_id);

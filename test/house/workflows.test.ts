@@ -67,7 +67,7 @@ test("a deployment drains each region, as docs/RUNBOOKS.md has it", () => {
 });
 
 test("the checks of a change are the steps of .ci/run", () => {
-  const steps = [...readFileSync(join(root, ".ci/run"), "utf8").matchAll(/^step (.+)$/gm)].map(
+  const steps = [...readFileSync(join(root, ".ci/run"), "utf8").matchAll(/^(?:step|aside) (.+)$/gm)].map(
     ([, command]) => command,
   );
   const matrix = workflows.flatMap(([, { jobs }]) =>

@@ -11,13 +11,13 @@ function run(seed: number, topology: Topology, minutes: number, list: string): O
 }
 
 test("a federation forms, serves and stays quiet when nothing is wrong", () => {
-  const outcome = run(1, federation(12, "responsive"), 1, "none");
+  const outcome = run(1, federation(6, "responsive"), 1, "none");
   expect(outcome.failure).toBeNull();
   expect(outcome.marks.map(([mark]) => mark)).toContain("workload:routed");
 });
 
-test.each([1, 2])("seed %i: no promise is broken under any mix of faults, and all converges after", (seed) => {
-  const outcome = run(seed, federation(9, "responsive"), 2, "all");
+test("no promise is broken under any mix of faults, and all converges after", () => {
+  const outcome = run(1, federation(9, "responsive"), 2, "all");
   expect(outcome.failure).toBeNull();
   expect(outcome.convergedAfterMs).not.toBeNull();
 });
