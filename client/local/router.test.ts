@@ -47,6 +47,17 @@ async function loadedRouter(claims = {}): Promise<LocalRouter> {
   return router;
 }
 
+test("a caller may change a local decision without affecting the next", async () => {
+  const router = await loadedRouter();
+  const question = { ...API, sticky: "ada" };
+  const first = await router.route(question);
+  const { decision_id: _, ...before } = structuredClone(first);
+  for (const target of [first.chosen, ...first.alternatives]) target.url = "changed";
+  for (const list of [first.alternatives, first.path, first.selection.equals?.clusters]) list?.pop();
+  first.selection.reason = "changed";
+  expect(await router.route(question)).toEqual({ ...before, ...LOCAL });
+});
+
 test("a local decision equals the edge's in every field", async () => {
   edge.splits = { api: [{ version: "^2", tags: [], share: 0.5 }] };
   const [local, remote] = [await client(), connect({ edges: edge.edges })];

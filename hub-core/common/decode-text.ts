@@ -12,6 +12,9 @@ type Utf16 = "utf-16le" | "utf-16be";
 /** The UTF-8 encoding of U+FFFD, which a lenient decoder substitutes for an invalid byte. */
 const REPLACEMENT: readonly number[] = [0xef, 0xbf, 0xbd];
 const LINE_FEED = 0x0a;
+const STRICT = { fatal: true, ignoreBOM: false };
+/** Every request body needs this decoder, and creating one takes longer than decoding a small body. */
+const UTF8 = new TextDecoder("utf-8", STRICT);
 
 /**
  * Decodes text and strips its byte order mark. `reason` is worded to follow a file name: "notes.yaml: byte 0xE9 in line
@@ -36,8 +39,9 @@ function startsWith(bytes: Uint8Array, start: readonly number[]): boolean {
 /** Returns null if the bytes are not valid in that encoding. */
 function decoded(bytes: Uint8Array, encoding: "utf-8" | Utf16): string | null {
   try {
+    const decoder = encoding === "utf-8" ? UTF8 : new TextDecoder(encoding, STRICT);
     // A file that was converted twice can start with two byte order marks.
-    return new TextDecoder(encoding, { fatal: true, ignoreBOM: false }).decode(bytes).replace(/^\uFEFF+/, "");
+    return decoder.decode(bytes).replace(/^\uFEFF+/, "");
   } catch (error) {
     if (error instanceof TypeError) return null;
     throw error;

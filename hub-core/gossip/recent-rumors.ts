@@ -73,8 +73,10 @@ export class RecentRumors {
 
   heldBy(key: RumorKey, peer: HubId): void {
     const known = this.#byKey.get(key);
-    // Unlike `push` and spread, `concat` allocates no spare capacity. That matters with thousands of these arrays.
-    if (known && !known.holders.includes(peer)) known.holders = known.holders.concat(peer);
+    if (!known || known.holders.includes(peer)) return;
+    // Unlike `push` and spread, this allocates no spare capacity, which matters with thousands of these arrays. `concat`
+    // takes several times as long.
+    known.holders = known.holders.toSpliced(known.holders.length, 0, peer);
   }
 
   get hasUnsettled(): boolean {

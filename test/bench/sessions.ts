@@ -9,6 +9,7 @@ import { parseArgs } from "node:util";
 import { type BareGroup, startBareGroup } from "./consensus/bare-group.ts";
 import { type Etcd, startEtcd } from "./consensus/etcd.ts";
 import { Lab } from "./consensus/lab.ts";
+import { measuredRoundTripMs } from "./consensus/link.ts";
 import { failuresOf, Generator, type Job, type JobResult } from "./consensus/load.ts";
 import { edgesOf, type Row } from "./consensus/measure.ts";
 import type { Via } from "./consensus/multiplexed.ts";
@@ -69,6 +70,7 @@ interface Sample extends JobResult {
 }
 
 const loadBefore = loadavg()[0] ?? 0;
+const linkMs = rttMs === 0 ? null : await measuredRoundTripMs(rttMs);
 const lab = await Lab.start({ voters: 3, rttMs, timing: "responsive" });
 const generator = new Generator();
 let etcd: Etcd | null = null;
@@ -85,6 +87,7 @@ try {
   const notes = [
     etcd ? `etcd ${etcd.version}` : "etcd is measured only on loopback, and only if it is on the PATH",
     "ratios are relative to the first row of each workload; CPU times are per operation",
+    ...(linkMs === null ? [] : [`the median ratio is in round trips of the link, which takes ${span(linkMs)}`]),
     `load average ${loadBefore.toFixed(1)} before, ${(loadavg()[0] ?? 0).toFixed(1)} after`,
   ];
   const columns = [
@@ -158,7 +161,7 @@ async function compare(contenders: readonly Contender[], workload: Workload): Pr
       Math.round(rate),
       (rate / first.rate).toFixed(2),
       span(middle),
-      (middle / first.middle).toFixed(2),
+      (middle / (linkMs ?? first.middle)).toFixed(2),
       span(quantile(latencies, 0.99)),
       perOperation(sum((one) => one.serverMs)),
       perOperation(sum((one) => one.cpuMs)),

@@ -74,6 +74,7 @@ const CONTEXT = { waitUntil: (_work: Promise<unknown>): void => undefined } as E
 interface Call {
   readonly request: SessionRequest;
   readonly handshake: Handshake;
+  readonly token: string | null;
   readonly caller: Caller;
   readonly telemetry: Telemetry;
   readonly startedAt: number;
@@ -115,7 +116,9 @@ class Server {
   handlerFor(handshake: Handshake): ReturnType<SessionApi>["serve"] {
     const headers = new Headers(handshake.headers);
     const client = clientOf(headers) === null ? null : headers;
-    return (request, retryKey) => openRequests.during(() => this.#serve(request, retryKey, handshake, client));
+    // Finding the same string in the cache of verified tokens is much faster than finding an equal one.
+    const token = bearerToken(handshake.headers.authorization);
+    return (request, retryKey) => openRequests.during(() => this.#serve(request, retryKey, handshake, client, token));
   }
 
   async #serve(
@@ -123,6 +126,7 @@ class Server {
     retryKey: string | null,
     handshake: Handshake,
     client: Headers | null,
+    sessionToken: string | null,
   ): Promise<SessionResponse> {
     const { env, metrics } = this.#host;
     const { limits, monitoring } = this.#isolate.deployment.federation.settings;
@@ -132,7 +136,8 @@ class Server {
     const lookup = { get: (name: string): string | null => headers[name] ?? null };
     const caller = anyone(requestIdOf(lookup), continued(lookup));
     const telemetry = { log: telemetryOf(env, caller, monitoring.logLevel).log, metrics };
-    const call: Call = { request, handshake, caller, telemetry, startedAt: Date.now() };
+    const token = headers.authorization === undefined ? sessionToken : bearerToken(headers.authorization);
+    const call: Call = { request, handshake, token, caller, telemetry, startedAt: Date.now() };
     try {
       const problem = (client && (await clientRefusal(client, limits, env.CLIENT_RATE))) ?? badHeader;
       if (problem) return counted(call, "none", refuse(problem));
@@ -148,9 +153,9 @@ class Server {
   async #direct(call: Call, question: KeyRequest): Promise<SessionResponse> {
     const { hubId, ask } = this.#host;
     const { tokenKeys, deployment } = this.#isolate;
-    const token = bearerToken(call.request.headers?.authorization ?? call.handshake.headers.authorization);
+    const { security } = deployment.federation.settings;
     const role = question.kind === "state-get" ? "viewer" : "operator";
-    const caller = await permittedCaller(call.caller, token, role, tokenKeys, deployment.federation.settings.security);
+    const caller = await permittedCaller(call.caller, call.token, role, tokenKeys, security);
     if (!caller || !coversKey(caller.namespaces ?? null, question.key)) return this.#routed(call, null);
     const reply = await ask(hubId, { ...question, caller });
     if (!reply.ok) return this.#routed(call, { question, reply });
