@@ -19,7 +19,7 @@ export function decisionJson(decision: Decision): string {
   const { decision_id, catalog_version, data_age_ms, position, split, explain, synced } = decision;
   // Only the edge's own decisions have shared parts, and their ids need no escaping.
   let json = `{"decision_id":"${decision_id}",${shared.before},"catalog_version":${catalog_version}`;
-  json += `,"data_age_ms":${data_age_ms},"position":${JSON.stringify(position)},${shared.after}`;
+  json += `,"data_age_ms":${data_age_ms},"position":${positionJson(position)},${shared.after}`;
   if (split) json += `,"split":${JSON.stringify(split)}`;
   if (explain) json += `,"explain":${explanationJson(explain)}`;
   return synced === undefined ? `${json}}` : `${json},"synced":${synced}}`;
@@ -35,6 +35,11 @@ function sharedJsonOf(decision: Decision): SharedJson | null {
   const shared = { before, after: fieldsJson({ selection, spilled }) };
   byChosen.set(chosen, shared);
   return shared;
+}
+
+function positionJson(position: Decision["position"]): string {
+  if ("place" in position) return JSON.stringify(position);
+  return `{"latitude":${position.latitude},"longitude":${position.longitude},"source":"${position.source}"}`;
 }
 
 function fieldsJson(fields: object): string {

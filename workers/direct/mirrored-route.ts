@@ -31,11 +31,12 @@ export function routeFromMirror({ request, head, target }: Incoming, scope: Requ
   countDecision(telemetry, own.reply);
   const decisionId = decision.decision_id;
   count(telemetry, caller, { method: "GET", route: ROUTE.pattern, status: 200, startedAt, decisionId });
-  return jsonResponse(head.url, decisionJson(decision), 200, {
-    [HUB_HEADER]: own.hubId,
-    [SERVER_TIMING]: timingSince(startedAt),
-    [REQUEST_ID_HEADER]: caller.requestId,
-    [TRACEPARENT]: caller.trace as string,
-    [SESSION_HEADER]: SESSION_VERSION,
-  });
+  // V8 builds a literal with computed names in its C++ runtime, which is much slower than these assignments.
+  const headers: Record<string, string> = {};
+  headers[HUB_HEADER] = own.hubId;
+  headers[SERVER_TIMING] = timingSince(startedAt);
+  headers[REQUEST_ID_HEADER] = caller.requestId;
+  headers[SESSION_HEADER] = SESSION_VERSION;
+  if (caller.trace) headers[TRACEPARENT] = caller.trace;
+  return jsonResponse(head.url, decisionJson(decision), 200, headers);
 }

@@ -17,7 +17,7 @@ export function askedOf(url: string): { readonly pathname: string; readonly sear
 }
 
 export function addressOf(pathname: string): Addressed {
-  const match = /^\/hubs\/([^/]+)(\/.*)$/.exec(pathname);
+  const match = pathname.startsWith("/hubs/") && /^\/hubs\/([^/]+)(\/.*)$/.exec(pathname);
   if (!match) return { hub: null, path: pathname };
   const [, id = "", path = "/"] = match;
   try {

@@ -159,13 +159,13 @@ class Server {
     if (!caller || !coversKey(caller.namespaces ?? null, question.key)) return this.#routed(call, null);
     const reply = await ask(hubId, { ...question, caller });
     if (!reply.ok) return this.#routed(call, { question, reply });
-    const headers = {
-      "content-type": "application/json",
-      [HUB_HEADER]: hubId,
-      [REQUEST_ID_HEADER]: caller.requestId,
-      ...(caller.trace && { traceparent: caller.trace }),
-      ...(question.kind !== "state-delete" && etagOf((reply.value as { version: number }).version)),
-    };
+    // Computed names and spreads in a literal would be much slower.
+    const headers: Record<string, string> = { "content-type": "application/json" };
+    headers[HUB_HEADER] = hubId;
+    headers[REQUEST_ID_HEADER] = caller.requestId;
+    if (caller.trace) headers.traceparent = caller.trace;
+    const { etag } = etagOf((reply.value as { readonly version?: unknown }).version);
+    if (etag !== undefined && question.kind !== "state-delete") headers.etag = etag;
     return counted(call, KEY_PATH, { status: reply.status, headers, body: JSON.stringify(reply.value) });
   }
 
