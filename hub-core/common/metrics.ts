@@ -71,12 +71,19 @@ export class Metrics {
   /** Records a duration in a histogram. */
   observe<N extends MetricName<"histogram">>(name: N, seconds: number, ...labelled: Labelled<N>): void;
   observe(name: MetricName<"histogram">, seconds: number, labels = NO_LABELS): void {
-    const histogram = this.#histogram(name, labels);
-    if (!histogram) return;
-    const bucket = LATENCY_BOUNDS.findIndex((bound) => seconds <= bound);
-    const index = bucket < 0 ? LATENCY_BOUNDS.length : bucket;
-    histogram.buckets[index] = (histogram.buckets[index] ?? 0) + 1;
-    histogram.sum += seconds;
+    record(this.#histogram(name, labels), seconds);
+  }
+
+  /** Like `counter`, for a histogram. */
+  observer<N extends MetricName<"histogram">>(
+    name: N,
+    ...[labels = NO_LABELS]: Labelled<N>
+  ): (seconds: number) => void {
+    let histogram: Histogram | undefined;
+    return (seconds) => {
+      histogram ??= this.#histogram(name, labels);
+      record(histogram, seconds);
+    };
   }
 
   /** Creates an empty histogram, so that scrapes show zero observations instead of a missing series. */
@@ -169,6 +176,14 @@ export class Metrics {
     this.#folded += 1;
     return false;
   }
+}
+
+function record(histogram: Histogram | undefined, seconds: number): void {
+  if (!histogram) return;
+  const bucket = LATENCY_BOUNDS.findIndex((bound) => seconds <= bound);
+  const index = bucket < 0 ? LATENCY_BOUNDS.length : bucket;
+  histogram.buckets[index] = (histogram.buckets[index] ?? 0) + 1;
+  histogram.sum += seconds;
 }
 
 function isOfType<T extends "counter" | "histogram">(name: string, type: T): name is MetricName<T> {

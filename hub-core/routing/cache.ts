@@ -1,20 +1,20 @@
 /** A node of the list that orders the entries by their last use. */
-interface Entry<V> {
-  readonly key: string;
+interface Entry<V, K> {
+  readonly key: K;
   readonly value: V;
   readonly weight: number;
-  older: Entry<V> | null;
-  newer: Entry<V> | null;
+  older: Entry<V, K> | null;
+  newer: Entry<V, K> | null;
 }
 
 /** An LRU cache, bounded by number of entries and by total weight. */
-export class BoundedCache<V> {
-  readonly #entries = new Map<string, Entry<V>>();
+export class BoundedCache<V, K = string> {
+  readonly #entries = new Map<K, Entry<V, K>>();
   readonly #maxEntries: number;
   readonly #maxWeight: number;
   // The map's own order would do, but deleting and adding a key on each hit makes V8 rebuild the map again and again.
-  #oldest: Entry<V> | null = null;
-  #newest: Entry<V> | null = null;
+  #oldest: Entry<V, K> | null = null;
+  #newest: Entry<V, K> | null = null;
   #weight = 0;
   hits = 0;
   misses = 0;
@@ -33,23 +33,24 @@ export class BoundedCache<V> {
     return this.#weight;
   }
 
-  get(key: string): V | undefined {
+  get(key: K): V | undefined {
     const entry = this.#entries.get(key);
     if (!entry) {
       this.misses += 1;
       return undefined;
     }
     this.hits += 1;
+    if (entry === this.#newest) return entry.value;
     this.#unlink(entry);
     this.#append(entry);
     return entry.value;
   }
 
   /** A value heavier than the whole cache is not kept. */
-  set(key: string, value: V, weight = 1): void {
+  set(key: K, value: V, weight = 1): void {
     this.#drop(key);
     if (weight > this.#maxWeight) return;
-    const entry: Entry<V> = { key, value, weight, older: null, newer: null };
+    const entry: Entry<V, K> = { key, value, weight, older: null, newer: null };
     this.#entries.set(key, entry);
     this.#append(entry);
     this.#weight += weight;
@@ -64,7 +65,7 @@ export class BoundedCache<V> {
     this.#weight = 0;
   }
 
-  #drop(key: string): void {
+  #drop(key: K): void {
     const entry = this.#entries.get(key);
     if (!entry) return;
     this.#weight -= entry.weight;
@@ -72,14 +73,14 @@ export class BoundedCache<V> {
     this.#unlink(entry);
   }
 
-  #unlink({ older, newer }: Entry<V>): void {
+  #unlink({ older, newer }: Entry<V, K>): void {
     if (older) older.newer = newer;
     else this.#oldest = newer;
     if (newer) newer.older = older;
     else this.#newest = older;
   }
 
-  #append(entry: Entry<V>): void {
+  #append(entry: Entry<V, K>): void {
     entry.older = this.#newest;
     entry.newer = null;
     if (this.#newest) this.#newest.newer = entry;

@@ -12,8 +12,8 @@ import {
   unreachable,
 } from "../common/types.ts";
 import type { LimitsConfig } from "../config/hub-config.ts";
-import { BoundedCache } from "./cache.ts";
 import type { CandidateTable } from "./candidate-table.ts";
+import { type CountChosen, chosenCounter } from "./chosen-counter.ts";
 import { asOf } from "./data-age.ts";
 import { type Decision, decide } from "./decide.ts";
 import { pathTo } from "./dijkstra.ts";
@@ -27,6 +27,7 @@ import { positionOf } from "./position-of.ts";
 import type { LatencyObservation, Position, PositionSource, RouteQuestion, RoutingRequest } from "./question.ts";
 import { type Basis, RoutingTables } from "./routing-tables.ts";
 import { type Selection, selectionOf } from "./selection.ts";
+import { SharedOutcomes } from "./shared-outcomes.ts";
 import { sharesOf } from "./shares.ts";
 import type { SpillReason } from "./spill.ts";
 import { type SplitAnswer, splitOf } from "./splits.ts";
@@ -35,9 +36,6 @@ import { hasOneTarget, type RouteTarget, targetOf } from "./targets.ts";
 /** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
 const SHORTER_PART = 0.8;
 const SHORTER_MS = 2;
-/** Bounds of the cached outcomes. An edge also keeps their JSON text. */
-const MAX_OUTCOMES = 512;
-const MAX_CACHED_TARGETS = 2_048;
 
 export interface RouteAnswer {
   readonly decision_id: string;
@@ -95,10 +93,12 @@ export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-re
 export class Router {
   readonly #options: RouterOptions;
   readonly #tables: RoutingTables;
-  readonly #outcomes = new BoundedCache<Outcome>(MAX_OUTCOMES, MAX_CACHED_TARGETS);
+  readonly #outcomes = new SharedOutcomes<Outcome>();
+  readonly #countChosen: CountChosen;
 
   constructor(options: RouterOptions) {
     this.#options = options;
+    this.#countChosen = chosenCounter(options.metrics);
     this.#tables = new RoutingTables(options.catalog, options.config.maxGraphCacheSize, options.metrics);
   }
 
@@ -142,8 +142,9 @@ export class Router {
         service: question.service,
       });
     }
+    const { strategy, limit, sticky } = question;
     const decisionId = question.decisionId ?? this.#drawId();
-    const decision = decide(basis.table, basis.ranking, { ...question, decisionId }, now);
+    const decision = decide(basis.table, basis.ranking, { strategy, limit, sticky, decisionId }, now);
     const age = now - this.#asOf(basis, decision?.ranked[0] ?? null, heardAt);
     if (question.maxAgeMs !== null && age > question.maxAgeMs) {
       return this.#refuse(503, "stale", `the routing data is ${age} ms old, which exceeds max_age_ms`, {
@@ -163,10 +164,10 @@ export class Router {
         },
       );
     }
-    const outcome = this.#outcome(basis, decision, question.position, question.sticky, decisionId);
+    const outcome = this.#outcome(basis, decision, question.position, sticky ?? decisionId);
     const { chosen, alternatives, path, path_latency_ms, selection, spilled } = outcome;
     const { latitude, longitude, source } = question.position;
-    this.#options.metrics.count("routing_decisions_total", 1, { outcome: "chosen", source: chosen.latency_source });
+    this.#countChosen(chosen.latency_source);
     const answer: Writable<RouteAnswer> = {
       decision_id: decisionId,
       service: question.service,
@@ -212,27 +213,22 @@ export class Router {
     });
   }
 
-  /** Returns the same object for equal decisions, unless a cluster has several endpoints. Its `chosen` is then frozen. */
-  #outcome(basis: Basis, decision: Decision, position: Position, sticky: string | null, decisionId: string): Outcome {
-    const { ranked, by, spilled } = decision;
-    const first = ranked[0] as number;
-    const reason = spilled ? `${by}/${spilled.from}/${spilled.because}` : by;
-    const key = `${basis.id}/${first}/${ranked.length}/${sticky === null ? 0 : 1}${reason}`;
-    const cached = this.#outcomes.get(key);
+  /** Returns the same object for equal decisions where possible, and then freezes its `chosen`. */
+  #outcome(basis: Basis, decision: Decision, position: Position, key: string): Outcome {
+    const { ranked, spilled } = decision;
+    const cached = this.#outcomes.get(basis.id, decision);
     if (cached) return cached;
-    const [chosen, ...alternatives] = ranked.map((row) => targetOf(basis, sticky ?? decisionId, row));
+    const [chosen, ...alternatives] = ranked.map((row) => targetOf(basis, key, row));
     if (!chosen) throw new Error("invariant broken: a decision names a cluster");
     const outcome = {
       chosen,
       alternatives,
-      ...this.#pathTo(this.#lastHub(basis, first), position),
+      ...this.#pathTo(this.#lastHub(basis, ranked[0] as number), position),
       selection: selectionOf(basis.table, decision),
       ...(spilled && { spilled: spilledOf(basis, spilled) }),
     };
-    if (ranked.every((row) => hasOneTarget(basis, row))) {
-      Object.freeze(chosen);
-      this.#outcomes.set(key, outcome, ranked.length);
-    }
+    const mayShare = ranked.every((row) => hasOneTarget(basis, row));
+    if (mayShare && this.#outcomes.add(basis.id, decision, outcome)) Object.freeze(chosen);
     return outcome;
   }
 

@@ -77,7 +77,7 @@ function counted(c: ContextWith<RoutingAccess>, own: Decided): Decided {
 }
 
 /** Counts a decision made at the edge in the same metric that hubs use. */
-export function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
+function countDecision({ metrics }: Telemetry, reply: ReplyTo<"route">): void {
   const [outcome, source] = reply.ok ? ["chosen", reply.value.chosen.latency_source] : [reply.problem.code, "none"];
   metrics.count("routing_decisions_total", 1, { outcome, source });
 }

@@ -1,3 +1,3 @@
-export { countDecision, decisionOf, outsideNamespaces } from "./decision.ts";
-export { questionOf, routeFor, routingRoutes, SERVER_TIMING, timingSince } from "./routes.ts";
+export { decisionOf, outsideNamespaces } from "./decision.ts";
+export { questionOf, routeFor, routingRoutes, SERVER_TIMING, timingOf } from "./routes.ts";
 export { type Decision, decisionSchema, routeQuerySchema } from "./schemas.ts";

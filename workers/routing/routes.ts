@@ -2,7 +2,7 @@
 
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
 import { answered } from "../../hub-core/common/problem.ts";
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
 import type { AnswerTo, ReplyTo } from "../../hub-core/hub/index.ts";
 import { type LatencyObservation, partOf, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import { opens, requires } from "../auth/index.ts";
@@ -108,8 +108,8 @@ export const routingRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
 
 export const SERVER_TIMING = "server-timing";
 
-export function timingSince(startedAt: Millis): string {
-  return `hub;dur=${Date.now() - startedAt}`;
+export function timingOf(tookMs: DurationMs): string {
+  return `hub;dur=${tookMs}`;
 }
 
 /** Answers a validated query of `GET /api/route`. */
@@ -122,7 +122,7 @@ export function routeFor(
   const found = clientPosition(query, () => c.env.network, c.env.findPlace);
   if (!found.ok) return found;
   return andThen(decisionOf(c, questionOf(query, found.position, headers)), (reply) => {
-    c.header(SERVER_TIMING, timingSince(startedAt));
+    c.header(SERVER_TIMING, timingOf(Date.now() - startedAt));
     return reply.ok ? answered(withPlaceTaken(reply.value, found.taken)) : reply;
   });
 }
