@@ -4,7 +4,7 @@ import type { HubId, Millis } from "../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../hub-core/hub/index.ts";
 import { onItsSide, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
 import { type Awaitable, andThen } from "../awaitable.ts";
-import type { HubClient, HubSync } from "../sync/index.ts";
+import type { Held, HubClient, HubSync } from "../sync/index.ts";
 import { OwnWrites } from "./own-writes.ts";
 
 export interface Decided {
@@ -47,12 +47,19 @@ export class EdgeRouter {
     // If the mirror yields no route, a hub is normally asked again. Skip that if the hub is very busy, because it would
     // receive every request for a service that is down.
     const isFinal = reply.ok || (isCrowded && reply.problem.code !== "stale");
-    const offered = (id: string) => mirror.cluster(id)?.record.services.some(({ name }) => name === question.service);
-    this.writes.settled(heardAt);
-    const sure = isFinal && synced && !this.writes.concern((id) => offered(id) ?? true);
+    const sure = isFinal && synced && !this.#awaitsOwnWrite(held, question.service);
     if (sure && hasId(question))
       reports.addDecision({ question, at, heardAt, synced, version: mirror.version }, mirror.hubId);
     return { reply: withSynced(reply, synced), hubId: mirror.hubId, sure, revoked: isCrowded ? revoked : null };
+  }
+
+  /** Whether the mirror may lack a write through this isolate that affects `service`. */
+  #awaitsOwnWrite({ mirror, heardAt }: Held, service: string): boolean {
+    if (this.writes.isEmpty) return false;
+    this.writes.settled(heardAt);
+    return this.writes.concern(
+      (id) => mirror.cluster(id)?.record.services.some(({ name }) => name === service) ?? true,
+    );
   }
 }
 
@@ -61,7 +68,11 @@ function hasId(question: RouteQuestion): question is RouteQuestion & { readonly 
 }
 
 function withSynced(reply: Reply<RouteAnswer>, synced: boolean): ReplyTo<"route"> {
-  if (reply.ok) return answered(Object.assign(reply.value, { synced }), reply.status);
+  if (reply.ok) {
+    const answer = reply.value as RouteAnswer & { synced: boolean };
+    answer.synced = synced;
+    return answered(answer, reply.status);
+  }
   const { status, code, detail, extra } = reply.problem;
   return refused(status, code, detail, { ...extra, synced });
 }

@@ -20,6 +20,10 @@ export class OwnWrites {
     this.#isCrowded = isCrowded;
   }
 
+  get isEmpty(): boolean {
+    return this.#at.size === 0;
+  }
+
   /** Wraps stubs so that they record successful writes. */
   noted(stubOf: StubOf): StubOf {
     return (hub) => {
