@@ -26,12 +26,12 @@ jobs:
       matrix:
         step:
           - npm test
-          - npm run check
-          - npm run deploy:check
           - npm run explore -- commands figure-8 newcomer two-terms-restarts shrinking-again
-          - npm run mutants
           - npm run simulate -- --seeds 6 --hubs 12 --minutes 3 --faults all
           - npm run simulate -- --profile economy --seeds 4 --hubs 9 --minutes 3 --faults all
+          - npm run check
+          - npm run deploy:check
+          - npm run mutants
           - npm run test:planet
           - npm run test:install
           - npm run test:console

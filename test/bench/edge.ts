@@ -9,7 +9,7 @@ import { printReport, type Report, thisMachine } from "./table.ts";
 
 type Results = Pick<Report, "columns" | "rows" | "notes">;
 
-const ROUNDS = process.argv.includes("--quick") ? 2 : 15;
+const ROUNDS = process.argv.includes("--quick") ? 4 : 40;
 const SEMI_SPACES_MB = [1, 2, 4, 16];
 const CLOUDFLARE_HEADERS = {
   accept: "*/*",

@@ -4,7 +4,8 @@ import { type Load, load, type Sent } from "./load.ts";
 import type { Runtime } from "./runtime.ts";
 
 export const CLIENTS = 16;
-const ROUND_MS = 400;
+/** Short, because a shared machine's speed changes within seconds. */
+const ROUND_MS = 150;
 /** V8 optimises a function only after many thousands of calls. */
 const WARM_UP_MS = process.argv.includes("--quick") ? 500 : 4_000;
 
@@ -32,8 +33,8 @@ export async function compare(
     for (let round = 0; round < rounds; round++) {
       for (const { subject, done } of measured) done.push(await run(subject, ROUND_MS));
     }
-    const baseline = summaryOf(measured[0]?.done ?? []);
-    rows.push(...measured.map(({ subject, done }) => rowOf(subject.title, summaryOf(done), baseline)));
+    const baseline = measured[0]?.done ?? [];
+    rows.push(...measured.map(({ subject, done }) => rowOf(subject.title, done, baseline)));
   }
   return { columns: ["", "requests/s", "×", "CPU each", "p50", "p99", "×", "refused"], rows };
 }
@@ -46,16 +47,23 @@ async function run({ runtime, path, ...sent }: Subject, forMs: number): Promise<
 
 function summaryOf(rounds: readonly Round[]): Summary {
   const latencies = rounds.flatMap(({ latenciesMs }) => latenciesMs);
+  const sum = (field: "cpuMs" | "requests" | "refused"): number => rounds.reduce((all, one) => all + one[field], 0);
   return {
-    rate: median(rounds.map(({ requests, elapsedMs }) => (1_000 * requests) / elapsedMs)),
-    cpuUs: median(rounds.map(({ requests, cpuMs }) => (1_000 * cpuMs) / requests)),
+    rate: median(rounds.map(rateOf)),
+    cpuUs: (1_000 * sum("cpuMs")) / sum("requests"),
     p50: median(latencies),
     p99: quantile(latencies, 0.99),
-    refused: rounds.reduce((sum, { refused }) => sum + refused, 0),
+    refused: sum("refused"),
   };
 }
 
-function rowOf(title: string, { rate, cpuUs, p50, p99, refused }: Summary, baseline: Summary): (string | number)[] {
-  const speed = [Math.round(rate), (rate / baseline.rate).toFixed(2), `${Math.round(cpuUs)} µs`];
-  return [title, ...speed, span(p50), span(p99), (p99 / baseline.p99).toFixed(2), refused];
+function rateOf({ requests, elapsedMs }: Round): number {
+  return (1_000 * requests) / elapsedMs;
+}
+
+function rowOf(title: string, rounds: readonly Round[], baseline: readonly Round[]): (string | number)[] {
+  const { rate, cpuUs, p50, p99, refused } = summaryOf(rounds);
+  const ratio = median(rounds.map((round, at) => rateOf(round) / rateOf(baseline[at] as Round)));
+  const speed = [Math.round(rate), ratio.toFixed(2), `${Math.round(cpuUs)} µs`];
+  return [title, ...speed, span(p50), span(p99), (p99 / summaryOf(baseline).p99).toFixed(2), refused];
 }
