@@ -1,4 +1,4 @@
-/** What one request needs to reach the hubs of its region. */
+/** The per-request state of the edge: the caller, the logger and the stubs of this region's hubs. */
 import type { Env } from "../durable-objects/deployment/index.ts";
 import type { Millis } from "../hub-core/common/types.ts";
 import type { Caller } from "../hub-core/hub/index.ts";
