@@ -32,7 +32,7 @@ export function routeFromMirror({ request, head, target }: Incoming, scope: Requ
   if (query === null || head.headers.has("origin") || exceededLimit(head) || hasBody(head)) return null;
   const found = clientPosition(query, () => networkOf(request, isolate, null), isolate.findPlace);
   if (!found.ok) return null;
-  const own = isolate.router.decideAtOnce(questionOf(query, found.position, head.headers), scope, startedAt);
+  const own = isolate.router.decideAtOnce(questionOf(query, found.position, head.headers), scope);
   if (!own?.sure || !own.reply.ok) return null;
   const decision = withPlaceTaken(own.reply.value, found.taken);
   const tookMs = Date.now() - startedAt;

@@ -32,7 +32,8 @@ export class EdgeRouter {
   }
 
   /** Like `decide`, but returns null instead of waiting for a newer mirror. */
-  decideAtOnce(asked: RouteQuestion, client: HubClient, now: Millis): Decided | null {
+  decideAtOnce(asked: RouteQuestion, client: HubClient): Decided | null {
+    const now = Date.now();
     if (!this.#sync.isFresh(asked.maxAgeMs, now)) return null;
     this.#sync.keepFresh(client, now);
     return this.#fromMirror(asked, now);
