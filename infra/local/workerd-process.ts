@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
-import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
+import { readBatchedLines, withoutReadAhead } from "./batched-lines.ts";
 import { endingOf } from "./supervised-process.ts";
 
 export interface WorkerdProcess {
@@ -37,18 +37,21 @@ export async function startWorkerd(
 ): Promise<WorkerdProcess> {
   const log = typeof output === "string" ? openSync(output, "a", 0o600) : "pipe";
   const args = ["serve", "--experimental", `--control-fd=${CONTROL_FD}`, configFile, "config"];
-  const child = spawn(workerdBinary(), args, {
-    cwd: dirname(configFile),
-    stdio: ["ignore", log, log, "pipe"],
-    env: { PATH: process.env.PATH, HOME: process.env.HOME, TZ: "UTC", ...secrets },
-    // Use a separate process group, so that Ctrl-C reaches only the supervisor, which stops it gracefully.
-    detached: true,
-  });
+  const child = withoutReadAhead(() =>
+    spawn(workerdBinary(), args, {
+      cwd: dirname(configFile),
+      stdio: ["ignore", log, log, "pipe"],
+      env: { PATH: process.env.PATH, HOME: process.env.HOME, TZ: "UTC", ...secrets },
+      // Use a separate process group, so that Ctrl-C reaches only the supervisor, which stops it gracefully.
+      detached: true,
+    }),
+  );
   // Start the reaper immediately, so that killing this process cannot orphan the runtime.
   const reaper = child.pid === undefined ? null : startReaper(child.pid);
   if (log !== "pipe") closeSync(log);
-  if (typeof output === "function")
-    for (const input of [child.stdout, child.stderr]) if (input) createInterface({ input }).on("line", output);
+  const reading = [child.stdout, child.stderr].map(
+    (stream) => stream && typeof output === "function" && readBatchedLines(stream, output),
+  );
   /** workerd reports each socket as a JSON line, such as `{"event":"listen","socket":"http","port":8080}`. */
   let told = "";
   child.stdio?.[CONTROL_FD]?.on("data", (text: Buffer) => {
@@ -56,7 +59,7 @@ export async function startWorkerd(
   });
   const exited = new Promise<string>((resolve) => {
     // Use "close", because "exit" may fire before the last output arrives.
-    child.once("close", (code, signal) => resolve(endingOf(code, signal)));
+    child.once("close", (code, signal) => resolve(Promise.all(reading).then(() => endingOf(code, signal))));
   });
   await new Promise<void>((resolve, reject) => {
     child.once("spawn", resolve);
