@@ -167,7 +167,7 @@ export class HubProcess {
     const batcher = new RequestBatcher((questions, replied) => void this.ask(questions, replied));
     const ask: SessionHost["ask"] = (hub, question) =>
       hub === hubId ? batcher.ask(question) : this.#askSibling(hub, question);
-    return new SessionSockets(ctx, metrics, sessionApi({ env, hubId, metrics, ask }));
+    return new SessionSockets(ctx, metrics, sessionApi({ env, hubId, metrics, ask }), config.network.restMs > 0);
   }
 
   async #askSibling(hub: HubId, question: Question): Promise<Reply> {

@@ -60,13 +60,15 @@ export class SessionSockets {
   readonly #ctx: DurableObjectState;
   readonly #metrics: Metrics;
   readonly #api: SessionApi;
+  readonly #mayHibernate: boolean;
   readonly #sessions = new Map<WebSocket, { readonly session: Session; readonly openedAt: Millis }>();
   readonly #capacity = { free: MAX_HUB_REQUESTS };
 
-  constructor(ctx: DurableObjectState, metrics: Metrics, api: SessionApi) {
+  constructor(ctx: DurableObjectState, metrics: Metrics, api: SessionApi, mayHibernate: boolean) {
     this.#ctx = ctx;
     this.#metrics = metrics;
     this.#api = api;
+    this.#mayHibernate = mayHibernate;
   }
 
   /** Accepts a client's WebSocket upgrade. Returns null if the request does not open a session. */
@@ -121,6 +123,7 @@ export class SessionSockets {
     const session = new Session({
       ...this.#api(handshake),
       capacity: this.#capacity,
+      mayHibernate: this.#mayHibernate,
       send: (frame) => socket.send(frame),
       close: (code, reason) => {
         this.#sessions.delete(socket);

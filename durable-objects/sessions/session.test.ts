@@ -15,7 +15,10 @@ afterEach(() => void vi.useRealTimers());
 const get = (id: number, more: object = {}): object => ({ id, method: "GET", path: "/", ...more });
 const never = (): Promise<string> => new Promise(() => undefined);
 
-function sessionWith(body: (path: string) => SessionResponse["body"] | Promise<string>, free = 10_000) {
+function sessionWith(
+  body: (path: string) => SessionResponse["body"] | Promise<string>,
+  { free = 10_000, mayHibernate = true } = {},
+) {
   const frames: HubMessage[][] = [];
   const close = vi.fn();
   const capacity = { free };
@@ -26,6 +29,7 @@ function sessionWith(body: (path: string) => SessionResponse["body"] | Promise<s
     retryKeyOf: () => "key",
     close,
     capacity,
+    mayHibernate,
   });
   const after = async (ms: number): Promise<HubMessage[][]> => {
     await vi.advanceTimersByTimeAsync(ms);
@@ -52,11 +56,24 @@ test("each request has its own timeout, and an idle session holds no timer", asy
   expect(vi.getTimerCount()).toBe(0);
 });
 
+test("at a hub that stays awake, requests share a timer and still time out on time", async () => {
+  const { session, send, after } = sessionWith((path) => (path === "/slow" ? never() : "ok"), { mayHibernate: false });
+  await send(get(1, { timeout_ms: 100 }));
+  expect(await after(60)).toEqual([]);
+  expect(vi.getTimerCount()).toBe(1);
+  await send(get(2, { path: "/slow", timeout_ms: 100 }));
+  expect(await after(99)).toEqual([]);
+  expect(await after(1)).toMatchObject([[{ id: 2, status: 504 }]]);
+  await send(get(3, { timeout_ms: 100 }));
+  session.close(1000, "");
+  expect(vi.getTimerCount()).toBe(0);
+});
+
 test("running requests are limited per session and per hub, even if they are cancelled", async () => {
   const { send } = sessionWith(never);
   expect(await send(...Array.from({ length: MAX_OPEN_REQUESTS }, (_, id) => get(id)))).toEqual([]);
   expect(await send({ id: 0, cancel: true }, get(5_000))).toMatchObject([[{ status: 421, body: "session_busy" }]]);
-  expect(await sessionWith(never, 1).send(get(1), get(2))).toMatchObject([[{ id: 2, body: "session_busy" }]]);
+  expect(await sessionWith(never, { free: 1 }).send(get(1), get(2))).toMatchObject([[{ id: 2, body: "session_busy" }]]);
 });
 
 test("unacknowledged output stops new requests, and finally closes the session", async () => {
@@ -72,7 +89,7 @@ test("a stream is read only as far as its credit allows, and is cancelled when t
   const cancel = vi.fn();
   const { session, send, after, capacity } = sessionWith(
     () => new ReadableStream({ pull, cancel }, { highWaterMark: 0 }),
-    1,
+    { free: 1 },
   );
   await send(get(1, { timeout_ms: 10 }));
   expect(await after(100)).toEqual([]);
@@ -86,7 +103,7 @@ test("a stream is read only as far as its credit allows, and is cancelled when t
 
 test("a cancelled idle stream frees its slot as soon as its source has stopped", async () => {
   const cancel = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 5));
-  const { send, after, capacity } = sessionWith(() => new ReadableStream({ cancel }), 1);
+  const { send, after, capacity } = sessionWith(() => new ReadableStream({ cancel }), { free: 1 });
   await send(get(1));
   await send({ id: 1, cancel: true });
   expect(capacity.free).toBe(0);

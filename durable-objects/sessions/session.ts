@@ -31,6 +31,8 @@ export interface SessionOptions {
   readonly refuse: (problem: Problem) => SessionResponse & { readonly body: string };
   /** Requests that the hub can still take. All its sessions share this object. */
   readonly capacity: { free: number };
+  /** False if the hub's own timers keep it awake all the time. */
+  readonly mayHibernate: boolean;
 }
 
 interface OpenRequest {
@@ -73,6 +75,7 @@ export class Session {
     if (this.#isClosed) return;
     this.#isClosed = true;
     for (const id of this.#open.keys()) this.#forget(id);
+    this.#setTimer(Infinity);
     this.#o.close(code, reason);
   }
 
@@ -159,8 +162,8 @@ export class Session {
     open?.resume?.();
     open?.cancelStream?.();
     this.#open.delete(id);
-    // A pending timer would keep the hub from hibernating.
-    if (this.#open.size === 0) this.#setTimer(Infinity);
+    // A pending timer would keep the hub from hibernating. Otherwise it stays for the next requests.
+    if (this.#open.size === 0 && this.#o.mayHibernate) this.#setTimer(Infinity);
   }
 
   #setTimer(at: Millis): void {

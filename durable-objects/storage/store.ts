@@ -4,6 +4,7 @@ import { type DrizzleSqliteDODatabase, drizzle } from "drizzle-orm/durable-sqlit
 import type { StoredIdentity, StoredWrite } from "../../hub-core/common/outbox.ts";
 import { unreachable } from "../../hub-core/common/types.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
+import { isAuditKey } from "../../hub-core/wire/catalog.ts";
 import { CountedRows } from "./counted-rows.ts";
 import { CREATE_COUNTS, counts } from "./counts.ts";
 import { migrations } from "./migrations.ts";
@@ -66,10 +67,15 @@ export class Store {
     };
   }
 
-  /** Applies the writes atomically. */
+  /** Applies the writes atomically, except that a write's audit record may be stored without its log entry. */
   write(writes: readonly StoredWrite[]): void {
-    // A single statement is atomic by itself, and a savepoint would cost half as much again.
-    if (writes.length === 1 && writes[0]?.table === "raft-entry") return this.#apply(writes[0]);
+    // Most steps store one log entry, for which a savepoint would cost half as much again. A single statement is atomic
+    // by itself, and an audit record without its entry only shows an attempt (AUDIT-2).
+    const [entry, audit] = writes;
+    if (entry?.table === "raft-entry" && writes.length <= 2 && (!audit || isAuditRecord(audit))) {
+      if (audit) this.#apply(audit);
+      return this.#apply(entry);
+    }
     this.#storage.transactionSync(() => {
       for (const write of writes) this.#apply(write);
     });
@@ -143,6 +149,10 @@ export class Store {
         return unreachable(write);
     }
   }
+}
+
+function isAuditRecord(write: StoredWrite): boolean {
+  return write.table === "record" && write.bytes !== null && isAuditKey(write.key);
 }
 
 function withoutRowId({ id: _, ...value }: typeof identity.$inferSelect): StoredIdentity {

@@ -8,6 +8,7 @@ import { convertV4MiniflareOptions, Miniflare } from "miniflare";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { StoredIdentity, StoredVote, StoredWrite } from "../../hub-core/common/outbox.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
+import { recordKeys } from "../../hub-core/wire/catalog.ts";
 import type { Replica } from "../../hub-core/wire/log.ts";
 import { bundleWorker } from "../../infra/local/bundle.ts";
 import { loadPlatformSettings } from "../../infra/local/platform-settings.ts";
@@ -170,6 +171,19 @@ test("a step that cannot be written whole is not written at all", async () => {
   await hub.sql("DROP TRIGGER full");
   expect(await hub.write(step)).toBeNull();
   expect((await reloaded(hub)).logs.get("global")?.vote.term).toBe(2);
+});
+
+test.each([
+  ["records", { records: 0, entries: [1] }],
+  ["raft_entries", { records: 1, entries: [1] }],
+])("AUDIT-2: a failure in %s leaves no log entry without its audit record", async (table, expected) => {
+  const hub = await freshHub();
+  await hub.write([vote(1), entry(1)]);
+  await hub.sql(`CREATE TRIGGER full BEFORE INSERT ON ${table} BEGIN SELECT RAISE(ABORT, 'full'); END`);
+  const audit: StoredWrite = { table: "record", key: recordKeys.audit(1), bytes: patterned(9, 1) };
+  expect(await hub.write([entry(2), audit])).toContain("full");
+  const state = await reloaded(hub);
+  expect({ records: state.records.size, entries: indices(state) }).toEqual(expected);
 });
 
 /** RPC can serialize only objects that have a prototype. */

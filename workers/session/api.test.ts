@@ -29,7 +29,7 @@ test.each(["plain", "with%20space"])("a timed-out write of %s reports the key th
     addressed: null,
     openedAt: 0,
   });
-  const session = new Session({ ...api, send, close: vi.fn(), capacity: { free: 1 } });
+  const session = new Session({ ...api, send, close: vi.fn(), capacity: { free: 1 }, mayHibernate: true });
   session.received(JSON.stringify({ id: 1, method: "PUT", path: `/api/state/${key}`, body: "1", timeout_ms: 1 }));
   await vi.waitUntil(() => ask.mock.lastCall && send.mock.lastCall, { timeout: 20_000 });
   const problem = JSON.parse(JSON.parse(send.mock.lastCall?.[0])[0].body);
