@@ -7,6 +7,7 @@ import outcomes from "./migrations/0001_outcomes.sql";
 import consensus from "./migrations/0002_consensus.sql";
 import votesOfReplicas from "./migrations/0003_votes_of_replicas.sql";
 import commits from "./migrations/0004_commits.sql";
+import entriesWithoutRowid from "./migrations/0005_entries_without_rowid.sql";
 import type { Migration } from "./migrator.ts";
 
 export const migrations: readonly Migration[] = [
@@ -15,4 +16,5 @@ export const migrations: readonly Migration[] = [
   { tag: "0002_consensus", sql: consensus },
   { tag: "0003_votes_of_replicas", sql: votesOfReplicas },
   { tag: "0004_commits", sql: commits },
+  { tag: "0005_entries_without_rowid", sql: entriesWithoutRowid },
 ];

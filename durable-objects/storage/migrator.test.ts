@@ -85,12 +85,29 @@ test("every migration that drizzle-kit wrote is bundled, and those on disk apply
 /** Statements that older builds tolerate. SQLite itself requires a default for an added NOT NULL column. */
 const ADDS = /^(CREATE TABLE|CREATE INDEX|ALTER TABLE `\w+` ADD) /;
 
+/** Migrations that only change how SQLite lays out a table. */
+const REBUILDS = ["0005_entries_without_rowid"];
+
+test.each(REBUILDS)("%s leaves all tables and columns as older builds know them", (tag) => {
+  const columnsAfter = (applied: number) => {
+    const database = memoryDatabase();
+    migrate(database, onDisk.slice(0, applied), 1);
+    const query =
+      "SELECT t.name AS owner, c.* FROM sqlite_master t, pragma_table_info(t.name) c WHERE t.type = 'table'";
+    return database.raw.prepare(`${query} ORDER BY owner, cid`).all();
+  };
+  expect(columnsAfter(tags.indexOf(tag) + 1)).toEqual(columnsAfter(tags.indexOf(tag)));
+});
+
 test("a migration that does more than add says that it breaks older builds", () => {
   const marked = [...read("migrations.ts").matchAll(/tag: "([^"]+)",[^}]*breaksOlderBuilds: true/g)].map(
     ([, tag]) => tag,
   );
-  const breaking = onDisk.filter(({ sql }) => {
-    return !sql.split("--> statement-breakpoint").every((statement) => ADDS.test(statement.trim()));
+  const breaking = onDisk.filter(({ tag, sql }) => {
+    return (
+      !REBUILDS.includes(tag) &&
+      !sql.split("--> statement-breakpoint").every((statement) => ADDS.test(statement.trim()))
+    );
   });
   expect(marked).toEqual(breaking.map(({ tag }) => tag));
 });

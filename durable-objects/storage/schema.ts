@@ -61,6 +61,10 @@ export const raftVotes = sqliteTable("raft_votes", {
   votedReplica: integer("voted_replica").notNull().default(0),
 });
 
+/**
+ * This table is `WITHOUT ROWID`, which Drizzle cannot declare. It therefore needs no index, whose rows the platform
+ * would bill and whose pages every write would wait for.
+ */
 export const raftEntries = sqliteTable(
   "raft_entries",
   {

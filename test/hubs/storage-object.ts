@@ -23,6 +23,17 @@ export class StorageObject extends DurableObject {
     }
   }
 
+  /** Returns how many rows the platform bills for `writes`. */
+  billedFor(writes: readonly StoredWrite[]): number {
+    let rows = 0;
+    this.#store().rowsWritten.onWrite((more) => {
+      rows += more;
+    });
+    const before = rows;
+    this.#store().write(writes);
+    return rows - before;
+  }
+
   /** Runs SQL directly, without opening or migrating the store. */
   sql(statement: string): Record<string, unknown>[] {
     return this.ctx.storage.sql.exec(statement).toArray();

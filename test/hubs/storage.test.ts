@@ -18,6 +18,7 @@ import { Storage } from "../simulation/storage.ts";
 interface StoredHub {
   load(): Promise<StoredState>;
   write(writes: readonly StoredWrite[]): Promise<string | null>;
+  billedFor(writes: readonly StoredWrite[]): Promise<number>;
   sql(statement: string): Promise<Record<string, unknown>[]>;
   reopen(): Promise<void>;
   migrateWith(tags: readonly string[]): Promise<string[]>;
@@ -109,6 +110,10 @@ test("a stored log returns its vote and its entries in order, including overwrit
       .concat({ index: 10, bytes: patterned(70_000, 10) }),
     commit: 9,
   });
+});
+
+test("a log entry is billed as one row", async () => {
+  expect(await (await freshHub()).billedFor([entry(1)])).toBe(1);
 });
 
 test("a snapshot of 5 MiB takes the place of the one before and of the entries that it covers", async () => {
