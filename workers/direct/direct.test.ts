@@ -305,6 +305,18 @@ test.each<[string, Sent, string]>([
   },
 );
 
+test("a route's data age is not negative if the mirror is refreshed while the rate limiter answers", async () => {
+  const limit = vi.fn(async () => ({ success: true }));
+  const env = await loaded({ ...edge(), CLIENT_RATE: { limit } });
+  limit.mockImplementationOnce(async () => {
+    vi.setSystemTime(Date.now() + 60_000);
+    await loaded(env);
+    return { success: true };
+  });
+  const { body, isDirect } = await seen(env, "/api/route?service=api", CLOUDFLARE);
+  expect([isDirect, JSON.parse(body).data_age_ms]).toEqual([true, 0]);
+});
+
 test.each(["/api/route?service=api", "/proxy/api/x"])(
   "an internal error in %s is reported with its request id",
   async (path) => {
