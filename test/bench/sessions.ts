@@ -1,7 +1,7 @@
 /**
  * Compares strong writes and linearizable reads over sessions with HTTP and with etcd. Both systems have three members
  * on loopback. The contenders take turns, so that a disturbance affects all of them. Needs Linux.
- *   npm run bench -- sessions [--rounds=3] [--rtt=MS] [--only=REGEXP] [--bare-members=3] [--quick] [--json]
+ *   npm run bench -- sessions [--rounds=9] [--rtt=MS] [--only=REGEXP] [--bare-members=3] [--quick] [--json]
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { loadavg } from "node:os";
@@ -17,7 +17,7 @@ import { median, printReport, quantile, span, thisMachine } from "./table.ts";
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: "string", default: "3" },
+    rounds: { type: "string", default: "9" },
     "bare-members": { type: "string", default: "3" },
     rtt: { type: "string", default: "0" },
     only: { type: "string", default: "" },
@@ -86,7 +86,7 @@ try {
   for (const workload of rttMs === 0 ? ON_LOOPBACK : WITH_LATENCY) rows.push(...(await compare(contenders, workload)));
   const notes = [
     etcd ? `etcd ${etcd.version}` : "etcd is measured only on loopback, and only if it is on the PATH",
-    "ratios are relative to the first row of each workload; CPU times are per operation",
+    "ratios are relative to the first row of each workload, within each round; CPU times are per operation",
     ...(linkMs === null ? [] : [`the median ratio is in round trips of the link, which takes ${span(linkMs)}`]),
     `load average ${loadBefore.toFixed(1)} before, ${(loadavg()[0] ?? 0).toFixed(1)} after`,
   ];
@@ -147,21 +147,21 @@ async function compare(contenders: readonly Contender[], workload: Workload): Pr
   const runs = able.map((contender) => ({ contender, samples: [] as Sample[] }));
   for (let round = 0; round < (values.quick ? 1 : Number(values.rounds)); round++)
     for (const { contender, samples } of runs) samples.push(await sample(contender, workload));
-  let first: { readonly rate: number; readonly middle: number } | undefined;
+  const baseline = runs[0]?.samples ?? [];
   return runs.map(({ contender, samples }) => {
     const sum = (part: (one: Sample) => number): number => samples.reduce((total, one) => total + part(one), 0);
     const latencies = samples.flatMap((one) => one.latencies);
     const perOperation = (ms: number): string => `${Math.round((1_000 * ms) / latencies.length)} µs`;
-    const rate = (1_000 * latencies.length) / sum((one) => one.elapsedMs);
+    const ratio = (figure: (one: Sample) => number): number =>
+      median(samples.map((one, round) => figure(one) / figure(baseline[round] as Sample)));
     const middle = median(latencies);
-    first ??= { rate, middle };
     return [
       `${workload.what} × ${workload.clients} at ${workload.at}${workload.pauseMs ? ", with pauses" : ""}`,
       contender.name,
-      Math.round(rate),
-      (rate / first.rate).toFixed(2),
+      Math.round((1_000 * latencies.length) / sum((one) => one.elapsedMs)),
+      ratio((one) => one.latencies.length / one.elapsedMs).toFixed(2),
       span(middle),
-      (middle / (linkMs ?? first.middle)).toFixed(2),
+      (linkMs === null ? ratio((one) => median(one.latencies)) : middle / linkMs).toFixed(2),
       span(quantile(latencies, 0.99)),
       perOperation(sum((one) => one.serverMs)),
       perOperation(sum((one) => one.cpuMs)),
