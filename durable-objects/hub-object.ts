@@ -80,15 +80,13 @@ export class HubObject extends DurableObject<Env> {
 
   override webSocketMessage(socket: WebSocket, data: ArrayBuffer | string): void {
     this.#process?.calls.invokedBySocket();
-    if (this.#process?.sessions.received(socket, data)) return;
-    if (!this.#process?.agents.received(socket, data)) this.#process?.links.received(socket, data);
+    this.#process?.received(socket, data);
   }
 
   override webSocketClose(socket: WebSocket): void {
     if (!this.#process) closeQuietly(socket, 1000, "done");
     this.#process?.calls.invokedBySocket();
-    if (this.#process?.sessions.ended(socket)) return;
-    if (!this.#process?.agents.ended(socket)) this.#process?.links.ended(socket);
+    this.#process?.ended(socket);
   }
 
   override webSocketError(socket: WebSocket): void {

@@ -7,6 +7,7 @@ import { answered, type Reply } from "../hub-core/common/problem.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/common/types.ts";
 import { type HubConfig, hubIdentity } from "../hub-core/config/index.ts";
 import { Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
+import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";
 import { AgentSockets } from "./agents/index.ts";
 import { AwakeTime } from "./awake-time.ts";
 import { CheckQueue, httpCheck } from "./checks/index.ts";
@@ -88,15 +89,17 @@ export class HubProcess {
       () => this.#timers.replan(),
     );
     this.#runner = new Runner(this.#hub, this.#world());
-    this.links = this.#openLinks(now);
+    const mayHibernate = config.network.restMs > 0;
+    const accept = options.env.MPREG_SELF_HOSTED && !mayHibernate ? acceptAwake(this) : acceptHibernating(ctx);
+    this.links = this.#openLinks(accept, now);
     this.tickets = new UsedTickets(this.#store.usedTokens(now), (...use) => this.#store.rememberToken(...use));
     this.agents = new AgentSockets({
-      ctx,
+      accept,
       maxAgents: AGENTS_PER_CLUSTER * config.limits.maxClusters,
       metrics,
       ask: async (question) => (await this.ask([question]))[0] as Reply,
     });
-    this.sessions = this.#openSessions();
+    this.sessions = this.#openSessions(accept, mayHibernate);
     this.#timers = this.#openTimers();
     this.#checks = new CheckQueue(
       (check, done) => void this.#awake.during(httpCheck(check, connect)).then(done),
@@ -149,6 +152,14 @@ export class HubProcess {
     this.#runner.feed({ kind: "storage", shortage });
   }
 
+  received(socket: WebSocket, data: ArrayBuffer | string): void {
+    if (!this.sessions.received(socket, data) && !this.agents.received(socket, data)) this.links.received(socket, data);
+  }
+
+  ended(socket: WebSocket): void {
+    if (!this.sessions.ended(socket) && !this.agents.ended(socket)) this.links.ended(socket);
+  }
+
   alarm(): void {
     this.#hub.metrics.count("storage_alarms_rung_total");
     this.#timers.rang();
@@ -160,14 +171,14 @@ export class HubProcess {
     this.#runner.feed({ kind: "introduce", hubs });
   }
 
-  #openSessions(): SessionSockets {
-    const { ctx, env, config, sessionApi } = this.#o;
+  #openSessions(accept: AcceptSocket, mayHibernate: boolean): SessionSockets {
+    const { env, config, sessionApi } = this.#o;
     const { hubId } = config.hub;
     const { metrics } = this.#hub;
     const batcher = new RequestBatcher((questions, replied) => void this.ask(questions, replied));
     const ask: SessionHost["ask"] = (hub, question) =>
       hub === hubId ? batcher.ask(question) : this.#askSibling(hub, question);
-    return new SessionSockets(ctx, metrics, sessionApi({ env, hubId, metrics, ask }), config.network.restMs > 0);
+    return new SessionSockets({ accept, mayHibernate, metrics, api: sessionApi({ env, hubId, metrics, ask }) });
   }
 
   async #askSibling(hub: HubId, question: Question): Promise<Reply> {
@@ -179,13 +190,13 @@ export class HubProcess {
     return received(await this.#awake.during(reply));
   }
 
-  #openLinks(now: Millis): PeerLinks {
-    const { ctx, env, deployment, config, log } = this.#o;
+  #openLinks(accept: AcceptSocket, now: Millis): PeerLinks {
+    const { env, deployment, config, log } = this.#o;
     const { hubId: self, region, tier } = config.hub;
     const { name: federation, hubs } = deployment.federation;
     const named = (peer: HubId) => hubs.find(({ id }) => id === peer);
     return new PeerLinks({
-      ctx,
+      accept,
       tokens: new PeerTokens({ federation, keys: peerKeysOf(env), self, region, tier, named }),
       guard: new ReplayGuard(withoutTickets(this.#store.usedTokens(now))),
       remember: ({ jti, acceptableUntil }) => this.#store.rememberToken(jti, acceptableUntil, Date.now()),

@@ -7,6 +7,7 @@ import type { Reply } from "../../hub-core/common/problem.ts";
 import type { Millis } from "../../hub-core/common/types.ts";
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
 import { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "../../hub-core/registry/index.ts";
+import type { AcceptSocket } from "../accept-socket.ts";
 import { closeQuietly } from "../links/index.ts";
 
 /**
@@ -28,7 +29,7 @@ interface Attachment {
 }
 
 export interface AgentSocketsOptions {
-  readonly ctx: DurableObjectState;
+  readonly accept: AcceptSocket;
   readonly maxAgents: number;
   readonly metrics: Metrics;
   readonly ask: (question: Question) => Promise<Reply>;
@@ -50,7 +51,6 @@ export class AgentSockets {
   constructor(options: AgentSocketsOptions) {
     this.#o = options;
     this.#agentSessions = new AgentSessions(options.maxAgents);
-    options.ctx.setWebSocketAutoResponse(new WebSocketRequestResponsePair("ping", "pong"));
   }
 
   /** Accepts an agent's WebSocket upgrade. Returns null if the request is not from an agent. */
@@ -59,7 +59,7 @@ export class AgentSockets {
     if (header === null) return null;
     const { caller, expiresAt } = JSON.parse(decodeURIComponent(header)) as AgentCredentials;
     const { 0: client, 1: server } = new WebSocketPair();
-    this.#o.ctx.acceptWebSocket(server);
+    this.#o.accept(server);
     this.#open(server, { caller, session: { clusterId: null, expiresAt } });
     return new Response(null, { status: 101, webSocket: client });
   }

@@ -30,7 +30,7 @@ const tokensOf = (self: string) =>
 
 function linksThrough(ways: Dialler[], events: HubEvent[], posts = false): PeerLinks {
   return new PeerLinks({
-    ctx: { getWebSockets: () => [] } as unknown as DurableObjectState,
+    accept: () => {},
     tokens: tokensOf("a"),
     guard: new ReplayGuard(new Map()),
     remember: () => {},

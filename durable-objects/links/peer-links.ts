@@ -1,11 +1,12 @@
 /**
- * The transports of a hub's peer links: accepted WebSockets (which hibernate), dialled WebSockets (which do not), and
+ * The transports of a hub's peer links: accepted WebSockets (which can hibernate), dialled WebSockets (which do not), and
  * links over HTTP POST for hubs that are configured to hibernate.
  */
 import type { Metrics } from "../../hub-core/common/metrics.ts";
 import { type PeerRefusal, refusePeer } from "../../hub-core/common/peer-refusal.ts";
 import type { DurationMs, HubId, HubIdentity } from "../../hub-core/common/types.ts";
 import type { HubEvent, LinkId, PeerProof } from "../../hub-core/hub/contract.ts";
+import type { AcceptSocket } from "../accept-socket.ts";
 import type { AwakeTime } from "../awake-time.ts";
 import type { Log } from "../logs/index.ts";
 import { type Dialler, dial } from "./dial.ts";
@@ -20,7 +21,7 @@ export interface PeerRoute {
 }
 
 export interface PeerLinksOptions {
-  readonly ctx: DurableObjectState;
+  readonly accept: AcceptSocket;
   readonly tokens: PeerTokens;
   readonly guard: ReplayGuard;
   /** Persists an accepted token's id, so that it cannot be replayed after a restart. */
@@ -118,7 +119,7 @@ export class PeerLinks {
       return response;
     }
     const { 0: client, 1: server } = new WebSocketPair();
-    this.#o.ctx.acceptWebSocket(server, [from]);
+    this.#o.accept(server);
     server.serializeAttachment({ peer: from, proof } satisfies Attachment);
     this.#opened(server, from, "in", proof);
     return new Response(null, { status: 101, webSocket: client, headers: { [PEER_TOKEN_HEADER]: answer.token } });

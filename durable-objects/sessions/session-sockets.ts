@@ -5,6 +5,7 @@ import type { HeaderMap } from "../../hub-core/common/session-protocol.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 import type { Position } from "../../hub-core/routing/index.ts";
+import type { AcceptSocket } from "../accept-socket.ts";
 import type { Env } from "../deployment/index.ts";
 import { closeQuietly } from "../links/index.ts";
 import { Session, type SessionOptions } from "./session.ts";
@@ -56,19 +57,19 @@ export function sessionRequest(handshake: Handshake): Request {
   return new Request(SESSION_URL, { headers: { upgrade: "websocket", [HANDSHAKE_HEADER]: header } });
 }
 
+export interface SessionSocketsOptions extends Pick<SessionOptions, "mayHibernate"> {
+  readonly accept: AcceptSocket;
+  readonly metrics: Metrics;
+  readonly api: SessionApi;
+}
+
 export class SessionSockets {
-  readonly #ctx: DurableObjectState;
-  readonly #metrics: Metrics;
-  readonly #api: SessionApi;
-  readonly #mayHibernate: boolean;
+  readonly #o: SessionSocketsOptions;
   readonly #sessions = new Map<WebSocket, { readonly session: Session; readonly openedAt: Millis }>();
   readonly #capacity = { free: MAX_HUB_REQUESTS };
 
-  constructor(ctx: DurableObjectState, metrics: Metrics, api: SessionApi, mayHibernate: boolean) {
-    this.#ctx = ctx;
-    this.#metrics = metrics;
-    this.#api = api;
-    this.#mayHibernate = mayHibernate;
+  constructor(options: SessionSocketsOptions) {
+    this.#o = options;
   }
 
   /** Accepts a client's WebSocket upgrade. Returns null if the request does not open a session. */
@@ -79,7 +80,7 @@ export class SessionSockets {
     const handshake = JSON.parse(decodeURIComponent(header)) as Handshake;
     const { 0: client, 1: server } = new WebSocketPair();
     server.serializeAttachment({ handshake });
-    this.#ctx.acceptWebSocket(server);
+    this.#o.accept(server);
     this.#open(server, handshake);
     return new Response(null, { status: 101, webSocket: client });
   }
@@ -95,7 +96,7 @@ export class SessionSockets {
   received(socket: WebSocket, data: ArrayBuffer | string): boolean {
     const known = this.#sessions.get(socket);
     if (!known) return false;
-    this.#metrics.count("federation_socket_messages_total");
+    this.#o.metrics.count("federation_socket_messages_total");
     known.session.received(data);
     return true;
   }
@@ -121,9 +122,9 @@ export class SessionSockets {
 
   #open(socket: WebSocket, handshake: Handshake): void {
     const session = new Session({
-      ...this.#api(handshake),
+      ...this.#o.api(handshake),
       capacity: this.#capacity,
-      mayHibernate: this.#mayHibernate,
+      mayHibernate: this.#o.mayHibernate,
       send: (frame) => socket.send(frame),
       close: (code, reason) => {
         this.#sessions.delete(socket);

@@ -183,6 +183,7 @@ export class Region {
       MPREG_REGION_URLS: JSON.stringify(regionUrls),
       MPREG_LOG_LEVEL: federation.settings.monitoring.logLevel,
       MPREG_BUILD: this.#bundle.hash,
+      ...(this.#plan.platformLimits === "off" && { MPREG_SELF_HOSTED: "1" }),
       ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
     };
   }

@@ -105,6 +105,7 @@ function configOf(
       MPREG_REGION: hub.region,
       MPREG_FEDERATION: JSON.stringify(federationOf(node)),
       MPREG_HUBS: hub.hubId,
+      MPREG_SELF_HOSTED: "1",
       MPREG_LOG_LEVEL: settings.monitoring.logLevel,
       ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),
     },
