@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { contextAt } from "../../common/context.test-helper.ts";
 import type { HubId } from "../../common/types.ts";
 import { decodeEntry, type Entry } from "../../wire/log.ts";
-import { votersOf } from "../consensus.test-helper.ts";
+import { type Sent, votersOf } from "../consensus.test-helper.ts";
 import { Actor, only, says } from "./actor.test-helper.ts";
 
 const THREE = { configuration: votersOf(["a", "b", "c"]) };
@@ -211,6 +211,64 @@ test("RAFT-68: a learner is still sent the commit index, and the voters' acknowl
   expect(only(actor.propose(1, "d"), "raft-append").map(({ proposers }) => proposers)).toEqual([["d"], ["d"], []]);
   actor.acknowledged(2, ["b"]);
   expect(actor.passes(10).find(({ to }) => to === "d")?.message).toMatchObject({ commit: 2 });
+});
+
+/** Commits a first write with `b`, so that `c` acknowledges it too late. */
+function withSpare(): Actor {
+  const actor = leader();
+  actor.propose();
+  actor.acknowledged(2, ["b", "c"]);
+  return actor;
+}
+
+const entriesSent = (sent: readonly Sent[]) =>
+  sent.flatMap(({ to, message }) =>
+    message.kind === "raft-append" && message.entries.length > 0 ? [`${to}:${message.entries.length}`] : [],
+  );
+
+test("RAFT-70: in a stream of writes, a spare follower gets one append every 10 ms", () => {
+  const actor = withSpare();
+  const sent: string[] = [];
+  for (let index = 3; index <= 12; index++) {
+    sent.push(...entriesSent(actor.passes(2)), ...entriesSent(actor.propose()));
+    sent.push(...entriesSent(actor.acknowledged(index, ["b"])));
+    expect(actor.state.commit).toBe(index);
+  }
+  const fiveWrites = ["b:1", "b:1", "b:1", "b:1", "b:1", "c:5"];
+  expect(sent).toEqual([...fiveWrites, ...fiveWrites]);
+});
+
+test("RAFT-70: a write after a pause goes to all followers", () => {
+  const actor = withSpare();
+  actor.passes(10);
+  expect(entriesSent(actor.propose())).toEqual(["b:1", "c:1"]);
+});
+
+test("RAFT-70: a late acknowledgement does not end the wait, but 10 ms do", () => {
+  const actor = leader();
+  actor.propose();
+  actor.acknowledged(2, ["b"]);
+  expect(entriesSent(actor.propose())).toEqual(["b:1"]);
+  expect([...actor.acknowledged(2, ["c"]), ...actor.acknowledged(3, ["b"]), ...actor.passes(9)]).toEqual([]);
+  expect(entriesSent(actor.passes(1))).toEqual(["c:1"]);
+});
+
+test("RAFT-70: a spare follower takes over within 10 ms if the other one is silent", () => {
+  const actor = withSpare();
+  expect([entriesSent(actor.propose()), entriesSent(actor.passes(10))]).toEqual([["b:1"], ["c:1"]]);
+  actor.acknowledged(3, ["c"]);
+  expect(actor.state.commit).toBe(3);
+  expect(entriesSent(actor.propose(2))).toEqual(["b:1", "c:1", "b:1", "c:1"]);
+});
+
+test("RAFT-70: a spare follower does not wait for its own command or read", () => {
+  const actor = withSpare();
+  actor.propose();
+  expect(entriesSent(actor.propose(1, "c"))).toEqual(["b:1", "c:2"]);
+  expect(entriesSent(actor.propose())).toEqual(["b:1"]);
+  actor.out.take();
+  actor.raft.read({ from: "c", replica: 1, ids: [1] }, contextAt(actor.now, actor.out));
+  expect(entriesSent(actor.out.sent)).toEqual(["c:1"]);
 });
 
 // ── Reads ──────────────────────────────────────────────────────────────────────────────────────────────────────────────

@@ -11,8 +11,8 @@ import { Sender, type Sending } from "./sender.ts";
 
 /** New proposals wait while the uncommitted entries exceed this size. */
 const MAX_UNCOMMITTED_BYTES = 4 * 1_048_576;
-/** How long a new commit index may wait to be piggybacked on an append before it is sent separately. */
-const COMMIT_BROADCAST_MS = 10;
+/** How long a new commit index, or entries that are held back from a spare follower, may wait for the next append. */
+const FLUSH_MS = 10;
 
 /** Election timeouts until a new leader's first quorum check. Busy followers need the extra time to respond. */
 const FIRST_QUORUM_CHECK_TIMEOUTS = 3;
@@ -26,7 +26,9 @@ export class Leadership {
   #round = 0;
   #heartbeatAt: Millis;
   #checkQuorumAt: Millis;
-  #commitBroadcastAt: Millis = Number.POSITIVE_INFINITY;
+  #flushAt: Millis = Number.POSITIVE_INFINITY;
+  /** When a proposal was last sent to all followers. */
+  #proposedToAllAt: Millis = Number.NEGATIVE_INFINITY;
   #activeAt: Millis;
   #retryAt: Millis;
   #quiet = false;
@@ -86,7 +88,7 @@ export class Leadership {
 
   nextDeadline(): Millis {
     if (this.#quiet || this.#progress.size === 0) return Number.POSITIVE_INFINITY;
-    return Math.min(this.#heartbeatAt, this.#checkQuorumAt, this.#commitBroadcastAt, this.#transfer?.until ?? Infinity);
+    return Math.min(this.#heartbeatAt, this.#checkQuorumAt, this.#flushAt, this.#transfer?.until ?? Infinity);
   }
 
   /** Returns the number of reachable voters and the number that a commit requires. */
@@ -117,7 +119,11 @@ export class Leadership {
   propose(commands: readonly Command[], ctx: Context): void {
     invariant(this.mayPropose, "a leader proposes when it may");
     this.#s.appendOwn({ kind: "commands", commands }, ctx);
-    this.#appended(ctx);
+    // A follower that proposed a command waits for the entry, and for the acknowledgements of the others.
+    const isOwn = commands.every(({ session }) => session.hubId === this.#s.self);
+    const holdsBack = isOwn && ctx.now - this.#proposedToAllAt < FLUSH_MS;
+    if (!holdsBack) this.#proposedToAllAt = ctx.now;
+    this.#appended(ctx, holdsBack);
   }
 
   /**
@@ -138,6 +144,8 @@ export class Leadership {
   /** Queues reads and returns those that are confirmed now. Returns null if the queue is full. */
   read(asked: ReadAsked, ctx: Context): ReadReady[] | null {
     this.wake(ctx.now);
+    const asker = asked.from === null ? undefined : this.#progress.get(asked.from);
+    if (asker?.isHeldBack) this.#replicate(asker, ctx);
     // The follower was in our term after its reads began, which is all that its response to a round would prove.
     const isInTerm = (member: Replica): boolean =>
       this.#isSelf(member) || (member.hubId === asked.from && member.replica === asked.replica);
@@ -202,8 +210,9 @@ export class Leadership {
       // Skip the check if the timer fired late. A paused leader could not process responses.
       if (late < timing.heartbeatMs && !this.#majorityResponded(now)) return "step-down";
     }
-    if (this.#commitBroadcastAt <= now && !this.#hasUnsentCommit()) this.#commitBroadcastAt = Number.POSITIVE_INFINITY;
-    if (this.#heartbeatAt <= now || this.#commitBroadcastAt <= now) {
+    if (this.#flushAt <= now && !this.#hasUnsentCommit() && !this.#holdsBack())
+      this.#flushAt = Number.POSITIVE_INFINITY;
+    if (this.#heartbeatAt <= now || this.#flushAt <= now) {
       const quiesce = this.#mayQuiesce(now);
       this.broadcast(ctx, quiesce);
       this.#quiet = quiesce;
@@ -235,8 +244,12 @@ export class Leadership {
     if (match > this.#s.log.lastIndex) return [];
     const wasSnapshot = progress.state.kind === "snapshot";
     const advanced = progress.acknowledged(match);
-    if (advanced) this.#advanceCommit(ctx);
-    if (advanced || wasSnapshot || progress.next <= this.#s.log.lastIndex) this.#replicate(progress, ctx);
+    if (advanced) {
+      progress.isSpare = match <= this.#s.commit;
+      this.#advanceCommit(ctx);
+    }
+    const mayLack = advanced || wasSnapshot || progress.next <= this.#s.log.lastIndex;
+    if (mayLack && !(progress.isSpare && progress.isHeldBack)) this.#replicate(progress, ctx);
     this.#runTransfer(ctx);
     return this.#runReads(ctx);
   }
@@ -273,17 +286,23 @@ export class Leadership {
   /** Sends every follower its missing entries, or an empty append as a heartbeat. */
   broadcast(ctx: Context, quiesce = false): void {
     this.#heartbeatAt = ctx.now + this.#s.timing.heartbeatMs;
-    this.#commitBroadcastAt = Number.POSITIVE_INFINITY;
+    this.#flushAt = Number.POSITIVE_INFINITY;
     this.#retryLost(ctx.now);
     for (const progress of this.#progress.values()) this.#replicate(progress, ctx, { always: true, quiesce });
   }
 
   // ── Internals ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
-  #appended(ctx: Context): void {
+  /** With `holdsBack`, spare followers get the new entry later, so that they store several in one transaction. */
+  #appended(ctx: Context, holdsBack = false): void {
     this.wake(ctx.now);
     this.#advanceCommit(ctx);
-    for (const progress of this.#progress.values()) this.#replicate(progress, ctx);
+    for (const progress of this.#progress.values()) {
+      if (holdsBack && progress.isSpare && progress.state.kind === "replicate") {
+        progress.isHeldBack = true;
+        this.#flushSoon(ctx.now);
+      } else this.#replicate(progress, ctx);
+    }
     const { log, timing } = this.#s;
     const reachedAll = [...this.#progress.values()].every(
       ({ state, next }) => state.kind === "replicate" && next > log.lastIndex,
@@ -291,7 +310,7 @@ export class Leadership {
     if (!reachedAll) return;
     // The append has served as a heartbeat, and has carried the commit index.
     this.#heartbeatAt = ctx.now + timing.heartbeatMs;
-    this.#commitBroadcastAt = Number.POSITIVE_INFINITY;
+    this.#flushAt = Number.POSITIVE_INFINITY;
   }
 
   #followConfiguration(now: Millis): void {
@@ -325,8 +344,7 @@ export class Leadership {
     const stored = storedByQuorum(s.configuration, (member) => this.#matchOfMember(member));
     if (stored <= s.commit || s.log.termAt(stored) !== s.term) return;
     s.commit = stored;
-    if (this.#hasUnsentCommit())
-      this.#commitBroadcastAt = Math.min(this.#commitBroadcastAt, ctx.now + COMMIT_BROADCAST_MS);
+    if (this.#hasUnsentCommit()) this.#flushSoon(ctx.now);
     const { configuration } = s;
     if (configuration.outgoing !== null && s.log.configurationIndex <= s.commit) {
       s.appendOwn({ kind: "configuration", configuration: { ...configuration, outgoing: null } }, ctx);
@@ -377,6 +395,14 @@ export class Leadership {
       ({ member, commitSent }) =>
         commitSent < commit && !suspected.has(member.hubId) && !this.#s.commitsWith(member.hubId),
     );
+  }
+
+  #holdsBack(): boolean {
+    return [...this.#progress.values()].some(({ isHeldBack }) => isHeldBack);
+  }
+
+  #flushSoon(now: Millis): void {
+    this.#flushAt = Math.min(this.#flushAt, now + FLUSH_MS);
   }
 
   #uncommittedBytes(): number {
@@ -431,6 +457,7 @@ export class Leadership {
   }
 
   #replicate(progress: Progress, out: Outbox, sending: Omit<Sending, "round"> = {}): void {
+    progress.isHeldBack = false;
     this.#sender.replicate(progress, { ...sending, round: this.#round }, out);
   }
 }

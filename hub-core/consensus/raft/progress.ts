@@ -27,6 +27,10 @@ export class Progress {
   heardAt: Millis;
   /** The commit index last sent to the follower. */
   commitSent = 0;
+  /** True if the follower's latest entries were already committed when it acknowledged them. */
+  isSpare = false;
+  /** True while the leader collects entries for a spare follower instead of sending them. */
+  isHeldBack = false;
 
   constructor(member: Replica, next: number, now: Millis) {
     this.member = member;

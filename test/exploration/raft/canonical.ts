@@ -23,6 +23,8 @@ const OMITTED = new Set([
   "_bytes",
   "_configurations",
   "_activeAt",
+  "_proposedToAllAt",
+  "isSpare",
 ]);
 /** Lists of hubs whose order decides nothing where hubs are renamed. */
 const SETS = new Set(["voters", "outgoing", "learners", "proposers"]);

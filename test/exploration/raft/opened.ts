@@ -1,5 +1,5 @@
 /**
- * Rewrites the Raft source at load time, to make private fields readable and to shrink three constants. A state's key
+ * Rewrites the Raft source at load time, to make private fields readable and to keep the model small. A state's key
  * then covers every field, including future ones. It must run before hub-core is imported.
  */
 import { registerHooks } from "node:module";
@@ -26,8 +26,8 @@ function entriesPerAppend(limit: number): Planted {
 const COMMIT_BROADCAST_SOONER: Planted = {
   name: "commit broadcast sooner",
   file: "hub-core/consensus/raft/leadership.ts",
-  find: "const COMMIT_BROADCAST_MS = 10;",
-  replace: `const COMMIT_BROADCAST_MS = ${EPOCH_MS / 4};`,
+  find: "const FLUSH_MS = 10;",
+  replace: `const FLUSH_MS = ${EPOCH_MS / 4};`,
 };
 
 /** Shortens a new leader's first quorum check. A longer wait adds many states but no behaviour. */
@@ -38,8 +38,22 @@ const QUORUM_CHECK_SOONER: Planted = {
   replace: "const FIRST_QUORUM_CHECK_TIMEOUTS = 1;",
 };
 
+/** Holding entries back only delays them, as the model's links do anyway. Its bookkeeping would add many states. */
+const NOTHING_HELD_BACK: Planted = {
+  name: "nothing held back",
+  file: "hub-core/consensus/raft/leadership.ts",
+  find: "this.#appended(ctx, holdsBack);",
+  replace: "this.#appended(ctx, false);",
+};
+
 export function openRaft(inOneAppend: number, bug: Planted | null): void {
-  const changes = [entriesPerAppend(inOneAppend), COMMIT_BROADCAST_SOONER, QUORUM_CHECK_SOONER, ...(bug ? [bug] : [])];
+  const changes = [
+    entriesPerAppend(inOneAppend),
+    COMMIT_BROADCAST_SOONER,
+    QUORUM_CHECK_SOONER,
+    NOTHING_HELD_BACK,
+    ...(bug ? [bug] : []),
+  ];
   registerHooks({
     load: (url, context, nextLoad) => {
       const loaded = nextLoad(url, context);
