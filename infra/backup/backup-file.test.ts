@@ -13,7 +13,8 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true }));
 
 const AT = "2026-05-01T10:00:00.000Z";
-const VALUE = "what nobody may read";
+/** JSON leaves the line and paragraph separators unescaped. */
+const VALUE = "what\u2028nobody\u2029may read";
 const KEY: Secret = { key: randomBytes(32) };
 const PASSPHRASE: Secret = { passphrase: "correct horse battery" };
 

@@ -1,8 +1,8 @@
 /** The backup file format: one JSON document per line, so that only one group is in memory at a time. */
 import { createReadStream } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
-import { createInterface } from "node:readline/promises";
 import { z } from "zod";
+import { splitLines } from "../local/lines.ts";
 import { type BackupDocument, Contents, readDocument, type Summary } from "./documents.ts";
 import { Seal, type Secret, sealSchema, sealWith } from "./seal.ts";
 
@@ -109,7 +109,7 @@ function jsonOf(text: string): unknown {
 
 async function* linesOf(path: string): AsyncGenerator<{ readonly line: string; readonly isLast: boolean }> {
   let held: string | null = null;
-  for await (const line of createInterface({ input: createReadStream(path), crlfDelay: Number.POSITIVE_INFINITY })) {
+  for await (const line of splitLines(createReadStream(path))) {
     if (held !== null) yield { line: held, isLast: false };
     held = line;
   }

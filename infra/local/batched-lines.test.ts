@@ -14,15 +14,15 @@ function reading() {
 
 test("the first line is passed on at once, and those that arrive during the pause together", async () => {
   const { output, lines, pauses } = reading();
-  output.write("a\n");
-  await vi.waitFor(() => expect([lines, pauses.length]).toEqual([["a"], 1]));
+  output.write("a\u2028a\n");
+  await vi.waitFor(() => expect([lines, pauses.length]).toEqual([["a\u2028a"], 1]));
   for (const line of ["b\n", "c\n"]) {
     output.write(line);
     await turn();
   }
-  expect(lines).toEqual(["a"]);
+  expect(lines).toHaveLength(1);
   pauses[0]?.();
-  await vi.waitFor(() => expect([lines, pauses.length]).toEqual([["a", "b", "c"], 2]));
+  await vi.waitFor(() => expect([lines.slice(1), pauses.length]).toEqual([["b", "c"], 2]));
 });
 
 test("a large batch is not followed by a pause", async () => {

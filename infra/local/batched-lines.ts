@@ -2,11 +2,10 @@
  * Reads a process's output in batches. A hub logs a line for every write, and handling each line at once would compete
  * for the CPU just when the hub is about to answer.
  */
-import { once } from "node:events";
-import { createInterface } from "node:readline";
-import { getDefaultHighWaterMark, Readable, setDefaultHighWaterMark } from "node:stream";
+import { getDefaultHighWaterMark, type Readable, setDefaultHighWaterMark } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DurationMs } from "../../hub-core/common/types.ts";
+import { splitLines } from "./lines.ts";
 
 const PAUSE_MS: DurationMs = 20;
 /** No pause follows a batch of this size, because a full pipe would block the process. */
@@ -38,5 +37,5 @@ export async function readBatchedLines(
       if (batch.length < FULL_BATCH_BYTES) await pause();
     }
   }
-  await once(createInterface({ input: Readable.from(batches()) }).on("line", received), "close");
+  for await (const line of splitLines(batches())) received(line);
 }
