@@ -53,7 +53,7 @@ export class Edges {
     if (!TRANSPORTS.includes(transport))
       throw new TypeError(`transport is "${transport}", expected one of ${TRANSPORTS.join(", ")}`);
     this.#edges = options.edges.map((url) => url.replace(/\/+$/, ""));
-    this.#sessions = this.#edges.map((url) => new EdgeSession(url, transport));
+    this.#sessions = this.#edges.map((url, edge) => new EdgeSession(url, transport, () => this.#failOver(edge)));
     this.#transport = transport;
     this.#o = options;
   }
@@ -74,7 +74,7 @@ export class Edges {
       const edge = this.#preferred();
       // Retries use HTTP, because the session's hub may be the cause of the failure.
       const session = attempt === 1 && suitsSession(this.#transport, sent, init) ? this.#sessions[edge] : undefined;
-      const outcome = await this.#attempt(this.#edges[edge] as string, session, sent, init, options);
+      const outcome = await this.#attempt(edge, session, sent, init, options);
       const isDone = outcome.kind === "answered" && !(await this.#isTransient(outcome.response, options));
       const isRepeatable = mayRepeat(sent) || (outcome.kind === "silent" && wasNotSent(outcome.error));
       const wait = isDone || attempt >= attempts || !isRepeatable ? null : this.#waitAfter(outcome, attempt);
@@ -99,7 +99,7 @@ export class Edges {
   }
 
   async #attempt(
-    edge: string,
+    edge: number,
     session: EdgeSession | undefined,
     sent: Sent,
     init: RequestInit,
@@ -121,7 +121,9 @@ export class Edges {
       if (answer) return { kind: "answered", response: answer };
       const headers = new Headers(sent.headers);
       if (authorization !== undefined) headers.set("authorization", authorization);
-      const response = await fetchAsMpreg(`${edge}${sent.path}`, {
+      // A session that fell silent has moved the preference to the next edge.
+      const url = this.#edges[session ? this.#preferred() : edge];
+      const response = await fetchAsMpreg(`${url}${sent.path}`, {
         ...init,
         method: sent.method,
         headers,

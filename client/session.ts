@@ -35,6 +35,7 @@ export class Session {
   /** The handshake's Authorization header. The hub applies it to requests that have none of their own. */
   readonly authorization: string | undefined;
   readonly #connection: Connection;
+  readonly #fellSilent: () => void;
   readonly #out: FrameWriter<ClientMessage>;
   readonly #waiting = new Map<number, (response: SessionResponse | null) => void>();
   readonly #streams = new Map<number, Stream>();
@@ -44,16 +45,24 @@ export class Session {
   #unacknowledged = 0;
   #isOpen = true;
 
-  /** Opens a session through `edge`. Returns null if the edge does not accept it. */
-  static async open(edge: string, authorization: string | undefined): Promise<Session | null> {
+  /**
+   * Opens a session through `edge`. Returns null if the edge does not accept it. `fellSilent` is called if even a ping
+   * gets no answer.
+   */
+  static async open(
+    edge: string,
+    authorization: string | undefined,
+    fellSilent = (): void => undefined,
+  ): Promise<Session | null> {
     const connection = await openSocket(`${edge}${SESSION_PATH}`, authorization);
-    return connection && new Session(connection, authorization);
+    return connection && new Session(connection, authorization, fellSilent);
   }
 
-  constructor(connection: Connection, authorization: string | undefined) {
+  constructor(connection: Connection, authorization: string | undefined, fellSilent: () => void) {
     const { socket } = connection;
     this.authorization = authorization;
     this.#connection = connection;
+    this.#fellSilent = fellSilent;
     this.#out = new FrameWriter((frame) => socket.send(frame), afterThisTurn);
     socket.addEventListener("message", ({ data }) => this.#receive(String(data)));
     socket.addEventListener("close", () => this.close());
@@ -174,7 +183,9 @@ export class Session {
   #tick(): void {
     this.#silentTicks += 1;
     const isWaiting = this.#waiting.size > 0;
-    if (this.#silentTicks >= (isWaiting ? LOST_AFTER_TICKS : IDLE_AFTER_TICKS)) this.close();
-    else if (isWaiting && this.#silentTicks === PING_AFTER_TICKS) this.#connection.socket.send("ping");
+    if (this.#silentTicks >= (isWaiting ? LOST_AFTER_TICKS : IDLE_AFTER_TICKS)) {
+      if (isWaiting) this.#fellSilent();
+      this.close();
+    } else if (isWaiting && this.#silentTicks === PING_AFTER_TICKS) this.#connection.socket.send("ping");
   }
 }

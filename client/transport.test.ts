@@ -42,14 +42,14 @@ afterEach(() => {
   vi.resetAllMocks();
 });
 
-async function warmedUp({ advertises = true, accepts = true } = {}) {
+async function warmedUp({ advertises = true, accepts = true, urls = ["http://edge.example"] } = {}) {
   const socket = new FakeSocket();
   const connection = { socket, tcp: { ref: vi.fn(), unref: vi.fn(), destroy: vi.fn() } } as unknown as Connection;
   vi.mocked(openSocket).mockResolvedValue(accepts ? connection : null);
   const headers = advertises ? { [SESSION_HEADER]: "1" } : {};
   const http = vi.fn(async (_url: string, _init: RequestInit) => new Response("http", { headers }));
   vi.stubGlobal("fetch", http);
-  const edges = new Edges({ edges: ["http://edge.example"], attempts: 1 }, "auto");
+  const edges = new Edges({ edges: urls, attempts: 1 }, "auto");
   const send = async (path: string, init?: RequestInit): Promise<string> => (await edges.send(path, init)).text();
   await send(PATH);
   await send(PATH);
@@ -81,6 +81,18 @@ test.each<[string, (socket: FakeSocket) => void]>([
   expect(await answer).toBe("http");
   const repeated = new Headers(http.mock.lastCall?.[1].headers);
   expect(repeated.get("idempotency-key")).toBe(socket.messages[0]?.headers?.["idempotency-key"]);
+});
+
+test.each<[string, string, (socket: FakeSocket) => void]>([
+  ["closes", "http://first.example", (socket) => socket.close()],
+  ["falls silent", "http://second.example", (socket) => Object.assign(socket, { answersPings: false })],
+])("if the session %s, the write is repeated at %s", async (_, edge, fail) => {
+  const { socket, http, send } = await warmedUp({ urls: ["http://first.example", "http://second.example"] });
+  const answer = send(PATH, WRITE);
+  await vi.advanceTimersByTimeAsync(1);
+  fail(socket);
+  await vi.advanceTimersByTimeAsync(4_000);
+  expect([await answer, http.mock.lastCall?.[0]]).toEqual(["http", edge + PATH]);
 });
 
 test("a timeout and an abort raise the same errors as over HTTP, and a timeout ends the session", async () => {

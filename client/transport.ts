@@ -49,13 +49,15 @@ export function suitsSession(transport: Transport, sent: Sent, init: RequestInit
 /** Keeps at most one session to an edge. */
 export class EdgeSession {
   readonly #edge: string;
+  readonly #fellSilent: () => void;
   #session: Session | null = null;
   #isAdvertised: boolean;
   #openAfter = 0;
   #failures = 0;
 
-  constructor(edge: string, transport: Transport) {
+  constructor(edge: string, transport: Transport, fellSilent: () => void) {
     this.#edge = edge;
+    this.#fellSilent = fellSilent;
     this.#isAdvertised = transport === "session";
   }
 
@@ -98,7 +100,7 @@ export class EdgeSession {
 
   async #open(authorization: string | undefined): Promise<void> {
     this.#openAfter = Infinity;
-    this.#session = await Session.open(this.#edge, authorization);
+    this.#session = await Session.open(this.#edge, authorization, this.#fellSilent);
     this.#failures = this.#session ? 0 : this.#failures + 1;
     const delayMs = Math.min(LONGEST_REOPEN_MS, FIRST_REOPEN_MS * 2 ** this.#failures);
     this.#openAfter = Date.now() + delayMs * (0.5 + Math.random() / 2);
