@@ -39,6 +39,7 @@ export type ParsedMessage =
 
 export function readAgentMessage(text: string): ParsedMessage {
   const value = parsed(text);
+  if (value === undefined) return { ok: false, seq: null, errors: [{ path: "", message: "expected JSON" }] };
   const read = agentMessageSchema.safeParse(value);
   if (read.success) return withExactMetadata(read.data, text);
   const said = (value as { seq?: unknown } | null | undefined)?.seq;

@@ -38,6 +38,14 @@ test("AGENT-1: messages are the requests of the HTTP API, and answers have the s
   expect(ask({ type: "leave" })).toEqual({ kind: "cluster-remove", clusterId: "a" });
 });
 
+test("AGENT-1: a message that is not JSON is refused with that reason", () => {
+  const { sessions } = sessionsOf();
+  sessions.opened(1, fresh);
+  expect(answer(sessions.received(1, "{", 0))).toMatchObject([
+    { status: 400, body: { detail: "message: expected JSON" } },
+  ]);
+});
+
 test("AGENT-1: metadata keeps the digits that the agent sent", () => {
   const { sessions, says } = sessionsOf();
   sessions.opened(1, fresh);
