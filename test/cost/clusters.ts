@@ -1,7 +1,7 @@
 /** Healthy clusters without heartbeats, which hubs check at the profile's interval. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { LocalPlanet } from "../planet/local-planet.ts";
+import { type LocalPlanet, until } from "../planet/local-planet.ts";
 
 /** Response delay. It hides this machine's jitter, which hubs would otherwise publish as changed round-trip times. */
 const WAY_MS = 40;
@@ -27,6 +27,10 @@ async function register(planet: LocalPlanet, region: string, id: string, url: st
     services: [{ name: "checkout" }],
     health_check: { url: `${url}/health` },
   };
-  const answer = await planet.call(region, "/api/clusters", { method: "POST", role: "operator", body });
+  // Hubs can seem full until their latest reports have arrived, and then ask for a retry with 507.
+  const answer = await until(`a hub has room for ${id}`, 10_000, async () => {
+    const attempt = await planet.call(region, "/api/clusters", { method: "POST", role: "operator", body });
+    return attempt.status !== 507 && attempt;
+  });
   if (answer.status !== 201) throw new Error(`${id} was not registered: ${JSON.stringify(answer.body)}`);
 }
