@@ -58,6 +58,7 @@ export async function startEdge(options: Pick<WorkerOptions, "semiSpaceMb" | "pl
       MPREG_FEDERATION: JSON.stringify({ ...topology, clusters: [] }),
       MPREG_REGION_URLS: JSON.stringify({ [REGION]: url }),
       MPREG_LOG_LEVEL: "error",
+      ...((options.platformLimits ?? "off") === "off" && { MPREG_SELF_HOSTED: "1" }),
       MPREG_PEER_KEY: "the key by which the hubs of this benchmark know each other",
       JWT_SECRET_KEY: SECRET,
     }),
