@@ -8,7 +8,7 @@ import type { DurationMs, HubId, Millis } from "../common/types.ts";
 
 /** Bounds of the waiting period, in election timeouts. */
 const SHORTEST_WAIT = 5;
-const LONGEST_WAIT = 160;
+export const LONGEST_WAIT = 160;
 /** A leadership that lasts this many waiting periods counts as stable and resets the back-off. */
 const LASTING = 10;
 

@@ -1,6 +1,7 @@
 /** The time limits that the invariants enforce, derived from the configuration. */
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { HubConfig } from "../../hub-core/config/hub-config.ts";
+import { LONGEST_WAIT } from "../../hub-core/consensus/leadership-return.ts";
 import { timingOf } from "../../hub-core/hub/agreement.ts";
 import { dialTimeout } from "../../hub-core/hub/link-setup.ts";
 import { longestReplyTimeout, silenceAfter } from "../../hub-core/links/link-silence.ts";
@@ -44,6 +45,11 @@ export function convergenceBound(config: HubConfig, groupSize: number): Duration
   const { adoptAfterMs } = config.registry;
   const repair = 6 * config.gossip.antiEntropyIntervalMs;
   return reunionBound(config, groupSize) + detectionBound(config) + repair + 2 * adoptAfterMs;
+}
+
+/** RAFT-67: the longest time for which a healthy coordinator waits to lead its group again. */
+export function returnBound(config: HubConfig): DurationMs {
+  return LONGEST_WAIT * timingOf(config.membership.probeIntervalMs).electionMs;
 }
 
 /**

@@ -26,12 +26,16 @@ export class Agreement {
    * written.
    */
   open(): string | null {
+    return this.openInRecords() ?? officesDiffer(this.#world);
+  }
+
+  /** Like `open`, but a hub may still act for its coordinator. */
+  openInRecords(): string | null {
     const due = this.#due();
     return (
       membersDiffer(this.#world) ??
       (due ? logsLag(this.#world, due) : "nothing was written yet") ??
-      clustersDiffer(this.#world) ??
-      officesDiffer(this.#world)
+      clustersDiffer(this.#world)
     );
   }
 

@@ -1,12 +1,26 @@
 /** Checks INC-12 after the faults of a run have healed. It reads the catalog itself, and not through the core's rules. */
+import type { Millis } from "../../hub-core/common/types.ts";
+import { QUIET_MS } from "../../hub-core/incidents/error-rates.ts";
 import type { IncidentAnswer } from "../../hub-core/incidents/index.ts";
 import type { World } from "./world.ts";
 
 /** A cluster that is critical from its registration has this long to become ready. */
 const GRACE_MS = 60_000;
 
+/** Records when an edge last reported a failed request of each `namespace/service/cluster`. */
+export function reportedErrors(world: World): ReadonlyMap<string, Millis> {
+  const lastAt = new Map<string, Millis>();
+  world.watchers.push((_hub, event) => {
+    if (event.kind !== "requests") return;
+    const rows = event.asked.flatMap(({ request }) => (request.kind === "edge-sync" && request.traffic?.rows) || []);
+    for (const { namespace, service, cluster, statuses } of rows)
+      if (statuses[4]) lastAt.set(`${namespace}/${service}/${cluster}`, world.clock.now);
+  });
+  return lastAt;
+}
+
 /** Describes the first way in which the incidents contradict each other or the catalog, or returns null. */
-export function untrueIncidents(world: World): string | null {
+export function untrueIncidents(world: World, errors: ReadonlyMap<string, Millis>): string | null {
   const [first, ...others] = world.hubs.map((hub) => ({ hub, insight: world.inspect(hub) }));
   if (!first?.insight) return null;
   const incidents = first.insight.incidents();
@@ -20,10 +34,11 @@ export function untrueIncidents(world: World): string | null {
   const isCritical = (id: string | null): boolean => critical.some(({ clusterId }) => clusterId === id);
   for (const { id, faults, unlisted_faults } of open) {
     const lasting = faults.filter(({ ended_at }) => ended_at === null);
-    // The catalog does not show errors.
-    const healed = lasting.find(
-      ({ kind, cluster_id }) => kind !== "service" && kind !== "errors" && !isCritical(cluster_id),
-    );
+    const healed = lasting.find(({ kind, namespace, name, cluster_id }) => {
+      if (kind !== "errors") return kind !== "service" && !isCritical(cluster_id);
+      const lastAt = errors.get(`${namespace}/${name}/${cluster_id ?? ""}`);
+      return lastAt === undefined || world.clock.now - lastAt > QUIET_MS;
+    });
     if (healed) return `incident ${id} still has the fault ${healed.kind} ${healed.name}`;
     if (lasting.length === 0 && (unlisted_faults === 0 || critical.length === 0))
       return `incident ${id} is open without a fault`;

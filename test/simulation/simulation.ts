@@ -1,6 +1,6 @@
 /** Runs one seed: start, settle, inject faults while checking invariants, heal and converge. */
 import { type DurationMs, invariant } from "../../hub-core/common/types.ts";
-import { convergenceBound } from "./bounds.ts";
+import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
 import { Agreement, leftovers } from "./convergence.ts";
 import { Demand, type DemandReport } from "./demand/demand.ts";
@@ -8,7 +8,7 @@ import { type Failure, Violation } from "./failure.ts";
 import { Theatre } from "./faults/fault.ts";
 import { DAY_MS, MONTH_FAULTS } from "./faults/months.ts";
 import { describePlan, drawPlan, unleash } from "./faults/plan.ts";
-import { untrueIncidents } from "./incidents.ts";
+import { reportedErrors, untrueIncidents } from "./incidents.ts";
 import { inspect } from "./inspector.ts";
 import { allInvariants } from "./invariants/index.ts";
 import type { Machine, MachineKind } from "./machine.ts";
@@ -115,6 +115,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const groups = new Groups(world);
   inspect(world, allInvariants(groups));
   const bound = settlingTime(world);
+  const errors = reportedErrors(world);
   for (const hub of world.hubs) {
     hub.trouble();
     world.clock.after(world.random(`start ${hub.id}`).float() * 2_000, () => {
@@ -156,7 +157,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   theatre.healAll();
   world.network.paths.frames = CLEAN;
   invariant(theatre.active === 0, "all faults end at the healing");
-  const converged = awaitAgreement(world, "convergence", bound, () => told("convergence", 1));
+  const converged = awaitConvergence(world, bound, () => told("convergence", 1));
   awaitQuiet(world, "tenants-are-served", bound, () => population.complaint());
   awaitQuiet(world, "clients-are-served", bound, () => demand?.complaint() ?? null);
   awaitQuiet(world, "a-cluster-is-active", bound, () => singleActive?.complaint() ?? null);
@@ -167,7 +168,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   countBallots(world, groups);
   consultation.check();
   awaitQuiet(world, "state-is-as-promised", bound, () => writers.complaint());
-  awaitQuiet(world, "incidents-are-true", bound, () => untrueIncidents(world));
+  awaitQuiet(world, "incidents-are-true", bound, () => untrueIncidents(world, errors));
   awaitQuiet(world, "canaries-agree", bound, () => rollouts?.complaint() ?? null);
   if (registrations) {
     const complaint = (): string | null => registrations.complaint() ?? writers.complaint();
@@ -203,6 +204,17 @@ function awaitAgreement(world: World, promise: string, bound: DurationMs, polled
     polled();
     return agreement.open();
   });
+}
+
+/** Like `awaitAgreement`, but the return of coordinators alone may take longer, because faults have raised its wait. */
+function awaitConvergence(world: World, bound: DurationMs, polled: () => void): DurationMs {
+  const agreement = new Agreement(world);
+  const agreedMs = awaitQuiet(world, "convergence", bound, () => {
+    polled();
+    return agreement.openInRecords();
+  });
+  const restMs = bound - agreedMs + Math.max(...world.hubs.map(({ config }) => returnBound(config)));
+  return agreedMs + awaitQuiet(world, "convergence", restMs, () => agreement.open());
 }
 
 /** Runs until there is no objection left. @returns how long it took. */

@@ -69,6 +69,8 @@ export class World<M extends Machine = Machine> implements Surroundings {
   #timers = 0;
   /** How far all wall clocks are from virtual time. */
   #leaptMs = 0;
+  /** The sum of all forward steps of clocks, by which a hub's waits can have become shorter. */
+  skippedMs: DurationMs = 0;
 
   constructor(options: WorldOptions<M>) {
     this.seed = options.seed;
@@ -234,6 +236,7 @@ export class World<M extends Machine = Machine> implements Surroundings {
    */
   stepClocks(byMs: DurationMs, only?: readonly SimHub[]): void {
     this.note(only?.map(({ id }) => id).join() ?? "world", "clock steps", byMs);
+    this.skippedMs += Math.max(0, byMs);
     if (!only) this.#leaptMs += byMs;
     for (const hub of only ?? this.hubs) {
       if (only) hub.steppedMs += byMs;

@@ -1,21 +1,29 @@
 /** WHATIF-7 to WHATIF-9: a weak spot is announced only if the catalog shows it, and not again within an hour. */
-import type { Millis } from "../../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
 import { isStopped } from "../../../hub-core/routing/index.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
+import type { World } from "../world.ts";
 import { type Invariant, isForgotten } from "./invariant.ts";
 
 const HOUR_MS = 3_600_000;
 
+interface Announced {
+  readonly by: SimHub;
+  readonly at: Millis;
+  readonly skippedMs: DurationMs;
+  /** The announcer's disk, and the position in its log up to which a hub must have read to know. */
+  readonly epoch: number;
+  readonly sequence: number;
+}
+
 export function weakSpotsOnce(): Invariant {
   const name = "weak-spots-once";
-  const announced = new Map<string, { readonly by: SimHub; readonly at: Millis }>();
+  const announced = new Map<string, Announced>();
   return {
     name,
     afterStep: (step, world) => {
       const { hub, effects } = step;
-      // A clock that jumps ahead shortens the hour.
-      if (hub.steppedMs !== 0) announced.clear();
       for (const effect of effects) {
         if (effect.kind !== "log" || effect.event !== "weak_spot_found" || isForgotten(step)) continue;
         const { namespace, service, loss, load, summary } = effect.fields;
@@ -30,13 +38,19 @@ export function weakSpotsOnce(): Invariant {
           throw new Violation(name, `${hub.id} said "${summary}", but knows ${places.join(", ")}`);
         const spot = `${namespace}/${service} ${load === null ? loss : "overload"}`;
         const last = announced.get(spot);
-        // Each side of a partition has its own watcher. A restart of the same hub is no excuse.
-        const mustKnow =
-          last && world.hubs.every((each) => each.calmSince < last.at || (each === hub && hub === last.by));
-        if (mustKnow && world.clock.now - last.at < HOUR_MS)
+        const { skippedMs, clock } = world;
+        if (last && mustKnow(world, hub, last) && clock.now - last.at + skippedMs - last.skippedMs < HOUR_MS)
           throw new Violation(name, `${hub.id} said "${summary}" again after ${last.by.id}`);
-        announced.set(spot, { by: hub, at: world.clock.now });
+        const sequence = inspected?.store.vector().get(hub.id) ?? 0;
+        announced.set(spot, { by: hub, at: clock.now, skippedMs, epoch: hub.storage.epoch, sequence });
       }
     },
   };
+}
+
+/** A hub is excused only if it lacks the record of the announcement, and a fault explains that. */
+function mustKnow(world: World, hub: SimHub, { by, at, epoch, sequence }: Announced): boolean {
+  if (by.storage.epoch !== epoch) return false;
+  const hasRecord = hub === by || (world.inspect(hub)?.store.vector().get(by.id) ?? 0) >= sequence;
+  return hasRecord || world.hubs.every(({ calmSince }) => calmSince < at);
 }
