@@ -1,13 +1,13 @@
 /**
  * Tests the latency model against real round trips. A client in one Azure region picks the nearest of 5 random others
  * by prediction. A choice is wrong if it is more than 1 ms slower than the best.
- * Usage: path-quality.ts [--json]
+ * Usage: path-quality.ts --matrix FILE [--json]
  *
  * The hubs, one per region, take turns choosing pairs to measure. The result depends on their order and on the set of
  * regions, so the range over random draws of both is reported.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { parseArgs } from "node:util";
 import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
 import { Random } from "../../hub-core/common/random.ts";
 import { LatencyModel } from "../../hub-core/routing/latency-model.ts";
@@ -16,7 +16,6 @@ import { hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-ca
 import { AZURE_REGIONS } from "./azure-regions.ts";
 import { median, printReport, thisMachine } from "./table.ts";
 
-const FILE = fileURLToPath(new URL("../../../shared/data/latency/azure-p50-2026-az-scout.csv", import.meta.url).href);
 const MEASURED_PART = 0.1;
 const OFFERED = 5;
 const QUESTIONS = 40_000;
@@ -38,8 +37,8 @@ interface Quality {
 
 type Pair = readonly [number, number];
 
-function readMatrix(): Matrix {
-  const rows = readFileSync(FILE, "utf8")
+function readMatrix(file: string): Matrix {
+  const rows = readFileSync(file, "utf8")
     .trim()
     .split("\n")
     .map((line) => line.trim().split(","));
@@ -179,11 +178,15 @@ function spreadOf(draws: readonly Quality[]): { wrong: string; p99: string; mean
 }
 
 function main(): void {
-  if (!existsSync(FILE)) {
-    console.log("path-quality: skipped, the latency matrix is not here (../shared/data/latency)");
+  const { matrix: file } = parseArgs({ options: { matrix: { type: "string" } }, strict: false }).values;
+  if (typeof file !== "string" || !existsSync(file)) {
+    console.error(
+      "path-quality needs --matrix FILE, an existing CSV file. docs/reference/BENCHMARKS.md names its source.",
+    );
+    process.exitCode = 2;
     return;
   }
-  const matrix = readMatrix();
+  const matrix = readMatrix(file);
   const seeds = Array.from({ length: DRAWS }, (_, i) => i + 1);
   const rows: string[][] = [];
   const addRow = (name: string, qualities: readonly Quality[], pairs: number): void => {
