@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { PART_NAMES, programFor } from "./program.ts";
 
 test.each(PART_NAMES)("the help of %s fits 80 columns, and tells of options that only it has loaded", async (name) => {
@@ -18,3 +18,19 @@ test("the help of all names every command, in 80 columns", async () => {
   for (const name of PART_NAMES) expect(help).toContain(`\n  ${name} `);
   expect(help.split("\n").filter((line) => line.length > 80)).toEqual([]);
 });
+
+test("the help begins with the commands of a site's owner", async () => {
+  const help = (await programFor(["--help"])).helpInformation();
+  expect(help.match(/(?<=^ {2})[a-z-]{4,}/gm)?.slice(0, 5)).toEqual(["init", "plan", "deploy", "apply", "sites"]);
+});
+
+test.each(["stop", "start-node --config missing.yaml", "deploy missing.yaml", "chaos kill eu-west", "lock a true"])(
+  "on Windows, %s names WSL",
+  async (line) => {
+    const args = line.split(" ");
+    const program = await programFor(args);
+    const platform = vi.spyOn(process, "platform", "get").mockReturnValue("win32");
+    onTestFinished(() => platform.mockRestore());
+    await expect(program.parseAsync(args, { from: "user" })).rejects.toThrow(/does not work on Windows.*WSL/);
+  },
+);

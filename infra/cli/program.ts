@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
 import { ROOT } from "../package/layout.ts";
+import { usageError } from "./errors.ts";
 import { helpFooter, pathOf } from "./help.ts";
 import { takeAnyCase } from "./parse-name.ts";
 import { usageAdvice } from "./usage-advice.ts";
@@ -10,23 +11,81 @@ import { visibleText } from "./visible.ts";
 
 interface Part {
   readonly description: string;
+  /** The command or the processes that it controls rely on signals, process groups, `/bin/sh` or `/dev/stdin`. */
+  readonly needsUnix?: true;
   /** Loads the function that adds the command's options and action. */
   load(): Promise<(command: Command) => Command>;
 }
 
 /** Commands grouped by help heading. Each command also needs a line in examples.ts. */
 const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
-  Run: {
+  "Your site, in the order of use": {
+    init: {
+      description: "Write the files for a site into this folder.",
+      load: async () => (await import("./commands/init.ts")).initCommand,
+    },
+    plan: {
+      description: "Show what a deployment needs and what it would cost.",
+      load: async () => (await import("./commands/plan.ts")).planCommand,
+    },
+    deploy: {
+      description: "Deploy a federation to Cloudflare, region by region.",
+      needsUnix: true,
+      load: async () => (await import("./commands/deploy.ts")).deployCommand,
+    },
+    apply: {
+      description: "Put a sites file into effect.",
+      load: async () => (await import("./commands/apply.ts")).applyCommand,
+    },
+    sites: {
+      description: "List hosts and services with their health.",
+      load: async () => (await import("./commands/sites.ts")).sitesCommand,
+    },
+    console: {
+      description: "Print a link that signs you in to the web console.",
+      load: async () => (await import("./commands/console.ts")).consoleCommand,
+    },
+    rollback: {
+      description: "Return to an earlier version of the sites file.",
+      load: async () => (await import("./commands/apply.ts")).rollbackCommand,
+    },
+  },
+  "More about sites": {
+    traffic: {
+      description: "Show requests, errors, latency and uptime.",
+      load: async () => (await import("./commands/traffic.ts")).trafficCommand,
+    },
+    incidents: {
+      description: "List what failed, when, who saw it and where clients went.",
+      load: async () => (await import("./commands/incidents.ts")).incidentsCommand,
+    },
+    notifications: {
+      description: "List deliveries of notifications, or send a test message.",
+      load: async () => (await import("./commands/notifications.ts")).notificationsCommand,
+    },
+    canary: {
+      description: "Move clients to a new version step by step, and stop if it is worse.",
+      load: async () => (await import("./commands/canary.ts")).canaryCommand,
+    },
+    export: {
+      description: "Print what is applied as a sites file, without secrets.",
+      load: async () => (await import("./commands/sites.ts")).exportCommand,
+    },
+  },
+  "Run on your own machines": {
     start: {
       description: "Run a whole federation on this machine.",
+      needsUnix: true,
       load: async () => (await import("./commands/start.ts")).startCommand,
     },
     stop: {
       description: "Stop the federation that runs on this machine.",
+      needsUnix: true,
       load: async () => (await import("./commands/stop.ts")).stopCommand,
     },
     "start-node": {
       description: "Run one hub as its own process.",
+      needsUnix: true,
       load: async () => (await import("./commands/start-node.ts")).startNodeCommand,
     },
     agent: {
@@ -42,10 +101,6 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     status: {
       description: "Show the health of hubs, clusters and regions.",
       load: async () => (await import("./commands/status.ts")).statusCommand,
-    },
-    console: {
-      description: "Print a link that signs you in to the web console.",
-      load: async () => (await import("./commands/console.ts")).consoleCommand,
     },
     logs: {
       description: "Print the recent log lines of hubs.",
@@ -70,40 +125,6 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     "network-test": {
       description: "Test DNS, TCP, HTTP and WebSocket access to an edge.",
       load: async () => (await import("./commands/network-test.ts")).networkTestCommand,
-    },
-  },
-  Sites: {
-    apply: {
-      description: "Make a namespace equal to a sites file.",
-      load: async () => (await import("./commands/apply.ts")).applyCommand,
-    },
-    sites: {
-      description: "List hosts and services with their health.",
-      load: async () => (await import("./commands/sites.ts")).sitesCommand,
-    },
-    traffic: {
-      description: "Show requests, errors, latency and uptime.",
-      load: async () => (await import("./commands/traffic.ts")).trafficCommand,
-    },
-    export: {
-      description: "Print what is applied as a sites file, without secrets.",
-      load: async () => (await import("./commands/sites.ts")).exportCommand,
-    },
-    incidents: {
-      description: "List what failed, when, who saw it and where clients went.",
-      load: async () => (await import("./commands/incidents.ts")).incidentsCommand,
-    },
-    canary: {
-      description: "Move clients to a new version step by step, and stop if it is worse.",
-      load: async () => (await import("./commands/canary.ts")).canaryCommand,
-    },
-    notifications: {
-      description: "List deliveries of notifications, or send a test message.",
-      load: async () => (await import("./commands/notifications.ts")).notificationsCommand,
-    },
-    rollback: {
-      description: "Return to an earlier version of a namespace's sites.",
-      load: async () => (await import("./commands/apply.ts")).rollbackCommand,
     },
   },
   "Catalog and routing": {
@@ -147,6 +168,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     lock: {
       description: "Run a command while holding a lock.",
+      needsUnix: true,
       load: async () => (await import("./commands/lock.ts")).lockCommand,
     },
     leases: {
@@ -177,6 +199,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     "rolling-update": {
       description: "Update one region after another to a new build.",
+      needsUnix: true,
       load: async () => (await import("./commands/rolling-update.ts")).rollingUpdateCommand,
     },
     backup: {
@@ -189,33 +212,24 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     "dr-drill": {
       description: "Test a backup by restoring it into a new local planet.",
+      needsUnix: true,
       load: async () => (await import("./commands/dr-drill.ts")).drillCommand,
     },
     chaos: {
       description: "Inject faults into the local planet.",
+      needsUnix: true,
       load: async () => (await import("./commands/chaos.ts")).chaosCommand,
-    },
-  },
-  "Set up": {
-    init: {
-      description: "Write the files for a site into this folder.",
-      load: async () => (await import("./commands/init.ts")).initCommand,
-    },
-    "validate-config": {
-      description: "Check node, federation, cluster and sites files.",
-      load: async () => (await import("./commands/validate-config.ts")).validateConfigCommand,
-    },
-    plan: {
-      description: "Show what a deployment needs and what it would cost.",
-      load: async () => (await import("./commands/plan.ts")).planCommand,
-    },
-    deploy: {
-      description: "Deploy a federation to Cloudflare, region by region.",
-      load: async () => (await import("./commands/deploy.ts")).deployCommand,
     },
     destroy: {
       description: "Remove a deployment and its data from Cloudflare.",
+      needsUnix: true,
       load: async () => (await import("./commands/destroy.ts")).destroyCommand,
+    },
+  },
+  "Set up": {
+    "validate-config": {
+      description: "Check node, federation, cluster and sites files.",
+      load: async () => (await import("./commands/validate-config.ts")).validateConfigCommand,
     },
     token: {
       description: "Issue and revoke tokens for the API.",
@@ -223,6 +237,7 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
     },
     "rotate-key": {
       description: "Replace the key that authenticates this machine's hubs.",
+      needsUnix: true,
       load: async () => (await import("./commands/rotate-key.ts")).rotateKeyCommand,
     },
     completion: {
@@ -246,18 +261,24 @@ export async function programFor(args: readonly string[]): Promise<Command> {
     version: string;
   };
   const program = new Command("mpreg")
-    .description("Run and operate a service federation.")
+    .description("Send each visitor to the nearest healthy copy of your application.")
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .version(version);
   const wanted = args[0] === "help" ? args[1] : args[0];
   for (const [heading, parts] of Object.entries(PARTS)) {
-    for (const [name, { description, load }] of Object.entries(parts)) {
+    for (const [name, { description, needsUnix, load }] of Object.entries(parts)) {
       const command = program.command(name).description(description).helpGroup(`${heading}:`);
       if (name === wanted) (await load())(command);
+      if (needsUnix) command.hook("preAction", refuseOnWindows);
     }
   }
   program.commandsGroup("Set up:").helpCommand("help [command]", "Show the help of a command.");
   return withHelp(program, args);
+}
+
+function refuseOnWindows(command: Command): void {
+  if (process.platform === "win32")
+    throw usageError(`${pathOf(command)} does not work on Windows. Run it in WSL, which wsl --install sets up`);
 }
 
 /** Adds help hints to usage errors, and stops commander from exiting with its own code 1. */

@@ -53,3 +53,9 @@ test("for a hub that left, other commands suggest undrain", async () => {
   expect((await edge.run("undrain", "local-lon")).error).toBeNull();
   expect(verbs()).toEqual(["/hubs/local-lon/admin/undrain"]);
 });
+
+test.each(["drain", "undrain"])("%s with the name of a cluster leads to the command for clusters", async (verb) => {
+  edge.says = () => [200, { hubs: HUBS, clusters: [{ cluster_id: "web-london" }], next_cursor: null }];
+  expect((await edge.run(verb, "Web-London")).error?.message).toContain(`mpreg clusters ${verb} web-london`);
+  expect(verbs()).toEqual([]);
+});

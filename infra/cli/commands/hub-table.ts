@@ -24,6 +24,7 @@ export function hubTable(hubs: readonly ListedHub[]): string {
         align: "right",
       },
       { title: "load", value: (hub) => (hasFigures(hub) ? percent(hub.load ?? 0) : null), align: "right" },
+      { title: "version", value: (hub) => hub.version },
     ],
     sorted,
     terminalWidth(),

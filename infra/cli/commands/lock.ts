@@ -37,7 +37,6 @@ export function lockCommand(command: Command): Command {
 }
 
 async function runLocked(key: string, words: readonly string[], flags: LockFlags): Promise<void> {
-  if (process.platform === "win32") throw usageError("lock needs process groups: on Windows, run it in WSL");
   // Require `--`. Without it, mpreg would silently take flags of the user's command, such as --region, as its own.
   if (process.argv.at(-words.length - 1) !== "--")
     throw usageError(`write -- before the command: lock ${key} -- ${words[0]} …`);
