@@ -1,11 +1,27 @@
-/** Smoke test: a small planet starts, routes and stops cleanly. */
+/** Smoke test: a small planet starts, routes, fails a site over and stops cleanly. */
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { isAlive } from "../../infra/runtime/processes.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
-import { expectSoundExplanation, route } from "./questions.ts";
+import { expectSoundExplanation, PATIENCE_MS, route } from "./questions.ts";
+import { sitesFile, startCopy, visit } from "./visitors.ts";
 
-test("mpreg start brings a planet up that routes to the nearest cluster, and mpreg stop ends it once it has answered", async () => {
+async function expectFailover(planet: LocalPlanet): Promise<void> {
+  const copies = { Ashburn: await startCopy("Ashburn"), Dublin: await startCopy("Dublin") };
+  for (const copy of Object.values(copies)) onTestFinished(copy.kill);
+  const file = join(planet.stateDir, "sites.yaml");
+  await writeFile(file, sitesFile(copies));
+  await planet.mpregJson("apply", file);
+  const copyIn = async (region: string) => (await visit(planet.region(region).url)).copy;
+  await until("each region serves its own copy", PATIENCE_MS, async () => {
+    return (await copyIn("us-east")) === "Ashburn" && (await copyIn("eu-west")) === "Dublin";
+  });
+  copies.Dublin.kill();
+  for (let i = 0; i < 3; i++) expect(await copyIn("eu-west")).toBe("Ashburn");
+}
+
+test("a planet routes to the nearest cluster, fails a site over, and stops once it has answered", async () => {
   const planet = await LocalPlanet.at(join(import.meta.dirname, "three-regions.yaml"));
   try {
     const { regions, supervisor, wan } = await planet.start();
@@ -15,6 +31,7 @@ test("mpreg start brings a planet up that routes to the nearest cluster, and mpr
     const answer = await route(planet, null, "checkout", "Jakarta");
     expect(answer.chosen.region).toBe("ap-southeast");
     expectSoundExplanation(answer);
+    await expectFailover(planet);
     // This request must outlast the startup time of `mpreg stop`.
     const inFlight = planet.call(null, "/proxy/checkout/basket?delay_ms=2500");
     expect((await planet.stop()).code).toBe(0);
