@@ -15,6 +15,8 @@ const idle: Writer[] = [];
 const MAX_IDLE = 4;
 /** A writer whose buffer has grown beyond this size is not returned to the pool. */
 const MAX_IDLE_BYTES = 262_144;
+/** A longer text is written faster by the native encoder than character by character. */
+const MAX_COPIED_CHARS = 1_024;
 
 export class Writer {
   #bytes: Uint8Array;
@@ -79,7 +81,7 @@ export class Writer {
   text(value: string, maxBytes: number): void {
     const start = this.#length;
     // Fast path: most ids and addresses are ASCII, which needs no encoding.
-    if (value.length <= maxBytes && this.#ascii(value)) return;
+    if (value.length <= Math.min(maxBytes, MAX_COPIED_CHARS) && this.#ascii(value)) return;
     this.#length = start;
     const utf8 = textEncoder.encode(value);
     if (utf8.length > maxBytes) throw new RangeError(`text of ${utf8.length} bytes, limit ${maxBytes}`);
