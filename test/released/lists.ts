@@ -1,20 +1,28 @@
 /** Everything that users can name, by kind, as it is today; and the lists of what is released. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
 import { LOG_EVENTS } from "../../hub-core/common/log-events.ts";
 import { METRICS } from "../../hub-core/common/metric-catalog/index.ts";
 import { FILE_KINDS, jsonSchemaOf } from "../../hub-core/config/json-schema.ts";
 import { nodeOverrides } from "../../hub-core/config/overrides.ts";
 import { PART_NAMES, programFor } from "../../infra/cli/program.ts";
 import { apiDocument } from "../../workers/app.ts";
+import { readText } from "../conventions/source-files.ts";
 import { consulSurface, edgeInProcess } from "./consul.ts";
-import { apiSurface, commandSurface, fileSurface } from "./surface.ts";
+import { apiSurface, commandSurface, fileSurface, moduleSurface } from "./surface.ts";
 
-export const KINDS = ["api", "commands", "configuration", "consul", "observability"] as const;
+export const KINDS = ["api", "client", "commands", "configuration", "consul", "observability"] as const;
 export type Kind = (typeof KINDS)[number];
+
+const ENTRIES = [
+  ["mpreg/client", "client/index.ts"],
+  ["mpreg/testing", "infra/testing/index.ts"],
+] as const;
 
 const TODAY: Readonly<Record<Kind, () => Promise<readonly string[]> | readonly string[]>> = {
   api: () => apiSurface(apiDocument()),
+  client: () => ENTRIES.flatMap(([name, file]) => moduleSurface(name, readText(file))),
   commands: async () => {
     const programs = await Promise.all(PART_NAMES.map((name) => programFor([name])));
     return programs.flatMap((program) => commandSurface(program, "mpreg"));
@@ -35,11 +43,20 @@ export async function today(kind: Kind): Promise<string[]> {
 }
 
 export function released(kind: Kind): string[] {
-  return readFileSync(fileOf(kind), "utf8").split("\n").filter(Boolean);
+  return readFileSync(fileOf(kind), "utf8")
+    .split("\n")
+    .filter((line) => line !== "" && !line.startsWith("# "));
 }
 
 export async function record(kind: Kind): Promise<void> {
-  writeFileSync(fileOf(kind), `${(await today(kind)).join("\n")}\n`);
+  writeFileSync(fileOf(kind), extended(readFileSync(fileOf(kind), "utf8"), await today(kind), SOFTWARE_VERSION));
+}
+
+/** Adds the missing lines under the version's heading. It removes none, so recording cannot hide a broken promise. */
+export function extended(list: string, lines: readonly string[], version: string): string {
+  const known = new Set(list.split("\n"));
+  if (lines.every((line) => known.has(line))) return list;
+  return `${list}${[`# ${version}`, ...lines].filter((line) => !known.has(line)).join("\n")}\n`;
 }
 
 function fileOf(kind: Kind): string {

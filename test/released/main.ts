@@ -1,4 +1,4 @@
-/** `npm run record-release`: what is published now may not disappear from later versions. Run it when a version is published, and only then. */
+/** `npm run record-release`: adds today's interfaces to the lists of what later versions must keep. */
 import { KINDS, record } from "./lists.ts";
 
 for (const kind of KINDS) await record(kind);

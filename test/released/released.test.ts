@@ -2,18 +2,41 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
+import { readText } from "../conventions/source-files.ts";
 import { consulSurface } from "./consul.ts";
-import { KINDS, released, today } from "./lists.ts";
-import { apiSurface, commandSurface, fileSurface } from "./surface.ts";
+import { extended, KINDS, released, today } from "./lists.ts";
+import { apiSurface, commandSurface, fileSurface, moduleSurface } from "./surface.ts";
 
 /** These warnings reported that a hub had discarded data after a long absence, which hubs never do. */
 const NEVER_HAPPENS = ["log event clusters_discarded_after_absence", "log event state_discarded_after_absence"];
 
-test.each(KINDS)("nothing that is released has disappeared: %s", async (kind) => {
+test.each(KINDS)("nothing that is released has disappeared, and nothing new is unrecorded: %s", async (kind) => {
   const present = new Set([...(await today(kind)), ...NEVER_HAPPENS]);
   const promised = released(kind);
-  expect(promised.length).toBeGreaterThan(50);
+  expect(promised.length).toBeGreaterThan(kind === "client" ? 20 : 50);
   expect(promised.filter((line) => !present.has(line))).toEqual([]);
+  const recorded = new Set([...promised, ...NEVER_HAPPENS]);
+  expect(
+    [...present].filter((line) => !recorded.has(line)),
+    "run npm run record-release",
+  ).toEqual([]);
+});
+
+test("recording adds new lines under their version, and keeps those that have disappeared", () => {
+  const list = extended("# 1\ngone\nkept\n", ["kept", "new"], "2");
+  expect(list).toBe("# 1\ngone\nkept\n# 2\nnew\n");
+  expect(extended(list, ["newer"], "2")).toBe(`${list}newer\n`);
+  expect(extended(list, ["kept"], "3")).toBe(list);
+});
+
+test("the changelog begins with this version", () => {
+  expect(/^## (.+)/m.exec(readText("CHANGELOG.md"))?.[1]).toBe(SOFTWARE_VERSION);
+});
+
+test("exports are listed by the name under which they are imported", () => {
+  const source = 'export { type A, b as c } from "./a.ts";\nexport async function d() {}\nconst e = 1;';
+  expect(moduleSurface("m", source)).toEqual(["m exports A", "m exports c", "m exports d"]);
 });
 
 function documentWith(parameter: object, field: object): Parameters<typeof apiSurface>[0] {

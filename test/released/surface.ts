@@ -78,6 +78,15 @@ export function fileSurface(kind: string, schema: object): string[] {
   return [...lines].sort();
 }
 
+/** The values and types that a module's source exports by name. */
+export function moduleSurface(module: string, source: string): string[] {
+  const listed = [...source.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
+    ([, names = ""]) => names.match(/\w+(?=\s*(,|$))/g) ?? [],
+  );
+  const declared = source.match(/(?<=^export (async )?(function|class|const|interface|type) )\w+/gm) ?? [];
+  return [...listed, ...declared].map((name) => `${module} exports ${name}`);
+}
+
 /** All commands below this one, with their arguments and flags. */
 export function commandSurface(command: Command, path: string): string[] {
   const lines = new Set([path]);
