@@ -145,3 +145,17 @@ export function problemError({ status, body }: Refused): CommandError {
   }
   return new CommandError(lines.join("\n"), undefined, body);
 }
+
+/** The API path of a key. Slashes stay unencoded where possible. */
+export function keyParam(key: string): { key: string } {
+  if (key === "") throw usageError("the key must not be empty");
+  if (key === "conflicts")
+    throw usageError(
+      "the key name conflicts is reserved for the report of concurrent writes, GET /api/state/conflicts",
+    );
+  if (/^\.{1,2}$/.test(key))
+    throw usageError(`${key} cannot be a key, because a URL cannot end in it: choose another name`);
+  // URL parsing would resolve `.` and `..` segments, so encode the slashes of keys that contain them.
+  const hidden = key.split("/").map((part) => (/^\.{1,2}$/.test(part) ? null : encodeURIComponent(part)));
+  return { key: hidden.includes(null) ? encodeURIComponent(key) : hidden.join("/") };
+}

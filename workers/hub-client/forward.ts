@@ -5,7 +5,7 @@ import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../hub-core/common/types.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
-import { REQUEST_ID_HEADER } from "../pipeline/http/index.ts";
+import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
 import { handTraceOn, type Telemetry } from "../pipeline/telemetry/index.ts";
 import type { Handover, Handovers } from "./handover.ts";
 import { isStream } from "./patience.ts";

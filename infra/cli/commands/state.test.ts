@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { keyParam } from "../api.ts";
 import { testEdge } from "./edge.test-helper.ts";
-import { keyParam } from "./values.ts";
 
 const edge = testEdge();
 const KEY = { key: "a/b", value: { n: 1 }, version: 3, revision: 9, group: "global", consistency: "linearizable" };

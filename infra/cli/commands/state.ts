@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import type { Key } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { call, callOk, type InputOf, problemError } from "../api.ts";
+import { call, callOk, type InputOf, keyParam, problemError } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
 import { print } from "../output.ts";
@@ -12,7 +12,7 @@ import { counted } from "../plural.ts";
 import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
 import { listKeys } from "./list-keys.ts";
 import { scopeOption } from "./scopes.ts";
-import { keyParam, scopeOf } from "./values.ts";
+import { scopeOf } from "./values.ts";
 import { type WatchOptions, watchKeys } from "./watch-keys.ts";
 
 interface ReadOptions extends TargetOptions {

@@ -17,20 +17,6 @@ export async function groupOf(target: Target, typed: string): Promise<string> {
   return /^\s*global\s*$/i.test(typed) ? "global" : regionAt(target, typed);
 }
 
-/** The API path of a key. Slashes stay unencoded where possible. */
-export function keyParam(key: string): { key: string } {
-  if (key === "") throw usageError("the key must not be empty");
-  if (key === "conflicts")
-    throw usageError(
-      "the key name conflicts is reserved for the report of concurrent writes, GET /api/state/conflicts",
-    );
-  if (/^\.{1,2}$/.test(key))
-    throw usageError(`${key} cannot be a key, because a URL cannot end in it: choose another name`);
-  // URL parsing would resolve `.` and `..` segments, so encode the slashes of keys that contain them.
-  const hidden = key.split("/").map((part) => (/^\.{1,2}$/.test(part) ? null : encodeURIComponent(part)));
-  return { key: hidden.includes(null) ? encodeURIComponent(key) : hidden.join("/") };
-}
-
 /** Formats a value on one line, for a table cell. */
 export function shortValue(value: unknown): string {
   return value === undefined ? "" : visibleJson(value);

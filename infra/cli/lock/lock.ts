@@ -2,8 +2,7 @@
 import { hostname } from "node:os";
 import type { Key } from "../../../client/answers.ts";
 import type { BodyOf, EdgeApi } from "../../../client/typed.ts";
-import { type ApiCall, type CallOptions, callOk, type InputOf, nullOn, problemIn, segment } from "../api.ts";
-import { keyParam } from "../commands/values.ts";
+import { type ApiCall, type CallOptions, callOk, type InputOf, keyParam, nullOn, problemIn, segment } from "../api.ts";
 import { CommandError } from "../errors.ts";
 import type { Target } from "../target.ts";
 

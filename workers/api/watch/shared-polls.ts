@@ -6,7 +6,7 @@ import { answered, type Reply } from "../../../hub-core/common/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../../hub-core/common/types.ts";
 import { MAX_NOTIFIED_BYTES, MAX_WATCHERS } from "../../../hub-core/consensus/index.ts";
 import type { AnswerTo, RequestOf } from "../../../hub-core/hub/index.ts";
-import type { EdgeBindings } from "../../pipeline/edge-env.ts";
+import type { HubClient } from "../../hub-client/sync/index.ts";
 import { type EventBatch, MAX_BATCH_BYTES } from "./source.ts";
 
 /** Duration of a long poll, and thus the interval between keep-alives. */
@@ -65,7 +65,7 @@ export class SharedPolls {
   }
 }
 
-type PollerEnv = Pick<EdgeBindings, "hubs" | "keep" | "sharedPolls">;
+type PollerEnv = HubClient & { readonly sharedPolls: SharedPolls };
 
 /** One watcher's requests for changes. */
 export class Poller {

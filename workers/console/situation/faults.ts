@@ -3,7 +3,7 @@ import { isGone } from "../hub-state.ts";
 import { type Tone, toneOf } from "../parts/badge.tsx";
 import type { RegionLink } from "../parts/planet/region-link.ts";
 import { counted, listed } from "../parts/wording.ts";
-import type { PlanetNode, Since } from "../planet.ts";
+import { downRegions, type PlanetNode, type Since } from "../planet.ts";
 import type { GroupWrites } from "./writes.ts";
 
 export interface Fault {
@@ -50,13 +50,6 @@ export function faultsOf(
     ...linkFaults(regionLinks.filter(({ trouble, regions }) => trouble && regions.every(runs))),
   ];
   return ["bad", "doubtful", "resting"].flatMap((tone) => faults.filter((fault) => fault.tone === tone));
-}
-
-/** Returns the regions that have no running hub. A region whose hubs were all shut down on purpose does not count. */
-export function downRegions(nodes: readonly PlanetNode[]): string[] {
-  const hubs = nodes.filter(({ kind }) => kind === "hub");
-  const failed = new Set(hubs.filter(({ state }) => state === "failed").map(({ region }) => region));
-  return [...failed].filter((region) => hubs.every((hub) => hub.region !== region || isGone(hub.state))).sort();
 }
 
 function regionFault(region: string, hubs: readonly PlanetNode[]): Fault {

@@ -1,7 +1,6 @@
 /** Describes how an outage affects writes and clients. */
 import { listed } from "../parts/wording.ts";
-import type { PlanetNode } from "../planet.ts";
-import { downRegions } from "./faults.ts";
+import { downRegions, type PlanetNode } from "../planet.ts";
 import { type GroupWrites, isFailing } from "./writes.ts";
 
 export function impactOnWrites(writes: readonly GroupWrites[]): string {

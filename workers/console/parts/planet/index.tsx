@@ -1,8 +1,7 @@
 /** The world map. For accessibility, each view also lists the same information as text. */
 import { geoPath } from "d3-geo";
 import { useEffect, useId, useMemo } from "preact/hooks";
-import type { Planet, PlanetNode } from "../../planet.ts";
-import { downRegions } from "../../situation/faults.ts";
+import { downRegions, type Planet, type PlanetNode } from "../../planet.ts";
 import { useSize } from "../size.ts";
 import { type Flow, Flows } from "./flows.tsx";
 import { land, loadLand } from "./land.ts";
