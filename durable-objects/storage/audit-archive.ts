@@ -4,6 +4,7 @@ import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
 import type { AuditGap } from "../../hub-core/common/audit-reach.ts";
 import { isoTime } from "../../hub-core/common/iso-time.ts";
 import type { ArchivedChange, StoredWrite } from "../../hub-core/common/outbox.ts";
+import { pageSize } from "../../hub-core/common/page-size.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import * as audit from "../../hub-core/hub/audit/index.ts";
 import { MAX_AUDITED } from "../../hub-core/wire/audit-records.ts";
@@ -99,7 +100,7 @@ export class AuditArchive {
         ),
       )
       .orderBy(desc(changes.at), desc(changes.number), desc(changes.part))
-      .limit(audit.pageSize(limit) + 1)
+      .limit(pageSize(limit) + 1)
       .all();
     const entries = rows.map((row) => audit.entryOf(hubId, row, row.part));
     return audit.pageOf(entries, limit);

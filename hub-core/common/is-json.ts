@@ -1,13 +1,9 @@
 import { plainNumber } from "./exact-json.ts";
+import { parseJson } from "./parse-json.ts";
 import type { Json } from "./types.ts";
 
 export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch {
-    return false;
-  }
+  return parseJson(text) !== undefined;
 }
 
 /** True if JSON can represent the value. This function recurses, so check the nesting depth first. */

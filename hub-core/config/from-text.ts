@@ -1,5 +1,6 @@
 /** Converts text to the type that its key expects: quoted numbers, `yes` to true, `INFO` to info, `30s` to 30. */
 import { z } from "zod";
+import { parseJson } from "../common/parse-json.ts";
 import { type TypedKind, typedValue } from "../common/typed-value.ts";
 import { isHeaderValue } from "./config-error.ts";
 import { literalKind } from "./literal-text.ts";
@@ -35,7 +36,7 @@ export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: 
   if (schema instanceof z.ZodString || schema instanceof z.ZodURL) return cleaned(text, kindOf(schema, path));
   if (!isOutside) return { value: text };
   // An IPv6 address with a port begins with a bracket too.
-  if (/^[[{]/.test(typed) && !/^\[[\da-f:.]+\]:/i.test(typed)) return { value: json(typed) ?? text };
+  if (/^[[{]/.test(typed) && !/^\[[\da-f:.]+\]:/i.test(typed)) return { value: parseJson(typed) ?? text };
   if (!(schema instanceof z.ZodArray)) return { value: text };
   const { element } = schema;
   const parts = typed.split(",").map((part, i) => fromText(bareSchema(element), [...path, i], part.trim(), true));
@@ -62,14 +63,6 @@ function numberIn(text: string, unit: Unit | null): number | null {
   const [, digits, symbol = ""] = NUMBER.exec(text) ?? [];
   const factor = symbol === "" ? 1 : unit && factorOf(symbol, unit);
   return digits === undefined || factor === null ? null : Number(digits.replaceAll("_", "")) * factor;
-}
-
-function json(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }
 
 const SWITCHES: Readonly<Record<string, boolean>> = {

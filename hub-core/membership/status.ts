@@ -1,4 +1,5 @@
 /** Membership as `/api/status` shows it. */
+import { isoTime } from "../common/iso-time.ts";
 import type { Millis } from "../common/types.ts";
 import type { MemberState } from "../wire/catalog.ts";
 import type { LocalMember } from "./local-member.ts";
@@ -70,8 +71,8 @@ export function statusOf(
     refusal: refusal && {
       code: refusal.code,
       limit: refusal.limit,
-      at: iso(refusal.at),
-      retry_at: iso(refusal.retryAt),
+      at: isoTime(refusal.at),
+      retry_at: isoTime(refusal.retryAt),
     },
     limits: {
       members: { used: roster.size, max: maxima.members },
@@ -85,22 +86,18 @@ export function statusOf(
         hub_id: identity.hubId,
         state,
         incarnation,
-        since_at: iso(since),
-        last_heard_at: iso(identity.hubId === shared.selfId ? now : lastHeardAt),
+        since_at: isoTime(since),
+        last_heard_at: isoTime(identity.hubId === shared.selfId ? now : lastHeardAt),
         linked: quality !== undefined,
         rtt_ms: quality?.rttMs ?? null,
         loss: quality?.loss ?? null,
         suspicion: suspicion && {
           accusers: suspicion.accusers,
           closed: suspicion.closedCount(),
-          silent_since_at: iso(suspicion.silentSince),
-          fails_at: iso(suspicionTracker.deadlineOf(member, now)),
+          silent_since_at: isoTime(suspicion.silentSince),
+          fails_at: isoTime(suspicionTracker.deadlineOf(member, now)),
         },
       };
     }),
   };
-}
-
-function iso(at: Millis): string {
-  return new Date(at).toISOString();
 }

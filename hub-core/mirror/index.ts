@@ -4,7 +4,7 @@ export { Follower } from "./follower.ts";
 export { HeldClusters } from "./held-clusters.ts";
 export { decodeItems, type Item } from "./items.ts";
 export { Mirror } from "./mirror.ts";
-export { type MirrorAnswer, type MirrorRequest, MirrorSource } from "./mirror-source.ts";
+export { type MirrorAnswer, type MirrorPosition, type MirrorRequest, MirrorSource } from "./mirror-source.ts";
 export { MirrorWaits } from "./mirror-waits.ts";
 export { Pacer } from "./pacer.ts";
 export { MAX_SLICE_NAMES, SliceCopy, type SliceUpdate } from "./slice-copy.ts";

@@ -5,6 +5,7 @@
 import { z } from "zod";
 import { parseExactly } from "../common/exact-json.ts";
 import { jsonFault } from "../common/json-value.ts";
+import { parseJson } from "../common/parse-json.ts";
 import type { Reply } from "../common/problem.ts";
 import type { ClusterId } from "../common/types.ts";
 import { METADATA_BYTES } from "../wire/catalog.ts";
@@ -38,7 +39,7 @@ export type ParsedMessage =
   | { readonly ok: false; readonly seq: number | null; readonly errors: readonly { path: string; message: string }[] };
 
 export function readAgentMessage(text: string): ParsedMessage {
-  const value = parsed(text);
+  const value = parseJson(text);
   if (value === undefined) return { ok: false, seq: null, errors: [{ path: "", message: "expected JSON" }] };
   const read = agentMessageSchema.safeParse(value);
   if (read.success) return withExactMetadata(read.data, text);
@@ -81,12 +82,4 @@ export function answerText(seq: number | null, reply: Reply): string {
   if (reply.ok) return JSON.stringify({ seq, status: reply.status, body: reply.value });
   const { status, code, detail, extra } = reply.problem;
   return JSON.stringify({ seq, status, body: { ...extra, status, code, detail } });
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }

@@ -3,6 +3,7 @@ import type { CatalogView, ClusterView, HubView } from "../common/catalog-view.t
 import { writtenCheckOptions } from "../common/check-options.ts";
 import { isoTime } from "../common/iso-time.ts";
 import {
+  type Coordinates,
   downGroupOf,
   type GroupId,
   type HubId,
@@ -16,16 +17,11 @@ import { carries } from "./owned-cluster.ts";
 import type { RecordForm } from "./store-view.ts";
 import { isServing, serviceTotals } from "./summary.ts";
 
-interface CoordinatesAnswer {
-  readonly latitude: number;
-  readonly longitude: number;
-}
-
 export interface HubAnswer {
   readonly hub_id: HubId;
   readonly tier: Tier;
   readonly region: string;
-  readonly coordinates: CoordinatesAnswer;
+  readonly coordinates: Coordinates;
   readonly state: MemberState;
   readonly incarnation: number;
   readonly parent: HubId | null;
@@ -56,7 +52,7 @@ export interface ClusterAnswer {
   readonly home_hub_id: HubId;
   readonly incarnation: number;
   readonly region: string;
-  readonly coordinates: CoordinatesAnswer;
+  readonly coordinates: Coordinates;
   readonly endpoints: readonly { readonly url: string; readonly weight: number }[];
   readonly services: readonly {
     readonly name: string;

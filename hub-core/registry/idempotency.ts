@@ -8,14 +8,7 @@ import { hash32 } from "../common/random.ts";
 import type { Millis } from "../common/types.ts";
 import { IDEMPOTENCY_TTL_MS, MAX_IDEMPOTENCY_KEYS } from "./limits.ts";
 import { redirectedTo } from "./redirect.ts";
-
-/** A request that may carry an idempotency key. */
-export interface KeyedWrite {
-  readonly idempotencyKey?: string | undefined;
-  readonly assigned?: boolean | undefined;
-  readonly redirects?: number | undefined;
-  readonly onlyIfSynced?: boolean | undefined;
-}
+import type { WriteOptions } from "./registry-requests.ts";
 
 export class IdempotencyTable {
   /** Outcomes in insertion order, oldest first. */
@@ -30,7 +23,7 @@ export class IdempotencyTable {
   }
 
   /** Returns the original reply, an error if the key was used for a different request, or undefined for a new key. */
-  recall(write: KeyedWrite, now: Millis): Reply | undefined {
+  recall(write: WriteOptions, now: Millis): Reply | undefined {
     if (write.idempotencyKey === undefined) return undefined;
     const outcome = this.#outcomes.get(write.idempotencyKey);
     if (!outcome || now - outcome.at >= IDEMPOTENCY_TTL_MS) return undefined;
@@ -45,7 +38,7 @@ export class IdempotencyTable {
    * Server errors are not stored, so that a retry can succeed. Redirects are stored, because only the first attempt's
    * target knows its outcome.
    */
-  record(write: KeyedWrite, reply: Reply, ctx: Context): void {
+  record(write: WriteOptions, reply: Reply, ctx: Context): void {
     if (write.idempotencyKey === undefined || (!reply.ok && reply.problem.status >= 500)) return;
     this.#forget(write.idempotencyKey, ctx);
     for (const [key, { at }] of this.#outcomes) {
@@ -73,7 +66,7 @@ export class IdempotencyTable {
 }
 
 /** Hashes the request without the fields that differ between retries and redirects. */
-function fingerprint(write: KeyedWrite): string {
+function fingerprint(write: WriteOptions): string {
   const { idempotencyKey: _key, assigned: _assigned, redirects: _redirects, onlyIfSynced: _condition, ...body } = write;
   const text = JSON.stringify(body);
   return `${text.length}-${hash32(text).toString(36)}-${hash32(text, 1).toString(36)}`;

@@ -7,9 +7,9 @@ import type { Reply } from "../common/problem.ts";
 import type { ClusterId, Millis } from "../common/types.ts";
 import type { Catalog } from "./catalog.ts";
 import type { ClusterWrites } from "./cluster-writes.ts";
-import { IdempotencyTable, type KeyedWrite } from "./idempotency.ts";
+import { IdempotencyTable } from "./idempotency.ts";
 import { RecentRedirects, redirectedTo } from "./redirect.ts";
-import type { ClusterWrite } from "./registry-requests.ts";
+import type { ClusterWrite, WriteOptions } from "./registry-requests.ts";
 
 export interface IdempotentWritesOptions {
   readonly catalog: Catalog;
@@ -45,12 +45,12 @@ export class IdempotentWrites {
   }
 
   /** True if the write has succeeded before, so that it gets the stored reply and changes nothing. */
-  isRepeated(write: KeyedWrite, now: Millis): boolean {
+  isRepeated(write: WriteOptions, now: Millis): boolean {
     return this.#idempotency.recall(write, now)?.ok === true;
   }
 
   /** Runs `act` at most once per idempotency key. Used for writes outside the registry. */
-  once(write: KeyedWrite, act: () => Reply, ctx: Context): Reply {
+  once(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
     const first = this.#idempotency.recall(write, ctx.now);
     if (first) return first;
     const reply = act();

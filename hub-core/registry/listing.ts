@@ -1,5 +1,6 @@
 /** Filtering and pagination. The cursor is an id, so it stays valid while clusters are added and removed. */
 import { covers } from "../common/namespaces.ts";
+import { MAX_PAGE, pageSize } from "../common/page-size.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { HubIdentity, Millis } from "../common/types.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -14,9 +15,6 @@ import {
 import type { Catalog } from "./catalog.ts";
 import type { ClusterFilter } from "./registry-requests.ts";
 import { formAt } from "./store-view.ts";
-
-const DEFAULT_PAGE = 100;
-const MAX_PAGE = 1_000;
 
 export function listClusters(
   catalog: Catalog,
@@ -63,7 +61,7 @@ function page(
   { cursor, limit }: Pick<ClusterFilter, "cursor" | "limit">,
   wanted: (id: string) => boolean,
 ): { ids: string[]; next: string | null } {
-  const size = Math.min(MAX_PAGE, Math.max(1, limit ?? DEFAULT_PAGE));
+  const size = pageSize(limit);
   const ids: string[] = [];
   for (const id of sorted) {
     if ((cursor !== undefined && id <= cursor) || !wanted(id)) continue;

@@ -6,7 +6,7 @@ import type { HeartbeatReport } from "./owned-cluster.ts";
 import type { ClusterRegistration } from "./registration.ts";
 
 /** Options common to all writes. */
-interface WriteOptions {
+export interface WriteOptions {
   readonly idempotencyKey?: string | undefined;
   /** Set after a redirect. The hub then takes the cluster if it has capacity, even if another hub is nearer. */
   readonly assigned?: boolean | undefined;

@@ -47,7 +47,6 @@ import { DeclaredClusters } from "./declared-clusters.ts";
 import { Evacuation } from "./evacuation.ts";
 import { HandBack } from "./hand-back.ts";
 import { HubStatePublisher } from "./hub-state-publisher.ts";
-import type { KeyedWrite } from "./idempotency.ts";
 import { IdempotentWrites } from "./idempotent-writes.ts";
 import {
   MAX_INCIDENT_BYTES,
@@ -66,7 +65,7 @@ import { isLoaded, withoutLoad } from "./owned-cluster.ts";
 import { OwnedClusters } from "./owned-clusters.ts";
 import { isChangingOwner } from "./owner-change.ts";
 import { RecordStore } from "./record-store.ts";
-import type { RegistryRequest } from "./registry-requests.ts";
+import type { RegistryRequest, WriteOptions } from "./registry-requests.ts";
 import { SelfRecords } from "./self-records.ts";
 import type { StateReader } from "./state-reader.ts";
 import { formAt, storeFor } from "./store-view.ts";
@@ -428,7 +427,7 @@ export class Registry {
   }
 
   /** Runs `act` at most once per idempotency key. Used for writes outside the registry. */
-  once(write: KeyedWrite, act: () => Reply, ctx: Context): Reply {
+  once(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
     return this.idempotentWrites.once(write, act, ctx);
   }
 

@@ -2,6 +2,7 @@
  * Wire format of one hub's contribution to an eventual key, a delta state (`hub-core/state/types`). Actors are listed
  * once and referenced by index.
  */
+import { isJson } from "../common/is-json.ts";
 import { type Codec, type Decoded, DecodeError, list, oneOf, struct, text, uint } from "./codec.ts";
 
 /**
@@ -48,12 +49,3 @@ export const contribution: Codec<Contribution> = {
     return value;
   },
 };
-
-function isJson(source: string): boolean {
-  try {
-    JSON.parse(source);
-    return true;
-  } catch {
-    return false;
-  }
-}

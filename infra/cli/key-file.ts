@@ -2,6 +2,7 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { existsSync } from "node:fs";
 import { calculateJwkThumbprint, exportJWK, type JWK } from "jose";
+import { parseJson } from "../../hub-core/common/parse-json.ts";
 import { readText } from "../runtime/files.ts";
 import type { Signer } from "../runtime/tokens.ts";
 import { usageError } from "./errors.ts";
@@ -32,7 +33,7 @@ export async function readKeyFile(file: string, command: string): Promise<KeyFil
 
 /** Also accepts a JWK set that contains exactly one private key. */
 function fromJwk(text: string, file: string): PrivateKey {
-  const read = jsonIn(text);
+  const read = (parseJson(text) ?? null) as Readonly<Record<string, unknown>> | null;
   const keys = Array.isArray(read?.keys) ? (read.keys as JWK[]) : read === null ? [] : [read as JWK];
   const [jwk, ...others] = keys.filter((each) => typeof each?.d === "string");
   if (others.length > 0) throw refused(file, `has ${others.length + 1} private keys: keep only the signing key`);
@@ -71,14 +72,6 @@ const NOT_PRIVATE: Readonly<Record<string, string>> = {
 function keyOrNull(parse: () => KeyObject): KeyObject | null {
   try {
     return parse();
-  } catch {
-    return null;
-  }
-}
-
-function jsonIn(text: string): Readonly<Record<string, unknown>> | null {
-  try {
-    return JSON.parse(text) as Readonly<Record<string, unknown>>;
   } catch {
     return null;
   }

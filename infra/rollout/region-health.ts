@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Health as HubHealth } from "../../client/answers.ts";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
+import { parseJson } from "../../hub-core/common/parse-json.ts";
 import type { Access } from "./hub-duties.ts";
 
 export interface RegionAddress {
@@ -121,15 +122,7 @@ async function healthOf(url: string, hub: string, token: RegionAddress["token"])
     signal: AbortSignal.timeout(CALL_TIMEOUT_MS),
   });
   const text = await response.text();
-  return { ...parsed(text), said: `${response.status} ${text.slice(0, 200)}` };
-}
-
-function parsed(text: string): Health | null {
-  try {
-    return JSON.parse(text) as Health;
-  } catch {
-    return null;
-  }
+  return { ...(parseJson(text) as Health | undefined), said: `${response.status} ${text.slice(0, 200)}` };
 }
 
 function illness({ status, checks }: Health): string {

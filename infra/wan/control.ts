@@ -1,6 +1,7 @@
 /** The WAN emulator's control API, GET and POST /pairs. It listens on loopback and requires the control key. */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { z } from "zod";
+import { parseJson } from "../../hub-core/common/parse-json.ts";
 import { CONTROL_HEADER } from "./control-header.ts";
 import type { PairAction } from "./pair.ts";
 import type { PairProxy } from "./proxy.ts";
@@ -86,15 +87,6 @@ function toAction(action: z.output<typeof change>["action"]): PairAction {
 function stateOf(proxy: PairProxy): PairState {
   const { from, to, rttMs, extraMs, loss, cut } = proxy.pair;
   return { from, to, rtt_ms: rttMs, extra_ms: extraMs, loss, cut, connections: proxy.connections };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    // The schema will reject `undefined` with its own message.
-    return undefined;
-  }
 }
 
 async function readBody(request: IncomingMessage): Promise<string | null> {

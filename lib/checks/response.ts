@@ -7,6 +7,7 @@ import {
   statusPasses,
 } from "../../hub-core/common/check-outcome.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
+import { joined } from "../bytes.ts";
 import { containsText } from "./contains-text.ts";
 
 export interface CheckResponse {
@@ -92,14 +93,4 @@ async function decompressed(bytes: Uint8Array, encoding: string | null): Promise
   if (!format) return null;
   const decoded = await readStart(new Blob([bytes.slice()]).stream().pipeThrough(new DecompressionStream(format)));
   return decoded.error && decoded.bytes.length === 0 ? null : decoded.bytes;
-}
-
-function joined(parts: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let offset = 0;
-  for (const part of parts) {
-    bytes.set(part, offset);
-    offset += part.length;
-  }
-  return bytes;
 }

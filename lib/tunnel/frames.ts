@@ -25,7 +25,6 @@ export interface Frame {
 }
 
 export const FRAME_HEADER_BYTES = 9;
-export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
@@ -58,15 +57,4 @@ export function decodeFrames(bytes: Uint8Array): Frame[] {
     at = end;
   }
   return frames;
-}
-
-export function joined(parts: readonly Uint8Array[]): Uint8Array {
-  if (parts.length <= 1) return parts[0] ?? NO_BYTES;
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
-  let at = 0;
-  for (const part of parts) {
-    bytes.set(part, at);
-    at += part.length;
-  }
-  return bytes;
 }

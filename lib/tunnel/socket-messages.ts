@@ -2,7 +2,8 @@
  * The messages of a visitor's WebSocket, as the data of a stream: a kind (1 byte), a length (4) and the bytes. The runtime
  * gives a Worker only whole messages, so the tunnel cannot pass the WebSocket's own frames through.
  */
-import { bytesOf, joined, textOf } from "./frames.ts";
+import { joined } from "../bytes.ts";
+import { bytesOf, textOf } from "./frames.ts";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";
 import type { Stream } from "./stream.ts";
 

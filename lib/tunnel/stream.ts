@@ -2,7 +2,8 @@
  * One request or WebSocket on a tunnel's connection. Each direction has a window: the sender may be only that many bytes
  * ahead of the reader. So a slow reader stops its own sender, and never the connection.
  */
-import { bytesOf, FRAME, type Frame, joined, NO_BYTES, textOf } from "./frames.ts";
+import { joined, NO_BYTES } from "../bytes.ts";
+import { bytesOf, FRAME, type Frame, textOf } from "./frames.ts";
 import { FIRST_WINDOW, MAX_WINDOW, SPARE_WINDOW } from "./limits.ts";
 import { type Fault, type ResponseHead, TunnelError } from "./protocol.ts";
 

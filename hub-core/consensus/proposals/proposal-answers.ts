@@ -1,14 +1,13 @@
 /** Formats proposals for the API (docs/reference/API.md, "Consensus"). */
 import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
+import { pageSize } from "../../common/page-size.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import { asThreshold, requiredVotes } from "../../common/required-votes.ts";
 import type { GroupId, HubId, Json } from "../../common/types.ts";
 import type { Vote } from "../../wire/log.ts";
 import { type Proposal, sizeOf } from "./proposal.ts";
 
-const DEFAULT_PAGE = 100;
-const MAX_PAGE = 1_000;
 /** Soft limit on the page size. The proposal that exceeds it is the last of its page. */
 const MAX_PAGE_BYTES = 1_024 * 1_024;
 
@@ -134,8 +133,4 @@ function newestFirst(a: Place, b: Place): number {
 function parseCursor(cursor: string): Place {
   const [openedAt = "", ...rest] = cursor.split("/");
   return { openedAt: Number(openedAt) || 0, proposalId: rest.join("/") };
-}
-
-function pageSize(limit = DEFAULT_PAGE): number {
-  return Math.min(MAX_PAGE, Math.max(1, limit));
 }

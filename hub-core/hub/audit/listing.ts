@@ -2,6 +2,7 @@
 import type { AuditGap } from "../../common/audit-reach.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import type { Context } from "../../common/outbox.ts";
+import { pageSize } from "../../common/page-size.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { AuditRecord } from "../../wire/audit-records.ts";
@@ -9,7 +10,7 @@ import { isGone, type MemberState } from "../../wire/catalog.ts";
 import type { Hub } from "../hub.ts";
 import type { AuditFilter } from "../requests/requests.ts";
 import { categoryOf } from "./archive.ts";
-import { type AuditPart, entryOf, newestFirst, pageOf, pageSize, placeIn } from "./page.ts";
+import { type AuditPart, entryOf, newestFirst, pageOf, placeIn } from "./page.ts";
 import { overwrittenBefore } from "./ring.ts";
 
 type ListingParts = Pick<Hub, "audit" | "config" | "registry" | "self">;

@@ -1,14 +1,12 @@
 /** Pages of audit entries, newest first. Hubs, runners and edges each add a part to a page. */
 import type { AuditGap } from "../../common/audit-reach.ts";
 import { isoTime } from "../../common/iso-time.ts";
+import { pageSize } from "../../common/page-size.ts";
 import { reasonFor } from "../../common/removals.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { AuditRecord } from "../../wire/audit-records.ts";
 import type { Caller } from "../requests/requests.ts";
 import { categoryOf } from "./archive.ts";
-
-const DEFAULT_PAGE = 100;
-const MAX_PAGE = 1_000;
 
 export interface AuditEntry {
   readonly audit_id: string;
@@ -51,10 +49,6 @@ export function placeIn(cursor: string): Place | null {
 
 export function newestFirst(a: Place, b: Place): number {
   return b.at - a.at || b.number - a.number || b.part - a.part || (a.hubId < b.hubId ? -1 : a.hubId > b.hubId ? 1 : 0);
-}
-
-export function pageSize(limit = DEFAULT_PAGE): number {
-  return Math.min(MAX_PAGE, Math.max(1, limit));
 }
 
 /** Cuts sorted entries to one page. */

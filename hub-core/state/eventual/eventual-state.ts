@@ -4,6 +4,7 @@
  * garbage collection.
  */
 import type { Context } from "../../common/outbox.ts";
+import { MAX_PAGE, pageSize } from "../../common/page-size.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import { type HubId, type Millis, unreachable } from "../../common/types.ts";
 import { type RecordBody, readStateKey } from "../../wire/catalog.ts";
@@ -15,7 +16,7 @@ import { newestStamp } from "./contribution.ts";
 import { DeletedKeys } from "./deleted-keys.ts";
 import { type EventualKey, isOnBehalf, type Source } from "./eventual-key.ts";
 import { KeyTable } from "./key-table.ts";
-import { DEFAULT_PAGE, MAX_CONFLICTS, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
+import { MAX_CONFLICTS, MAX_PAGE_BYTES } from "./limits.ts";
 import type { EventualOptions } from "./options.ts";
 import { OrphanedStateKeeper } from "./orphaned-state-keeper.ts";
 import { Presence } from "./presence.ts";
@@ -193,8 +194,4 @@ export class EventualState {
     }
     return answered({ conflicts, next_cursor: null });
   }
-}
-
-function pageSize(limit: number = DEFAULT_PAGE): number {
-  return Math.min(MAX_PAGE, Math.max(1, limit));
 }

@@ -23,5 +23,3 @@ export const KEYS_PER_ROUND = 20;
 export const ROUND_MS: DurationMs = 100;
 /** A page of keys ends once it exceeds this size, regardless of the requested limit. */
 export const MAX_PAGE_BYTES = 262_144;
-export const DEFAULT_PAGE = 100;
-export const MAX_PAGE = 1_000;

@@ -2,6 +2,7 @@
 import { parseExactly } from "../../common/exact-json.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { coversKey } from "../../common/namespaces.ts";
+import { pageSize } from "../../common/page-size.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { GroupId } from "../../common/types.ts";
 import type {
@@ -18,7 +19,7 @@ import type {
 } from "../../wire/key-values.ts";
 import { isSecret, type KeySpace } from "./key-space.ts";
 import type { Lease } from "./leases.ts";
-import { DEFAULT_PAGE, MAX_PAGE, MAX_PAGE_BYTES } from "./limits.ts";
+import { MAX_PAGE_BYTES } from "./limits.ts";
 import { type StoredKey, utf8Bytes } from "./stored-key.ts";
 import type { Change } from "./watch-history.ts";
 
@@ -136,8 +137,4 @@ export function listLeases(
     bytes += keys.reduce((sum, key) => sum + utf8Bytes(key), 0);
   }
   return answered({ leases, next_cursor: null, group });
-}
-
-function pageSize(limit = DEFAULT_PAGE): number {
-  return Math.min(MAX_PAGE, Math.max(1, limit));
 }

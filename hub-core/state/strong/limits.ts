@@ -23,8 +23,5 @@ export const MAX_LEASE_MS: DurationMs = 24 * 3_600_000;
 export const MAX_CHANGES = 4_096;
 export const MAX_CHANGE_BYTES = 2 * 1_024 * 1_024;
 
-/** Default and maximum number of items per page. */
-export const DEFAULT_PAGE = 100;
-export const MAX_PAGE = 1_000;
 /** Soft limit on the page size. The item that exceeds it is the last of its page. */
 export const MAX_PAGE_BYTES = 1_024 * 1_024;

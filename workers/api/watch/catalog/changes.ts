@@ -1,24 +1,18 @@
 /** A bounded history of catalog changes in one isolate, which continues across failovers between hubs. */
-import type { HubId } from "../../../../hub-core/common/types.ts";
+import type { MirrorPosition } from "../../../../hub-core/mirror/index.ts";
 import type { CatalogEntry } from "../../../../lib/catalog-events.ts";
-
-/** A position in one hub's catalog. */
-export interface HubVersion {
-  readonly hubId: HubId;
-  readonly version: number;
-}
 
 export interface Change {
   readonly kind: CatalogEntry["kind"];
   readonly name: string;
   readonly before: CatalogEntry | null | "unknown";
   readonly after: CatalogEntry | null;
-  readonly standing: HubVersion;
+  readonly standing: MirrorPosition;
 }
 
 /** A section of the history during which one hub was followed. */
 interface Stretch {
-  readonly from: HubVersion;
+  readonly from: MirrorPosition;
   /** Index of the section's first change. */
   readonly begins: number;
 }
@@ -32,14 +26,14 @@ export class Changes {
   #forgotten = 0;
   #stretches: Stretch[];
   /** The catalog position after the latest change. */
-  standing: HubVersion;
+  standing: MirrorPosition;
 
-  constructor(from: HubVersion) {
+  constructor(from: MirrorPosition) {
     this.standing = from;
     this.#stretches = [{ from, begins: 0 }];
   }
 
-  add(changes: readonly Omit<Change, "standing">[], standing: HubVersion): void {
+  add(changes: readonly Omit<Change, "standing">[], standing: MirrorPosition): void {
     if (standing.hubId !== this.standing.hubId) {
       // After a failover, `changes` is the difference between the old and the new hub's catalog.
       this.#stretches.push({ from: standing, begins: this.#end });
@@ -54,7 +48,7 @@ export class Changes {
   }
 
   /** The changes after the given position, or null if the history does not cover it. */
-  since({ hubId, version }: HubVersion): readonly Change[] | null {
+  since({ hubId, version }: MirrorPosition): readonly Change[] | null {
     const at = this.#stretches.findLastIndex(({ from }) => from.hubId === hubId && from.version <= version);
     const stretch = this.#stretches[at];
     if (!stretch) return null;

@@ -5,12 +5,12 @@
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../../hub-core/common/types.ts";
 import type { ReplyTo, RequestOf } from "../../../../hub-core/hub/index.ts";
-import type { Mirror, MirrorAnswer } from "../../../../hub-core/mirror/index.ts";
+import type { Mirror, MirrorAnswer, MirrorPosition } from "../../../../hub-core/mirror/index.ts";
 import type { ClusterRecord } from "../../../../hub-core/wire/catalog.ts";
 import type { CatalogEntry } from "../../../../lib/catalog-events.ts";
 import type { CatalogObserver, FollowedCatalog } from "../../../hub-client/sync/index.ts";
 import { sleep } from "../../../pipeline/timers.ts";
-import { type Change, Changes, type HubVersion } from "./changes.ts";
+import { type Change, Changes } from "./changes.ts";
 import { differencesBetween, differencesFrom, entriesOf } from "./differences.ts";
 
 /** Hub access of the current request. Workers cannot share stubs between requests. */
@@ -61,7 +61,7 @@ export class CatalogFeed implements CatalogObserver {
   }
 
   /** The current catalog position, or null before the first reply. */
-  get standing(): HubVersion | null {
+  get standing(): MirrorPosition | null {
     return this.#changes?.standing ?? null;
   }
 
@@ -71,7 +71,7 @@ export class CatalogFeed implements CatalogObserver {
   }
 
   /** The changes after the given position, or null if this feed does not cover it. */
-  since(standing: HubVersion): readonly Change[] | null {
+  since(standing: MirrorPosition): readonly Change[] | null {
     return this.#changes?.since(standing) ?? null;
   }
 
@@ -79,7 +79,7 @@ export class CatalogFeed implements CatalogObserver {
    * The old and new records of the clusters that changed after the given position, or null if they are unknown. Unlike
    * `since`, it includes registrations that changed only fields which watches omit, such as metadata.
    */
-  recordsChangedSince(standing: HubVersion): readonly ClusterRecord[] | null {
+  recordsChangedSince(standing: MirrorPosition): readonly ClusterRecord[] | null {
     const mirror = this.#mirror;
     const changes = this.since(standing);
     const touched = mirror?.hubId === standing.hubId ? mirror.changedSince(standing.version) : null;

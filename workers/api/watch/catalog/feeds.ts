@@ -1,7 +1,7 @@
 /** This isolate's catalog feeds. */
 import type { HubId } from "../../../../hub-core/common/types.ts";
+import type { MirrorPosition } from "../../../../hub-core/mirror/index.ts";
 import { FollowedCatalog } from "../../../hub-client/sync/index.ts";
-import type { HubVersion } from "./changes.ts";
 import { CatalogFeed } from "./feed.ts";
 
 export class CatalogFeeds {
@@ -15,7 +15,7 @@ export class CatalogFeeds {
   }
 
   /** Finds a feed whose history covers the position. */
-  knowing(standing: HubVersion): CatalogFeed | undefined {
+  knowing(standing: MirrorPosition): CatalogFeed | undefined {
     return this.#find((feed) => feed.since(standing) !== null);
   }
 

@@ -1,21 +1,22 @@
 /** Fetches changes from a hub when a client resumes from a position older than this isolate's history. */
 import type { Namespaces } from "../../../../hub-core/common/namespaces.ts";
 import type { DurationMs } from "../../../../hub-core/common/types.ts";
+import type { MirrorPosition } from "../../../../hub-core/mirror/index.ts";
 import { NEWEST_VERSION } from "../../../../hub-core/wire/versions.ts";
 import { isVisible } from "../../../../lib/catalog-events.ts";
-import type { Change, HubVersion } from "./changes.ts";
+import type { Change } from "./changes.ts";
 import { changesIn } from "./differences.ts";
 import type { Hubs } from "./feed.ts";
 
 export interface Missed {
   readonly changes: readonly Change[];
-  readonly standing: HubVersion;
+  readonly standing: MirrorPosition;
 }
 
 const ANSWER_WITHIN_MS: DurationMs = 3_000;
 
 /** Returns null if the hub no longer has the changes, or if they cannot be safely filtered by `namespaces`. */
-export async function missedSince(since: HubVersion, hubs: Hubs, namespaces: Namespaces): Promise<Missed | null> {
+export async function missedSince(since: MirrorPosition, hubs: Hubs, namespaces: Namespaces): Promise<Missed | null> {
   const question = { kind: "mirror", standing: since, protocolVersion: NEWEST_VERSION } as const;
   const reply = await hubs.ask(since.hubId, question, ANSWER_WITHIN_MS);
   if (!reply.ok) return null;

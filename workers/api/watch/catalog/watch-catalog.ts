@@ -2,12 +2,13 @@
 import { answered, type Refusal, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../../../hub-core/common/types.ts";
 import type { ReplyTo, RequestOf } from "../../../../hub-core/hub/index.ts";
+import type { MirrorPosition } from "../../../../hub-core/mirror/index.ts";
 import { type CatalogEntry, deleted, isVisible, put } from "../../../../lib/catalog-events.ts";
 import { revocationOf } from "../../../pipeline/auth/index.ts";
 import type { Call, EdgeBindings } from "../../../pipeline/edge-env.ts";
 import type { CatalogPosition, Kind } from "../position.ts";
 import { type EventBatch, MAX_BATCH_BYTES, type Source, type WatchEvent } from "../source.ts";
-import type { Change, HubVersion } from "./changes.ts";
+import type { Change } from "./changes.ts";
 import { type CatalogFeed, type Hubs, WAIT_MS } from "./feed.ts";
 import { missedSince } from "./missed.ts";
 
@@ -18,7 +19,7 @@ const MAX_QUESTIONS = 500;
 /** The position that requests a full snapshot. */
 const BEGINNING = "0";
 
-const textOf = ({ hubId, version }: HubVersion): string => `${version}@${hubId}`;
+const textOf = ({ hubId, version }: MirrorPosition): string => `${version}@${hubId}`;
 
 /**
  * Starts a watch on hubs and clusters. Fails with 410 `compacted` if the changes after `since` are no longer available.
@@ -65,7 +66,7 @@ interface Beginning {
   readonly hubs: CountedHubs;
   readonly feed: CatalogFeed;
   readonly from: string;
-  readonly standing: HubVersion;
+  readonly standing: MirrorPosition;
   /** The initial snapshot, if the client requested one. */
   readonly whole: Iterable<CatalogEntry> | null;
 }
@@ -77,7 +78,7 @@ class CatalogWatch implements Source {
   readonly #o: Omit<Beginning, "whole">;
   readonly #cancelled = new AbortController();
   /** The client's position once `#changes` has been sent. */
-  #standing: HubVersion;
+  #standing: MirrorPosition;
   /** Changes waiting to be sent. */
   #changes: readonly Change[];
   /** The position up to which all events have been sent. */
@@ -158,7 +159,7 @@ class CatalogWatch implements Source {
    */
   #nextChanges(): EventBatch {
     const changes = this.#changes;
-    const found: { readonly event: string; readonly data: string; readonly standing: HubVersion }[] = [];
+    const found: { readonly event: string; readonly data: string; readonly standing: MirrorPosition }[] = [];
     let bytes = 0;
     let end = 0;
     for (; end < changes.length && bytes < MAX_BATCH_BYTES; end++) {

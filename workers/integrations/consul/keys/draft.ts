@@ -2,12 +2,13 @@
  * An optimistic transaction. Reads go to the group and writes are buffered. The commit is one command, which succeeds
  * only if everything that the operations depend on is still unchanged.
  */
+import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
 import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/wire/log.ts";
 import { commitTransaction, deleteKey, putKey } from "../../../api/keys/state/index.ts";
 import type { Call } from "../call.ts";
 import { ignoring } from "../native-api.ts";
 import { type Entry, readEntries } from "./entries.ts";
-import type { KeyRange, StrongKey } from "./store.ts";
+import type { KeyRange } from "./store.ts";
 import { toJson } from "./values.ts";
 
 /** A precondition of a transaction, in the format of `POST /api/transactions`. */
@@ -22,9 +23,9 @@ type Dependency = "holder" | "version";
 
 interface Read {
   readonly entry: Entry | undefined;
-  readonly stored: StrongKey | undefined;
+  readonly stored: KeyAnswer | undefined;
   /** The key of the session that holds the entry. */
-  readonly holder: StrongKey | undefined;
+  readonly holder: KeyAnswer | undefined;
   readonly revision: number;
   dependency: Dependency | null;
 }
@@ -94,7 +95,7 @@ export class Draft {
     this.#deletedTrees.push(prefix);
   }
 
-  requireSession({ key, version }: StrongKey): void {
+  requireSession({ key, version }: KeyAnswer): void {
     this.#sessions.push({ key, version });
   }
 

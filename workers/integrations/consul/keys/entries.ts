@@ -1,9 +1,10 @@
 /** Strong keys as Consul's entries. */
 import { covers } from "../../../../hub-core/common/namespaces.ts";
 import { isInternal } from "../../../../hub-core/state/strong/index.ts";
+import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
 import type { Call } from "../call.ts";
 import { exists, sessionKey, sessionPrefix } from "./sessions.ts";
-import { indexOf, type KeyRange, lastChange, readRange, type StrongKey, type Watched } from "./store.ts";
+import { indexOf, type KeyRange, lastChange, readRange, type Watched } from "./store.ts";
 import { type Contents, fromJson, type SessionName, toBase64 } from "./values.ts";
 
 export interface Entry extends Contents {
@@ -18,12 +19,12 @@ export interface Entry extends Contents {
 
 export interface Entries {
   readonly entries: readonly Entry[];
-  readonly stored: readonly StrongKey[];
+  readonly stored: readonly KeyAnswer[];
   readonly revision: number;
   readonly changedAt: number;
   readonly watched: readonly Watched[];
   /** The keys of the sessions that hold these entries, if the caller may use them in a condition. */
-  readonly holders: readonly StrongKey[];
+  readonly holders: readonly KeyAnswer[];
 }
 
 export async function readEntries(call: Call, range: KeyRange): Promise<Entries> {
@@ -58,7 +59,7 @@ interface Sessions extends Pick<Entries, "watched" | "holders"> {
 async function readSessions(call: Call, named: readonly SessionName[]): Promise<Sessions> {
   const living = new Set<string>();
   const watched: Watched[] = [];
-  const holders: StrongKey[] = [];
+  const holders: KeyAnswer[] = [];
   let endedAt = 0;
   for (const [namespace, sessions] of Map.groupBy(named, (session) => session.namespace)) {
     const wanted = new Set(sessions.map(sessionKey));

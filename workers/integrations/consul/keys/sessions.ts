@@ -9,6 +9,7 @@ import { z } from "zod";
 import { idSchema } from "../../../../hub-core/common/input-schemas.ts";
 import type { DurationMs } from "../../../../hub-core/common/types.ts";
 import { MAX_LEASE_MS, MIN_LEASE_MS } from "../../../../hub-core/state/strong/limits.ts";
+import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import {
   AGENT_SESSION_MS,
@@ -30,7 +31,7 @@ import { putKey } from "../../../api/keys/state/index.ts";
 import { askGroup, reading } from "../../../hub-client/index.ts";
 import type { Call, Handler } from "../call.ts";
 import { ignoring, type NativeApi, NativeError } from "../native-api.ts";
-import { blockingRead, indexOf, type KeyRange, lastChange, readRange, type StrongKey } from "./store.ts";
+import { blockingRead, indexOf, type KeyRange, lastChange, readRange } from "./store.ts";
 import type { SessionName } from "./values.ts";
 
 const SHORTEST_TTL_MS: DurationMs = 10_000;
@@ -71,7 +72,7 @@ const storedSchema = z.lazy(() =>
 );
 
 type StoredSession = z.output<typeof storedSchema>;
-export type Session = StoredSession & SessionName & { readonly stored: StrongKey };
+export type Session = StoredSession & SessionName & { readonly stored: KeyAnswer };
 
 export const SESSION_ENDPOINTS: Endpoints<Handler> = {
   "PUT session/create": create,
@@ -225,7 +226,7 @@ function rangeOf({ namespace }: Call, id: string): KeyRange {
   return { key: sessionKey({ id: id.toLowerCase(), namespace }), isPrefix: false };
 }
 
-function sessionIn(stored: StrongKey): Session[] {
+function sessionIn(stored: KeyAnswer): Session[] {
   const { data } = storedSchema.safeParse(stored.value);
   const [namespace = "", , , id = ""] = stored.key.split("/");
   return data ? [{ ...data, id, namespace, stored }] : [];

@@ -1,7 +1,7 @@
 /** Reads and watches the strong keys of the global scope, in which Consul's keys and sessions are stored. */
 import type { Problem } from "../../../../hub-core/common/problem.ts";
-import type { Json } from "../../../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
+import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import type { ConsulAnswer } from "../../../../lib/consul/index.ts";
 import { listKeys } from "../../../api/keys/state/index.ts";
@@ -9,15 +9,6 @@ import { watch, watchState } from "../../../api/watch/index.ts";
 import { within } from "../../../pipeline/timers.ts";
 import type { Call } from "../call.ts";
 import { type NativeApi, NativeError } from "../native-api.ts";
-
-export interface StrongKey {
-  readonly key: string;
-  readonly value: Json;
-  readonly version: number;
-  readonly create_revision: number;
-  readonly fencing_token: number;
-  readonly lease: string | null;
-}
 
 export interface KeyRange {
   readonly key: string;
@@ -27,7 +18,7 @@ export interface KeyRange {
 }
 
 export interface Listing {
-  readonly keys: readonly StrongKey[];
+  readonly keys: readonly KeyAnswer[];
   readonly revision: number;
   /** No key of the range was deleted after this revision. */
   readonly lastDeletion: number;
@@ -62,7 +53,7 @@ export function indexOf(revision: number): number {
 export async function readRange({ api, query, blocking, method }: Call, range: KeyRange): Promise<Listing> {
   const { key, isPrefix, onlyNames = false } = range;
   const read = async (consistency: "stale" | "linearizable"): Promise<Listing> => {
-    const keys: StrongKey[] = [];
+    const keys: KeyAnswer[] = [];
     let first: Omit<Listing, "keys"> | undefined;
     let cursor: string | undefined;
     do {
