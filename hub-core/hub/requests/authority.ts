@@ -55,6 +55,7 @@ function votedOutside(hub: Pick<Hub, "agreement">, request: Request, caller: Cal
   return coversKey(limit, key) ? null : outside(`the proposal is about ${key}`, limit);
 }
 
+/** This has no default, so a new kind of request does not compile until it states how it keeps to namespaces. */
 function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: Namespaces): Reply | null {
   if (limit === null) return null;
   switch (request.kind) {
@@ -94,7 +95,74 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
         ? null
         : outside(`this is about the namespace ${namespace}`, limit);
     }
-    default:
+    // The hub leaves other namespaces out of the answer.
+    case "cluster-list":
+    case "incident-get":
+    case "lease-list":
+    case "metrics":
+      return null;
+    // The edge checks the namespace of the keys or of the question, or filters the answer.
+    case "decision-get":
+    case "decision-replay":
+    case "lease-get":
+    case "lease-grant":
+    case "lease-renew":
+    case "lease-revoke":
+    case "mirror":
+    case "proposal-create":
+    case "proposal-get":
+    case "proposal-list":
+    case "proposal-vote":
+    case "proposal-withdraw":
+    case "route":
+    case "state-conflicts":
+    case "state-delete":
+    case "state-eventual-delete":
+    case "state-eventual-get":
+    case "state-eventual-list":
+    case "state-eventual-put":
+    case "state-get":
+    case "state-list":
+    case "state-put":
+    case "state-transaction":
+    case "state-watch":
+      return null;
+    // The edge requires a token that is not limited to namespaces.
+    case "active-restore":
+    case "audit-list":
+    case "config":
+    case "drain":
+    case "hub-remove":
+    case "latency-report":
+    case "log-read":
+    case "shutdown":
+    case "sites-backup":
+    case "state-advance":
+    case "state-eventual-export":
+    case "state-eventual-restore":
+    case "test-message-start":
+    case "undrain":
+      return null;
+    // These read data of the whole federation, or an edge sends them for its own work.
+    case "active-leases":
+    case "audit-note":
+    case "consensus-status":
+    case "decisions-made":
+    case "edge-sync":
+    case "gossip-stats":
+    case "health":
+    case "latency-bounds":
+    case "locate":
+    case "paths":
+    case "registry-status":
+    case "service-get":
+    case "service-list":
+    case "site-hosts":
+    case "status":
+    case "test-message-report":
+    case "topology":
+    case "vote-statistics":
+    case "watch-cancel":
       return null;
   }
 }
