@@ -104,7 +104,7 @@ export const auditChanges = sqliteTable(
     action: text().notNull(),
     target: text().notNull(),
     subject: text().notNull(),
-    role: text({ enum: ["viewer", "operator", "admin"] }),
+    role: text({ enum: ["viewer", "operator", "admin", "agent"] }),
     tokenId: text("token_id"),
     requestId: text("request_id").notNull(),
     at: integer().notNull(),

@@ -3,7 +3,6 @@ import type { Metrics } from "../common/metrics.ts";
 import type { Context, Outbox, StoredRecord } from "../common/outbox.ts";
 import { type HubId, invariant, type Millis } from "../common/types.ts";
 import {
-  type ClusterRecord,
   isStateKey,
   isUncarried,
   type Priority,
@@ -227,15 +226,16 @@ function limitedKindOf(rumor: Rumor | undefined): RecordBody["kind"] | null {
  */
 function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
   const { body } = rumor;
-  const version = body.kind === "cluster" ? versionFor(body) : Math.max(SECOND_VERSION, sinceOf(body));
+  const version =
+    body.kind === "cluster" || body.kind === "audit" ? versionFor(body) : Math.max(SECOND_VERSION, sinceOf(body));
   if (version > SECOND_VERSION) return { bytes: storedBytes(rumor, version - 1), newest: storedBytes(rumor, version) };
   const bytes = storedBytes(rumor, STORED_VERSION);
   return STORED_TWICE.has(body.kind) ? { bytes, newest: storedBytes(rumor, version) } : { bytes };
 }
 
 /** Returns the oldest version that loses nothing that a restart needs. The next check renews `checkViews`. */
-function versionFor(record: ClusterRecord): number {
-  const lasting = { ...record, checkViews: null };
+function versionFor(record: RecordBody): number {
+  const lasting = record.kind === "cluster" ? { ...record, checkViews: null } : record;
   const whole = encode(recordBody, lasting, NEWEST_VERSION);
   for (let version = SECOND_VERSION; version < NEWEST_VERSION; version++) {
     const older = decode(recordBody, encode(recordBody, lasting, version), version) as RecordBody;

@@ -3,6 +3,7 @@
  * value.
  */
 import { nullable, oneOf, type StructOf, text, uint, variant } from "./codec.ts";
+import { AGENT_TOKENS_SINCE } from "./versions.ts";
 
 /**
  * First protocol version with audit records. Older peers get a withdrawal instead, so that their version vectors still
@@ -14,7 +15,12 @@ export const MAX_AUDITED = 128;
 
 export const NAME_BYTES = 128;
 export const TARGET_BYTES = 512;
-const ROLES = ["viewer", "operator", "admin"] as const;
+const anyRole = nullable(oneOf(["viewer", "operator", "admin", "agent"]));
+/** An older peer gets no role in place of one that it could not decode. */
+const role: typeof anyRole = {
+  write: (w, value) => anyRole.write(w, value === "agent" && w.version < AGENT_TOKENS_SINCE ? null : value),
+  read: anyRole.read,
+};
 
 export const auditRecord = variant(12, {
   /** The record's sequence number on its hub. Its slot is this number modulo `MAX_AUDITED`. */
@@ -24,7 +30,7 @@ export const auditRecord = variant(12, {
   target: text(TARGET_BYTES),
   /** The caller's identity, or empty if it is unknown. */
   subject: text(NAME_BYTES),
-  role: nullable(oneOf(ROLES)),
+  role,
   tokenId: nullable(text(NAME_BYTES)),
   requestId: text(NAME_BYTES),
   /** Times of the first (`at`) and last (`until`) change that this record covers. */

@@ -22,6 +22,7 @@
 export const OLDEST_VERSION = 1;
 export const NEWEST_VERSION = 10;
 export const WEAK_SPOTS_SINCE = 10;
+export const AGENT_TOKENS_SINCE = 11;
 export const COMPRESSION_SINCE = 2;
 export const ADVANCE_SINCE = 3;
 export const TRANSACTIONS_SINCE = 5;

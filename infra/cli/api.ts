@@ -140,7 +140,7 @@ export function problemError({ status, body }: Refused): CommandError {
   if (status === 401 || problem.code === "forbidden") {
     const [, role = "operator"] = /\bthe role (\w+)/.exec(reason) ?? [];
     lines.push(
-      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${role}`,
+      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${role}${role === "agent" ? " --cluster ID" : ""}`,
     );
   }
   return new CommandError(lines.join("\n"), undefined, body);

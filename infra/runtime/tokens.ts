@@ -11,7 +11,7 @@ export const AUTHENTICATION_OFF =
   "WARNING: authentication is off (security.authentication.method none): anyone who can reach these ports has admin access";
 
 export interface TokenRequest {
-  readonly role: Role;
+  readonly role: Role | "agent";
   readonly subject: string;
   readonly expiresInMs: number;
   /** Defaults to the configured audience. */
@@ -19,6 +19,8 @@ export interface TokenRequest {
   /** Optional restrictions on top of the role. */
   readonly namespaces?: readonly string[];
   readonly verbs?: readonly string[];
+  /** Required for the role `agent`. */
+  readonly clusters?: readonly string[];
 }
 
 /** A shared HS256 secret, or a private key whose public key the edges have. */
@@ -28,7 +30,7 @@ export type TokenSettings = Pick<SecurityConfig, "issuer" | "audience" | "adminR
 
 /** Signs a user token. `security` provides the configured names of the operator and admin roles. */
 export function issueToken(signer: Signer, security: TokenSettings, request: TokenRequest): Promise<string> {
-  const { role, subject, expiresInMs, namespaces = [], verbs = [] } = request;
+  const { role, subject, expiresInMs, namespaces = [], verbs = [], clusters } = request;
   const audience = request.audience ?? security.audience;
   const now = Math.floor(Date.now() / 1_000);
   const claims = {
@@ -36,6 +38,7 @@ export function issueToken(signer: Signer, security: TokenSettings, request: Tok
     ...(audience !== null && { aud: audience }),
     ...(namespaces.length > 0 && { namespaces }),
     ...(verbs.length > 0 && { verbs }),
+    ...(clusters && { clusters }),
   };
   const { key, ...header } =
     typeof signer === "string" ? { key: new TextEncoder().encode(signer), alg: "HS256" } : signer;
@@ -59,10 +62,11 @@ export function ownToken({ key, security }: Signing, role: Role): Promise<string
   return issueToken(key, security, { role, subject: `local-${role}`, expiresInMs: security.tokenExpiryMs });
 }
 
-function claimFor(role: Role, security: Pick<SecurityConfig, "adminRoles" | "operatorRoles">): string {
+function claimFor(role: TokenRequest["role"], security: Pick<SecurityConfig, "adminRoles" | "operatorRoles">): string {
   switch (role) {
+    case "agent":
     case "viewer":
-      return "viewer";
+      return role;
     case "operator":
       return security.operatorRoles[0] ?? "operator";
     case "admin":

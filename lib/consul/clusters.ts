@@ -103,10 +103,15 @@ const storedSchema = z.lazy(() => {
 });
 
 export function clusterIdOf({ node, namespace }: Origin, serviceId: string): ClusterId {
-  const id = `${serviceId}@${node.name}${namespace === DEFAULT_NAMESPACE ? "" : `:${namespace}`}`;
+  const id = serviceId + idSuffixOf(node, namespace);
   if (idSchema.safeParse(id).success) return id;
   const readable = id.replace(/[^\w.@-]/g, "-").slice(-100);
   return `${hash32(id).toString(36)}${hash32(id, 1).toString(36)}-${readable}`;
+}
+
+/** The end that the cluster ids of a node's services have in common. */
+export function idSuffixOf({ name }: Origin["node"], namespace: string): string {
+  return `@${name}${namespace === DEFAULT_NAMESPACE ? "" : `:${namespace}`}`;
 }
 
 export function publicationOf(service: Service, origin: Origin): Publication {

@@ -1,5 +1,5 @@
 /** Authorization checks that need the hub's state, such as token revocations and a cluster's current namespace. */
-import { covers, coversKey, type Namespaces } from "../../common/namespaces.ts";
+import { covers, coversKey, foreignCluster, type Namespaces } from "../../common/namespaces.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
 import type { Asked } from "../contract.ts";
@@ -19,10 +19,42 @@ export function refusalFor(
   const revoked = caller ? hub.decisions.revocations.refusal(caller, now) : null;
   if (revoked) return revoked;
   return (
+    (caller?.role === "agent" ? beyondAgent(request, caller.clusters ?? []) : null) ??
     votedOutside(hub, request, caller) ??
     misusedRevocation(hub, request, caller) ??
     outsideNamespaces(hub, request, caller?.namespaces ?? null)
   );
+}
+
+/** An agent changes its own clusters and looks up services. Every other kind of request is refused (DECIDE-20). */
+function beyondAgent(request: Request, own: readonly string[]): Reply | null {
+  switch (request.kind) {
+    case "cluster-register":
+      return foreignCluster(own, request.cluster.clusterId);
+    case "cluster-check":
+    case "cluster-heartbeat":
+    case "cluster-remove":
+    case "cluster-drain":
+    case "cluster-undrain":
+      return foreignCluster(own, request.clusterId);
+    case "active-report":
+      return foreignCluster(own, request.cluster_id);
+    case "active-list":
+    case "cluster-get":
+    case "cluster-list":
+    case "consensus-status":
+    case "health":
+    case "mirror":
+    case "registry-status":
+    case "route":
+    case "site-hosts":
+      return null;
+    // The edge records that it has refused an admin's call.
+    case "audit-note":
+      return null;
+    default:
+      return refused(403, "forbidden", "an agent's token may only change its own clusters and look up services");
+  }
 }
 
 /** Only admins may change revocations. Requests from older edges, which do not identify the caller, are refused. */

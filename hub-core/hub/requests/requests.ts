@@ -69,12 +69,14 @@ export type RequestOf<Kind extends RequestKind> = Request & { readonly kind: Kin
 export interface Caller {
   /** Empty for an anonymous caller. */
   readonly subject: string;
-  readonly role: "viewer" | "operator" | "admin" | null;
+  readonly role: "agent" | "viewer" | "operator" | "admin" | null;
   /** The token's `jti` and `iat` claims, if present. */
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
   /** Namespaces whose clusters and keys the caller may access. Edges of older builds omit it. */
   readonly namespaces?: Namespaces;
+  /** The clusters that a caller with the role `agent` may change. */
+  readonly clusters?: readonly string[];
   readonly requestId: string;
   /** W3C `traceparent`. */
   readonly trace: string | null;

@@ -1,8 +1,8 @@
 /** Decides whose token a request to the agent uses. */
 import { steadyNow } from "../../../client/steady-clock.ts";
-import { covers, type Namespaces } from "../../../hub-core/common/namespaces.ts";
+import { covers, coversCluster, type Namespaces } from "../../../hub-core/common/namespaces.ts";
 import { isLoopback } from "../../../hub-core/config/index.ts";
-import { ConsulError } from "../../../lib/consul/index.ts";
+import { ConsulError, idSuffixOf } from "../../../lib/consul/index.ts";
 import type { Upstream } from "./upstream.ts";
 
 /** How long a verified token is cached. A revoked token can still change this agent's services for that long. */
@@ -12,6 +12,7 @@ const MAX_VERIFIED = 1_000;
 interface Grant {
   readonly role: string;
   readonly namespaces: Namespaces;
+  readonly clusters?: readonly string[];
   readonly verifiedAt: number;
 }
 
@@ -43,9 +44,11 @@ export class Tokens {
   }
 
   async require(authorization: string, isWrite: boolean): Promise<void> {
-    const { namespace } = await this.#upstream.identity();
-    const { role, namespaces } = await this.#grantOf(authorization);
-    if (covers(namespaces, namespace) && !(isWrite && role === "viewer")) return;
+    const { namespace, node } = await this.#upstream.identity();
+    const { role, namespaces, clusters = [] } = await this.#grantOf(authorization);
+    // This agent publishes with its own token, so an agent's token must cover every service of this node.
+    const mayWrite = role === "agent" ? coversCluster(clusters, `*${idSuffixOf(node, namespace)}`) : role !== "viewer";
+    if (covers(namespaces, namespace) && (mayWrite || !isWrite)) return;
     throw new ConsulError(
       403,
       `Permission denied: this needs the role ${isWrite ? "operator" : "viewer"} in the namespace ${namespace}`,

@@ -213,7 +213,9 @@ function tokenIn(text: string, file: string): string {
   const read = typedValue(text, "token");
   if (!read.ok) throw usageError(`${file} ${read.reason}`);
   if (read.value === "")
-    throw usageError(`${file} is empty: write a token into it, as npx --no-install mpreg token prints it`);
+    throw usageError(
+      `${file} is empty: write a token into it, as npx --no-install mpreg token --role agent --cluster ID prints it`,
+    );
   return read.value;
 }
 

@@ -1,8 +1,10 @@
 /** `mpreg token`: issues an API token. The key comes from the local planet or node, a file, or the environment. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
+import { clustersFault } from "../../../hub-core/common/namespaces.ts";
 import { signingKey } from "../../../hub-core/common/shared-key.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
 import {
   fileKind,
   formatError,
@@ -14,19 +16,23 @@ import { readFederationState } from "../../local/federation-state.ts";
 import { planetSigning } from "../../local/planet-token.ts";
 import { localNode } from "../../node/node-access.ts";
 import { readText } from "../../runtime/files.ts";
-import { issueToken, ROLES, type Role, type Signer } from "../../runtime/tokens.ts";
+import { issueToken, ROLES, type Signer, type TokenRequest } from "../../runtime/tokens.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { readKeyFile } from "../key-file.ts";
-import { print } from "../output.ts";
+import { print, progress } from "../output.ts";
+import { separateNames } from "../parse-name.ts";
 import { durationMs } from "../parse-time.ts";
 import { projectFederation } from "../project.ts";
 import { jsonOption, stateDirOption } from "../target.ts";
 import { addRevocations } from "./revocations.ts";
 
+type Role = TokenRequest["role"];
+
 interface TokenOptions {
   readonly role: Role;
   readonly subject: string;
   readonly namespace: readonly string[];
+  readonly cluster?: readonly string[];
   readonly verb: readonly string[];
   readonly audience?: string;
   readonly expires?: string;
@@ -69,12 +75,20 @@ export function tokenCommand(command: Command): Command {
   command
     .command("issue", { isDefault: true })
     .description("Issue a token.")
-    .addOption(new Option("--role <role>", "the token's role").choices(ROLES).default("operator"))
+    .addOption(new Option("--role <role>", "the token's role").choices(["agent", ...ROLES]).default("operator"))
+    .option(
+      "--cluster <id>",
+      "with --role agent, a cluster of that agent; may have one * and be repeated",
+      separateNames,
+    )
     .option("--subject <name>", "whose token it is, for the audit log", process.env.USER ?? "mpreg")
     .option("--namespace <name>", "limit the token to this namespace; may end in * and be repeated", several, [])
     .option("--verb <verb>", "limit the role to read, write or admin; may be repeated", several, [])
     .option("--audience <name>", "the aud claim (default: security.authentication.audience)")
-    .option("--expires <time>", "lifetime, such as 30m or 90d (default: 12h, or token_expiry if that is less)")
+    .option(
+      "--expires <time>",
+      "lifetime, such as 30m or 90d (default: 12h, for an agent 365d, or the limit if that is less)",
+    )
     .addOption(new Option("--expires-in <time>").hideHelp())
     .option("--key-file <file>", "private key that signs it (PEM or JWK: Ed25519, RSA, P-256), instead of the secret")
     .option("--config <file>", "node or federation file whose secret signs it")
@@ -93,8 +107,12 @@ export function tokenCommand(command: Command): Command {
   return command;
 }
 
-async function issue(options: TokenOptions): Promise<void> {
-  const { role, subject, audience } = options;
+async function issue(options: TokenOptions, command: Command): Promise<void> {
+  const { role, audience } = options;
+  const clusters = clustersOf(options);
+  // Revocation by subject and the write limit then apply to one server, and not to everything that a person issued.
+  const subject =
+    clusters && command.getOptionValueSource("subject") === "default" ? (clusters[0] as string) : options.subject;
   const { key, security } = await signing(options);
   const signer: Signer | null =
     options.keyFile === undefined ? key : (await readKeyFile(options.keyFile, "token --key-file")).signer;
@@ -103,7 +121,8 @@ async function issue(options: TokenOptions): Promise<void> {
       "no key to sign with: start a planet or a node here, or give --state-dir, --config or --key-file, or set JWT_SECRET_KEY",
     );
   const limits = {
-    namespaces: namespaces(options.namespace),
+    ...(clusters && { clusters }),
+    namespaces: clusters && options.namespace.length === 0 ? [DEFAULT_NAMESPACE] : namespaces(options.namespace),
     verbs: verbs(
       options.verb.map((verb) => verb.toLowerCase()),
       role,
@@ -112,7 +131,20 @@ async function issue(options: TokenOptions): Promise<void> {
   const expiresInMs = lifetime(options.expires ?? options.expiresIn, security, { role, ...limits });
   const token = await issueToken(signer, security, { role, subject, expiresInMs, audience, ...limits });
   const expiresAt = new Date(Date.now() + expiresInMs).toISOString();
+  if (clusters && security.serviceTokenExpiryMs === null && (options.expires ?? options.expiresIn) === undefined)
+    progress(`the token expires at ${expiresAt}; ${wayToLonger(security.rbacEnabled, null)}`);
   print(options.json, { token, role, subject, ...limits, expires_at: expiresAt }, () => token);
+}
+
+function clustersOf({ role, cluster }: TokenOptions): readonly string[] | null {
+  if (role !== "agent") {
+    if (cluster) throw usageError(`--cluster needs --role agent, because the role ${role} is not limited to clusters`);
+    return null;
+  }
+  if (!cluster) throw usageError("--role agent needs --cluster ID, with the cluster.id of the agent's file");
+  const expected = clustersFault(cluster);
+  if (expected) throw usageError(`--cluster ${cluster.join()}: expected ${expected}`);
+  return cluster;
 }
 
 export function namespaces(given: readonly string[]): readonly string[] {
@@ -126,7 +158,7 @@ export function namespaces(given: readonly string[]): readonly string[] {
 /** Validates `--verb`, rejecting verbs that the role does not have. */
 export function verbs(given: readonly string[], role: Role): readonly string[] {
   const all = ["read", "write", "admin"];
-  const held = all.slice(0, ROLES.indexOf(role) + 1);
+  const held = all.slice(0, ROLES.indexOf(role === "agent" ? "operator" : role) + 1);
   const wrong = given.find((verb) => !held.includes(verb));
   if (wrong === undefined) return given;
   if (!all.includes(wrong)) throw usageError(`--verb ${wrong}: one of ${all.join(", ")}`);
@@ -151,7 +183,7 @@ export function lifetime(
 ): number {
   const isLasting = rbacEnabled && mayLast(to);
   const longestMs = (isLasting ? serviceTokenExpiryMs : null) ?? tokenExpiryMs;
-  if (asked === undefined) return Math.min(12 * HOUR_MS, longestMs);
+  if (asked === undefined) return Math.min((to.role === "agent" ? 365 * 24 : 12) * HOUR_MS, longestMs);
   const ms = duration(asked);
   if (ms <= longestMs) return ms;
   const setting = isLasting && serviceTokenExpiryMs !== null ? "service_token_expiry" : "token_expiry";
@@ -164,14 +196,16 @@ function wayToLonger(rbacEnabled: boolean, serviceTokenExpiryMs: number | null):
   if (!rbacEnabled) return "every token is an admin's while security.authorization.rbac_enabled is false";
   if (serviceTokenExpiryMs === null)
     return "to allow longer-lived service tokens, set service_token_expiry in the deployed file";
-  return "a service token may live longer: limit it with --namespace, or to --role viewer";
+  return "a service token may live longer: limit it with --namespace, or to --role viewer or agent";
 }
 
 /** Whether the token qualifies for the longer service lifetime. Mirrors the rule in workers/pipeline/auth/user-token.ts. */
 function mayLast({ role, namespaces, verbs }: Reach): boolean {
   if (role === "admin") return false;
   const isLimited = namespaces.length > 0 && !namespaces.includes("*");
-  return isLimited || role === "viewer" || (verbs.length > 0 && verbs.every((verb) => verb === "read"));
+  return (
+    isLimited || role === "agent" || role === "viewer" || (verbs.length > 0 && verbs.every((verb) => verb === "read"))
+  );
 }
 
 /** The key in JWT_SECRET_KEY, or null if it is not set. */

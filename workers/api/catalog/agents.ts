@@ -17,7 +17,7 @@ const getAgent = createRoute({
   description:
     "Send JSON messages of the form `{type: register|heartbeat|drain|undrain|leave, seq?, …}`. Each reply is `{seq, status, body}`, with the result of the equivalent HTTP call. " +
     "The text `ping` gets the reply `pong` without waking the hub. When the socket closes, the hub checks the cluster's health at once.",
-  middleware: requires("operator", "namespace"),
+  middleware: requires("operator", "agent"),
   request: {
     query: z.object({
       lat: z.string().optional().openapi({ description: "The cluster's latitude, used to choose the nearest hub" }),

@@ -103,7 +103,7 @@ const postSlice = createRoute({
   path: "/api/catalog/slice",
   tags: ["Routing"],
   summary: "Get the part of the catalog that a client or an agent needs for local routing",
-  middleware: requires("viewer"),
+  middleware: requires("viewer", "agent"),
   request: { body: body(sliceRequestSchema) },
   responses: { 200: json(sliceSchema, "The slice"), ...problems },
 });

@@ -9,11 +9,12 @@ import { upgradeToSession } from "./upgrade.ts";
 const sessionSchema = z
   .looseObject({
     subject: z.string().openapi({ description: "Empty if authentication is off" }),
-    role: z.enum(["viewer", "operator", "admin"]),
+    role: z.enum(["viewer", "operator", "admin", "agent"]),
     namespaces: z
       .array(z.string())
       .nullable()
       .openapi({ description: "The namespaces that the token is limited to. Null means all" }),
+    clusters: z.array(z.string()).optional().openapi({ description: "The clusters of an agent's token" }),
     federation: z.string(),
     region: z.string().openapi({ description: "The region of the answering edge" }),
     version: z.string(),
@@ -29,7 +30,7 @@ const getSession = createRoute({
   description:
     "With `Upgrade: websocket`, this opens a session instead. A session carries many concurrent requests for keys, leases, proposals, watches and routes. " +
     "Send frames of the form `[{id, method, path, headers?, body?, timeout_ms?}]`, and receive `[{id, status, headers, body}]`.",
-  middleware: [requires("viewer"), upgradeToSession] as const,
+  middleware: [requires("viewer", "agent"), upgradeToSession] as const,
   responses: { 200: json(sessionSchema, "The token's subject and role, and the federation's name"), ...problems },
 });
 
@@ -37,12 +38,13 @@ export const sessionRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
   const refusal = await refusalOfRevoked(c);
   if (refusal) return refusal;
   const { caller, deployment } = c.env;
-  const { role, subject, namespaces } = caller;
+  const { role, subject, namespaces, clusters } = caller;
   return c.json(
     {
       subject,
       role: role ?? "viewer",
       namespaces: namespaces ? [...namespaces] : null,
+      ...(clusters && { clusters: [...clusters] }),
       federation: deployment.federation.name,
       region: deployment.region.id,
       version: SOFTWARE_VERSION,

@@ -80,7 +80,7 @@ const getActive = createRoute({
   path: "/api/active",
   tags: ["Sites"],
   summary: "List the services with a single active cluster, and the changes that are under way",
-  middleware: requires("viewer"),
+  middleware: requires("viewer", "agent"),
   request: { query: sitesQuerySchema },
   responses: { 200: jsonOf<ActiveList>()(listSchema, "The services"), ...problems },
 });
@@ -96,6 +96,7 @@ const postPromote = createRoute({
 
 const postReport = createRoute({
   ...writing,
+  middleware: requires("operator", "agent"),
   operationId: "reportPromotion",
   path: "/api/services/{name}/promotion",
   summary: "Report the result of an agent's promotion command",

@@ -36,6 +36,9 @@ const ENDPOINTS: Endpoints<Handler> = {
   ...PUBLICATION_ENDPOINTS,
 };
 
+/** An agent's token registers and looks up services. It has no access to keys and sessions. */
+const FOR_AGENTS = /^(agent|catalog|health|mpreg|status)\//;
+
 export const CONSUL_ROUTE = "/v1/*";
 
 async function handle(c: Context<EdgeEnv>): Promise<Response> {
@@ -54,7 +57,7 @@ export async function serveConsul(
 ): Promise<EncodedAnswer<BodyInit>> {
   const c = new PlainCall(env, withConsulToken(head), path);
   try {
-    const problem = await authorize(c, "viewer");
+    const problem = await authorize(c, "viewer", "agent");
     if (problem) throw new NativeError(problem);
     const repeated = await repeatedQuery(c);
     if (repeated) return encodeAnswer(repeated, null);
@@ -80,7 +83,9 @@ function withConsulToken(head: RequestHead): RequestHead {
 async function answer(c: ApiCall, url: URL, request: ConsulRequest): Promise<EncodedAnswer<BodyInit>> {
   // A transaction may consist of reads. If it writes, its commit is authorized like any other write.
   const isWrite = request.method !== "GET" && request.path !== "txn";
-  const problem = isWrite ? await authorize(c, "operator", "namespace") : null;
+  const reach = FOR_AGENTS.test(request.path) ? "agent" : "namespace";
+  const needsMore = isWrite || c.env.caller.role === "agent";
+  const problem = needsMore ? await authorize(c, isWrite ? "operator" : "viewer", reach) : null;
   if (problem) throw new NativeError(problem);
   const command = nodeCommand(request);
   const endpoint = command

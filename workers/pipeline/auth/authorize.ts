@@ -10,9 +10,10 @@ import { identify, type User } from "./user-token.ts";
 
 /**
  * The scope of a route's writes. `federation` requires a token that is not limited to namespaces. With `namespace`, the
- * route and the hub check the token's namespaces themselves.
+ * route and the hub check the token's namespaces themselves. `agent` is the same, and also admits the role `agent`,
+ * whose clusters the hub checks.
  */
-export type Reach = "federation" | "namespace";
+export type Reach = "federation" | "namespace" | "agent";
 
 /** Sets `c.env.caller` from the request's token. Returns null if the caller has `role`. */
 export async function authorize(c: Call, role: Role, reach: Reach = "federation"): Promise<HttpProblem | null> {
@@ -25,14 +26,15 @@ export async function authorize(c: Call, role: Role, reach: Reach = "federation"
   }
   const token = bearerToken(req.header("authorization"));
   if (token === null) {
-    const detail = `send a token with the role ${role} as Authorization: Bearer … (mpreg token --role ${role} prints one)`;
+    const forAgents = reach === "agent" && role === "operator" ? ". An agent needs only --role agent --cluster ID" : "";
+    const detail = `send a token with the role ${role} as Authorization: Bearer … (mpreg token --role ${role} prints one)${forAgents}`;
     return challenge({ status: 401, code: "unauthenticated", detail });
   }
   const who = await identify(token, env.tokenKeys, security);
   if (!who.ok && who.isAway)
     return { status: 503, code: "issuer_unreachable", detail: who.reason, headers: { "retry-after": "5" } };
   if (!who.ok) return challenge({ status: 401, code: "unauthenticated", detail: who.reason }, "invalid_token");
-  const held = security.rbacEnabled ? who.role : "admin";
+  const held = security.rbacEnabled || who.role === "agent" ? who.role : "admin";
   const lacking = missingPermission({ ...who, role: held }, role, reach);
   env.caller = identified(env.caller, { ...who, role: roleWithin(held, who.verbs) });
   if (!lacking) return null;
@@ -44,11 +46,12 @@ export async function authorize(c: Call, role: Role, reach: Reach = "federation"
 function missingPermission(user: User, needed: Role, reach: Reach): string | null {
   const { role: held, whyNoRole, verbs, namespaces } = user;
   if (held === null) return `this needs the role ${needed}; the token has none, because ${whyNoRole}`;
-  if (!includes(held, needed)) return `this needs the role ${needed}; the token has ${held}`;
+  if (held === "agent" ? reach !== "agent" : !includes(held, needed))
+    return `this needs the role ${needed}; the token has ${held}`;
   const verb = verbOf(needed);
   if (verbs?.includes(verb) === false)
     return `this needs the verb ${verb}; the token is limited to ${verbs.join(", ") || "none"}`;
-  if (namespaces === null || needed === "viewer" || reach === "namespace") return null;
+  if (namespaces === null || needed === "viewer" || reach !== "federation") return null;
   return `this concerns the whole federation; the token is limited to the namespaces ${namespaces.join(", ") || "none"}`;
 }
 

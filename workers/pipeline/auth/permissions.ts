@@ -24,11 +24,12 @@ export function requires(role: Role, reach: Reach = "federation"): Check {
 
 /** Requires no token if `authorization.open` lists the path, and the viewer role otherwise. */
 export function opens(path: OpenPath): Check {
+  const reach = path === "/proxy" ? "namespace" : "agent";
   return declare("public", (c) => {
     const { method, open } = c.env.deployment.federation.settings.security;
     if (method === "jwt" && open.includes(path)) return null;
     // Hubs check for revoked tokens. No hub is involved in serving /openapi.json, so check explicitly.
-    return path === "/openapi.json" ? authorizeUnrevoked(c) : authorize(c, "viewer");
+    return path === "/openapi.json" ? authorizeUnrevoked(c) : authorize(c, "viewer", reach);
   });
 }
 

@@ -1,20 +1,23 @@
 /** Finds a token's role in the claim that the configuration names. */
 import type { JWTPayload } from "jose";
 import type { SecurityConfig } from "../../../hub-core/config/index.ts";
-import { HIGHEST_FIRST, highestRole, type Role } from "./roles.ts";
+import { type HeldRole, HIGHEST_FIRST, highestRole } from "./roles.ts";
 import type { Signed } from "./signature.ts";
 
 export type RoleRules = Pick<SecurityConfig, "adminRoles" | "operatorRoles" | "rolesClaim" | "roleMapping">;
 
-export function roleOf({ claims, signer }: Signed, rules: RoleRules): Role | null {
+export function roleOf({ claims, signer }: Signed, rules: RoleRules): HeldRole | null {
   const claim = claimAt(claims, rules.rolesClaim);
   // Only OAuth's scopes are separated by spaces. A group's name may contain them.
   const values =
     typeof claim === "string" && /^(scope|scp)$/.test(rules.rolesClaim) ? claim.split(" ") : [claim].flat();
-  const mapped = HIGHEST_FIRST.find((role) => rules.roleMapping[role].some((value) => values.includes(value)));
-  if (mapped) return mapped;
   // The tokens of `mpreg token` have the claim `roles`, whatever the provider's tokens have.
   const isOwn = signer !== "provider" && (claim === undefined || rules.rolesClaim === "roles");
+  // Without `clusters`, "agent" is an ordinary name, which a configuration may have given to another role.
+  const isAgent = claims.clusters !== undefined && String(isOwn ? claims.roles : values) === "agent";
+  if (isAgent && (isOwn || !hasMapping(rules))) return "agent";
+  const mapped = HIGHEST_FIRST.find((role) => rules.roleMapping[role].some((value) => values.includes(value)));
+  if (mapped) return mapped;
   if (isOwn) return highestRole(claims.roles, rules);
   // With a mapping, a company's group that happens to be called "admin" grants nothing.
   return hasMapping(rules) ? null : highestRole(values, rules);
@@ -23,6 +26,7 @@ export function roleOf({ claims, signer }: Signed, rules: RoleRules): Role | nul
 /** Explains why `roleOf` has found no role. */
 export function whyNoRole(claims: JWTPayload, rules: RoleRules): string {
   const { rolesClaim } = rules;
+  if (String(claims.roles) === "agent" && claims.clusters === undefined) return "an agent's needs the claim clusters";
   if (claimAt(claims, rolesClaim) !== undefined) {
     const expected = hasMapping(rules) ? "in role_mapping" : "viewer, operator or admin, and there is no role_mapping";
     return `no value of its claim ${rolesClaim} is ${expected}`;

@@ -4,6 +4,9 @@ import type { SecurityConfig } from "../../../hub-core/config/index.ts";
 const ROLES = ["viewer", "operator", "admin"] as const;
 export type Role = (typeof ROLES)[number];
 
+/** `agent` stands beside the three roles. It may call only the routes that admit it. */
+export type HeldRole = Role | "agent";
+
 export function includes(held: Role, needed: Role): boolean {
   return ROLES.indexOf(held) >= ROLES.indexOf(needed);
 }
@@ -34,7 +37,7 @@ export function verbOf(role: Role): Verb {
 export const HIGHEST_FIRST: readonly Role[] = ["admin", "operator", "viewer"];
 
 /** The effective role after applying `verbs`, so that hubs and the console only have to deal with roles. */
-export function roleWithin(held: Role | null, verbs: readonly Verb[] | null): Role | null {
-  if (held === null || verbs === null) return held;
+export function roleWithin(held: HeldRole | null, verbs: readonly Verb[] | null): HeldRole | null {
+  if (held === null || held === "agent" || verbs === null) return held;
   return HIGHEST_FIRST.find((role) => includes(held, role) && verbs.includes(verbOf(role))) ?? null;
 }

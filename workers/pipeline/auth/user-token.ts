@@ -1,10 +1,11 @@
 /** Validates user tokens (JWT, RFC 7519) as RFC 8725 recommends. */
 import type { JWTPayload } from "jose";
+import { clustersFault } from "../../../hub-core/common/namespaces.ts";
 import { isForFederation } from "../../../hub-core/common/oidc.ts";
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
+import { DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../../hub-core/common/types.ts";
 import type { SecurityConfig } from "../../../hub-core/config/index.ts";
 import { IssuerUnreachable } from "./published-keys.ts";
-import { type Role, VERBS, type Verb } from "./roles.ts";
+import { type HeldRole, VERBS, type Verb } from "./roles.ts";
 import { type RoleRules, roleOf, whyNoRole } from "./roles-claim.ts";
 import { type Signed, verifySignature } from "./signature.ts";
 import type { TokenKeys } from "./token-keys.ts";
@@ -12,13 +13,15 @@ import type { TokenKeys } from "./token-keys.ts";
 export interface User {
   readonly ok: true;
   readonly subject: string;
-  readonly role: Role | null;
+  readonly role: HeldRole | null;
   /** Present if `role` is null. */
   readonly whyNoRole?: string;
   /** Verbs that the token is limited to. Null means all that the role allows. */
   readonly verbs: readonly Verb[] | null;
   /** Namespaces that the token is limited to, each optionally ending in `*`. Null means all. */
   readonly namespaces: readonly string[] | null;
+  /** Present if `role` is `agent`. */
+  readonly clusters?: readonly string[];
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
   /** Earlier than the claim `exp` if the configuration allows no such lifetime. */
@@ -86,6 +89,9 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
     const fault = addressFault(signed, rules) ?? timeFault(claims, rules, Date.now()) ?? limitFault(claims);
     if (fault !== null) return refused(fault);
     const role = roleOf(signed, rules);
+    const clusters = role === "agent" ? listClaim(claims.clusters) : null;
+    const expected = clusters && clustersFault(clusters);
+    if (expected) return refused(`the token's clusters must be ${expected}`);
     const expiresAt = expiryOf(signed, role, rules, Date.now());
     if (typeof expiresAt === "string") return refused(expiresAt);
     const { sub, jti, iat } = claims;
@@ -95,7 +101,8 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
       role,
       ...(role === null && { whyNoRole: whyNoRole(claims, rules) }),
       verbs: listClaim(claims.verbs) as readonly Verb[] | null,
-      namespaces: listClaim(claims.namespaces),
+      namespaces: listClaim(claims.namespaces) ?? (clusters && [DEFAULT_NAMESPACE]),
+      ...(clusters && { clusters }),
       tokenId: jti === undefined ? null : String(jti),
       issuedAt: iat === undefined ? null : iat * 1_000,
       expiresAt,
@@ -132,7 +139,7 @@ function timeFault({ exp, nbf, iat }: JWTPayload, { clockToleranceMs }: TokenRul
  * Applies the maximum lifetime, and returns the token's end or the reason to refuse it. A token without `iat` is
  * treated as issued now.
  */
-function expiryOf({ claims, signer }: Signed, role: Role | null, rules: TokenRules, now: Millis): Millis | string {
+function expiryOf({ claims, signer }: Signed, role: HeldRole | null, rules: TokenRules, now: Millis): Millis | string {
   const { iat, exp = 0 } = claims;
   const longestMs = (isServiceToken(claims, role, rules) ? rules.serviceTokenExpiryMs : null) ?? rules.tokenExpiryMs;
   const lifetimeMs = exp * 1_000 - (iat === undefined ? now : iat * 1_000);
@@ -145,12 +152,14 @@ function expiryOf({ claims, signer }: Signed, role: Role | null, rules: TokenRul
   return end > now ? end : `the token was issued ${Math.floor(now / 1_000 - iat)} s ago; ${allowed}`;
 }
 
-/** Whether the token may have the longer service lifetime: it must be read-only or limited to namespaces. */
-function isServiceToken({ namespaces, verbs }: JWTPayload, role: Role | null, rules: TokenRules): boolean {
+/** Whether the token may have the longer service lifetime: it must be an agent's, read-only or limited to namespaces. */
+function isServiceToken({ namespaces, verbs }: JWTPayload, role: HeldRole | null, rules: TokenRules): boolean {
   if (role === "admin" || !rules.rbacEnabled) return false;
   const spaces = listClaim(namespaces);
   const isLimited = spaces !== null && spaces.length > 0 && !spaces.includes("*");
-  return isLimited || role === "viewer" || listClaim(verbs)?.every((verb) => verb === "read") === true;
+  return (
+    isLimited || role === "agent" || role === "viewer" || listClaim(verbs)?.every((verb) => verb === "read") === true
+  );
 }
 
 /** Rejects malformed `namespaces` and `verbs` claims, because ignoring them would grant more access. */

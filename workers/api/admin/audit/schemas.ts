@@ -33,7 +33,7 @@ const auditEntrySchema = z
       .string()
       .nullable()
       .openapi({ description: "The token's subject. Null if it is unknown or authentication is off" }),
-    role: z.enum(["viewer", "operator", "admin"]).nullable(),
+    role: z.enum(["viewer", "operator", "admin", "agent"]).nullable(),
     action: z.string(),
     target: z.string().openapi({ description: "The changed object. If `count` is greater than 1, the last one" }),
     administrative: z.boolean().openapi({ description: "True if the change is kept for `monitoring.audit_retention`" }),

@@ -20,6 +20,8 @@ const write = { tags: ["Consensus"], middleware: requires("operator", "namespace
 
 export const getConsensusStatus = createRoute({
   ...read,
+  // Consul's clients ask their agent for the leader.
+  middleware: requires("viewer", "agent"),
   operationId: "getConsensusStatus",
   method: "get",
   path: "/api/consensus/status",

@@ -15,8 +15,9 @@ import {
 } from "./schemas.ts";
 
 const params = z.object({ id: idSchema });
-const read = { tags: ["Registry"], middleware: requires("viewer") };
-const write = { tags: ["Registry"], middleware: requires("operator", "namespace") };
+const read = { tags: ["Registry"], middleware: requires("viewer", "agent") };
+const write = { tags: ["Registry"], middleware: requires("operator", "agent") };
+const maintain = { ...write, middleware: requires("operator", "namespace") };
 
 export const getRegistryStatus = createRoute({
   ...read,
@@ -124,7 +125,7 @@ export const postUndrain = createRoute({
 });
 
 export const postMaintenance = createRoute({
-  ...write,
+  ...maintain,
   operationId: "scheduleMaintenance",
   method: "post",
   path: "/api/clusters/{id}/maintenance",
@@ -137,7 +138,7 @@ export const postMaintenance = createRoute({
 });
 
 export const deleteMaintenance = createRoute({
-  ...write,
+  ...maintain,
   operationId: "endMaintenance",
   method: "delete",
   path: "/api/clusters/{id}/maintenance",
