@@ -5,6 +5,7 @@ import type { Announcement, Post, PostOutcome } from "../notifications/index.ts"
 import type { Receiver } from "../sites/declaration.ts";
 import { MAX_NOTIFICATIONS } from "../wire/notification-records.ts";
 import { EMPTY, HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
+import type { Caller, Question, Request } from "./index.ts";
 import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
 
 const HUBS: readonly WorldHub[] = [
@@ -361,4 +362,64 @@ test("NOTIFY-8: receivers are refused while a hub speaks an older protocol", () 
   world.boot("r-west", EMPTY, 7, { protocolVersion: 8 });
   world.run(5_000);
   expect(new Applier(world).plan("g", declared([HOOK]))).toMatchObject({ problem: { code: "update_unfinished" } });
+});
+
+const DAY = 1_440 * MINUTE;
+
+/** Returns a function that makes requests with a token that has `leftDays` of its `days` left. */
+function agentIn({ world }: Lab, days: number, leftDays: number, role: Caller["role"] = "agent") {
+  const expiresAt = world.now + leftDays * DAY;
+  const token = { subject: "s", role, tokenId: `t${leftDays}`, issuedAt: expiresAt - days * DAY, expiresAt };
+  const caller: Caller = { ...token, clusters: ["*"], requestId: "r", trace: null };
+  return (verb: "register" | "heartbeat" | "remove", clusterId: string): void => {
+    const cluster = { clusterId, endpoints: [{ url: "https://c.example" }], services: [{ name: "search" }] };
+    const request: Request =
+      verb === "register"
+        ? { kind: "cluster-register", cluster, assigned: true }
+        : { kind: `cluster-${verb}`, clusterId };
+    world.ask("r-west", `at ${world.now}`, { ...request, caller } as Question);
+    world.run(12_000);
+  };
+}
+
+const aboutTokens = (lab: Lab): string[] => lab.received.filter((text) => text.includes("token"));
+const expiring = (lab: Lab): string[] =>
+  answerOf(lab.api.ask("g", { kind: "cluster-list", agent_token: "expiring" })).clusters.map((one) => one.cluster_id);
+
+test("NOTIFY-10: an expiring token is announced once despite restarts, and closed when its last cluster has a new one", () => {
+  const lab = new Lab();
+  const old = agentIn(lab, 90, 7 + MINUTE / DAY);
+  for (const id of ["a", "b"]) old("register", id);
+  expect(expiring(lab)).toEqual([]);
+  lab.pass(1);
+  for (const id of ["a", "b"]) old("heartbeat", id);
+  for (const { id } of HUBS) lab.world.restart(id);
+  lab.world.run(20_000);
+  expect(expiring(lab)).toEqual(["a", "b"]);
+  for (const verb of ["remove", "register"] as const) for (const id of ["a", "b"]) old(verb, id);
+  const renewed = agentIn(lab, 90, 90);
+  renewed("register", "a");
+  expect(aboutTokens(lab)).toEqual([expect.stringContaining("token for a expires at")]);
+  renewed("heartbeat", "b");
+  expect(aboutTokens(lab).slice(1)).toEqual([expect.stringContaining("was renewed")]);
+  expect(expiring(lab)).toEqual([]);
+});
+
+test("NOTIFY-10: the warning for a cluster that has left ends with its token", () => {
+  const lab = new Lab();
+  const old = agentIn(lab, 30, MINUTE / DAY);
+  old("register", "a");
+  old("remove", "a");
+  expect(aboutTokens(lab)).toHaveLength(1);
+  lab.world.run(MINUTE);
+  expect(aboutTokens(lab).slice(1)).toEqual([expect.stringContaining("no longer registered")]);
+});
+
+test("NOTIFY-10: short-lived tokens, and those that no cluster depends on, are not announced", () => {
+  const lab = new Lab();
+  agentIn(lab, 1, 0.01)("register", "daily");
+  agentIn(lab, 7, 3)("register", "weekly");
+  agentIn(lab, 30, 1, "operator")("register", "static");
+  expect(answerOf(lab.api.ask("g", { kind: "cluster-list" })).clusters).toHaveLength(3);
+  expect([...aboutTokens(lab), ...expiring(lab)]).toEqual([]);
 });

@@ -14,6 +14,7 @@ import { FORMATS, type Post, postOf } from "./formats.ts";
 import { sendersOf, turnOf } from "./queue.ts";
 import { deliveryOf, type NotificationRequest, receiverOf } from "./requests.ts";
 import { afterAttempt, type PostOutcome } from "./responses.ts";
+import { TokenWatch } from "./token-watch.ts";
 
 /** The receivers of one namespace, and the stamp of their declaration. */
 export interface Audience {
@@ -45,6 +46,7 @@ const NEVER: Millis = Number.POSITIVE_INFINITY;
 
 export class Notifications {
   readonly #o: NotificationsOptions;
+  readonly #tokens: TokenWatch;
   #merged: { readonly version: number; readonly copies: Copies } | null = null;
   /** When this hub first saw the current revision of each pending notification. */
   #seen = new Map<string, { readonly revision: number; readonly at: Millis }>();
@@ -57,6 +59,12 @@ export class Notifications {
 
   constructor(options: NotificationsOptions) {
     this.#o = options;
+    this.#tokens = new TokenWatch({
+      ...options,
+      self: options.self.hubId,
+      announced: () => this.#copies.newest.values(),
+      announce: (event, ctx) => this.announce(event, ctx),
+    });
   }
 
   /** Any number of hubs may announce the same event, also repeatedly. */
@@ -72,6 +80,7 @@ export class Notifications {
   /** Runs in every step, and costs a few comparisons while nothing is pending. */
   review(ctx: PostingContext): void {
     const { log, catalog, audiences, isSynced } = this.#o;
+    this.#tokens.review(ctx);
     const last = this.#reviewed;
     const isSame = last?.catalog === catalog.version && last.audiences === audiences() && ctx.now < this.#nextAt;
     if (last?.log === log.version && (isSame || this.#seen.size === 0)) return;

@@ -72,6 +72,8 @@ export interface ClusterAnswer {
     readonly detail: string;
   }[];
   readonly ttl_ms: number | null;
+  /** Absent unless the token of the cluster's agent is about to expire, or has expired. */
+  readonly token_expires_at?: string;
   /** Null if `registry.deregister_after` applies. */
   readonly deregister_after_ms: number | null;
   /** True if a sites file declares the cluster. */
@@ -205,6 +207,7 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     health_check: checkAnswer(record),
     ...(checkViews && { check_views: checkViews.map(({ hubId, ...view }) => ({ hub_id: hubId, ...view })) }),
     ttl_ms: record.ttlMs,
+    ...(record.expiringToken && { token_expires_at: isoTime(record.expiringToken.expiresAt) }),
     deregister_after_ms: record.deregisterAfterMs,
     declared: record.declaredIn > 0,
     namespace: record.namespace,

@@ -77,6 +77,7 @@ function matches(record: ClusterRecord, filter: ClusterFilter): boolean {
   if (region !== undefined && record.region !== region) return false;
   if (state !== undefined && record.state !== state) return false;
   if (namespace !== undefined && record.namespace !== namespace) return false;
+  if (filter.agent_token !== undefined && record.expiringToken === null) return false;
   // If a service is specified, that service must have the tag.
   return (
     tag === undefined ||

@@ -7,6 +7,7 @@ import type { HubConfig } from "../config/hub-config.ts";
 import { type ClusterRecord, isGone, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
+import { expiringTokenOf, type UsedToken } from "./expiring-token.ts";
 import { withLatestRequest } from "./latest-request.ts";
 import { endOfLifetime, startOfLifetime } from "./lifetime.ts";
 import { MAX_OPINIONS_ASKED } from "./limits.ts";
@@ -154,6 +155,15 @@ export class OwnedClusters {
     const cluster = this.#clusters.get(id);
     invariant(cluster !== undefined, "only an owned cluster is changed");
     cluster.record = { ...cluster.record, declaredIn };
+    this.republish(id, ctx);
+  }
+
+  tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
+    const cluster = this.#clusters.get(id);
+    if (!cluster) return;
+    const expiringToken = expiringTokenOf(cluster.record, used, ctx.now);
+    if (expiringToken?.expiresAt === cluster.record.expiringToken?.expiresAt) return;
+    cluster.record = { ...cluster.record, expiringToken };
     this.republish(id, ctx);
   }
 

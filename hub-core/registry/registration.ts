@@ -128,6 +128,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     checkOptions: cluster.checkOptions ?? null,
     checkViews: null,
     declaredIn: 0,
+    expiringToken: null,
   };
   if (known || !former || !stillFails(former, record)) return record;
   return { ...record, state: former.state, reason: former.reason, stateSince: former.stateSince };

@@ -22,6 +22,7 @@ export interface ClusterFilter {
   readonly state?: ClusterState | undefined;
   readonly tag?: string | undefined;
   readonly namespace?: string | undefined;
+  readonly agent_token?: "expiring" | undefined;
   readonly within?: Namespaces;
   /** Includes the headers of checks. Only a backup may ask for them. */
   readonly withSecrets?: true;

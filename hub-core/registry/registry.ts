@@ -45,6 +45,7 @@ import { Compaction } from "./compaction.ts";
 import { Confirmations } from "./confirmations.ts";
 import { DeclaredClusters } from "./declared-clusters.ts";
 import { Evacuation } from "./evacuation.ts";
+import type { UsedToken } from "./expiring-token.ts";
 import { HandBack } from "./hand-back.ts";
 import { HubStatePublisher } from "./hub-state-publisher.ts";
 import { IdempotentWrites } from "./idempotent-writes.ts";
@@ -254,6 +255,11 @@ export class Registry {
 
   get clustersOwned(): number {
     return this.#owned.size;
+  }
+
+  /** Call after an accepted registration or heartbeat. */
+  tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
+    this.#owned.tokenUsed(id, used, ctx);
   }
 
   get isCrowdedWithIncidents(): boolean {

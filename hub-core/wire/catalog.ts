@@ -35,6 +35,7 @@ import { alarmsRecord, incidentRecord } from "./incident-records.ts";
 import { notificationRecord } from "./notification-records.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
 import {
+  AGENT_TOKENS_SINCE,
   CANARIES_SINCE,
   CHECK_OPTIONS_SINCE,
   COMPACTION_SINCE,
@@ -235,6 +236,8 @@ const clusterRecord = variant(2, {
   checkViews: since(CHECK_OPTIONS_SINCE, nullable(list(checkView, 2)), null),
   /** The stamp of the declaration from which the record was made, or 0 if the cluster was registered. */
   declaredIn: since(SITES_SINCE, uint, 0),
+  /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
+  expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
 });
 
 const tombstone = variant(3, { clusterId: id, incarnation: uint, deletedAt: uint });
@@ -528,4 +531,5 @@ export const CLUSTER_DEFAULTS = {
   checkOptions: null,
   checkViews: null,
   declaredIn: 0,
+  expiringToken: null,
 } as const satisfies Partial<ClusterRecord>;

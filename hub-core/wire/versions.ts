@@ -16,11 +16,12 @@
  *    Adds the records of incidents and notifications.
  * 10: Adds canaries and the active clusters of services.
  *    Adds the records `usage` and `standings`, from which hubs announce weak spots.
+ * 11: Adds the role `agent` to audit records, and a cluster's `expiringToken`.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
 export const OLDEST_VERSION = 1;
-export const NEWEST_VERSION = 10;
+export const NEWEST_VERSION = 11;
 export const WEAK_SPOTS_SINCE = 10;
 export const AGENT_TOKENS_SINCE = 11;
 export const COMPRESSION_SINCE = 2;

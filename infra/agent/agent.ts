@@ -13,6 +13,7 @@ import type { ClusterFile } from "../../hub-core/config/index.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
+import { isSuperseded } from "./token-end.ts";
 import { Tunnel } from "./tunnel/tunnel.ts";
 
 export interface AgentOptions extends AgentContext {
@@ -46,6 +47,7 @@ export class Agent implements AgentPart {
   readonly #probedAt = new Map<string, number>();
   readonly #tunnel: Tunnel | null;
   #socket: HubSocket | null = null;
+  #socketToken: string | null = null;
   #edge = 0;
   #failures = 0;
   #sent: Sent | null = null;
@@ -165,6 +167,7 @@ export class Agent implements AgentPart {
       const report = this.#reportOf(await this.#probe("due"));
       const now = steadyNow();
       if (hasChanged(report, told) || now - toldAt >= beatMs) {
+        if (await isSuperseded(this.#socketToken, this.#o.token)) return;
         const answer = await socket.ask("heartbeat", report);
         if (answer.status >= 400) return this.#refused(answer);
         [told, toldAt, spokeAt] = [report, now, now];
@@ -195,6 +198,7 @@ export class Agent implements AgentPart {
       this.#failed();
       return null;
     }
+    this.#socketToken = bearer;
     const socket = await HubSocket.open(`${edge}${path}${where}`, bearer);
     if (socket) return socket;
     log("unreachable", `${edge}: ${await whyNot(edge, path, bearer)}`, { edge });

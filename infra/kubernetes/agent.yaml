@@ -67,4 +67,5 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
             seccompProfile: { type: RuntimeDefault }
+      # The secret holds the output of: mpreg token issue --role agent --cluster 'k8s:NAME:*'
       volumes: [{ name: token, secret: { secretName: mpreg-agent } }]

@@ -87,7 +87,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "services[].promote":
     "A line of shell that the agent runs before the cluster [becomes the active one](../guides/SINGLE-ACTIVE.md#promote-the-database).",
   edges: "The URLs of the edges, in order of preference.",
-  token: "A token with the role `operator`.",
+  token: "A token with the role `agent` for this cluster.",
   token_file: "A file that contains the token. The agent reads it at each connection.",
   "agent.interval": "The time between the agent's health checks.",
   "agent.drain_timeout": "The longest wait for open requests when the agent stops.",

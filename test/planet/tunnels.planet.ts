@@ -301,9 +301,9 @@ test("an upload goes to the backup if the application behind the tunnel has stop
 
 test("a revocation closes a tunnel and its streams, whereas a renewed token keeps them", async () => {
   const [lasting, old, fresh] = await Promise.all([
-    tokenWith("--role", "operator", "--subject", "old"),
+    tokenWith("--role", "agent", "--cluster", "*", "--subject", "old"),
     tokenWith("--role", "operator", "--subject", "old", "--expires", "20s"),
-    tokenWith("--role", "operator", "--subject", "fresh"),
+    tokenWith("--role", "agent", "--cluster", "renewed*", "--subject", "fresh"),
   ]);
   const token = vi.fn(() => old);
   const renewed = await openTunnel("renewed", { token });

@@ -60,7 +60,7 @@ export interface EdgeWorld {
 interface SendOptions {
   readonly method?: string;
   readonly region?: string;
-  readonly role?: "viewer" | "operator" | "admin" | null;
+  readonly role?: "agent" | "viewer" | "operator" | "admin" | null;
   readonly headers?: Record<string, string>;
   readonly json?: unknown;
   readonly body?: string;
@@ -178,7 +178,7 @@ function envOf(world: EdgeWorld, region: string): Env {
 const copied = (reply: Reply): RpcMessage<Reply> => structuredClone(sent(reply));
 
 function tokenOf(role: string): Promise<string> {
-  return new SignJWT({ roles: [role] })
+  return new SignJWT({ roles: [role], ...(role === "agent" && { clusters: ["x"] }) })
     .setProtectedHeader({ alg: "HS256" })
     .setIssuer("mpreg-federation")
     .setExpirationTime("10m")

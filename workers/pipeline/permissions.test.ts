@@ -59,3 +59,44 @@ test("the document says of each operation which role it takes", () => {
   }
   expect(operations.filter(([, security]) => security === undefined)).toEqual([]);
 });
+
+test("an agent's token passes only the routes that an agent needs", async () => {
+  world.says = () => refused(404, "not_here", "it was let through");
+  const passes = async (method: string, url: string): Promise<boolean> =>
+    ![401, 403].includes((await world.send(url, { method, role: "agent" })).status);
+  const passed: string[] = [];
+  for (const { name, method, path, says } of permissions)
+    if (says[0] !== "public" && (await passes(method, path.replace(/:\w+(\{.*\})?/g, "x")))) passed.push(name);
+  expect(passed.sort()).toEqual([
+    "DELETE /api/clusters/:id",
+    "GET /api/active",
+    "GET /api/agent",
+    "GET /api/clusters",
+    "GET /api/clusters/:id",
+    "GET /api/consensus/status",
+    "GET /api/registry/status",
+    "GET /api/session",
+    "GET /api/tunnels/:id",
+    "POST /api/catalog/slice",
+    "POST /api/clusters",
+    "POST /api/clusters/:id/check",
+    "POST /api/clusters/:id/drain",
+    "POST /api/clusters/:id/undrain",
+    "POST /api/services/:name/promotion",
+    "PUT /api/clusters/:id/heartbeat",
+  ]);
+  for (const url of [
+    "/api/tunnels/y",
+    "/api/tunnels/x?namespace=other",
+    "/v1/kv/default/k?index=1",
+    "/v1/session/list",
+  ])
+    expect(await passes("GET", url), url).toBe(false);
+  expect(await passes("PUT", "/v1/txn")).toBe(false);
+  expect(await passes("PUT", "/v1/mpreg/withdraw/x")).toBe(true);
+  expect(world.callers.findLast((caller) => caller?.role)).toMatchObject({
+    role: "agent",
+    clusters: ["x"],
+    namespaces: ["default"],
+  });
+});

@@ -72,11 +72,18 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     else if (own.kind === "mirror" && own.waitMs !== undefined) awaitChanges(hub, id, own, own.waitMs, ctx);
     else {
       const reply = answerNow(hub, own, ctx);
+      if (reply.ok && caller) noteToken(hub, own, caller, ctx);
       ctx.reply(id, isSynced ? reply : asFarAsKnown(hub.self.hubId, own, reply));
     }
   }
   ctx.actFor(null);
   hub.agreement.requested(ctx);
+}
+
+function noteToken({ registry }: Pick<Hub, "registry">, request: Request, caller: Caller, ctx: Context): void {
+  if (request.kind === "cluster-heartbeat") registry.tokenUsed(request.clusterId, caller, ctx);
+  if (request.kind === "cluster-register" && !request.restored)
+    registry.tokenUsed(request.cluster.clusterId, caller, ctx);
 }
 
 /** An edge passes the answer on to other watchers only if their tokens have passed the same revocations. */

@@ -187,3 +187,38 @@ test("DECIDE-1: voting on a federation decision requires an admin", () => {
   expect(ask("r-west", vote).problem).toMatchObject({ status: 403, code: "forbidden" });
   expect(ask("r-west", vote, admin)).toMatchObject({ ok: true, value: { votes: [{ hub_id: "r-west", vote: "no" }] } });
 });
+
+const agent = by({ role: "agent", namespaces: ["default"], clusters: ["web-1", "k8s:paris:*", "*@node-1"] });
+
+test("DECIDE-13: an agent's token changes only its own clusters", () => {
+  const isRefused = (request: object): boolean => ask("l-west", request, agent).problem?.code === "forbidden";
+  for (const id of ["web-1", "k8s:paris:shop", "db@node-1"])
+    expect(ask("l-west", cluster(id), agent).ok, id).toBe(true);
+  for (const id of ["web-10", "k8s:rome:shop", "db@node-10"]) expect(isRefused(cluster(id)), id).toBe(true);
+  expect(isRefused(cluster("web-1", "payments"))).toBe(true);
+  ask("l-west", cluster("web-2"));
+  for (const kind of ["check", "heartbeat", "drain", "undrain", "remove"].map((verb) => `cluster-${verb}`)) {
+    expect(isRefused({ kind, clusterId: "web-2" }), kind).toBe(true);
+    expect(ask("l-west", { kind, clusterId: "web-1" }, agent).ok, kind).toBe(true);
+  }
+  const own = { namespace: "default", service: "search", clusterId: "web-1", cluster_id: "web-1", key: "default/k" };
+  expect(isRefused({ ...own, kind: "active-report" })).toBe(false);
+  expect(isRefused({ ...own, kind: "active-report", cluster_id: "web-2" })).toBe(true);
+  for (const kind of [
+    "active-promote",
+    "sites-plan",
+    "sites-export",
+    "canary-start",
+    "state-get",
+    "cluster-maintenance",
+  ])
+    expect(isRefused({ ...own, kind }), kind).toBe(true);
+});
+
+test("DECIDE-13: the audit log keeps the role of an agent across a restart", () => {
+  ask("l-west", cluster("web-1"), agent);
+  world.restart("l-west");
+  world.run(5_000);
+  for (const at of ["l-west", "g"])
+    expect(ask(at, { kind: "audit-list", target: "web-1" }, admin).value?.entries).toMatchObject([{ role: "agent" }]);
+});

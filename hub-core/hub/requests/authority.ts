@@ -26,7 +26,7 @@ export function refusalFor(
   );
 }
 
-/** An agent changes its own clusters and looks up services. Every other kind of request is refused (DECIDE-20). */
+/** An agent changes its own clusters and looks up services. Every other kind of request is refused (DECIDE-13). */
 function beyondAgent(request: Request, own: readonly string[]): Reply | null {
   switch (request.kind) {
     case "cluster-register":

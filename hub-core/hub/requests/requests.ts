@@ -73,6 +73,7 @@ export interface Caller {
   /** The token's `jti` and `iat` claims, if present. */
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
+  readonly expiresAt?: Millis;
   /** Namespaces whose clusters and keys the caller may access. Edges of older builds omit it. */
   readonly namespaces?: Namespaces;
   /** The clusters that a caller with the role `agent` may change. */

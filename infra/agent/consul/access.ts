@@ -12,7 +12,7 @@ const MAX_VERIFIED = 1_000;
 interface Grant {
   readonly role: string;
   readonly namespaces: Namespaces;
-  readonly clusters?: readonly string[];
+  readonly clusters?: readonly string[] | null;
   readonly verifiedAt: number;
 }
 
@@ -45,9 +45,10 @@ export class Tokens {
 
   async require(authorization: string, isWrite: boolean): Promise<void> {
     const { namespace, node } = await this.#upstream.identity();
-    const { role, namespaces, clusters = [] } = await this.#grantOf(authorization);
+    const { role, namespaces, clusters } = await this.#grantOf(authorization);
     // This agent publishes with its own token, so an agent's token must cover every service of this node.
-    const mayWrite = role === "agent" ? coversCluster(clusters, `*${idSuffixOf(node, namespace)}`) : role !== "viewer";
+    const mayWrite =
+      role === "agent" ? coversCluster(clusters ?? [], `*${idSuffixOf(node, namespace)}`) : role !== "viewer";
     if (covers(namespaces, namespace) && (mayWrite || !isWrite)) return;
     throw new ConsulError(
       403,

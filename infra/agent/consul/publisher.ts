@@ -6,6 +6,7 @@ import { reasonOf } from "../../../client/errors.ts";
 import { ConsulError, type Publication } from "../../../lib/consul/index.ts";
 import { HubSocket } from "../hub-socket.ts";
 import type { AgentContext } from "../part.ts";
+import { isSuperseded } from "../token-end.ts";
 import type { Upstream } from "./upstream.ts";
 
 export const TTL_MS = 15_000;
@@ -22,6 +23,7 @@ export class Publisher {
   #published: Publication | null | undefined;
   #hubId = "";
   #socket: HubSocket | null = null;
+  #socketToken: string | null = null;
   #edge = 0;
   #failures = 0;
   #loggedReason: string | null = null;
@@ -96,6 +98,7 @@ export class Publisher {
   async #heartbeat(): Promise<void> {
     if (!this.#published || this.#context.stop.aborted) return;
     const { registration, heartbeat } = this.#published;
+    if (await isSuperseded(this.#socketToken, this.#context.token)) this.#socket?.close();
     if (this.#socket?.closing !== null) this.#socket = await this.#connect(registration);
     const answer = await this.#socket?.ask("heartbeat", heartbeat).catch(() => null);
     if (answer?.status === 200) return;
@@ -107,7 +110,8 @@ export class Publisher {
 
   async #connect(cluster: object): Promise<HubSocket | null> {
     const { edges, token } = this.#context;
-    const socket = await HubSocket.open(`${edges[this.#edge]}/hubs/${this.#hubId}/api/agent`, await token());
+    this.#socketToken = await token();
+    const socket = await HubSocket.open(`${edges[this.#edge]}/hubs/${this.#hubId}/api/agent`, this.#socketToken);
     if (socket === null) this.#edge = (this.#edge + 1) % edges.length;
     await socket?.ask("register", { cluster }).catch(() => null);
     return socket;

@@ -15,7 +15,7 @@ import { followKubernetes } from "../../agent/kubernetes/controller.ts";
 import { type AgentContext, type AgentPart, runParts } from "../../agent/part.ts";
 import { probeService, reportOf } from "../../agent/probe.ts";
 import { Promotions } from "../../agent/promotion.ts";
-import { endsSoon } from "../../agent/token-end.ts";
+import { tokenWarnings } from "../../agent/token-end.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { readText } from "../../runtime/files.ts";
 import { problemError } from "../api.ts";
@@ -123,11 +123,12 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
   );
   // A token file that is missing or empty ends the agent now, instead of failing every request.
   await context.token();
-  const registers = file !== null || options.consul !== undefined || options.kubernetes !== undefined;
-  const ending = endsSoon(options.token ?? file?.token ?? "", Date.now(), registers);
-  if (ending !== null) context.log("token_ends", ending);
+  const isFixed = options.tokenFile === undefined && Boolean(options.token ?? file?.token);
+  const hasMany = options.consul !== undefined || options.kubernetes !== undefined;
+  const cluster = hasMany ? "PATTERN" : (file?.clusterId ?? null);
   const parts: AgentPart[] = file === null ? [] : [new Agent({ ...context, file })];
   if (file?.services.some(({ promote }) => promote !== undefined)) parts.push(new Promotions(context, file));
+  parts.push(tokenWarnings(context, { isFixed, cluster }));
   try {
     await addParts(parts, context, options).catch(async (error: unknown) => {
       // Stop the servers that have already started, because their sockets would keep the process alive.

@@ -7,7 +7,7 @@ import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
 import type { ConfigError, Parsed } from "../../../hub-core/config/config-error.ts";
 import { type ClusterFile, parseClusterFile, parseSitesFile } from "../../../hub-core/config/index.ts";
 import { HIGHEST_PORT } from "../../local/ports.ts";
-import { callOk } from "../api.ts";
+import { call, callOk, problemError } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
@@ -94,8 +94,11 @@ async function whereToVisit(
   target: Target,
   { service, namespace = DEFAULT_NAMESPACE }: ExposeOptions,
 ): Promise<string> {
-  const { sites } = await callOk(target, ({ api }) => api.sites.$get({ query: { namespace } }));
-  const hosts = sites.flatMap((site) => (site.service === service ? site.hosts : []));
+  const listed = await call(target, ({ api }) => api.sites.$get({ query: { namespace } }));
+  // An agent's token may not read the sites.
+  if (listed.status === 403) return `the sites of the service ${service} will lead here`;
+  if (!listed.ok) throw problemError(listed);
+  const hosts = listed.body.sites.flatMap((site) => (site.service === service ? site.hosts : []));
   if (hosts.length === 0)
     return `no site has the service ${service} yet. To get visitors, add --host ${service}.localhost, or apply a sites file`;
   const { protocol, port } = new URL(target.url);

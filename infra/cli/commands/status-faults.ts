@@ -42,6 +42,27 @@ export function hubFaultLines(hubs: readonly ReportedHealth[]): string[] {
   return section("not healthy", lines);
 }
 
+interface ExpiringToken {
+  readonly cluster_id: string;
+  readonly expires_at: string;
+}
+
+/** The earliest first. A hub of 0.1.0 ignores the filter, and reports no expiry. */
+export async function expiringTokens(target: Target): Promise<ExpiringToken[]> {
+  const page = await call(target, ({ api }) => api.clusters.$get({ query: { agent_token: "expiring" } }));
+  return (page.ok ? page.body.clusters : [])
+    .flatMap(({ cluster_id, token_expires_at: expires_at }) => (expires_at ? [{ cluster_id, expires_at }] : []))
+    .sort((a, b) => a.expires_at.localeCompare(b.expires_at));
+}
+
+export function tokenLines(tokens: readonly ExpiringToken[]): string[] {
+  const lines = tokens.map(
+    ({ cluster_id, expires_at }) =>
+      `${cluster_id}: its token ${Date.parse(expires_at) > Date.now() ? "expires" : "expired"} at ${expires_at}`,
+  );
+  return section("agents that need a new token (mpreg token --role agent --cluster ID)", lines);
+}
+
 export function damagedLines(files: readonly string[]): string[] {
   return section("damaged databases, kept until you delete them", files);
 }

@@ -35,8 +35,8 @@ const group = (more: object) => ({
   ...more,
 });
 
-const IS_LIST = /^\/api\/(incidents|canaries|active)/;
-const NOTHING_LISTED = [200, { canaries: [], services: [], incidents: [], next_cursor: null }] as const;
+const IS_LIST = /^\/api\/(incidents|canaries|active|clusters\?agent_token)/;
+const NOTHING_LISTED = [200, { clusters: [], canaries: [], services: [], incidents: [], next_cursor: null }] as const;
 
 const CONSENSUS: Record<string, unknown> = {
   "r-us": {
@@ -136,6 +136,19 @@ test("status names the critical clusters, with the reason that their hub gives",
   expect((await edge.run("status")).out).toContain(`critical clusters\nshop-1 in us: ${reason}`);
   const { critical } = JSON.parse((await edge.run("status", "--json")).out);
   expect(critical).toEqual([{ cluster_id: "shop-1", region: "us", reason }]);
+});
+
+test("status names the agents whose tokens expire, the earliest first", async () => {
+  const clusters = [
+    { cluster_id: "a", token_expires_at: "2999-01-01T00:00:00.000Z" },
+    { cluster_id: "b", token_expires_at: "2001-01-01T00:00:00.000Z" },
+  ];
+  edge.says = ({ url }) => {
+    if (url === "/api/clusters?agent_token=expiring") return [200, { clusters, next_cursor: null }];
+    if (IS_LIST.test(url)) return NOTHING_LISTED;
+    return [200, url === "/api/registry/status" ? REGISTRY : { consensus: {} }];
+  };
+  expect((await edge.run("status")).out).toMatch(/\nb: its token expired at 2001.*\na: its token expires at 2999/);
 });
 
 test("https is suggested when the port answers with a TLS alert", async () => {

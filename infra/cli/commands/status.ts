@@ -19,11 +19,13 @@ import { openIncidents } from "./open-incidents.ts";
 import {
   answeringHub,
   damagedLines,
+  expiringTokens,
   faultLines,
   faultsOf,
   hubFaultLines,
   otherNodes,
   type ReportedHealth,
+  tokenLines,
 } from "./status-faults.ts";
 import { type Agreement, agreementOf, groupTable } from "./status-groups.ts";
 import { weakSpotLines, weakSpotsAt } from "./status-weak-spots.ts";
@@ -63,6 +65,7 @@ export function statusCommand(command: Command): Command {
       const regions = state ? await regionLines(state, target) : [];
       const consensus = await agreementOf(target, registry.hubs);
       const critical = await criticalClusters(registry, target);
+      const tokens = await expiringTokens(target);
       const damaged = state ? await keptDamaged(options.stateDir) : [];
       // Skip this for a planet, whose faults are already listed by region.
       const health = state ? null : await answeringHub(target);
@@ -71,7 +74,7 @@ export function statusCommand(command: Command): Command {
         ? [[], [], []]
         : await Promise.all([canaryLines(target), activeServices(target), openIncidents(target)]);
       const weak = await askedWeakSpots;
-      const found = { regions, consensus, critical, damaged, health, other_nodes: others };
+      const found = { regions, consensus, critical, damaged, health, other_nodes: others, expiring_tokens: tokens };
       print(options.json, { ...registry, ...found, weak_spots: weak?.weak_spots ?? null }, () =>
         [
           summary(registry, regions, consensus, target),
@@ -79,6 +82,7 @@ export function statusCommand(command: Command): Command {
           ...hubFaultLines(health ? [health, ...others] : others),
           ...damagedLines(damaged),
           ...reasons(critical),
+          ...tokenLines(tokens),
           ...canaries,
           ...activeParagraph(active),
           ...incidents,

@@ -44,3 +44,17 @@ test("without a key the command says where to take it from", async () => {
   expect(code).toBe(2);
   expect(stderr).toContain("set JWT_SECRET_KEY to the one that was deployed");
 });
+
+test("an agent's token names its clusters, and lasts as long as the file allows", async () => {
+  const { stdout } = await token(["--config", "node", "--role", "Agent", "--cluster", "web-1, *@node-1"]);
+  const { iat = 0, exp = 0, ...claims } = decodeJwt(stdout.trim());
+  expect(claims).toMatchObject({
+    sub: "web-1",
+    roles: ["agent"],
+    clusters: ["web-1", "*@node-1"],
+    namespaces: ["default"],
+  });
+  expect(exp - iat).toBe(90 * 86_400);
+  expect((await token(["--role", "agent"])).stderr).toContain("needs --cluster");
+  expect((await token(["--cluster", "web-1"])).stderr).toContain("needs --role agent");
+});

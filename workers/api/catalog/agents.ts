@@ -2,9 +2,8 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { agentRequest } from "../../../durable-objects/agents/index.ts";
-import { bearerToken } from "../../../durable-objects/links/index.ts";
-import type { HubId, Millis } from "../../../hub-core/common/types.ts";
-import { identify, requires } from "../../pipeline/auth/index.ts";
+import type { HubId } from "../../../hub-core/common/types.ts";
+import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { problems, REQUEST_ID_HEADER, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 
@@ -53,19 +52,10 @@ export const agentRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
 async function socketOf(c: Context<EdgeEnv>, hubId: HubId): Promise<WebSocket | null> {
   const { hubs, caller, telemetry } = c.env;
   try {
-    const answer = await hubs.stub(hubId).fetch(agentRequest({ caller, expiresAt: await expiryOf(c) }));
+    const answer = await hubs.stub(hubId).fetch(agentRequest({ caller, expiresAt: caller.expiresAt ?? null }));
     return answer.webSocket;
   } catch (error) {
     telemetry.log("warn", "hub_unreachable", { hub_id: hubId, error: String(error) });
     return null;
   }
-}
-
-/** Expiry time of the already verified token. Null if authentication is off. */
-export async function expiryOf(c: Context<EdgeEnv>): Promise<Millis | null> {
-  const { security } = c.env.deployment.federation.settings;
-  const token = bearerToken(c.req.header("authorization"));
-  if (token === null || security.method === "none") return null;
-  const who = await identify(token, c.env.tokenKeys, security);
-  return who.ok ? who.expiresAt : Date.now();
 }

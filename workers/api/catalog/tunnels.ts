@@ -9,7 +9,6 @@ import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { idSchema, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 import { signGrant } from "../../tunnel/grant.ts";
-import { expiryOf } from "./agents.ts";
 
 const GRANT_MS: DurationMs = 30 * 86_400_000;
 const LEAST_PING_MS: DurationMs = 1_000;
@@ -72,7 +71,7 @@ export const tunnelRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
   const pingMs = Math.max(LEAST_PING_MS, Math.round(noticeMs / MISSED_PINGS));
   const grantedAt = Date.now();
   const checking = security.method === "none" ? [] : edgesAt([...own, ...edges]).slice(0, CHECKING_EDGES);
-  const expiresAt = Math.min((await expiryOf(c)) ?? Infinity, grantedAt + GRANT_MS);
+  const expiresAt = Math.min(caller.expiresAt ?? Infinity, grantedAt + GRANT_MS);
   const isSelfHosted = clusters !== null;
   const access: TunnelAccess = {
     gateway: gatewayUrl(tunnelUrl, c.req.url),

@@ -14,7 +14,7 @@ const sessionSchema = z
       .array(z.string())
       .nullable()
       .openapi({ description: "The namespaces that the token is limited to. Null means all" }),
-    clusters: z.array(z.string()).optional().openapi({ description: "The clusters of an agent's token" }),
+    clusters: z.array(z.string()).nullable().openapi({ description: "The clusters of an agent's token" }),
     federation: z.string(),
     region: z.string().openapi({ description: "The region of the answering edge" }),
     version: z.string(),
@@ -44,7 +44,7 @@ export const sessionRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
       subject,
       role: role ?? "viewer",
       namespaces: namespaces ? [...namespaces] : null,
-      ...(clusters && { clusters: [...clusters] }),
+      clusters: clusters ? [...clusters] : null,
       federation: deployment.federation.name,
       region: deployment.region.id,
       version: SOFTWARE_VERSION,

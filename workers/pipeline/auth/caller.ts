@@ -6,6 +6,9 @@ export function anyone(requestId: string, trace: string): Caller {
   return { subject: "", role: null, tokenId: null, issuedAt: null, requestId, trace };
 }
 
-export function identified(before: Caller, { subject, role, tokenId, issuedAt, namespaces, clusters }: User): Caller {
-  return { ...before, subject, role, tokenId, issuedAt, namespaces, ...(clusters && { clusters }) };
+export function identified(
+  before: Caller,
+  { subject, role, tokenId, issuedAt, expiresAt, namespaces, clusters }: User,
+): Caller {
+  return { ...before, subject, role, tokenId, issuedAt, expiresAt, namespaces, ...(clusters && { clusters }) };
 }

@@ -8,4 +8,3 @@ export type { ProviderMetadata } from "./provider.ts";
 export { IssuerUnreachable } from "./published-keys.ts";
 export { refusalOfRevoked, revocationOf } from "./revocation-check.ts";
 export { type TokenKeys, tokenKeysOf } from "./token-keys.ts";
-export { identify } from "./user-token.ts";

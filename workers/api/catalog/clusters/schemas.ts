@@ -29,6 +29,10 @@ export const clusterSchema = z
       .array(z.looseObject({ hub_id: z.string(), region: z.string(), passes: z.boolean(), detail: z.string() }))
       .optional()
       .openapi({ description: "While the health check fails, what the owner and a hub of another region see" }),
+    token_expires_at: z.iso
+      .datetime()
+      .optional()
+      .openapi({ description: "Present if the agent's token is about to expire" }),
     draining: z.boolean().optional().openapi({ description: "True from a drain until the undrain" }),
     deregister_after_ms: z.int().nullish().openapi({ description: "Null if the hub's setting applies. 0 means never" }),
     services: z.array(
@@ -50,6 +54,7 @@ export const clusterFiltersSchema = z.object({
   region: idSchema.optional(),
   state: choice(CLUSTER_STATES).optional(),
   tag: tagSchema.optional(),
+  agent_token: choice(["expiring"] as const).optional(),
   namespace: idSchema.optional(),
   limit: z
     .string()
