@@ -31,6 +31,8 @@ export interface Decision {
   readonly stuck_in: number | null;
   /** The Idempotency-Key of the last `promote`. */
   readonly request: string | null;
+  /** The saved epoch, if the cluster was chosen by a restore. */
+  readonly restored_from?: number | undefined;
 }
 
 export type Changing = Decision & { readonly change: Change };
@@ -41,7 +43,8 @@ export type Wanted = Pick<Change, "to" | "reason"> &
 export const savedDecisionSchema = z.object({
   cluster_id: idSchema.nullable(),
   epoch: z.int().min(0),
-  change: z.object({ to: idSchema }).nullable(),
+  since: z.iso.datetime().nullish(),
+  change: z.object({ to: idSchema, skips_promotion: z.boolean().optional() }).nullable(),
 });
 export type SavedDecision = z.output<typeof savedDecisionSchema>;
 
@@ -79,7 +82,12 @@ export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing
     attempt: 0,
     error: null,
   };
-  return { ...decision, change, stuck_in: decision.cluster_id === null ? decision.stuck_in : null };
+  return {
+    ...decision,
+    change,
+    restored_from: undefined,
+    stuck_in: decision.cluster_id === null ? decision.stuck_in : null,
+  };
 }
 
 /** Only allowed while the old cluster is still named, because a promotion cannot be undone. */
@@ -114,4 +122,29 @@ export function completed({ change, ...decision }: Changing, leaseMs: DurationMs
     reason: change.reason,
     change: null,
   };
+}
+
+/** Returns `present` itself if the backup has nothing later. */
+export function restored(present: Decision, saved: SavedDecision, now: Millis): Decision {
+  // A change that was under way has probably been completed since, and a promotion may be repeated.
+  const to = saved.change?.to ?? saved.cluster_id;
+  if (to === null) return present;
+  const chosen = present.change?.to ?? present.cluster_id;
+  const hasReached = (present.change?.epoch ?? present.epoch) >= Math.max(1, saved.epoch);
+  const epoch = Math.max(saved.epoch + 1, epochByClock(now));
+  const direct = { reason: "a backup was restored", is_forced: true, skips_promotion: true };
+  if (chosen !== null && knowsBetter(present, saved, hasReached))
+    return hasReached ? present : begun(present, { ...direct, to: chosen, ...present.change, epoch }, now);
+  const skips_promotion = saved.change === null || saved.change.skips_promotion === true;
+  return { ...begun(present, { ...direct, to, epoch, skips_promotion }, now), restored_from: saved.epoch };
+}
+
+/** A new federation counts its epochs from 1 again, so they alone do not show which decision is the later one. */
+function knowsBetter(present: Decision, saved: SavedDecision, hasReached: boolean): boolean {
+  const { cluster_id, epoch, previous, since, change, restored_from } = present;
+  if (epoch === saved.epoch && cluster_id === saved.cluster_id) return true;
+  if (restored_from !== undefined) return restored_from >= saved.epoch || (change?.epoch ?? epoch) === saved.epoch;
+  const isFirstChoice = epoch === 1 && previous === null && change === null;
+  if (isFirstChoice) return saved.cluster_id === null && hasReached;
+  return hasReached || Date.parse(change?.started_at ?? since ?? "") > Date.parse(saved.since ?? "");
 }

@@ -113,6 +113,7 @@ export class Canaries {
 
   request(request: CanaryRequest, ctx: Context): Reply<CanaryAnswers[CanaryRequest["kind"]]> {
     const inForce = [...this.#entries.values()].filter(({ run }) => run.state !== "cleared");
+    if (request.kind === "canary-export") return answered({ runs: inForce.map(({ run }) => run) });
     if (request.kind === "canary-list") {
       const isAsked = ({ run: { namespace, service } }: Entry): boolean =>
         covers(request.within ?? null, namespace) &&

@@ -6,10 +6,11 @@ import { clustersServing } from "../common/service-health.ts";
 import type { Millis } from "../common/types.ts";
 import type { Splits } from "../config/hub-config.ts";
 import { hasVersion } from "../routing/index.ts";
-import { type Compared, MAX_BARRED, type Run } from "../wire/canary-records.ts";
+import { CANARY_SLOTS, type Compared, MAX_BARRED, type Run } from "../wire/canary-records.ts";
 import { isGone } from "../wire/catalog.ts";
 import { CANARIES_SINCE } from "../wire/versions.ts";
 import type { Canary } from "./answers.ts";
+import { restoredRun } from "./restore.ts";
 import { clustersOn, sideOf, versionAt } from "./run.ts";
 
 export type ServiceName = Pick<Run, "namespace" | "service">;
@@ -20,11 +21,13 @@ type Start = { readonly kind: "canary-start"; readonly id: string } & ServiceNam
 /** With `version`, it also stops a version that has no canary. */
 type Stop = { readonly kind: "canary-stop"; readonly id: string; readonly version?: string | undefined } & ServiceName;
 type Clear = { readonly kind: "canary-clear" } & ServiceName;
+type Restore = { readonly kind: "canary-restore"; readonly saved: Run } & ServiceName;
 
-type CanaryChange = Start | Stop | Clear;
+type CanaryChange = Start | Stop | Clear | Restore;
 
 export type CanaryRequest =
   | CanaryChange
+  | { readonly kind: "canary-export" }
   | {
       readonly kind: "canary-list";
       readonly namespace?: string | undefined;
@@ -36,6 +39,8 @@ export interface CanaryAnswers {
   "canary-start": Canary;
   "canary-stop": Canary;
   "canary-clear": Canary;
+  "canary-restore": Canary;
+  "canary-export": { readonly runs: readonly Run[] };
   "canary-list": { readonly canaries: readonly Canary[] };
 }
 
@@ -56,6 +61,7 @@ export const DEFAULT_PLAN = { steps: [5, 25, 50, 100], everyMs: 300_000, minRequ
 export const MAX_CANARIES = 64;
 
 export function runAfter(change: CanaryChange, situation: Situation): Reply<Run> {
+  if (change.kind === "canary-restore") return restore(change, situation);
   if (change.kind === "canary-start") return start(change, situation);
   return change.kind === "canary-stop" ? stop(change, situation) : clear(change, situation);
 }
@@ -95,6 +101,12 @@ function stop(request: Stop, situation: Situation): Reply<Run> {
   );
   const detail = `No cluster of ${service} has version ${version}. Their versions are ${[...offered].slice(0, 8).join(", ")}.`;
   return refused(409, "canary_conflict", detail);
+}
+
+function restore({ saved }: Restore, { current, others }: Situation): Reply<Run> {
+  // A backup may have more than `MAX_CANARIES`, because both sides of a partition can start that many.
+  if (current || others < CANARY_SLOTS) return answered(restoredRun(saved, current));
+  return refused(409, "too_many_canaries", `${others} services have a canary. Clear one, and repeat the restore.`);
 }
 
 function clear(request: Clear, { current, now }: Situation): Reply<Run> {

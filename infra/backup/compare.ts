@@ -20,7 +20,7 @@ export interface Comparison {
 
 interface Item {
   readonly group: string;
-  readonly kind: "key" | "proposal" | "declaration" | SectionName;
+  readonly kind: "key" | "proposal" | "declaration" | "canary" | SectionName;
   readonly key: string;
   /** JSON text, or null if the item may have changed by itself since the backup. */
   readonly value: string | null;
@@ -70,7 +70,15 @@ async function itemsOf(documents: AsyncIterable<BackupDocument>, now: number): P
   return all;
 }
 
-function* ofGroup({ group, keys, proposals = [], declarations = [] }: Group, now: number): Generator<Item> {
+function* ofGroup(
+  { group, keys, proposals = [], declarations = [], canaries = [] }: Group,
+  now: number,
+): Generator<Item> {
+  for (const run of canaries) {
+    // A promoted canary can clear itself.
+    const value = run.state === "promoted" ? null : canonical(run as Json);
+    yield { group, kind: "canary", key: `canary of ${run.namespace}/${run.service}`, value };
+  }
   for (const { declaration } of declarations)
     yield {
       group,

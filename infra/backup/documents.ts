@@ -23,6 +23,7 @@ const groupSchema = z.looseObject({
   leased_keys: z.int(),
   proposals: z.array(proposal).optional(),
   declarations: z.array(z.looseObject({ declaration })).optional(),
+  canaries: z.array(z.looseObject({ namespace: z.string(), service: z.string() })).optional(),
 });
 
 const cluster = z.looseObject({
@@ -108,6 +109,7 @@ export interface Summary {
   }[];
   readonly sites: number | null;
   readonly declared_clusters: number;
+  readonly canaries: number | null;
   readonly clusters: number | null;
   /** Number of clusters that are left out, because they register themselves again or a sites file declares them. */
   readonly heartbeat_clusters: number;
@@ -127,17 +129,19 @@ export class Contents {
   #leftOut = 0;
   #sites: number | null = null;
   #declaredClusters = 0;
+  #canaries: number | null = null;
 
   /** Returns an error message if the document does not belong to this backup, otherwise null. */
   add(document: BackupDocument): string | null {
     const { version, federation, federation_groups, created_at } = document;
     this.#first ??= { version, federation, federation_groups, created_at };
     if (federation !== this.#first.federation) return "belongs to a different federation than the first line";
-    for (const { group, revision, taken_at, keys, leased_keys, proposals, declarations } of document.groups) {
+    for (const { group, revision, taken_at, keys, leased_keys, proposals, declarations, canaries } of document.groups) {
       if (this.#groups.some((known) => known.group === group)) return `has group ${group} a second time`;
       if (declarations) this.#sites = declarations.reduce((sum, { declaration }) => sum + declaration.sites.length, 0);
       for (const { clusters } of declarations?.flatMap(({ declaration }) => declaration.services) ?? [])
         this.#declaredClusters += clusters.length;
+      if (canaries) this.#canaries = canaries.length;
       const counts = { keys: keys.length, leased_keys, proposals: proposals?.length ?? null };
       this.#groups.push({ group, revision, taken_at, ...counts });
     }
@@ -169,6 +173,7 @@ export class Contents {
       groups: this.#groups,
       sites: this.#sites,
       declared_clusters: this.#declaredClusters,
+      canaries: this.#canaries,
       clusters: this.#sections.get("clusters")?.entries ?? null,
       heartbeat_clusters: this.#leftOut,
       eventual_keys: this.#sections.get("eventual_keys")?.entries ?? null,

@@ -64,7 +64,7 @@ test("SITE-11: a restore brings back declarations with their secrets, and the dr
   for (const written of [1, 0])
     expect(await send(fresh, "/admin/restore", taken)).toMatchObject({
       groups: [{ declarations: { written } }],
-      clusters: { written },
+      clusters: { entries: 1 },
     });
   expect(declared(fresh)).toEqual([shop()]);
   expect(await send(fresh, "/api/sites/export")).toMatchObject({ version: 2 });
@@ -72,6 +72,39 @@ test("SITE-11: a restore brings back declarations with their secrets, and the dr
     { cluster_id: "a", declared: true, draining: false },
     { cluster_id: "b", declared: true, draining: true },
   ]);
+});
+
+test("SITE-11: a declared cluster is drained from its start, before the clusters of the backup are restored", async () => {
+  await apply(edge, shop());
+  await send(edge, "/api/clusters/b/drain", {});
+  const { clusters, ...sites } = await backup();
+  const fresh = await startEdge(Date.now());
+  await send(fresh, "/admin/restore", { ...sites, declared_clusters: clusters?.entries });
+  expect(await send(fresh, "/api/clusters/b")).toMatchObject({ declared: true, state: "draining" });
+});
+
+test("SITE-11: a stopped version stays stopped in a new federation, and an earlier backup does not start it", async () => {
+  await apply(
+    edge,
+    shop([
+      { ...a, version: "1.0.0" },
+      { ...b, version: "2.0.0" },
+    ]),
+  );
+  await send(edge, "/api/canaries/web/start", { version: "2.0.0" });
+  const running = await backup();
+  await send(edge, "/api/canaries/web/stop", {});
+  const stopped = await backup();
+  const fresh = await startEdge(Date.now());
+  for (const [taken, state] of [
+    [running, "running"],
+    [stopped, "stopped"],
+    [running, "stopped"],
+  ] as const) {
+    expect(await send(fresh, "/admin/restore?replace=everything", taken)).toHaveProperty("groups");
+    expect(await send(fresh, "/api/canaries")).toMatchObject({ canaries: [{ version: "2.0.0", state }] });
+  }
+  expect(await send(fresh, "/api/route?service=web&lat=37&lon=-122")).toMatchObject({ chosen: { cluster_id: "a" } });
 });
 
 test("SITE-11: other sites are overwritten only on request, and an older backup leaves them alone", async () => {

@@ -25,7 +25,6 @@ export { type Asked, Hubs, isIncomplete } from "./hubs.ts";
 export { EdgeLeases } from "./leases.ts";
 export { locateHub } from "./locate-hub.ts";
 export {
-  allGroups,
   broadestFirst,
   groupUnknown,
   hostedMembers,

@@ -74,13 +74,6 @@ export async function remoteParentHubs({ federation, hosted }: Deployment, hubs:
     .map(({ hub_id }) => hub_id);
 }
 
-/** The groups of all configured hubs and of live hubs that joined later. */
-export async function allGroups({ federation }: Deployment, hubs: Hubs): Promise<GroupId[]> {
-  const { known } = await knownHubs(hubs);
-  const joined = known.filter((hub) => !isGone(hub));
-  return groupsOf([...federation.hubs, ...joined]);
-}
-
 /** The error for a group without known members: 404, or 503 while this region's hubs are starting. */
 export async function groupUnknown(group: GroupId, { federation }: Deployment, hubs: Hubs): Promise<Refusal> {
   const { known, failure, isComplete } = await knownHubs(hubs);

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { ActiveService } from "../../active/answers.ts";
-import { epochByClock, UNDECIDED } from "../../active/decision.ts";
+import { epochByClock, type SavedDecision, UNDECIDED } from "../../active/decision.ts";
+import { isoTime } from "../../common/iso-time.ts";
 import type { Post, PostOutcome } from "../../notifications/index.ts";
 import { activeText } from "../../sites/active-text.ts";
 import type { DeclaredService } from "../../sites/declaration.ts";
@@ -290,6 +291,36 @@ test("ACTIVE-7: a service that is declared again keeps its cluster and epoch, an
   const epoch = epochByClock(world.now);
   restore("a", 7);
   expect(order(watch(6_000))).toEqual(["b@2", "none", `a@${epoch}`]);
+});
+
+function restoreFrom(saved: Partial<SavedDecision>): ActiveService {
+  const whole = { cluster_id: "a", epoch: 7, since: isoTime(0), change: null, ...saved };
+  answerOf(hubs.ask(at, { kind: "active-restore", ...DB, saved: whole }));
+  world.run(6_000);
+  return state();
+}
+
+test("ACTIVE-7: a restore replaces the first choice of a new federation, and a later backup replaces an earlier one", () => {
+  start(ALONE);
+  expect(restoreFrom({ cluster_id: "b", epoch: 1 }).cluster_id).toBe("b");
+  const later = restoreFrom({ cluster_id: "a", epoch: 2 });
+  expect(later.cluster_id).toBe("a");
+  expect(restoreFrom({ cluster_id: "b", epoch: 1 })).toEqual(later);
+});
+
+test("ACTIVE-7: a cluster that a new federation has promoted stays active, with an epoch above the saved one", () => {
+  start(ALONE);
+  promote("b");
+  world.run(6_000);
+  const after = restoreFrom({});
+  expect([after.cluster_id, after.epoch > 7]).toEqual(["b", true]);
+  expect(restoreFrom({})).toEqual(after);
+});
+
+test("ACTIVE-7: a restore completes the change that was under way, with its promotion", () => {
+  start(ALONE, { promotion: WEBHOOK });
+  expect(restoreFrom({ change: { to: "b" } }).cluster_id).toBe("b");
+  expect(hookCalls()).toMatchObject([{ cluster_id: "b" }]);
 });
 
 test("ACTIVE-8: the secrets of a promotion reach no edge, export or list of changes, and an export keeps them", () => {

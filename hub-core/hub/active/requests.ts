@@ -6,9 +6,9 @@ import {
   cancelled,
   completed,
   type Decision,
-  epochByClock,
   failed,
   isChanging,
+  restored,
   type SavedDecision,
 } from "../../active/decision.ts";
 import { type Leases, RETRY_MS, type ServiceName, serviceKey } from "../../active/lease.ts";
@@ -167,16 +167,6 @@ function reported({ config }: Parts, present: Decision, report: Report, now: Mil
   if (error === null) return answered(completed(present, timingOf(config).leaseMs, now));
   const isAwaited = present.change.phase === "promoting" && present.change.attempt === attempt;
   return answered(isAwaited ? failed(present, error) : present);
-}
-
-/** A federation that has reached the saved epoch knows better than its backup. Any other has lost the later epochs. */
-function restored(present: Decision, saved: SavedDecision, now: Millis): Decision {
-  const to = saved.cluster_id ?? saved.change?.to;
-  const reached = present.change?.epoch ?? present.epoch;
-  if (to === undefined || reached >= Math.max(1, saved.epoch)) return present;
-  const epoch = Math.max(saved.epoch + 1, epochByClock(now));
-  const skips_promotion = saved.cluster_id !== null;
-  return begun(present, { to, epoch, reason: "a backup was restored", is_forced: true, skips_promotion }, now);
 }
 
 function notSingleActive({ declarations }: Parts, { namespace, service }: ServiceName): Reply<never> {

@@ -1,4 +1,5 @@
 /** Dispatches client requests to the state machines, and handles those that involve several of them. */
+
 import type { LogFields } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Context } from "../../common/outbox.ts";
@@ -28,6 +29,7 @@ import { answerState } from "../eventual.ts";
 import type { Hub } from "../hub.ts";
 import { circumstancesOf } from "../loss-watch.ts";
 import { configOf } from "../reports/config-view.ts";
+import { groupListOf } from "../reports/group-list.ts";
 import { healthOf } from "../reports/health.ts";
 import { type MetricsParts, metricsOf } from "../reports/metrics.ts";
 import { statusOf } from "../reports/status.ts";
@@ -173,6 +175,8 @@ export function answerNow(
     case "canary-start":
     case "canary-stop":
     case "canary-clear":
+    case "canary-restore":
+    case "canary-export":
     case "canary-list":
       return hub.canaries.request(request, ctx);
     case "audit-list":
@@ -183,6 +187,8 @@ export function answerNow(
     case "watch-cancel":
       hub.agreement.cancelWatch(request.group, request.watchId, ctx);
       return answered(null);
+    case "group-list":
+      return answered(groupListOf(hub));
     case "locate":
       return locate(hub, request.hubId);
     case "drain":

@@ -162,8 +162,11 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     // The edge requires a token that is not limited to namespaces.
     case "active-restore":
     case "audit-list":
+    case "canary-export":
+    case "canary-restore":
     case "config":
     case "drain":
+    case "group-list":
     case "hub-remove":
     case "latency-report":
     case "log-read":

@@ -21,6 +21,7 @@ import type { Departed, Departing } from "../departure.ts";
 import type { DrainAnswer } from "../draining.ts";
 import type { Circumstances } from "../loss-watch.ts";
 import type { ConfigAnswer } from "../reports/config-view.ts";
+import type { GroupList } from "../reports/group-list.ts";
 import type { Health } from "../reports/health.ts";
 import type { MetricsSnapshot } from "../reports/metrics.ts";
 import type { HubStatus } from "../reports/status.ts";
@@ -125,6 +126,7 @@ export type HubRequest =
    */
   | ({ readonly kind: "log-read" } & LogQuery)
   /** Returns a hub's region and address, or 404 `hub_unknown`. */
+  | { readonly kind: "group-list" }
   | { readonly kind: "locate"; readonly hubId: HubId };
 
 interface HubAnswers {
@@ -146,6 +148,7 @@ interface HubAnswers {
   "audit-note": null;
   "log-read": LogPage;
   locate: HubLocation;
+  "group-list": GroupList;
 }
 
 export type NotedAction = "backup" | "restore" | "introduce" | "refused";

@@ -22,7 +22,9 @@ const FROM_ALL_RECORDS: ReadonlySet<Request["kind"]> = new Set([
   "state-eventual-export",
   "state-conflicts",
   "audit-list",
+  "canary-export",
   "canary-list",
+  "group-list",
   "incident-list",
   "incident-get",
   "active-list",
@@ -38,7 +40,8 @@ export function refusalWhileStarting(self: HubId, request: Request): Reply | nul
   if (request.kind === "sites-plan") return starting(self, "Nothing was changed.");
   if (request.kind === "active-promote") return starting(self, "Nothing was changed.");
   // Another hub may know a newer canary, which would supersede this change.
-  if (request.kind === "canary-start" || request.kind === "canary-clear") return starting(self, "Nothing was changed.");
+  if (request.kind === "canary-start" || request.kind === "canary-clear" || request.kind === "canary-restore")
+    return starting(self, "Nothing was changed.");
   const isConditional = "onlyIfSynced" in request && request.onlyIfSynced === true;
   // A request for a health check carries nothing that could be lost.
   return isConditional && request.kind !== "cluster-check" ? starting(self, "Nothing was changed.") : null;

@@ -24,6 +24,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "canary-start": true,
   "canary-stop": true,
   "canary-clear": true,
+  "canary-restore": true,
   "latency-report": true,
   "lease-grant": true,
   "lease-renew": true,
@@ -55,6 +56,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   // Only observations that improve a prediction cause a write.
   "latency-bounds": false,
   "audit-list": false,
+  "canary-export": false,
   "canary-list": false,
   "incident-list": false,
   "incident-get": false,
@@ -72,6 +74,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   "decision-replay": false,
   config: false,
   locate: false,
+  "group-list": false,
   route: false,
   paths: false,
   topology: false,

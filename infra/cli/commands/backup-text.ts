@@ -27,6 +27,7 @@ export function summaryText(file: string, summary: Summary): string {
       `${counted(clusters, sites ? "registered cluster" : "cluster")}, ${counted(eventual_keys, "eventual key")}`,
     );
   if (sites) lines.push(`${counted(sites, "site")} and ${counted(declared_clusters, "declared cluster")}`);
+  if (summary.canaries) lines.push(`${counted(summary.canaries, "service")} with a canary`);
   // The count of clusters that a backup leaves out of its list includes those that it saves with their sites.
   const leftOut = heartbeat_clusters - declared_clusters;
   if (leftOut > 0) lines.push(`left out: ${counted(leftOut, "cluster")} with heartbeats, which will register again`);
@@ -34,11 +35,13 @@ export function summaryText(file: string, summary: Summary): string {
 }
 
 /** Names what a user would expect in the backup and will not find. */
-export function gapsOf({ groups, clusters, failed_hubs }: Summary): string[] {
+export function gapsOf({ groups, clusters, sites, canaries, failed_hubs }: Summary): string[] {
   if (clusters === null) return ["an older build took this backup. It has no clusters, eventual keys or proposals"];
   const old = groups.filter(({ proposals }) => proposals === null).map(({ group }) => group);
   const gaps: string[] = [];
   if (old.length > 0) gaps.push(`the backup has no proposals of ${old.join(", ")}, because an older build read them`);
+  if (sites && canaries === null)
+    gaps.push("an older build took this backup, so it has no canaries. After a restore, stop bad versions again");
   if (failed_hubs.length > 0)
     gaps.push(
       `${failed_hubs.join(", ")} had failed, so the latest clusters and eventual keys from there may be missing`,

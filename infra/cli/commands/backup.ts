@@ -166,11 +166,14 @@ async function* inOrder(
   secret: Secret | null,
   without: readonly string[],
 ): AsyncGenerator<BackupDocument> {
+  const declared_clusters: unknown[] = [];
   for (const wantsRegional of [true, false]) {
     for await (const read of readBackup(file, secret)) {
       const isRegional = !hasSections(read) && read.groups.every(({ group }) => group !== GLOBAL);
       const document = isRegional === wantsRegional ? withoutRegions(read, without) : null;
-      if (document) yield document;
+      if (wantsRegional) declared_clusters.push(...(read.clusters?.entries.filter(({ declared }) => declared) ?? []));
+      const hasSites = declared_clusters.length > 0 && read.groups.some(({ declarations }) => declarations);
+      if (document) yield hasSites ? { ...document, declared_clusters } : document;
     }
   }
 }

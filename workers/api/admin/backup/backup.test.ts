@@ -5,7 +5,17 @@ import { edgeWorld } from "../../../pipeline/edge-world.test-helper.ts";
 import { checksumOf } from "./schemas.ts";
 
 const world = edgeWorld();
-const EMPTY = { keys: [], changes: [], proposals: [], clusters: [], declarations: [], next_cursor: null, revision: 1 };
+const EMPTY = {
+  keys: [],
+  changes: [],
+  proposals: [],
+  clusters: [],
+  declarations: [],
+  runs: [],
+  groups: ["ap-south"],
+  next_cursor: null,
+  revision: 1,
+};
 beforeEach(() => {
   world.says = () => answered(EMPTY);
 });
@@ -60,4 +70,13 @@ test("a restore slows down to the limit on the write rate", async () => {
   const json = { ...taken, groups, checksum: await checksumOf(groups) };
   expect((await world.sendAndWait("/admin/restore", { method: "POST", role: "admin", json })).status).toBe(200);
   expect(written.size).toBe(keys.length);
+});
+
+test("a backup fails for a region that has joined and has no live hub, until that region is removed", async () => {
+  const knowing = (removed: string[]) => () => answered({ ...EMPTY, groups: ["af-south"], removed });
+  world.says = knowing([]);
+  expect(await (await backup()).json()).toMatchObject({ status: 503, code: "region_unreachable", region: "af-south" });
+  world.says = knowing(["af-south"]);
+  const taken = await (await backup({ groups: [] })).json();
+  expect(taken).toMatchObject({ federation_groups: ["global", "eu-west", "us-east"] });
 });

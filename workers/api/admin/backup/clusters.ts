@@ -1,13 +1,15 @@
 /** Clusters, with their drains and maintenance windows, as a section of a backup. */
 
 import { canonical } from "../../../../hub-core/common/canonical-json.ts";
-import { answered } from "../../../../hub-core/common/problem.ts";
+import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { Json } from "../../../../hub-core/common/types.ts";
 import type { AnswerTo, RequestOf } from "../../../../hub-core/hub/index.ts";
 import { registrationOf, registrationSchema } from "../../../../hub-core/registry/index.ts";
 import { asCarried } from "../../../../hub-core/wire/catalog.ts";
 import { askSynced } from "../../../hub-client/index.ts";
+import type { HubContext } from "../../../pipeline/edge-env.ts";
 import { instead } from "./reach.ts";
+import { type Write, writeAll } from "./retries.ts";
 import type { ClusterBackup } from "./schemas.ts";
 import { askComplete, CONFLICT, type Section } from "./sections.ts";
 
@@ -44,6 +46,24 @@ export const clusters: Section<ClusterBackup> = {
     return { send: () => askSynced(c, question, options), asGood: "cluster_unknown" };
   },
 };
+
+/**
+ * Registers the missing declared clusters with their drain and window. The declaration then takes them over, instead of
+ * creating them in service.
+ */
+export async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[]): Promise<Reply> {
+  const writes: Write[] = [];
+  for (const entry of entries
+    .filter(({ declared }) => declared)
+    .map(clusters.current)
+    .filter(clusters.isSaved)) {
+    const found = await askComplete(c, { kind: "cluster-get", clusterId: clusters.idOf(entry) });
+    if (found.ok) continue;
+    if (found.problem.status >= 500) return found;
+    writes.push(clusters.write(c, entry));
+  }
+  return writeAll(writes, clusters.atOnce);
+}
 
 export function restoring({ registration, draining, maintenance }: ClusterBackup): RequestOf<"cluster-register"> {
   const window = maintenance && {

@@ -1,22 +1,17 @@
+import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { GroupId } from "../../../../hub-core/common/types.ts";
-import { REGIONS } from "../../../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import { allGroups } from "../../../hub-client/index.ts";
 import type { HubContext } from "../../../pipeline/edge-env.ts";
-import { askHere } from "./reach.ts";
+import { askComplete } from "./sections.ts";
 
-const MOST_REGIONS = 1_000;
-
-export async function groupsOf(c: HubContext): Promise<GroupId[]> {
-  const page = { prefix: REGIONS, limit: MOST_REGIONS, consistency: "stale" } as const;
-  const [all, decided] = await Promise.all([
-    allGroups(c.env.deployment, c.env.hubs),
-    askHere(c, GLOBAL_GROUP, { kind: "state-list", group: GLOBAL_GROUP, ...page }, { effect: "read" }),
-  ]);
-  // Ignore a failure here. Reading the groups themselves will fail and report it.
-  const { keys } = decided.ok ? decided.value : { keys: [] };
-  const removed = keys
-    .filter(({ value }) => (value as { readonly state: string }).state === "removed")
-    .map(({ key }) => key.slice(REGIONS.length));
-  return all.filter((group) => !removed.includes(group));
+/** The groups that a complete backup has. */
+export async function groupsOf(c: HubContext): Promise<Reply<GroupId[]>> {
+  // The edge that has asked for one group of this region uses its own list.
+  const isPart = c.env.handover.redirects > 0;
+  const listed = isPart ? null : await askComplete(c, { kind: "group-list" });
+  if (listed && !listed.ok) return listed;
+  const { groups = [], removed = [] } = listed?.value ?? {};
+  const configured = c.env.deployment.federation.hubs.flatMap(({ tier, region }) => (tier === "global" ? [] : region));
+  const regions = [...new Set([...configured, ...groups])].filter((group) => !removed.includes(group));
+  return answered([GLOBAL_GROUP, ...regions.sort()]);
 }

@@ -2,6 +2,8 @@
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import type { HubContext } from "../../../pipeline/edge-env.ts";
+import { restoreCanaries } from "./canaries.ts";
+import { holdDeclared } from "./clusters.ts";
 import { restoreDeclarations } from "./declarations.ts";
 import { restoreProposals } from "./proposals.ts";
 import { askElsewhere, audited, isHere } from "./reach.ts";
@@ -47,7 +49,7 @@ async function restoreParts(c: HubContext, backup: Backup, options: RestoreOptio
   const restored: Restored = { groups: [] };
   for (const group of backup.groups.toSorted((a, b) => rank(a) - rank(b))) {
     const reply = await (isHere(c, group.group)
-      ? restoreGroup(c, group, options)
+      ? restoreGroup(c, backup, group, options)
       : restoreElsewhere(c, backup, group, options));
     if (!reply.ok) return reply;
     restored.groups.push(reply.value);
@@ -63,7 +65,12 @@ async function restoreParts(c: HubContext, backup: Backup, options: RestoreOptio
   return answered(restored);
 }
 
-async function restoreGroup(c: HubContext, saved: GroupBackup, options: RestoreOptions): Promise<Reply<RestoredGroup>> {
+async function restoreGroup(
+  c: HubContext,
+  backup: Backup,
+  saved: GroupBackup,
+  options: RestoreOptions,
+): Promise<Reply<RestoredGroup>> {
   const note = options.check ? answered(null) : await audited(c, "restore", saved.group);
   const keys = note.ok ? await restoreKeys(c, saved, options) : note;
   if (!keys.ok || !saved.proposals) return keys;
@@ -71,6 +78,11 @@ async function restoreGroup(c: HubContext, saved: GroupBackup, options: RestoreO
   if (!proposals.ok) return proposals;
   const restored = { ...keys.value, proposals: proposals.value };
   if (!saved.declarations || saved.group !== GLOBAL_GROUP) return answered(restored);
+  // Everything that keeps visitors from a cluster must be in force before the sites return.
+  const canaries = await restoreCanaries(c, saved.canaries ?? [], options.check);
+  if (!canaries.ok) return canaries;
+  const held = await holdDeclared(c, options.check ? [] : (backup.declared_clusters ?? backup.clusters?.entries ?? []));
+  if (!held.ok) return held;
   const declarations = await restoreDeclarations(c, saved.declarations, options);
   return declarations.ok ? answered({ ...restored, declarations: declarations.value }) : declarations;
 }

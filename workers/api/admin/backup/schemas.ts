@@ -56,6 +56,10 @@ export const groupBackupSchema = z
       .array(z.object({ version: z.int().min(1), declaration: value }))
       .optional()
       .openapi({ description: "The sites of each namespace, with their secrets. Only in the group `global`" }),
+    canaries: z
+      .array(value)
+      .optional()
+      .openapi({ description: "The canary of each service. Only in the group `global`" }),
   })
   .openapi("GroupBackup");
 export type GroupBackup = z.output<typeof groupBackupSchema>;
@@ -130,6 +134,10 @@ export const backupSchema = z
     checksum: z.string().openapi({ description: "SHA-256 of `groups` as JSON without spaces" }),
     clusters: pageSchema(clusterBackupSchema).optional(),
     eventual_keys: pageSchema(eventualKeyBackupSchema).optional(),
+    declared_clusters: z.array(clusterBackupSchema).optional().openapi({
+      description:
+        "In a restore in parts, send the `declared` entries of `clusters` with the group `global`. They then start with their drain",
+    }),
   })
   .openapi("Backup");
 export type Backup = z.output<typeof backupSchema>;

@@ -6,7 +6,7 @@ import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import type { HubContext } from "../../../pipeline/edge-env.ts";
 import { jsonBytes } from "../../../pipeline/http/index.ts";
 import { declarationsOf } from "./declarations.ts";
-import { failedHubs } from "./failed-hubs.ts";
+import { failedHubs, unreachable } from "./failed-hubs.ts";
 import { groupsOf } from "./groups.ts";
 import { proposalBackup, proposalsOf } from "./proposals.ts";
 import { askElsewhere, audited, isHere } from "./reach.ts";
@@ -20,20 +20,22 @@ import {
   SECTION_NAMES,
 } from "./schemas.ts";
 import { SECTIONS } from "./section-list.ts";
-import { takePage } from "./sections.ts";
+import { askComplete, takePage } from "./sections.ts";
 import { snapshotOf } from "./snapshot.ts";
 
 /** The size after which a page of a section ends. It bounds the memory and the time of a backup or restore call. */
 const PAGE_BYTES = 1_024 * 1_024;
 
 export async function takeBackup(c: HubContext, asked: Asked): Promise<Reply<Backup>> {
-  const known = await groupsOf(c);
+  const listed = await groupsOf(c);
+  if (!listed.ok) return listed;
+  const known = listed.value;
   const { groups: wanted = known, sections = wanted.includes(GLOBAL_GROUP) ? SECTION_NAMES : [] } = asked;
   const groups: GroupBackup[] = [];
   let bytes = 0;
   for (const group of wanted) {
     const taken = await takeGroup(c, group);
-    if (!taken.ok) return taken;
+    if (!taken.ok) return taken.problem.code === "group_unknown" && known.includes(group) ? unreachable(group) : taken;
     groups.push(taken.value);
     bytes += jsonBytes(taken.value);
     if (bytes > MAX_BACKUP_BYTES) return tooLarge(known);
@@ -79,6 +81,8 @@ async function takeGroup(c: HubContext, group: GroupId): Promise<Reply<GroupBack
   if (!taken.ok) return taken;
   const declared = group === GLOBAL_GROUP ? await declarationsOf(c) : null;
   if (declared && !declared.ok) return declared;
+  const canaries = declared && (await askComplete(c, { kind: "canary-export" }));
+  if (canaries && !canaries.ok) return canaries;
   const { revision, keys, versions, leased } = taken.value;
   return answered({
     group,
@@ -88,6 +92,7 @@ async function takeGroup(c: HubContext, group: GroupId): Promise<Reply<GroupBack
     leased_keys: leased.size,
     proposals: pending.value.toReversed().map((proposal) => proposalBackup(proposal, versions)),
     ...(declared && { declarations: declared.value }),
+    ...(canaries && { canaries: [...canaries.value.runs] }),
   });
 }
 

@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { HubWorld } from "../hub-world.test-helper.ts";
+import { Applier, answerOf } from "../sites/sites.test-helper.ts";
+
+test("the group of a hub that joined and died is still listed after a week, and after a restart", () => {
+  const world = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);
+  const hubs = new Applier(world);
+  const groups = () => answerOf(hubs.ask("g", { kind: "group-list" })).groups;
+  world.run(2_000);
+  expect(groups()).toEqual([]);
+  world.join({ id: "r", region: "south", tier: "regional", parent: "g" }, "g");
+  world.run(5_000);
+  world.kill("r");
+  world.run(10_000);
+  world.stepClock(7 * 86_400_000);
+  world.run(10_000);
+  expect(groups()).toEqual(["south"]);
+  world.restart("g");
+  expect(groups()).toEqual(["south"]);
+});
