@@ -11,6 +11,7 @@ import { PLACEHOLDER } from "./deployable.ts";
 
 export interface DeployableSites {
   readonly script: string;
+  readonly declarations: readonly Declaration[];
   /** Sorted, and without duplicates. */
   readonly hosts: readonly string[];
   /** The hosts of the declared clusters' endpoints. */
@@ -93,7 +94,7 @@ export function deployableSites(declarations: readonly Declaration[], federation
     ...new Set(clusters.flatMap(({ endpoints }) => endpoints.map(({ url }) => endpointOf(url).host))),
   ];
   const hasSingleActive = declarations.flatMap(singleActiveIn).length > 0;
-  return { script, hosts, clusterHosts, hasSingleActive, obstacles, warnings: [...new Set(warnings)] };
+  return { script, declarations, hosts, clusterHosts, hasSingleActive, obstacles, warnings: [...new Set(warnings)] };
 }
 
 /** Next to other hosts, a name below `localhost` is for `mpreg start`. Alone it stays, and becomes an obstacle. */

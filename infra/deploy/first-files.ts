@@ -2,6 +2,7 @@
 import { Document, isSeq } from "yaml";
 import type { Coordinates } from "../../hub-core/common/types.ts";
 import { areasNear } from "../../hub-core/config/index.ts";
+import { HARMLESS_PATHS } from "./open-paths.ts";
 
 export interface Copy {
   readonly url: string;
@@ -20,6 +21,7 @@ export interface Answers {
 
 /** The fewest regions of which a majority remains when one is lost. */
 const REGIONS = 3;
+const YEAR_SECONDS = 365 * 86_400;
 
 export function federationText({ name, copies }: Answers): string {
   const places = copies.map(({ coordinates }) => coordinates);
@@ -38,9 +40,16 @@ export function federationText({ name, copies }: Answers): string {
       parent_hub: "global-hub",
     })),
   ];
-  const file = new Document({ federation: { name, profile: "economy" }, regions, hubs });
+  const security = { authentication: { service_token_expiry: YEAR_SECONDS }, authorization: { open: HARMLESS_PATHS } };
+  const file = new Document({ federation: { name, profile: "economy" }, regions, hubs, security });
   file.commentBefore =
     " Where MPREG itself runs: in three regions near your servers, of which any one may fail.\n You need not edit this file. Renaming anything in it after a deployment leaves data behind.";
+  annotate(file, ["security", "authentication"], "An agent's token may last a year.");
+  annotate(
+    file,
+    ["security", "authorization"],
+    "Only these need no token. /api/route and /proxy would lead around your site.",
+  );
   return oneLineEach(file, [["regions"], ["hubs"]]);
 }
 
@@ -72,6 +81,10 @@ export function label(text: string): string {
     .toLowerCase()
     .match(/[a-z0-9]+/g);
   return (words ?? []).join("-");
+}
+
+function annotate(file: Document, path: readonly string[], comment: string): void {
+  Object.assign(file.getIn(path) as object, { commentBefore: ` ${comment}` });
 }
 
 function oneLineEach(file: Document, lists: readonly (readonly (string | number)[])[]): string {

@@ -49,15 +49,20 @@ export function billTable({
 }
 
 /** Says which of the totals applies, and how fresh a site is at that price. */
-export function siteBillLines({ bills, profile, site_rps: siteRps, leases }: Plan, { settings }: Federation): string[] {
+export function siteBillLines(plan: Plan, { settings }: Federation): string[] {
+  const { bills, profile, leases } = plan;
   const [, bill] = Object.entries(bills).find(([name]) => name === profile) ?? [];
   const seconds = (settings.proxy.siteFreshnessMs ?? BILLED_FRESHNESS_MS) / 1_000;
-  const visitors = siteRps === 0 ? "without visitors (set them with --site-rps)" : `at --site-rps ${siteRps}`;
   return [
-    ...(bill ? [`Your profile is ${profile}, so expect ${dollars.format(bill.monthly)} USD a month ${visitors}.`] : []),
+    ...(bill ? [`Your profile is ${profile}, so expect ${monthlyPrice(bill, plan)}.`] : []),
     ...(leases ? ["The bill includes the leases of failover: single_active, as if all visitors needed one."] : []),
     `A drain or an apply reaches a busy site within ${seconds} s. To change that, set proxy.site_freshness in the federation file.`,
   ].map((line) => wrapped(line, terminalWidth(), "  "));
+}
+
+export function monthlyPrice({ monthly }: Bill, { site_rps: siteRps }: Plan): string {
+  const visitors = siteRps === 0 ? "without visitors (set them with --site-rps)" : `at --site-rps ${siteRps}`;
+  return `${dollars.format(monthly)} USD a month ${visitors}`;
 }
 
 function columnsOf(profile: string, { lines, monthly }: Bill): Column<number | "total">[] {

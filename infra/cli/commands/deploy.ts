@@ -20,6 +20,7 @@ import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import type { Deployable } from "../../deploy/deployable.ts";
 import { addressesOf, type DeployableSites } from "../../deploy/deployable-sites.ts";
 import { healthToken } from "../../deploy/health-token.ts";
+import { openPathWarnings } from "../../deploy/open-paths.ts";
 import { hubsOf } from "../../deploy/plan.ts";
 import { type RollOut, rollOut } from "../../deploy/roll-out.ts";
 import { secretStates } from "../../deploy/secrets.ts";
@@ -118,7 +119,12 @@ async function deploy(topology: string | undefined, typed: DeployOptions): Promi
   const withinMs = durationMs(options.wait, "--wait", { unit: "s", leastMs: 1 });
   const stateDir = resolve(options.stateDir);
   await useStateDirectory(stateDir);
-  for (const warning of [...missingHintWarnings(deployable.federation.regions), ...(sites?.warnings ?? [])])
+  const exposure = openPathWarnings(deployable.federation.settings.security, sites !== null || project !== undefined);
+  for (const warning of [
+    ...exposure,
+    ...missingHintWarnings(deployable.federation.regions),
+    ...(sites?.warnings ?? []),
+  ])
     progress(wrapped(`warning: ${warning}`, terminalWidth(), "  "));
   const others = [...(sites?.obstacles ?? []), nodeObstacle()].filter((each) => each !== null);
   if (options.dryRun) return dryRun({ ...deployable, obstacles: [...deployable.obstacles, ...others] }, sites, options);

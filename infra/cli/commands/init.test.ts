@@ -25,7 +25,10 @@ test("init reads a list of copies and a pasted check, and plan names the total a
   await appendFile(join(cwd, "mpreg-federation.yaml"), "proxy: { site_freshness: 5s }\n");
   const { stdout } = await mpreg("plan", "--site-rps", "100");
   expect(stdout).toMatch(/^total +\S+ +(\S+)\nYour profile is economy, so expect \1 USD.*\n.* within 5 s\./m);
-  expect(stdout).not.toContain("leases");
+  expect(stdout).not.toMatch(/leases|authorization\.open/);
+  expect(stdout).toMatch(
+    /^Serves:\n +shop.test: web, from web-cambridge .*\nSurvives:\n.*its 3 clusters.*\n.*any one region\nCosts:\n +(\S+) USD[\s\S]*expect \1 USD/,
+  );
 
   const billOf = async () =>
     JSON.parse((await mpreg("plan", "--site-rps", "100", "--json")).stdout).bills.economy.monthly;
@@ -36,4 +39,9 @@ test("init reads a list of copies and a pasted check, and plan names the total a
   );
   // The benchmark `bill` counts 53 USD more.
   expect(Math.abs((await billOf()) - plain - 53)).toBeLessThan(6);
+
+  // The files of 0.1.0 have no such section.
+  const federation = join(cwd, "mpreg-federation.yaml");
+  await writeFile(federation, JSON.stringify({ ...parse(await readFile(federation, "utf8")), security: undefined }));
+  expect((await mpreg("plan")).stdout).toMatch(/\/api\/route.*\/proxy.*security.authorization.open to \[\/health, /);
 });

@@ -31,7 +31,6 @@ export function siteLines(sites: Plan["sites"]): string[] {
     ),
     "On Cloudflare:",
     ...ON_CLOUDFLARE.map((fact) => wrapped(`  ${fact}`, width, "    ")),
-    ...sites.warnings.map((warning) => wrapped(`warning: ${warning}`, width, "  ")),
     "",
   ];
 }

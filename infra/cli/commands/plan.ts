@@ -5,6 +5,7 @@ import { type Federation, missingHintWarnings } from "../../../hub-core/config/i
 import { type Deployable, readDeployable } from "../../deploy/deployable.ts";
 import { type DeployableSites, readDeployableSites } from "../../deploy/deployable-sites.ts";
 import type { BilledProfile } from "../../deploy/idle-work.ts";
+import { openPathWarnings } from "../../deploy/open-paths.ts";
 import { paidPlanLines } from "../../deploy/paid-plan.ts";
 import { type Plan, planOf } from "../../deploy/plan.ts";
 import { REPOSITORY, writeRepositoryFiles } from "../../deploy/repository-files.ts";
@@ -21,6 +22,7 @@ import { jsonOption } from "../target.ts";
 import { billTable, siteBillLines } from "./bill-table.ts";
 import { hubCallLines } from "./hub-calls-table.ts";
 import { privateLines, siteLines } from "./plan-sites.ts";
+import { summaryLines } from "./plan-summary.ts";
 import { survivalLines, survivesOfFederation } from "./survives.ts";
 
 const PROFILES = ["responsive", "economy"] as const satisfies readonly BilledProfile[];
@@ -84,12 +86,14 @@ async function plan(topology: string | undefined, options: PlanOptions): Promise
     sites,
   );
   const survives = survivesOfFederation(deployable.federation);
-  const warnings = [...survives.warnings, ...missingHintWarnings(deployable.federation.regions)];
+  const exposure = openPathWarnings(deployable.federation.settings.security, sites !== null);
+  const warnings = [...exposure, ...survives.warnings, ...missingHintWarnings(deployable.federation.regions)];
   if (options.write) for (const file of await writeRepositoryFiles(deployable)) progress(`wrote ${file}`);
   print(options.json, { ...planned, survives: survives.survives, warnings }, () =>
     [
+      ...(sites ? summaryLines(sites, planned, { ...survives, warnings }) : []),
       ...placeLines(planned),
-      ...survivalLines({ ...survives, warnings }),
+      ...survivalLines({ ...survives, warnings: sites ? [] : warnings }),
       "",
       ...siteLines(planned.sites),
       ...privateLines(planned),
