@@ -32,6 +32,8 @@ export interface ApplyOptions {
   readonly dryRun?: boolean;
   /** Goes on even if a working site would be left without a healthy cluster. */
   readonly force?: boolean;
+  /** Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version. */
+  readonly allow?: string[];
 }
 
 export interface RollbackOptions extends ApplyOptions {
@@ -82,11 +84,13 @@ export interface SiteMethods {
 
 export function siteMethods(call: Client["call"], callPatiently: Client["call"]): SiteMethods {
   return {
-    applySites: (declaration, { dryRun, force } = {}) =>
-      callPatiently(({ api }) => api.sites.apply.$post({ header: {}, json: { declaration, dry_run: dryRun, force } })),
-    rollBackSites: ({ namespace, version, dryRun, force } = {}) =>
+    applySites: (declaration, { dryRun, force, allow } = {}) =>
       callPatiently(({ api }) =>
-        api.sites.rollback.$post({ header: {}, json: { namespace, version, dry_run: dryRun, force } }),
+        api.sites.apply.$post({ header: {}, json: { declaration, dry_run: dryRun, force, allow } }),
+      ),
+    rollBackSites: ({ namespace, version, dryRun, force, allow } = {}) =>
+      callPatiently(({ api }) =>
+        api.sites.rollback.$post({ header: {}, json: { namespace, version, dry_run: dryRun, force, allow } }),
       ),
     exportSites: (namespace) => call(({ api }) => api.sites.export.$get({ query: { namespace } })),
     sites: (namespace) => call(({ api }) => api.sites.$get({ query: { namespace } })),

@@ -17,7 +17,11 @@ export const UNCONFIRMED = "has no hub that can check it";
 export const UNREGISTERED = "is not registered";
 
 /** In the order of preference, which is by priority, then as in the sites file, and then by id. */
-export function candidatesOf(catalog: CatalogView, namespace: string, service: DeclaredService): Candidate[] {
+export function candidatesOf(
+  catalog: Pick<CatalogView, "clustersOffering">,
+  namespace: string,
+  service: DeclaredService,
+): Candidate[] {
   const views = new Map(clustersServing(catalog, namespace, service.name).map((view) => [view.record.clusterId, view]));
   const declared = new Map(service.clusters.map((cluster) => [cluster.id, cluster]));
   return [...new Set([...declared.keys(), ...[...views.keys()].sort()])]

@@ -2,7 +2,7 @@
 import { type Backoff, delayOf } from "../common/backoff.ts";
 import type { Millis } from "../common/types.ts";
 import { type FailoverOptions, PROMOTION_TIMEOUT_MS } from "../sites/declaration.ts";
-import { type Candidate, faultIn, standbyOf, UNCONFIRMED } from "./candidates.ts";
+import { type Candidate, faultIn, standbyOf, UNCONFIRMED, UNREGISTERED } from "./candidates.ts";
 import {
   attempted,
   begun,
@@ -57,6 +57,8 @@ function watch(decision: Decision, active: string, situation: Situation): Step {
   if (decision.lease_ms < timing.leaseMs) return { ...decision, lease_ms: timing.leaseMs };
   const [fault, to] = [faultIn(candidates, active), standbyOf(candidates, active)];
   if (fault === null || to === null || options.automatic_failover === false) return NEVER;
+  // The hubs register a declared cluster themselves, as after a rename. Its absence says nothing about the server.
+  if (fault === UNREGISTERED && candidates.some(({ id, isDeclared }) => id === active && isDeclared)) return NEVER;
   const afterMs = options.failover_after_ms ?? timing.adoptedWithinMs;
   const toleratedMs = fault === UNCONFIRMED ? Math.max(afterMs, timing.adoptedWithinMs) : afterMs;
   // The leases run out during the tolerated time, and not after it.

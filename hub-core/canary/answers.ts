@@ -1,7 +1,9 @@
 /** Describes a canary for the API, and in the sentences of notifications, the command line and the console. */
+
 import { isoTime } from "../common/iso-time.ts";
 import type { Millis } from "../common/types.ts";
 import type { Announcement } from "../notifications/index.ts";
+import type { Server } from "../sites/serving.ts";
 import type { Compared, Run } from "../wire/canary-records.ts";
 import { percentOf } from "./run.ts";
 import type { Wait } from "./verdict.ts";
@@ -33,7 +35,7 @@ export interface Progress {
   readonly endsAt: Millis | null;
 }
 
-export function canaryOf(run: Run, { compared, waiting, endsAt }: Progress): Canary {
+export function canaryOf(run: Run, { compared, waiting, endsAt }: Progress, servers: readonly Server[]): Canary {
   return {
     namespace: run.namespace,
     service: run.service,
@@ -51,7 +53,7 @@ export function canaryOf(run: Run, { compared, waiting, endsAt }: Progress): Can
     waiting,
     stopped_by: run.cause,
     compared,
-    summary: summaryOf(run, compared, waiting),
+    summary: exceptionOf(run, compared, servers) ?? summaryOf(run, compared, waiting),
   };
 }
 
@@ -67,6 +69,16 @@ export function announcementOf(run: Run, compared: Compared): Announcement {
     impact: `Clients have returned to the old version, and version ${version} gets none until you start a canary again.`,
     path: "/console/",
   };
+}
+
+/** Returns null if the clients of an ended run are where it has sent them. */
+function exceptionOf(run: Run, compared: Compared, servers: readonly Server[]): string | null {
+  const serving = servers.filter(({ serves }) => serves);
+  if (run.state === "stopped" && serving.some(({ hold }) => hold === "stopped"))
+    return `${summaryOf(run, compared, null)} A stopped version gets the clients anyway, because no other can serve them.`;
+  if (run.state !== "promoted" || serving.every(({ canary }) => canary !== null)) return null;
+  const versions = new Set(serving.map(({ version }) => (version === null ? "clusters without a version" : version)));
+  return `Version ${run.version} of ${run.service} has passed its canary, but no healthy cluster has it. Clients get ${[...versions].sort().join(" and ")}.`;
 }
 
 function summaryOf(run: Run, compared: Compared, waiting: Wait | null): string {

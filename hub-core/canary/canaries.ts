@@ -3,7 +3,6 @@ import type { CatalogView } from "../common/catalog-view.ts";
 import { covers } from "../common/namespaces.ts";
 import type { Context } from "../common/outbox.ts";
 import { answered, type Reply } from "../common/problem.ts";
-import { clustersServing } from "../common/service-health.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Splits } from "../config/hub-config.ts";
 import type { Announcement } from "../notifications/index.ts";
@@ -14,7 +13,17 @@ import { type CanaryRecord, type RecordBody, recordKeys } from "../wire/catalog.
 import { announcementOf, type Canary, canaryOf } from "./answers.ts";
 import { addFindings, Comparison, NO_FINDINGS, type Observed } from "./comparison.ts";
 import { type CanaryAnswers, type CanaryRequest, runAfter, type ServiceName } from "./requests.ts";
-import { isDeployed, isSameRun, isSameStep, percentOf, sideOf, splitOf, supersedes } from "./run.ts";
+import {
+  isDeployed,
+  isSameRun,
+  isSameStep,
+  percentOf,
+  replacedBy,
+  serversUnder,
+  sideOf,
+  splitOf,
+  supersedes,
+} from "./run.ts";
 import { causeToStop, findingsIn, type Wait, waitOf } from "./verdict.ts";
 
 export interface CanariesOptions {
@@ -195,7 +204,9 @@ export class Canaries {
     const isLast = step >= run.steps.length - 1;
     this.#change(
       entry,
-      isLast ? { ...run, ...ended, step, state: "promoted" } : { ...run, step, changedAt: ctx.now },
+      isLast
+        ? { ...run, ...ended, step, state: "promoted", replaced: replacedBy(run, catalog) }
+        : { ...run, step, changedAt: ctx.now },
       ctx,
     );
   }
@@ -204,8 +215,9 @@ export class Canaries {
   #clearIfAlone(entry: Entry, ctx: Context): void {
     const { catalog, isSynced } = this.#o;
     const { run } = entry;
-    const clusters = clustersServing(catalog, run.namespace, run.service);
-    if (clusters.length === 0 || clusters.some((cluster) => sideOf(run, cluster) !== "new")) return;
+    const servers = serversUnder(run, catalog);
+    const sides = new Set(servers.map(({ canary }) => canary));
+    if (sides.size !== 1 || servers.some(({ hold }) => hold !== null)) return;
     // A hub that is away may hold a cluster of the old version, or may have stopped the canary.
     const isConfirmed = [...catalog.hubs()].every(({ hubId, state }) => {
       const copy = entry.copies.get(hubId);
@@ -294,6 +306,6 @@ export class Canaries {
     const { run, copies } = entry;
     const waiting = run.state === "running" ? (waitOf(run, copies, this.#o.catalog, this.#o.self) ?? NO_TRAFFIC) : null;
     const compared = run.result ?? findingsIn(run, copies).compared;
-    return canaryOf(run, { compared, waiting, endsAt: this.#stepEnd(entry) });
+    return canaryOf(run, { compared, waiting, endsAt: this.#stepEnd(entry) }, serversUnder(run, this.#o.catalog));
   }
 }

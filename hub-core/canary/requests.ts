@@ -11,7 +11,7 @@ import { isGone } from "../wire/catalog.ts";
 import { CANARIES_SINCE } from "../wire/versions.ts";
 import type { Canary } from "./answers.ts";
 import { restoredRun } from "./restore.ts";
-import { clustersOn, sideOf, versionAt } from "./run.ts";
+import { clustersOn, serversUnder, versionAt } from "./run.ts";
 
 export type ServiceName = Pick<Run, "namespace" | "service">;
 type Plan = Pick<Run, "version" | "steps" | "everyMs" | "minRequests" | "slowMs">;
@@ -90,7 +90,9 @@ function stop(request: Stop, situation: Situation): Reply<Run> {
   const { namespace, service, version } = request;
   const stopped = { state: "stopped", cause: "operator", changedAt: now, result: compared } as const;
   if (current && current.state !== "cleared" && current.version === (version ?? current.version))
-    return answered(current.state === "stopped" ? current : { ...current, ...stopped });
+    return answered(
+      current.state === "stopped" ? current : { ...current, ...stopped, barred: withHotfixes(current, catalog) },
+    );
   if (version === undefined)
     return unknown(request, " To take a version out of a split, name it: mpreg canary stop SERVICE --to VERSION.");
   const run = newRun({ ...request, ...DEFAULT_PLAN, version }, situation);
@@ -109,13 +111,21 @@ function restore({ saved }: Restore, { current, others }: Situation): Reply<Run>
   return refused(409, "too_many_canaries", `${others} services have a canary. Clear one, and repeat the restore.`);
 }
 
+/** A stop after the promotion returns all clients to the old version, so the versions that have followed stop too. */
+function withHotfixes(run: Run, catalog: CatalogView): readonly string[] {
+  const servers = run.state === "promoted" ? serversUnder(run, catalog) : [];
+  if (!servers.some(({ hold }) => hold === "replaced")) return run.barred;
+  const later = servers.flatMap(({ hold, canary, version }) => (hold || canary || version === null ? [] : [version]));
+  return [...new Set([...run.barred, ...later])].slice(0, MAX_BARRED);
+}
+
 function clear(request: Clear, { current, now }: Situation): Reply<Run> {
   if (!current) return unknown(request);
   if (current.state === "running") return isRunning(current);
   return answered(current.state === "cleared" ? current : { ...current, state: "cleared", changedAt: now });
 }
 
-function newRun(plan: ServiceName & Plan & Pick<Run, "id">, situation: Situation): Reply<Run> {
+function newRun(plan: (Start | Stop) & Plan, situation: Situation): Reply<Run> {
   const { namespace, service, id, version, steps, everyMs, minRequests, slowMs } = plan;
   const { current, others, catalog, isSingleActive, now } = situation;
   if (current?.state === "running") return isRunning(current);
@@ -128,18 +138,51 @@ function newRun(plan: ServiceName & Plan & Pick<Run, "id">, situation: Situation
     return refused(404, "service_unknown", `No cluster offers ${service} in the namespace ${namespace}.`, { service });
   if (others >= MAX_CANARIES)
     return refused(429, "too_many_canaries", `${MAX_CANARIES} services have a canary. Clear one that has ended.`);
-  // The new run replaces the split of the current one, which must not bring back the versions that have lost.
-  const winner = current?.state === "promoted" ? "new" : "old";
-  const losers = clusters.filter((each) => current && current.state !== "cleared" && sideOf(current, each) !== winner);
-  const lost = [...new Set(losers.map((each) => versionAt(each, service)))].filter((one) => !hasVersion(version, one));
-  const barred = lost.filter((one) => one !== null);
-  if (barred.length < lost.length || barred.length > MAX_BARRED) {
+  const lost = current && current.state !== "cleared" ? barredAfter(current, plan, catalog) : answered([]);
+  if (!lost.ok) return lost;
+  const barred = lost.value;
+  const number = (current?.number ?? 0) + 1;
+  const begun = {
+    startedAt: now,
+    state: "running",
+    step: 0,
+    changedAt: now,
+    cause: null,
+    result: null,
+    replaced: [],
+  } as const;
+  return answered({ namespace, service, number, id, version, barred, steps, everyMs, minRequests, slowMs, ...begun });
+}
+
+/** A new run replaces the split of the current one, which must not bring back the versions that have lost. */
+function barredAfter(
+  current: Run,
+  { kind, service, version }: (Start | Stop) & Plan,
+  catalog: CatalogView,
+): Reply<string[]> {
+  const servers = serversUnder(current, catalog);
+  const staying = servers.filter((each) => kind === "canary-start" || !hasVersion(version, each.version));
+  // After a rollback, the replaced version is the only one that can serve.
+  const isBack = staying.every(({ hold }) => hold !== null);
+  const losers = servers.filter(({ hold }) => hold === "stopped" || (hold === "replaced" && !isBack));
+  const isNamed = (one: string | null): boolean => hasVersion(version, one);
+  const lost = [...new Set(losers.map((each) => each.version))];
+  const covered = lost.find((one) => one !== version && isNamed(one));
+  if (covered && kind === "canary-start" && version !== current.version) {
+    const detail = `${version} includes version ${covered}, which the last canary of ${service} keeps without clients. Name the exact version that should get them.`;
+    return refused(409, "canary_conflict", detail);
+  }
+  const present = lost.filter((one) => !isNamed(one));
+  if (present.includes(null) || present.length > MAX_BARRED) {
     const detail = `The last canary of ${service} keeps clients from clusters that have no version, or more than ${MAX_BARRED} versions. Remove those clusters, or run mpreg canary clear ${service}.`;
     return refused(409, "canary_conflict", detail);
   }
-  const number = (current?.number ?? 0) + 1;
-  const begun = { startedAt: now, state: "running", step: 0, changedAt: now, cause: null, result: null } as const;
-  return answered({ namespace, service, number, id, version, barred, steps, everyMs, minRequests, slowMs, ...begun });
+  // A version without a cluster may return, as when its agent restarts.
+  const earlier = [...(current.state === "stopped" ? [current.version] : current.replaced), ...current.barred];
+  const absent = earlier.filter(
+    (one) => !isNamed(one) && !hasVersion(one, version) && !servers.some((each) => hasVersion(one, each.version)),
+  );
+  return answered([...new Set([...present.filter((one) => one !== null), ...absent])].slice(0, MAX_BARRED));
 }
 
 function isRunning({ service, version }: Run): Reply<never> {

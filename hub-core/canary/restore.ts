@@ -25,6 +25,7 @@ export const savedRunSchema: z.ZodType<Run> = z.object({
   changedAt: count,
   cause: z.enum(STOP_CAUSES).nullable(),
   result: z.object({ old: counts, new: counts }).nullable(),
+  replaced: z.array(name).max(MAX_BARRED),
 });
 
 /**

@@ -1,9 +1,11 @@
 /** A run is one canary of one service. This file orders the copies of a run, and turns the newest into a split. */
+
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import { clustersServing, isHealthy } from "../common/service-health.ts";
 import type { Arm } from "../config/hub-config.ts";
-import { hasVersion } from "../routing/index.ts";
-import { CANARY_STATES, type Compared, type Run } from "../wire/canary-records.ts";
+import { canaryKey, hasVersion, NO_VERSION } from "../routing/index.ts";
+import { type Server, serversOf } from "../sites/serving.ts";
+import { CANARY_STATES, type Compared, MAX_BARRED, type Run } from "../wire/canary-records.ts";
 
 /** A total order, so that hubs with the same copies agree. A stop supersedes every step, and also the promotion. */
 export function supersedes(a: Run, b: Run): boolean {
@@ -12,7 +14,8 @@ export function supersedes(a: Run, b: Run): boolean {
     CANARY_STATES.indexOf(a.state) - CANARY_STATES.indexOf(b.state) ||
     Number(a.id > b.id) - Number(a.id < b.id) ||
     a.step - b.step ||
-    b.changedAt - a.changedAt;
+    b.changedAt - a.changedAt ||
+    a.replaced.length - b.replaced.length;
   return order > 0;
 }
 
@@ -32,10 +35,24 @@ export function percentOf({ state, steps, step }: Run): number {
 /** Returns null for a cleared run, which has no effect. */
 export function splitOf(run: Run): Arm[] | null {
   if (run.state === "cleared") return null;
+  const replaced = run.state === "promoted" ? run.replaced : [];
   return [
     { version: run.version, tags: [], share: percentOf(run) / 100, canary: run.state },
     ...run.barred.map((version) => ({ version, tags: [], share: 0, canary: "stopped" as const })),
+    ...replaced.map((version) => ({ version, tags: [], share: 0, canary: "promoted" as const })),
   ];
+}
+
+/** The service's clusters under the split of the run. */
+export function serversUnder(run: Run, catalog: CatalogView): Server[] {
+  const splits = { [canaryKey(run)]: splitOf(run) ?? [] };
+  return serversOf({ catalog, splits, activeOf: () => undefined }, run.namespace, run.service);
+}
+
+/** The versions that a promotion replaces now. */
+export function replacedBy(run: Run, catalog: CatalogView): string[] {
+  const versions = new Set(clustersOn("old", run, catalog).map((each) => versionAt(each, run.service) ?? NO_VERSION));
+  return versions.size > MAX_BARRED ? [] : [...versions].sort();
 }
 
 export function versionAt({ record }: ClusterView, service: string): string | null {

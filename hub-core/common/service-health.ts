@@ -1,7 +1,11 @@
 /** Determines from the catalog which clusters can serve a service. */
 import type { CatalogView, ClusterView } from "./catalog-view.ts";
 
-export function clustersServing(catalog: CatalogView, namespace: string, service: string): ClusterView[] {
+export function clustersServing(
+  catalog: Pick<CatalogView, "clustersOffering">,
+  namespace: string,
+  service: string,
+): ClusterView[] {
   return [...catalog.clustersOffering(service)].filter(({ record }) => record.namespace === namespace);
 }
 

@@ -7,7 +7,7 @@ import { noFigures } from "../traffic/figures.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
 import type { Caller } from "./requests/requests.ts";
-import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
+import { Applier, answerOf, cluster, declaration, service } from "./sites/sites.test-helper.ts";
 
 const TWO: readonly WorldHub[] = [
   { id: "east", region: "east", tier: "global", parent: null },
@@ -233,6 +233,73 @@ test("CANARY-8: a stop lasts until it is cleared, and a promotion until every cl
   expect(lab.status()?.state).toBe("promoted");
   lab.register("2", "web-1");
   expect([lab.status("east"), (lab.world.hubs.get("west") as Hub).canaries.splits]).toEqual([undefined, {}]);
+});
+
+/** Version 2 has passed its canary. */
+function finished(): Lab {
+  const lab = new Lab();
+  lab.start();
+  lab.serve(12, ["west"]);
+  return lab;
+}
+
+test("CANARY-9: a hotfix gets the clients of the promoted version, also after a restart and in the next canary", () => {
+  const lab = finished();
+  lab.register("9f3c2ab", "web-2");
+  lab.world.kill("east");
+  lab.world.restart("west");
+  lab.world.run(40_000);
+  expect([lab.routed(), lab.routed("west", ["web-2"])]).toEqual(["20 web-2", "20 web-1"]);
+  expect(lab.status()?.summary).toContain("Clients get 9f3c2ab.");
+  expect(answerOf(lab.start("3")).barred_versions).toEqual(["1"]);
+  expect(lab.routed()).toBe("20 web-2");
+});
+
+test.each([undefined, "3"])("CANARY-9: a stop of %s after a hotfix returns all clients to the old version", (named) => {
+  const lab = finished();
+  lab.register("3", "web-2");
+  answerOf(lab.stop("west", named));
+  expect(lab.routed()).toBe("20 web-1");
+});
+
+test("CANARY-9: once only the replaced version is left, the next canary is compared with it", () => {
+  const lab = finished();
+  lab.register("1", "web-2");
+  expect(answerOf(lab.start("3")).barred_versions).toEqual([]);
+});
+
+test("CANARY-7: a stopped version returns neither through a range, nor because it was away when a canary started", () => {
+  const lab = new Lab();
+  lab.register("2.0.0", "web-2");
+  lab.stop("west", "2.0.0");
+  expect(() => answerOf(lab.start("^2"))).toThrow("includes version 2.0.0");
+  answerOf(lab.api.ask("west", { kind: "cluster-remove", clusterId: "web-2" }));
+  answerOf(lab.start("2.0.1"));
+  lab.register("2.0.0", "web-2");
+  expect(lab.routed()).toBe("20 web-1");
+});
+
+test("SITE-17: only a rollback to the replaced version alone brings it back without its cluster being named", () => {
+  const lab = new Lab();
+  const file = (...versions: string[]) =>
+    declaration([
+      service(
+        "web",
+        versions.map((version) => cluster(`web-${version}`, "west", { version })),
+      ),
+    ]);
+  const revived = (wanted: Parameters<Applier["plan"]>[1]) => answerOf(lab.api.plan("east", wanted)).revived;
+  lab.api.apply("east", file("1"));
+  lab.api.apply("east", file("1", "2"));
+  lab.start();
+  lab.serve(12, ["west"]);
+  const old = { cluster_id: "web-1", hold: "replaced" };
+  expect(revived(file("1", "3"))).toEqual([]);
+  expect(revived(file("1"))).toMatchObject([{ ...old, allowed: false }]);
+  expect(revived({ kind: "rollback" })).toMatchObject([{ ...old, allowed: true }]);
+  lab.api.apply("east", file("2"));
+  expect(lab.status()).toBeUndefined();
+  expect(revived({ kind: "rollback" })).toMatchObject([{ ...old, allowed: false }]);
 });
 
 test("an incident does not name a stopped version as the cluster that takes over", () => {

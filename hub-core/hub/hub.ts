@@ -392,6 +392,7 @@ export class Hub {
     followDecisions(this, ctx);
     this.declarations.review(ctx);
     this.active.review(ctx);
+    if (this.active.services.size > 0) this.incidents.decided(this.active.store.all);
     this.canaries.review(ctx);
     this.lossWatch.review(ctx);
     this.notifications.review(ctx);

@@ -166,7 +166,7 @@ test("INC-1, INC-6: the loss of the last cluster is announced as an outage, also
   lab.do("east", { kind: "cluster-drain", clusterId: "web-east" });
   lab.world.run(1_000);
   expect(lab.list().map(faultsOf)).toEqual([["cluster web-west", "service web"]]);
-  expect(lab.texts.at(-1)).toContain("Visitors of web get errors, because no healthy cluster is left.");
+  expect(lab.texts.at(-1)).toContain("Visitors of web get errors, because no healthy cluster is left to serve them.");
   lab.do("east", { kind: "cluster-undrain", clusterId: "web-east" });
   lab.world.run(1_000);
   lab.dead.add("web-east");

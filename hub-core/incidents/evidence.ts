@@ -1,12 +1,14 @@
 /** Collects what an incident records besides its faults: the affected services, prior changes and sample decisions. */
+
 import type { ActiveService } from "../active/answers.ts";
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import { cutToBytes } from "../common/cut-to-bytes.ts";
-import { clustersServing, isHealthy } from "../common/service-health.ts";
+import { clustersServing } from "../common/service-health.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Splits } from "../config/hub-config.ts";
 import type { MadeDecision } from "../replay/index.ts";
-import { isStopped, onItsSide } from "../routing/index.ts";
+import { onItsSide } from "../routing/index.ts";
+import { type ServingState, serversOf } from "../sites/serving.ts";
 import type { AuditRecord } from "../wire/audit-records.ts";
 import { type AffectedService, DETAIL_BYTES, type Fault, type PriorChange } from "../wire/incident-records.ts";
 
@@ -59,17 +61,25 @@ export function servicesOf(faults: readonly Fault[], catalog: CatalogView): Serv
   ];
 }
 
+/** A change of the active cluster counts as done unless its promotion fails, because requests wait for it. */
+export function servingIn({ catalog, splits, active }: Sources): ServingState {
+  const activeOf: ServingState["activeOf"] = (namespace, service) => {
+    const { change, cluster_id } = active(namespace, service) ?? {};
+    return change?.error === null ? change.to : cluster_id;
+  };
+  return { catalog, splits: splits(), activeOf };
+}
+
 export function withRemaining(
   { namespace, name }: Service,
   faults: readonly Fault[],
   sources: Sources,
 ): AffectedService {
-  const active = sources.active(namespace, name);
-  const remaining = clustersServing(sources.catalog, namespace, name)
-    .filter((cluster) => isHealthy(cluster, name) && !isTouched(cluster, faults))
-    .filter((cluster) => !isStopped(sources.splits(), cluster, name))
-    .map(({ record }) => record.clusterId)
-    .filter((id) => !active || active.automatic_failover || id === active.cluster_id);
+  const isAutomatic = sources.active(namespace, name)?.automatic_failover;
+  const remaining = serversOf(servingIn(sources), namespace, name)
+    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, faults))
+    .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
+    .map(({ id }) => id);
   return { namespace, name, remaining: remaining.sort().slice(0, 3) };
 }
 

@@ -1,8 +1,10 @@
 /** Derives the current faults from the catalog and the hubs' alarms. Hubs with equal records find equal faults. */
+
 import type { CatalogView, ClusterView, HubView } from "../common/catalog-view.ts";
 import { cutToBytes } from "../common/cut-to-bytes.ts";
 import { clustersServing, isHealthy } from "../common/service-health.ts";
 import { type DurationMs, type HubId, type HubIdentity, type Millis, TIERS } from "../common/types.ts";
+import { isServed, type ServingState, serversOf } from "../sites/serving.ts";
 import { type ClusterRecord, isGone } from "../wire/catalog.ts";
 import {
   type Alarms,
@@ -25,6 +27,7 @@ export interface Scene {
   readonly startedAt: Millis;
   readonly now: Millis;
   readonly catalog: CatalogView;
+  readonly serving: ServingState;
   readonly alarms: ReadonlyMap<HubId, Alarms>;
   isSettled(alarm: ErrorAlarm): boolean;
 }
@@ -147,15 +150,16 @@ function failedCluster(cluster: ClusterView, { catalog, now }: Scene): Found {
   };
 }
 
-function* downServices(troubled: readonly ClusterView[], { catalog, now }: Scene): Iterable<Found> {
+function* downServices(troubled: readonly ClusterView[], { catalog, serving, now }: Scene): Iterable<Found> {
   const visited = new Set<string>();
   for (const { record } of troubled) {
     for (const { name } of record.services) {
       const { namespace } = record;
       if (visited.has(`${namespace}/${name}`)) continue;
       visited.add(`${namespace}/${name}`);
-      const clusters = clustersServing(catalog, namespace, name);
-      if (clusters.some((cluster) => isHealthy(cluster, name))) continue;
+      const servers = serversOf(serving, namespace, name);
+      if (isServed(servers)) continue;
+      const clusters = servers.map(({ cluster }) => cluster);
       const since = Math.max(...clusters.map((cluster) => cluster.record.stateSince));
       const failing = clusters.filter((cluster) => isTroubled(cluster.record));
       const last = failing.reduce((a, b) => (b.record.stateSince > a.record.stateSince ? b : a));

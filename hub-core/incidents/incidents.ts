@@ -12,7 +12,7 @@ import { INCIDENTS_SINCE } from "../wire/versions.ts";
 import { announcementsOf } from "./announcements.ts";
 import { answerIncidents, type IncidentRequest } from "./answers.ts";
 import { type Counted, ErrorRates } from "./error-rates.ts";
-import type { Sources } from "./evidence.ts";
+import { type Sources, servingIn } from "./evidence.ts";
 import { isTroubled } from "./faults.ts";
 import { Ledger, type LedgerStore } from "./ledger.ts";
 import { Recorder, type Revision } from "./recorder.ts";
@@ -51,6 +51,7 @@ export class Incidents {
   readonly #recorder: Recorder;
   /** The incidents that were open at the last review. */
   #open: readonly string[] = [];
+  #decisions: unknown;
   #isStale = true;
   #nextReviewAt: Millis = 0;
 
@@ -78,6 +79,12 @@ export class Incidents {
 
   noticed(notice: Notice): void {
     this.#isStale ||= this.#mayChangeFaults(notice);
+  }
+
+  /** A change of an active cluster can begin or end an outage without any new record. */
+  decided(decisions: ReadonlyMap<string, unknown>): void {
+    this.#isStale ||= decisions !== this.#decisions && this.#ledger.hasOpen;
+    this.#decisions = decisions;
   }
 
   counted(rows: readonly Counted[], now: Millis): void {
@@ -116,7 +123,15 @@ export class Incidents {
     const recorders = bySeniority(catalog.hubs(), INCIDENTS_SINCE);
     const isRecorder = recorders[0]?.hubId === self.hubId;
     if (!isRecorder) this.#recorder.rest();
-    const scene = { self, startedAt, now, catalog, alarms: this.#ledger.alarms, isSettled };
+    const scene = {
+      self,
+      startedAt,
+      now,
+      catalog,
+      serving: servingIn(sources),
+      alarms: this.#ledger.alarms,
+      isSettled,
+    };
     const revisions = isRecorder ? this.#recorder.review(scene, ctx) : [];
     this.#tallies.review(ctx);
     for (const revision of revisions) this.#announce(revision, ctx);

@@ -63,7 +63,7 @@ export function impactOf({ faults, services, endedAt }: Report, tally: readonly 
     faults.filter((fault) => fault.kind === kind && !fault.end).map(({ name }) => name);
   const names = (list: readonly AffectedService[]): string => listed(list.map(({ name }) => name));
   if (current("service").length > 0)
-    return `Visitors of ${listed(current("service"))} get errors, because no healthy cluster is left.`;
+    return `Visitors of ${listed(current("service"))} get errors, because no healthy cluster is left to serve them.`;
   if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
   const stranded = services.filter(({ remaining }) => remaining.length === 0);
   if (stranded.length > 0)

@@ -1,4 +1,5 @@
 /** Defaults for the region and coordinates of a cluster whose registration omits them. */
+import { greatCircleKm } from "../common/great-circle.ts";
 import type { Coordinates, HubIdentity, RegionId } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import type { ClusterRecord } from "../wire/catalog.ts";
@@ -26,15 +27,20 @@ export function placeOf(
   former: ClusterRecord | undefined,
   around: Surroundings,
 ): ClusterPlace {
-  if (coordinates) return { region: named ?? nearestRegion(coordinates, around), coordinates };
+  if (coordinates) return { region: named ?? regionAt(coordinates, former, around), coordinates };
   const region = named ?? former?.region ?? around.self.region;
   return { region, coordinates: centreOf(region, around) };
 }
 
-function nearestRegion(coordinates: Coordinates, around: Surroundings): RegionId {
+/** A cluster that has not moved keeps its region, also when a nearer hub joins. */
+function regionAt(coordinates: Coordinates, former: ClusterRecord | undefined, around: Surroundings): RegionId {
   const { self, catalog } = around;
   const hubs = knownHubs(around).filter(({ region }) => !catalog.directory.isRemoved(region));
-  return nearestFirst(hubs, coordinates)[0]?.region ?? self.region;
+  const kmTo = (other: { readonly coordinates: Coordinates }): number =>
+    Math.round(greatCircleKm(other.coordinates, coordinates));
+  if (former && kmTo(former) <= 1 && hubs.some(({ region }) => region === former.region)) return former.region;
+  // The tier only breaks ties, because it says which hub should do the work, and not where the cluster is.
+  return nearestFirst(hubs, coordinates).sort((a, b) => kmTo(a) - kmTo(b))[0]?.region ?? self.region;
 }
 
 /** Returns the coordinates of the region's regional hub. */

@@ -102,12 +102,15 @@ export class DeclaredClusters {
   }
 
   /**
-   * False while a live hub knows a newer declaration, or a declared cluster is about to appear. A cluster that stays
+   * False while a live hub knows a newer declaration, or a declared cluster is about to appear or go. One that stays
    * missing counts too if a hub has failed, because that hub may have it, and it may well be serving.
    */
   isComplete(now: Millis): boolean {
     const { catalog } = this.#o;
     if (!this.#isSynced || this.#isBehind(({ state }) => state === "alive") || this.#awaitsClusters(now)) return false;
+    // New rules must not meet a standby that their declaration has removed.
+    if (now < this.#changedAt + 2 * SPREAD_MS && [...this.#open.keys()].some((id) => !this.#wanted.has(id)))
+      return false;
     const isMissing = [...this.#open.keys()].some((id) => !catalog.cluster(id));
     return !isMissing || ![...catalog.hubs()].some(({ state }) => state === "failed");
   }

@@ -226,8 +226,8 @@ function limitedKindOf(rumor: Rumor | undefined): RecordBody["kind"] | null {
  */
 function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
   const { body } = rumor;
-  const version =
-    body.kind === "cluster" || body.kind === "audit" ? versionFor(body) : Math.max(SECOND_VERSION, sinceOf(body));
+  const hasNewerFields = body.kind === "cluster" || body.kind === "audit" || body.kind === "canary";
+  const version = hasNewerFields ? versionFor(body) : Math.max(SECOND_VERSION, sinceOf(body));
   if (version > SECOND_VERSION) return { bytes: storedBytes(rumor, version - 1), newest: storedBytes(rumor, version) };
   const bytes = storedBytes(rumor, STORED_VERSION);
   return STORED_TWICE.has(body.kind) ? { bytes, newest: storedBytes(rumor, version) } : { bytes };

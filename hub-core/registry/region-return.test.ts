@@ -59,6 +59,19 @@ test.each([
   expect(clusterSeenBy(world, "g")).toEqual({ owner: "r3-l2", region: "r3" });
 });
 
+test("REG-80: a cluster keeps its region beside a nearer hub, until it moves", () => {
+  const world = new World({ hubs: planet(3, 2) });
+  world.run(100);
+  const regionAfter = (said: object) => {
+    world.register("r2-l1", "a", said);
+    world.run(100);
+    return clusterSeenBy(world, "g").region;
+  };
+  const moved = { ...coordinates, latitude: coordinates.latitude + 0.1 };
+  const registrations = [{ coordinates, region: "r2" }, { coordinates }, { coordinates: moved }];
+  expect(registrations.map(regionAfter)).toEqual(["r2", "r2", "r3"]);
+});
+
 test("REG-81: when the home hub stays away, another hub of the region takes the cluster after a while", () => {
   const world = new World({ hubs: planet(3, 2) });
   world.run(100);

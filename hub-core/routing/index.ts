@@ -15,16 +15,21 @@ export {
   STRATEGIES,
 } from "./question.ts";
 export { type RouteAnswer, Router, type RoutingAnswers, type Share } from "./router.ts";
-export { tierOf } from "./score.ts";
+export { isEligible } from "./rules.ts";
+export { rankOf, tierOf } from "./score.ts";
 export { SELECTED_BY } from "./selection.ts";
 export {
   armsOf,
   canaryKey,
+  fallbacksOf,
   hasRunningCanary,
   hasVersion,
   isOn,
+  isReplaced,
   isStopped,
+  NO_VERSION,
   onItsSide,
   partOf,
+  sidesOf,
 } from "./splits.ts";
 export type { RouteTarget } from "./targets.ts";

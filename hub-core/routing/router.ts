@@ -31,7 +31,7 @@ import { type Selection, selectionOf } from "./selection.ts";
 import { SharedOutcomes } from "./shared-outcomes.ts";
 import { sharesOf } from "./shares.ts";
 import type { SpillReason } from "./spill.ts";
-import { notStopped, type SplitAnswer, splitOf } from "./splits.ts";
+import { fallbacksOf, type SplitAnswer, splitOf } from "./splits.ts";
 import { hasOneTarget, type RouteTarget, targetOf } from "./targets.ts";
 
 /** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
@@ -216,9 +216,11 @@ export class Router {
   /** Ignores the split instead of failing if the client's side has no eligible cluster. A stopped version comes last. */
   #orOtherSide(asked: Basis | null, question: RouteQuestion, now: Millis): Basis | null {
     if (!question.side || asked?.ranking.best.length !== 0) return asked;
-    const side = notStopped(question.side.arms);
-    const others = side && this.#tables.basis({ ...question, side }, now);
-    return others && others.ranking.best.length > 0 ? others : this.#tables.basis({ ...question, side: null }, now);
+    for (const side of fallbacksOf(question.side.arms)) {
+      const others = this.#tables.basis({ ...question, side }, now);
+      if (others && others.ranking.best.length > 0) return others;
+    }
+    return this.#tables.basis({ ...question, side: null }, now);
   }
 
   /** Returns the same object for equal decisions where possible, and then freezes its `chosen`. */

@@ -88,12 +88,19 @@ export function constraintsKey(constraints: Constraints): string {
 }
 
 /** Evaluates the rules that depend only on the candidate's state and not on the request. */
-export function stateRule({ cluster, offered }: Candidate): Verdict {
+export function stateRule({ cluster, offered }: Pick<Candidate, "cluster" | "offered">): Verdict {
   const { state } = cluster.record;
   if (state === "critical" || !offered.healthy) return verdict("health");
   if (state === "draining") return verdict("drain");
   if (state === "maintenance") return MAINTENANCE;
   return isFull(cluster, offered) ? verdict("capacity") : ELIGIBLE;
+}
+
+/** True if the candidate's state lets it serve, at least while it has room. */
+export function isEligible(candidate: Pick<Candidate, "cluster" | "offered">, active: Constraints["active"]): boolean {
+  const rule = stateRule(candidate);
+  if (active !== undefined) return candidate.cluster.record.clusterId === active && rule !== HEALTH;
+  return rule === ELIGIBLE || (rule === verdict("capacity") && candidate.offered.capacity !== 0);
 }
 
 /** A service without a declared capacity is never full. */

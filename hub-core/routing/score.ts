@@ -92,6 +92,11 @@ export function tierOf(cluster: ClusterView): number {
   return Math.min(LAST_TIER, Math.max(0, Math.trunc(declared(cluster, "priority"))));
 }
 
+/** The part of the score that no distance outweighs. */
+export function rankOf(cluster: ClusterView): number {
+  return RANK_MS * tierOf(cluster) + (cluster.vouched ? 0 : UNVOUCHED_MS);
+}
+
 /** `cost`, `policy` and `tier` come from the cluster's metadata: `routing: {cost_ms?, policy_ms?, priority?}`. */
 export function fixedTerms(cluster: ClusterView, offered: OfferedService): FixedTerms {
   return {

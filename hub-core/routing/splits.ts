@@ -20,6 +20,10 @@ export interface Side {
 }
 
 const PARTS = 10_000;
+/** A smaller side of a split is a rounding error. */
+const LEAST_SHARE = 1e-9;
+/** Names the clusters without a version among those that a canary has replaced. */
+export const NO_VERSION = "(none)";
 
 /**
  * Hashes a client into a bucket from 0 to 9999, which is too coarse to identify it. Returns null for an anonymous
@@ -47,7 +51,7 @@ export function hasRunningCanary(splits: Splits): boolean {
 
 /** `wanted` is a range, or the exact name of a version that is no number, such as a commit's hash. */
 export function hasVersion(wanted: string, offered: string | null): boolean {
-  return wanted === offered || versionRange(wanted)?.(offered) === true;
+  return wanted === (offered ?? NO_VERSION) || versionRange(wanted)?.(offered) === true;
 }
 
 /** Assigns the client to a part of the service's traffic split, unless the request specifies a version or tags. */
@@ -74,8 +78,26 @@ export function isOn({ arms, arm }: Side, traits: Pick<Traits, "version" | "tags
   return found === (arm ?? -1);
 }
 
+/** The sides that have clients, with their shares. */
+export function sidesOf(arms: readonly Arm[]): { readonly side: Side; readonly share: number }[] {
+  const rest = { side: { arms, arm: null }, share: 1 - arms.reduce((sum, { share }) => sum + share, 0) };
+  const sides = arms.map(({ share }, arm) => ({ side: { arms, arm }, share }));
+  return [...sides, rest].filter(({ share }) => share >= LEAST_SHARE);
+}
+
+/** True for the arm of a version that a finished canary has left without clients. */
+export function isReplaced({ canary, share }: Arm): boolean {
+  return canary === "promoted" && share === 0;
+}
+
+/** The sides to try if a client's own has no eligible cluster. A hotfix comes before the version that was replaced. */
+export function fallbacksOf(arms: readonly Arm[]): Side[] {
+  const others = notStopped(arms);
+  return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), ...(others ? [others] : [])];
+}
+
 /** The side of all clusters that no canary has stopped, or null if none has. */
-export function notStopped(arms: readonly Arm[]): Side | null {
+function notStopped(arms: readonly Arm[]): Side | null {
   const stopped = arms.filter(({ canary }) => canary === "stopped");
   return stopped.length > 0 ? { arms: stopped, arm: null } : null;
 }

@@ -23,6 +23,18 @@ export interface Unserved {
   readonly reasons: readonly string[];
 }
 
+export const HOLDS = ["standby", "stopped", "replaced", "trial", "drained"] as const;
+
+/** A cluster that a decision keeps from clients, and that could get requests after the change. */
+export interface Revived {
+  readonly cluster_id: ClusterId;
+  readonly service: string;
+  readonly hold: (typeof HOLDS)[number];
+  readonly reason: string;
+  /** True if the operator has asked for it. Otherwise the change is refused. */
+  readonly allowed: boolean;
+}
+
 /** A new or changed cluster whose check failed when the edge tried it. */
 export interface Failing {
   readonly cluster_id: ClusterId;
@@ -39,6 +51,9 @@ export interface Applied {
   /** Null unless this is a dry run that is small enough to simulate. */
   readonly moves: Consequences["moves"] | null;
   readonly unserved: readonly Unserved[];
+  readonly revived: readonly Revived[];
+  /** The hosts that are served now, and would belong to no site. */
+  readonly dropped_hosts: readonly string[];
   readonly failing: readonly Failing[];
   /** The clusters that hubs had not yet registered, updated or removed when the call returned. */
   readonly pending: readonly ClusterId[];
@@ -80,6 +95,8 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
     readonly state: ClusterState;
     readonly reason: string;
     readonly healthy: boolean;
+    /** True if some visitors get this cluster first. */
+    readonly serving: boolean;
     readonly declared: boolean;
   }[];
   /** Set for a `single_active` service, which is down unless its active cluster is healthy and a quorum confirms it. */

@@ -2,9 +2,9 @@
 import { serviceKey } from "../active/lease.ts";
 import type { ClusterView } from "../common/catalog-view.ts";
 import { OVERFLOW_UP_TO } from "../common/fullness.ts";
-import { isHealthy } from "../common/service-health.ts";
 import type { ClusterId } from "../common/types.ts";
-import { armsOf, isStopped } from "../routing/index.ts";
+import { armsOf } from "../routing/index.ts";
+import { serversOf } from "../sites/serving.ts";
 import { CatalogCopy } from "./copy.ts";
 import { flow, hidesLoad, offerKey } from "./flow.ts";
 import { effortOf, MOST_EFFORT, Pace } from "./pace.ts";
@@ -84,9 +84,18 @@ export class Losses {
   /** Supposes that the traffic of `subject` meets `clusters`. Loads up to `threshold` are not reported. */
   *judge(subject: Subject, threshold = 1, clusters = subject.clusters): Generator<void, Verdict> {
     yield* this.#pace.did(READING * clusters.length);
-    const healthy = clusters.filter((cluster) => cluster.vouched && isHealthy(cluster, subject.service));
+    // A standby counts, because it can be promoted.
+    const state = {
+      catalog: { clustersOffering: () => clusters },
+      splits: this.#present.policy.splits,
+      activeOf: () => undefined,
+    };
+    const ready = serversOf(state, subject.namespace, subject.service).filter(
+      (one) => one.isHealthy && one.cluster.vouched,
+    );
+    const healthy = ready.map(({ cluster }) => cluster);
     // The router would fall back to a stopped version, but that version is known to be bad.
-    const serving = healthy.filter((cluster) => !isStopped(this.#present.policy.splits, cluster, subject.service));
+    const serving = ready.filter(({ hold }) => hold !== "stopped").map(({ cluster }) => cluster);
     const regions = Map.groupBy(serving, ({ record }) => record.region);
     const spare = regions.size > 1 ? 2 : Number(serving.length > 1);
     const losses: Loss[] = [

@@ -1,11 +1,13 @@
 /** The rules outside the catalog that decide where clients go: splits, and the active clusters of services. */
+
 import type { ActiveService } from "../active/answers.ts";
-import { serviceKey } from "../active/lease.ts";
+import { type ServiceName, serviceKey } from "../active/lease.ts";
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import { clustersServing, isHealthy } from "../common/service-health.ts";
 import type { ClusterId, Millis } from "../common/types.ts";
 import type { Splits } from "../config/index.ts";
-import { armsOf, type RouteQuestion, type Share, tierOf } from "../routing/index.ts";
+import { armsOf, type RouteQuestion, type Share, sidesOf, tierOf } from "../routing/index.ts";
+import { type Server, serversOf } from "../sites/serving.ts";
 import type { CatalogCopy } from "./copy.ts";
 import type { ClientGroup } from "./traffic.ts";
 
@@ -18,36 +20,36 @@ export interface Policy {
   readonly actives: ReadonlyMap<string, Active>;
 }
 
-/** A smaller side of a split is a rounding error. */
-const LEAST_SIDE = 1e-9;
-
 export function policyOf(splits: Splits, actives: readonly Active[]): Policy {
   return { splits, actives: new Map(actives.map((active) => [serviceKey(active), active])) };
 }
 
-/** The cluster that gets all requests once the hubs have reacted to the state of the catalog. */
-export function activeIn(view: CatalogView, active: Active): ClusterView | undefined {
+/** The clusters of a service, once the hubs have reacted to the state of the catalog. */
+export function serversIn(catalog: CatalogView, { splits, actives }: Policy, name: ServiceName): Server[] {
+  const active = actives.get(serviceKey(name));
+  return serversOf(
+    { catalog, splits, activeOf: () => active && activeIn(catalog, active) },
+    name.namespace,
+    name.service,
+  );
+}
+
+function activeIn(view: CatalogView, active: Active): ClusterId | null {
   const { namespace, service, cluster_id: clusterId, standby, automatic_failover: isAutomatic } = active;
-  const clusters = clustersServing(view, namespace, service);
-  const present = clusters.find(({ record }) => record.clusterId === clusterId);
-  const isReady = (cluster: ClusterView): boolean => cluster.vouched && isHealthy(cluster, service);
-  if (present && isReady(present)) return present;
+  const ready = clustersServing(view, namespace, service).filter((each) => each.vouched && isHealthy(each, service));
+  if (!isAutomatic || ready.some(({ record }) => record.clusterId === clusterId)) return clusterId;
   const isLater = ({ record }: ClusterView): number => Number(record.clusterId !== standby);
-  const [next] = (isAutomatic ? clusters.filter(isReady) : []).sort(
+  const [next] = ready.sort(
     (a, b) => isLater(a) - isLater(b) || tierOf(a) - tierOf(b) || (a.record.clusterId < b.record.clusterId ? -1 : 1),
   );
-  // Unless it has failed, the present cluster keeps answering until another one is active.
-  const hasFailed =
-    present?.record.state === "critical" || present?.record.services.some((s) => s.name === service && !s.healthy);
-  return next ?? (hasFailed ? undefined : present);
+  return next?.record.clusterId ?? clusterId;
 }
 
 /** Distributes a group of clients as the edges would. */
 export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, now: Millis): readonly Share[] {
   const { router } = view;
-  const active = policy.actives.get(serviceKey(group));
-  if (active) {
-    const record = activeIn(view, active)?.record;
+  if (policy.actives.has(serviceKey(group))) {
+    const record = serversIn(view, policy, group).find(({ serves }) => serves)?.cluster.record;
     if (!record) return [];
     const { model } = router;
     const client = model.client(group.position);
@@ -57,11 +59,9 @@ export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, 
   const question = questionOf(group);
   const arms = armsOf(policy.splits, group.namespace, group.service);
   if (!arms) return router.shares(question, now);
-  const rest = 1 - arms.reduce((sum, { share }) => sum + share, 0);
   const merged = new Map<ClusterId, Share>();
-  for (const [arm, size] of [...arms.map(({ share }, i) => [i, share] as const), [null, rest] as const]) {
-    if (size < LEAST_SIDE) continue;
-    for (const share of router.shares({ ...question, side: { arms, arm } }, now))
+  for (const { side, share: size } of sidesOf(arms)) {
+    for (const share of router.shares({ ...question, side }, now))
       merged.set(share.to, { ...share, part: (merged.get(share.to)?.part ?? 0) + size * share.part });
   }
   return [...merged.values()];

@@ -1,12 +1,11 @@
 /** Finds what makes a simulated change unsafe. A fault that exists before the change causes no warning. */
 import { serviceKey } from "../active/lease.ts";
 import type { CatalogView } from "../common/catalog-view.ts";
-import { clustersServing, isHealthy } from "../common/service-health.ts";
-import { armsOf, isOn, isStopped } from "../routing/index.ts";
+import { armsOf, isOn } from "../routing/index.ts";
 import { isGone } from "../wire/catalog.ts";
 import type { CatalogCopy } from "./copy.ts";
 import type { Flow } from "./flow.ts";
-import { activeIn, type Policy } from "./policy.ts";
+import { type Policy, serversIn } from "./policy.ts";
 import type { ClientGroup } from "./traffic.ts";
 import type { Change, Load } from "./what-if.ts";
 import { overloadText, percent, serviceName } from "./wording.ts";
@@ -60,10 +59,9 @@ function faultsOf(groups: readonly ClientGroup[], side: Side): Warning[] {
 }
 
 function stillActive(group: ClientGroup, { view, policy }: Side): Warning[] {
-  const active = policy.actives.get(serviceKey(group));
-  const cluster = active && activeIn(view, active);
-  if (!cluster || isHealthy(cluster, group.service)) return [];
-  const message = `${serviceName(group)}: ${cluster.record.clusterId} would be out of service and active, and get all requests until another cluster is promoted`;
+  const active = serversIn(view, policy, group).find(({ serves }) => serves);
+  if (!active || active.isHealthy) return [];
+  const message = `${serviceName(group)}: ${active.id} would be out of service and active, and get all requests until another cluster is promoted`;
   return [{ code: "still_active", message }];
 }
 
@@ -71,10 +69,11 @@ function splitFaults(group: ClientGroup, { view, policy }: Side): Warning[] {
   const { namespace, service } = group;
   const arms = armsOf(policy.splits, namespace, service) ?? [];
   if (arms.length === 0) return [];
-  const healthy = clustersServing(view, namespace, service).filter((cluster) => isHealthy(cluster, service));
-  const offers = healthy.flatMap(({ record }) => record.services.filter(({ name }) => name === service));
-  if (healthy.length > 0 && healthy.every((cluster) => isStopped(policy.splits, cluster, service))) {
-    const message = `${serviceName(group)}: all clients would get a version that a canary has stopped`;
+  const healthy = serversIn(view, policy, group).filter(({ isHealthy }) => isHealthy);
+  const offers = healthy.flatMap(({ cluster }) => cluster.record.services.filter(({ name }) => name === service));
+  const lastResort = healthy.find(({ serves, hold }) => serves && hold !== null);
+  if (lastResort) {
+    const message = `${serviceName(group)}: all clients would get a version that a canary has ${lastResort.hold}`;
     return [{ code: "stopped_version", message }];
   }
   return arms.flatMap(({ version, tags, share }, arm): Warning[] => {

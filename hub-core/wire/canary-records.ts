@@ -1,5 +1,6 @@
 /** The record in which a hub keeps its copy of a service's canary, and reports what its edges have counted. */
-import { bool, type Decoded, f64, list, nullable, oneOf, struct, text, uint, variant } from "./codec.ts";
+import { bool, type Decoded, f64, list, nullable, oneOf, since, struct, text, uint, variant } from "./codec.ts";
+import { REPLACED_SINCE } from "./versions.ts";
 
 /** Number of canary records in one hub's log. */
 export const CANARY_SLOTS = 128;
@@ -37,6 +38,8 @@ const run = struct({
   cause: nullable(oneOf(STOP_CAUSES)),
   /** The counts of the last step, once the run has ended. */
   result: nullable(compared),
+  /** The old versions at the promotion, unless they were too many. Any other version was deployed later. */
+  replaced: since(REPLACED_SINCE, list(name, MAX_BARRED), []),
 });
 
 /** One hub's observations during the step of its copy. */

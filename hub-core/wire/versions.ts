@@ -17,6 +17,7 @@
  * 10: Adds canaries and the active clusters of services.
  *    Adds the records `usage` and `standings`, from which hubs announce weak spots.
  * 11: Adds the role `agent` to audit records, and a cluster's `expiringToken`.
+ *    Adds the versions that a canary has `replaced`.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
@@ -38,6 +39,7 @@ export const NOTIFICATIONS_SINCE = 9;
 export const CANARIES_SINCE = 10;
 export const INCIDENTS_SINCE = 9;
 export const ACTIVE_SINCE = 10;
+export const REPLACED_SINCE = 11;
 
 export interface VersionRange {
   readonly oldest: number;

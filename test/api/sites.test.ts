@@ -43,6 +43,27 @@ test("SITE-6: a dry run shows the clients that would move and stores nothing, an
   expect(await send(edge, "/api/sites")).toMatchObject({ sites: [{ state: "up" }], services: [{ healthy: 2 }] });
 });
 
+test("SITE-17: force does not give a standby requests, allow does, and a rename moves nobody", async () => {
+  const named = (name: string, failover: "single_active" | "nearest") => ({
+    ...declaration([service(name, [a, b], { failover })]),
+    sites: [{ hosts: ["shop.test"], service: name, paths: [] }],
+  });
+  await apply(edge, named("web", "single_active"));
+  expect(await apply(edge, named("shop", "single_active"), { dry_run: true })).toMatchObject({
+    moves: [],
+    revived: [],
+  });
+  expect(await apply(edge, named("web", "nearest"), { force: true, allow: ["a"] })).toMatchObject({
+    status: 409,
+    code: "cluster_withheld",
+    detail: expect.stringContaining("--allow b"),
+  });
+  expect(await apply(edge, named("web", "nearest"), { allow: ["b"] })).toMatchObject({
+    version: 2,
+    revived: [{ cluster_id: "b", hold: "standby", allowed: true }],
+  });
+});
+
 test("SITE-5: Consul's API shows no declaration, and cannot replace a declared cluster", async () => {
   const body = JSON.stringify({ ID: "web-1", Name: "web", Address: "other.example", Port: 80 });
   const put = async (path: string) =>

@@ -182,7 +182,7 @@ export class ActiveClusters {
     });
     if (typeof step === "number") return step;
     progress.writeAt = NEVER;
-    if (progress.version === 0) this.#makeRoom(now);
+    if (progress.version === 0) this.#makeRoom(1, now);
     this.store.write(governed, step, progress.version, now, (_, later) => {
       progress.writeAt = later.now + AFTER_FAILED_WRITE_MS;
       this.#reviewed = [];
@@ -200,13 +200,15 @@ export class ActiveClusters {
     }
     if (progress.isAnnounced) return;
     progress.isAnnounced = true;
+    // An apply that renames a service adds a decision too.
+    if (progress.version > 0) this.#makeRoom(0, ctx.now);
     for (const event of announcementsOf(governed, decision, ctx.now)) this.#hub.notifications.announce(event, ctx);
   }
 
-  #makeRoom(now: Millis): void {
+  #makeRoom(needed: number, now: Millis): void {
     const { all } = this.store;
     const removed = [...all].filter(([key]) => !this.services.has(key)).sort(([, a], [, b]) => a.version - b.version);
-    for (const [key, { version }] of removed.slice(0, Math.max(0, all.size + 1 - MAX_DECISIONS)))
+    for (const [key, { version }] of removed.slice(0, Math.max(0, all.size + needed - MAX_DECISIONS)))
       this.store.delete(`${ACTIVE_PREFIX}${key}`, version, now);
   }
 }

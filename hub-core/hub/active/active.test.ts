@@ -196,12 +196,16 @@ test("ACTIVE-4: a failure counts after failover_after, and only with a healthy s
   expect(order(watch(6_000))).toEqual(["a@1", "none", "b@2"]);
 });
 
-test("an incident does not offer a standby that only an operator can promote", () => {
+test("INC-1: a dead active cluster is an outage until its standby is promoted", () => {
   start(ALONE, { automatic_failover: false });
   world.run(10_000);
   failing.add("a");
   world.run(20_000);
-  expect(messages().join()).toContain("no other cluster can take over");
+  const latest = () => answerOf(hubs.ask(at, { kind: "incident-list", limit: 1 })).incidents[0];
+  expect(latest()).toMatchObject({ severity: "critical", impact: expect.stringContaining("db get errors") });
+  promote("b");
+  world.run(6_000);
+  expect(latest()?.impact).toBe("Visitors of db can be served by b.");
 });
 
 test("ACTIVE-4: a drain moves the service, unless it ends during the wait", () => {

@@ -1,16 +1,22 @@
 /** Lists sites and their services, with the health that the catalog shows. */
 import type { ActiveService } from "../../active/answers.ts";
 import type { CatalogView } from "../../common/catalog-view.ts";
-import { clustersServing, isHealthy } from "../../common/service-health.ts";
+import type { Splits } from "../../config/hub-config.ts";
 import type { ListedService, SiteList, SiteState } from "../../sites/answers.ts";
 import type { Declaration, DeclaredService } from "../../sites/declaration.ts";
+import { isServed, serversOf } from "../../sites/serving.ts";
 
 type ActiveOf = (namespace: string, service: string) => ActiveService | undefined;
 
-export function listSites(declarations: readonly Declaration[], catalog: CatalogView, activeOf: ActiveOf): SiteList {
+export function listSites(
+  declarations: readonly Declaration[],
+  catalog: CatalogView,
+  splits: Splits,
+  activeOf: ActiveOf,
+): SiteList {
   const lists = declarations.map(({ namespace, sites, services }) => {
     const listed = new Map(
-      services.map((service) => [service.name, listService(service, namespace, catalog, activeOf)]),
+      services.map((service) => [service.name, listService(service, namespace, catalog, splits, activeOf)]),
     );
     const withStates = sites.map(({ hosts, service, paths }) => {
       const states = [service, ...paths.map((path) => path.service)].map((name) => listed.get(name)?.state);
@@ -27,19 +33,22 @@ function listService(
   service: DeclaredService,
   namespace: string,
   catalog: CatalogView,
+  splits: Splits,
   activeOf: ActiveOf,
 ): ListedService {
   const { name, affinity } = service;
-  const clusters = clustersServing(catalog, namespace, name)
-    .map((view) => {
-      const { clusterId, region, state, reason, declaredIn } = view.record;
-      return { cluster_id: clusterId, region, state, reason, healthy: isHealthy(view, name), declared: declaredIn > 0 };
+  const active = activeOf(namespace, name);
+  const leased = active?.lacks_quorum ? null : active?.cluster_id;
+  const servers = serversOf({ catalog, splits, activeOf: () => leased }, namespace, name);
+  const clusters = servers
+    .map(({ id, cluster, isHealthy, serves }) => {
+      const { region, state, reason, declaredIn } = cluster.record;
+      return { cluster_id: id, region, state, reason, healthy: isHealthy, serving: serves, declared: declaredIn > 0 };
     })
     .sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
   const healthy = clusters.filter((cluster) => cluster.healthy).length;
   const isWhole = healthy === clusters.length && service.clusters.every(({ id }) => catalog.cluster(id));
-  const active = activeOf(namespace, name);
-  const isServed = clusters.some((one) => one.healthy && (!active || one.cluster_id === active.cluster_id));
-  const state = !isServed || active?.lacks_quorum ? "down" : isWhole ? "up" : "degraded";
+  const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
+  const state = !isServed(servers) ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
 }

@@ -1,11 +1,13 @@
 /** Works out what an apply would do, and the transaction that does it. Nothing is written here. */
+
+import { ACTIVE_PREFIX } from "../../active/decision.ts";
+import { serviceKey } from "../../active/lease.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import { hash32 } from "../../common/random.ts";
-import { isHealthy } from "../../common/service-health.ts";
 import type { ClusterId, Millis } from "../../common/types.ts";
 import { definitionOf } from "../../registry/index.ts";
-import type { Change } from "../../sites/answers.ts";
+import type { Change, Revived, Unserved } from "../../sites/answers.ts";
 import { type Declaration, emptyDeclaration, singleActiveIn } from "../../sites/declaration.ts";
 import type { Active, Supposition } from "../../what-if/index.ts";
 import type { ClusterRecord } from "../../wire/catalog.ts";
@@ -16,7 +18,8 @@ import type { Caller } from "../requests/requests.ts";
 import { excess, hostConflict, idConflict, shortage, tooNew } from "./conflicts.ts";
 import { clustersOf } from "./declarations.ts";
 import { differenceOf } from "./difference.ts";
-import { isUntried, type Risk, risksOf } from "./risks.ts";
+import { isUntried } from "./outlook.ts";
+import { type Judgement, judge, type Risk } from "./risks.ts";
 import { withStoredSecrets } from "./secrets.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "./stored-form.ts";
 
@@ -33,6 +36,8 @@ export interface PlanRequest {
     /** Without a version, the one before the current one. */
     | { readonly kind: "rollback"; readonly version?: number | undefined }
     | ({ readonly kind: "restore" } & SavedDeclaration);
+  /** The clusters that may get requests although a decision has kept them from clients. */
+  readonly allow?: readonly ClusterId[] | undefined;
   /** The URLs of edges, in addition to the addresses of hubs. */
   readonly edges: readonly string[];
   /** Random. It is used if the namespace has none yet. */
@@ -44,7 +49,7 @@ export interface PlanRequest {
 export interface SitesWrite {
   readonly namespace: string;
   readonly version: number;
-  /** The write fails with 412 `prefix_changed` if any declaration has changed since this revision. */
+  /** The write fails with 412 `prefix_changed` if a declaration or an active cluster has changed since this revision. */
   readonly revision: number;
   readonly writes: readonly TransactionWrite[];
 }
@@ -54,6 +59,11 @@ export interface Plan {
   readonly version: number;
   readonly changes: readonly Change[];
   readonly risks: readonly Risk[];
+  /** The edge stores nothing unless all of these are allowed. */
+  readonly revived: readonly Revived[];
+  readonly droppedHosts: readonly string[];
+  /** Hosts that may be mistyped. They count as unserved if they have visitors. */
+  readonly typos: readonly Unserved[];
   /** The clusters with a check that no hub has run yet. */
   readonly newChecks: readonly ClusterRecord[];
   readonly supposition: Supposition;
@@ -68,7 +78,7 @@ const KEY_REUSED = refused(
   "This Idempotency-Key was already used for a different change. Use a new key for a new change.",
 );
 
-type PlanParts = Pick<Hub, "active" | "declarations" | "known" | "links" | "registry" | "self">;
+type PlanParts = Pick<Hub, "active" | "canaries" | "declarations" | "known" | "links" | "registry" | "self">;
 
 /** `keyValues` is this hub's replica of the global group, which must be confirmed as current. */
 export function planOf(
@@ -87,6 +97,9 @@ export function planOf(
     version,
     changes: [],
     risks: [],
+    revived: [],
+    droppedHosts: [],
+    typos: [],
     newChecks: [],
     supposition: suppositionOf([], [], hub),
     write: null,
@@ -101,40 +114,73 @@ export function planOf(
   const packed = pack(wanted);
   const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);
   if (refusal) return refusal;
-  const next = nextHead(hub, asked, { wanted, packed, head }, caller, now);
-  const records = clustersOf(wanted).map((cluster) => registry.declared.recordFor(cluster, 0, now));
+  const recordsOf = (declaration: Declaration): ClusterRecord[] =>
+    clustersOf(declaration).map((cluster) => registry.declared.recordFor(cluster, 0, now));
+  const records = recordsOf(wanted);
+  const judgement = judge({
+    present: { declaration: present, records: recordsOf(present) },
+    wanted: { declaration: wanted, records },
+    catalog,
+    splits: hub.canaries.splits,
+    remembered: head?.marks ?? [],
+    allow: asked.allow ?? [],
+    isRollback: asked.wanted.kind === "rollback",
+    decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),
+  });
+  const { risks, revived, droppedHosts, typos, remembered: marks } = judgement;
+  const next = { ...nextHead(hub, asked, { wanted, packed, head }, caller, now), ...(marks.length > 0 && { marks }) };
   return answered({
     version,
     changes,
-    risks: risksOf(present, wanted, records, catalog, (service) => healthyActiveOf(hub, namespace, service)),
+    risks,
+    revived,
+    droppedHosts,
+    typos,
     newChecks: records.filter((record) => record.healthCheck && isUntried(record, catalog)),
     supposition: {
-      ...suppositionOf(changes, records, hub),
-      singleActive: { namespace, services: activesOf(hub, wanted) },
+      ...suppositionOf(changes, underFormerNames(records, judgement), hub),
+      singleActive: { namespace, services: activesOf(hub, wanted, judgement) },
     },
     write: {
       namespace,
       version: next.versions[0].version,
       revision: keyValues.revision,
-      writes: writesOf(keyValues.secrets(), next, packed.parts, next.versions),
+      writes: [
+        ...writesOf(keyValues.secrets(), next, packed.parts, next.versions),
+        ...decisionWrites(hub, namespace, judgement, now),
+      ],
     },
   });
 }
 
-/** An active cluster that has already failed must not stand in the way of the apply that replaces it. */
-function healthyActiveOf({ active, registry }: PlanParts, namespace: string, service: string): ClusterId | null {
-  const { cluster_id } = active.store.of({ namespace, service }).decision;
-  const view = cluster_id === null ? undefined : registry.catalog.cluster(cluster_id);
-  return view && isHealthy(view, service) ? cluster_id : null;
+/** They are part of the apply's transaction, so that no hub ever knows a new name without its decision. */
+function decisionWrites(
+  { active }: PlanParts,
+  namespace: string,
+  { decisions }: Judgement,
+  now: Millis,
+): TransactionWrite[] {
+  return [...decisions].flatMap(([service, decision]): TransactionWrite[] => {
+    const [name, value] = [{ namespace, service }, JSON.stringify(decision)];
+    if (value === JSON.stringify(active.decisionOf(name, now))) return [];
+    return [{ kind: "put", key: `${ACTIVE_PREFIX}${serviceKey(name)}`, value, lease: null, newHolder: false }];
+  });
 }
 
-/** A service that has never had an active cluster gets the first of its candidates. */
-function activesOf({ active }: PlanParts, wanted: Declaration): Active[] {
-  return singleActiveIn(wanted).map((declared) => {
-    const governed = { namespace: wanted.namespace, service: declared.name, declared };
-    const known = active.describe(governed);
-    return known.epoch > 0 ? known : { ...known, cluster_id: active.candidatesOf(governed)[0]?.id ?? null };
-  });
+/** The traffic was counted under the present names, so a simulation must keep them. */
+function underFormerNames(records: readonly ClusterRecord[], { formerNames }: Judgement): ClusterRecord[] {
+  return records.map((record) => ({
+    ...record,
+    services: record.services.map((service) => ({ ...service, name: formerNames.get(service.name) ?? service.name })),
+  }));
+}
+
+function activesOf({ active }: PlanParts, wanted: Declaration, { actives, formerNames }: Judgement): Active[] {
+  return singleActiveIn(wanted).map((declared) => ({
+    ...active.describe({ namespace: wanted.namespace, service: declared.name, declared }),
+    service: formerNames.get(declared.name) ?? declared.name,
+    cluster_id: actives.get(declared.name) ?? null,
+  }));
 }
 
 function resolve(

@@ -1,4 +1,5 @@
 /** The requests about sites, and their answers. */
+import { ACTIVE_PREFIX } from "../../active/decision.ts";
 import { covers, type Namespaces } from "../../common/namespaces.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import type { SiteHosts } from "../../common/site-hosts.ts";
@@ -49,7 +50,7 @@ export interface SitesAnswers {
 
 type SitesParts = Pick<
   Hub,
-  "active" | "agreement" | "catchUp" | "declarations" | "known" | "links" | "now" | "registry" | "self"
+  "active" | "agreement" | "canaries" | "catchUp" | "declarations" | "known" | "links" | "now" | "registry" | "self"
 >;
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
@@ -66,7 +67,8 @@ export function askGlobalGroup(
 ): void {
   if (request.kind === "sites-write") {
     const { revision: since, writes, idempotencyKey } = request;
-    const conditions = [{ kind: "unchanged", prefix: SECRET_PREFIX, since } as const];
+    const prefixes = [SECRET_PREFIX, `${ACTIVE_PREFIX}${request.namespace}/`];
+    const conditions = prefixes.map((prefix) => ({ kind: "unchanged", prefix, since }) as const);
     const transaction = { kind: "state-transaction", group: GLOBAL_GROUP, conditions, writes, idempotencyKey } as const;
     return hub.agreement.writeSecrets(
       id,
@@ -98,7 +100,11 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   }
   if (request.kind === "sites-list") {
     const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
-    return answered(listSites(asked, registry.catalog, (namespace, service) => hub.active.of(namespace, service)));
+    return answered(
+      listSites(asked, registry.catalog, hub.canaries.splits, (namespace, service) =>
+        hub.active.of(namespace, service),
+      ),
+    );
   }
   const { namespace } = request;
   const { head, declaration = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};

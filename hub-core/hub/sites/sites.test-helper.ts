@@ -28,6 +28,8 @@ export function declaration(services: readonly DeclaredService[], namespace = "d
 export class Applier {
   readonly #world: HubWorld;
   #asked = 0;
+  /** The value of `--allow` in the following plans. */
+  allow: string[] = [];
 
   constructor(world: HubWorld) {
     this.#world = world;
@@ -57,7 +59,15 @@ export class Applier {
     const edges = ["https://api.mpreg.test:8443/api"];
     return this.ask(
       at,
-      { kind: "sites-plan", namespace, wanted: source, edges, cookieKey: `cookie key ${request}`, request },
+      {
+        kind: "sites-plan",
+        namespace,
+        wanted: source,
+        allow: this.allow,
+        edges,
+        cookieKey: `cookie key ${request}`,
+        request,
+      },
       caller,
     );
   }

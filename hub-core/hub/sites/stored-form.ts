@@ -3,7 +3,7 @@
  * compressed and cut into parts that fit into a key. One transaction writes a version together with the head.
  */
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
-import type { SiteVersion } from "../../sites/answers.ts";
+import type { Revived, SiteVersion } from "../../sites/answers.ts";
 import type { Declaration } from "../../sites/declaration.ts";
 import { SECRET_PREFIX, type SecretKeys } from "../../wire/key-values.ts";
 import type { TransactionWrite } from "../../wire/log.ts";
@@ -28,11 +28,23 @@ export interface StoredVersion extends SiteVersion {
   readonly packed_bytes: number;
 }
 
+/** The role that a decision has given to one endpoint of a cluster. */
+export interface Mark {
+  readonly address: string;
+  readonly id: string;
+  readonly service: string;
+  readonly version: string | null;
+  /** `renamed` only records that the id once stood for this address. */
+  readonly role: Revived["hold"] | "active" | "renamed";
+}
+
 /** A head is never deleted, so that the versions of a namespace only rise. */
 export interface Head {
   readonly namespace: string;
   readonly cookie_key: string;
   readonly versions: readonly [current: StoredVersion, ...earlier: StoredVersion[]];
+  /** The roles of endpoints that the current version no longer has. */
+  readonly marks?: readonly Mark[];
 }
 
 export interface Packed extends Pick<StoredVersion, "json_bytes" | "packed_bytes"> {

@@ -22,6 +22,7 @@ import { namespaceOption } from "./sites.ts";
 interface ChangeOptions extends TargetOptions {
   readonly dryRun?: boolean;
   readonly force?: boolean;
+  readonly allow?: string[];
 }
 
 interface RollbackOptions extends ChangeOptions {
@@ -35,7 +36,12 @@ function withChangeOptions(command: Command): Command {
   return withTarget(
     command
       .option("--dry-run", "change nothing; print the difference and the clients that would move")
-      .option("--force", "go on even if a working site would be left without a healthy cluster"),
+      .option("--force", "go on even if a working site would be left without a healthy cluster")
+      .option(
+        "--allow <clusters>",
+        "let these clusters get requests although they are standbys, are drained, or have a stopped or replaced version",
+        (typed: string, earlier: string[] = []) => [...earlier, ...typed.split(/[\s,]+/).filter(Boolean)],
+      ),
   );
 }
 
@@ -79,26 +85,37 @@ export async function declarationIn(file: string): Promise<Declaration> {
 export function applyDeclaration(
   target: Target,
   declaration: Declaration,
-  { dryRun, force }: Pick<ChangeOptions, "dryRun" | "force"> = {},
+  { dryRun, force, allow }: Pick<ChangeOptions, "dryRun" | "force" | "allow"> = {},
 ): Promise<Applied> {
-  const json = { declaration, dry_run: dryRun, force };
+  const json = { declaration, dry_run: dryRun, force, allow };
   return callOk(target, ({ api }) => api.sites.apply.$post({ header: {}, json }), SLOW);
 }
 
 async function rollBack(options: RollbackOptions): Promise<void> {
-  const json = { namespace: options.namespace, version: options.to, dry_run: options.dryRun, force: options.force };
+  const { namespace, to: version, dryRun, force, allow } = options;
+  const json = { namespace, version, dry_run: dryRun, force, allow };
   const target = await resolveTarget(options, "operator");
   report(await callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json }), SLOW), options);
 }
 
 function report(applied: Applied, { json, force = false }: ChangeOptions): void {
-  const { changes, unserved, failing, pending } = applied;
+  // An older edge reports neither revived clusters nor dropped hosts.
+  const { changes, unserved, failing, pending, revived = [], dropped_hosts: dropped = [] } = applied;
+  const unasked = revived.filter(({ allowed }) => !allowed).map(({ cluster_id }) => cluster_id);
+  const missing = [
+    ...(unserved.length > 0 && !force ? ["--force"] : []),
+    ...(unasked.length > 0 ? [`--allow ${unasked.join(",")}`] : []),
+  ];
   // A pipeline that checks a change with a dry run must learn that the change itself would fail.
-  const wouldBeRefused = applied.dry_run && unserved.length > 0 && !force;
+  const wouldBeRefused = applied.dry_run && missing.length > 0;
   if (wouldBeRefused) process.exitCode = EXIT.failed;
   const paragraphs = (): string[][] => [
     changes.flatMap(changeLines),
-    applied.dry_run && applied.changed ? [movesText(applied.moves)] : [],
+    applied.dry_run && applied.changed
+      ? movesLines(applied.moves, dropped.length + revived.length + unserved.length > 0)
+      : [],
+    dropped.map((host) => `warning: ${host} loses its working site, so its visitors get 404`),
+    revived.map(({ cluster_id, reason }) => `warning: ${cluster_id} can get requests, although ${visibleLine(reason)}`),
     changes.flatMap(failoverWarnings),
     failing.map(({ cluster_id, reason }) => `warning: ${cluster_id} fails its check: ${visibleLine(reason)}`),
     unserved.flatMap(({ service, hosts, reasons }) => [
@@ -106,7 +123,7 @@ function report(applied: Applied, { json, force = false }: ChangeOptions): void 
       ...reasons.map((reason) => `  ${visibleLine(reason)}`),
     ]),
     [
-      `${summary(applied)}${wouldBeRefused ? ". Without --force, this change would be refused" : ""}`,
+      `${summary(applied)}${wouldBeRefused ? `. Without ${missing.join(" and ")}, this change would be refused` : ""}`,
       ...(pending.length > 0 ? [`hubs are still updating these clusters: ${pending.join(", ")}`] : []),
     ],
   ];
@@ -132,9 +149,11 @@ function changeLines(change: Change): string[] {
   ];
 }
 
-function movesText(moves: Applied["moves"]): string {
-  if (moves === null) return "the clients that would move could not be simulated";
-  return moves.length === 0 ? "no clients would move" : movesTable(moves);
+/** The simulation follows the clients of each service, so it misses those whose host loses or changes its service. */
+function movesLines(moves: Applied["moves"], areHostsAffected: boolean): string[] {
+  if (moves === null) return ["the clients that would move could not be simulated"];
+  if (moves.length > 0) return [movesTable(moves)];
+  return areHostsAffected ? [] : ["no clients would move"];
 }
 
 function summary({ namespace, version, changed, dry_run, changes }: Applied): string {

@@ -1,8 +1,10 @@
 /** Carries out an apply: a hub plans it, the edge tries the new clusters, and one transaction stores it. */
+
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/common/types.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/hub/index.ts";
-import type { Applied, Unserved } from "../../../hub-core/sites/answers.ts";
+import type { Applied, Revived, Unserved } from "../../../hub-core/sites/answers.ts";
+import { startOf } from "../../../hub-core/traffic/figures.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
 import {
   agreementWithin,
@@ -18,9 +20,10 @@ import {
 import type { HubContext } from "../../pipeline/edge-env.ts";
 import { sleep } from "../../pipeline/timers.ts";
 import { simulate } from "../routing/simulation.ts";
+import { gatherParts } from "../traffic/index.ts";
 import { Trials } from "./trials.ts";
 
-export interface Intent extends Pick<PlanRequest, "namespace" | "wanted"> {
+export interface Intent extends Pick<PlanRequest, "namespace" | "wanted" | "allow"> {
   readonly dryRun: boolean;
   readonly force: boolean;
 }
@@ -30,6 +33,7 @@ const MAX_PLANS = 20;
 const STARTED_WITHIN_MS: DurationMs = 8_000;
 const REGISTERED_WITHIN_MS: DurationMs = 4_000;
 const POLL_MS: DurationMs = 50;
+const VISITED_WITHIN_MS: DurationMs = 3_600_000;
 const MAX_NAMED = 3;
 
 /** Applies here, or at the nearest edge that has a working hub of the global group. */
@@ -52,20 +56,24 @@ export async function apply(c: HubContext, intent: Intent): Promise<Reply<Applie
 
 /** `request` makes a repetition harmless, also after another apply. */
 export async function applyHere(c: HubContext, intent: Intent, request: string): Promise<Reply<Applied>> {
-  const { namespace, wanted, dryRun, force } = intent;
+  const { namespace, wanted, allow, dryRun, force } = intent;
   const { deployment } = c.env;
   const members = membersHere(c);
   const withinMs = agreementWithin(deployment.federation.settings.consensus);
   const edges = [c.req.url, ...deployment.regionUrls.values()];
   const cookieKey = btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(33))));
-  const question = { kind: "sites-plan", namespace, wanted, edges, cookieKey, request } as const;
+  const question = { kind: "sites-plan", namespace, wanted, allow, edges, cookieKey, request } as const;
   const trials = new Trials(c.env.privateNetworks);
   for (let plans = 1; plans <= MAX_PLANS; plans++) {
     const planned = await onceStarted(() => askInTurn(c, members, question, { withinMs, effect: "read" }));
     if (!planned.ok) return planned;
-    const { version, changes, risks, newChecks, write } = planned.value;
-    const unserved = wanted.kind === "restore" ? [] : await trials.unserved(risks);
+    const { version, changes, risks, typos, newChecks, write } = planned.value;
+    const broken = wanted.kind === "restore" ? [] : await trials.unserved(risks);
+    const unserved = wanted.kind === "restore" ? [] : [...broken, ...(await withVisitors(c, namespace, typos))];
     const failing = wanted.kind === "restore" ? [] : await trials.failing(newChecks);
+    const failed = risks.filter((risk) => broken.some(({ service }) => service === risk.service));
+    const revived = [...planned.value.revived, ...failed.flatMap(({ fallback }) => fallback)];
+    const unasked = revived.filter(({ allowed }) => !allowed);
     const found = {
       namespace,
       version,
@@ -74,13 +82,16 @@ export async function applyHere(c: HubContext, intent: Intent, request: string):
       changes,
       moves: null,
       unserved,
+      revived,
+      dropped_hosts: planned.value.droppedHosts,
       failing,
       pending: [],
     };
-    if (dryRun && wanted.kind === "restore") return answered(found);
+    if (dryRun && wanted.kind === "restore") return unasked.length > 0 ? withheld(unasked, intent) : answered(found);
     if (dryRun) return answered({ ...found, moves: await movesOf(c, planned.value) });
     if (write === null) return answered({ ...found, pending: await pendingAt(c, members, namespace, version) });
     if (unserved.length > 0 && !force) return unsafe(unserved);
+    if (unasked.length > 0) return withheld(unasked, intent);
     const idempotencyKey = crypto.randomUUID();
     const storing = { kind: "sites-write", action: wanted.kind, idempotencyKey, ...write } as const;
     const written = await askInTurn(c, members, storing, { withinMs, effect: "write", idempotencyKey: request });
@@ -114,6 +125,17 @@ async function onceStarted<T>(ask: () => Promise<Reply<T>>): Promise<Reply<T>> {
   }
 }
 
+/** Correcting a mistyped host looks like mistyping one, except that it had no visitors. */
+async function withVisitors(c: HubContext, namespace: string, typos: readonly Unserved[]): Promise<Unserved[]> {
+  const until = startOf("minute", Date.now() + 60_000);
+  const period = { namespace, since: until - VISITED_WITHIN_MS, until, step: "minute" } as const;
+  const found = typos.map(async (typo) => {
+    const traffic = await gatherParts(c, { ...period, site: typo.hosts[0] });
+    return traffic.ok && traffic.value.all.series.length > 0 ? [typo] : [];
+  });
+  return (await Promise.all(found)).flat();
+}
+
 async function movesOf(c: HubContext, { supposition, write }: Plan): Promise<Applied["moves"]> {
   if (write === null) return [];
   const consequences = await simulate(c, supposition);
@@ -136,11 +158,21 @@ async function pendingAt(
   }
 }
 
+function named(names: readonly string[], separator: string): string {
+  const more = names.length > MAX_NAMED ? [`and ${names.length - MAX_NAMED} more`] : [];
+  return [...names.slice(0, MAX_NAMED), ...more].join(separator);
+}
+
+/** `force` does not lift this, because it is often given for another reason. */
+function withheld(revived: readonly Revived[], { wanted }: Intent): Refusal {
+  const findings = revived.map(({ cluster_id, reason }) => `${cluster_id} could get requests, although ${reason}`);
+  const flag = `--allow ${revived.map(({ cluster_id }) => cluster_id).join(",")}`;
+  const remedy = wanted.kind === "restore" ? `first apply the backup's sites file with ${flag}` : `add ${flag}`;
+  const detail = `${named(findings, ". ")}. The sites were not changed. If you want exactly that, ${remedy}.`;
+  return refused(409, "cluster_withheld", detail, { revived });
+}
+
 function unsafe(unserved: readonly Unserved[]): Refusal {
-  const named = (names: readonly string[], separator: string): string =>
-    [...names.slice(0, MAX_NAMED), ...(names.length > MAX_NAMED ? [`and ${names.length - MAX_NAMED} more`] : [])].join(
-      separator,
-    );
   const findings = unserved.map(
     ({ service, hosts, reasons }) =>
       `${named(hosts, ", ")} would have no healthy cluster of the service ${service} (${named(reasons, "; ")})`,

@@ -68,18 +68,19 @@ const getVersions = createRoute({
 
 export const siteRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(postApply, async (c) => {
-    const { declaration, dry_run: dryRun, force } = c.req.valid("json");
+    const { declaration, dry_run: dryRun, force, allow } = c.req.valid("json");
     const reply = await apply(c, {
       namespace: declaration.namespace,
       wanted: { kind: "apply", declaration },
       dryRun,
       force,
+      allow,
     });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(postRollback, async (c) => {
-    const { namespace, version, dry_run: dryRun, force } = c.req.valid("json");
-    const reply = await apply(c, { namespace, wanted: { kind: "rollback", version }, dryRun, force });
+    const { namespace, version, dry_run: dryRun, force, allow } = c.req.valid("json");
+    const reply = await apply(c, { namespace, wanted: { kind: "rollback", version }, dryRun, force, allow });
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
   .openapi(getSites, async (c) => {

@@ -1,7 +1,7 @@
 /** The requests and answers of the routes under /api/sites. */
 import { z } from "@hono/zod-openapi";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
-import { SITE_STATES } from "../../../hub-core/sites/answers.ts";
+import { HOLDS, SITE_STATES } from "../../../hub-core/sites/answers.ts";
 import { declarationSchema } from "../../../hub-core/sites/declaration-schema.ts";
 import { idSchema } from "../../pipeline/http/index.ts";
 import { consequencesSchema } from "../routing/what-if.ts";
@@ -15,6 +15,10 @@ const options = {
     .boolean()
     .default(false)
     .openapi({ description: "Apply even if a working site would have no healthy cluster" }),
+  allow: z.array(idSchema).max(1_000).optional().openapi({
+    description:
+      "Clusters that may get requests although they are standbys, are drained, or have a stopped or replaced version",
+  }),
 };
 const namespace = idSchema.default(DEFAULT_NAMESPACE);
 
@@ -53,6 +57,22 @@ export const appliedSchema = z
     unserved: z
       .array(z.object({ service: z.string(), hosts: z.array(z.string()), reasons: z.array(z.string()) }))
       .openapi({ description: "The services that would leave a working site without a healthy cluster" }),
+    revived: z
+      .array(
+        z.object({
+          cluster_id: z.string(),
+          service: z.string(),
+          hold: z.enum(HOLDS),
+          reason: z.string(),
+          allowed: z.boolean(),
+        }),
+      )
+      .openapi({
+        description: "The clusters that were kept from clients, and could get requests. Each must be allowed",
+      }),
+    dropped_hosts: z
+      .array(z.string())
+      .openapi({ description: "The hosts that were served, and belong to no site afterwards" }),
     failing: z.array(z.object({ cluster_id: z.string(), reason: z.string() })).openapi({
       description: "The new or changed clusters that failed one check from the edge. It tries at most ten",
     }),
@@ -110,7 +130,13 @@ export const siteListSchema = z
         state,
         healthy: z.int(),
         clusters: z.array(
-          z.looseObject({ cluster_id: z.string(), reason: z.string(), healthy: z.boolean(), declared: z.boolean() }),
+          z.looseObject({
+            cluster_id: z.string(),
+            reason: z.string(),
+            healthy: z.boolean(),
+            serving: z.boolean(),
+            declared: z.boolean(),
+          }),
         ),
       }),
     ),

@@ -34,7 +34,7 @@ export class Trials {
   /** Returns the services of which no cluster passes. */
   async unserved(risks: readonly Risk[]): Promise<Unserved[]> {
     const found = await Promise.all(
-      risks.map(async ({ untried, reasons, ...risk }) => {
+      risks.map(async ({ untried, reasons, fallback: _, ...risk }) => {
         const problems = untried.map(async (record) => {
           const problem = await this.#problemOf(record);
           if (problem !== null) throw new Error(`${record.clusterId}: ${problem}`);
