@@ -1,63 +1,29 @@
 /** The description of a cluster. It is the same in the sites file, the agent's file and the file of `mpreg register`. */
-import { z } from "zod";
-import {
-  endpointUrlSchema,
-  idSchema,
-  offerFields,
-  prioritySchema,
-  strictCoordinatesSchema,
-} from "../common/input-schemas.ts";
+import type { z } from "zod";
 import type { DeclaredCluster } from "../sites/declaration.ts";
-import { checkOf, checkSchema } from "./check.ts";
+import { fileSchemaOf, fromFile } from "../sites/file-form.ts";
+import { CLUSTER } from "../sites/keys.ts";
 import { findPlace, suggestPlace } from "./places.ts";
 import type { Contradiction } from "./read-file.ts";
 import type { Path } from "./schema-walk.ts";
-import { seconds } from "./units.ts";
 
 const LEAST_DEREGISTER_S = 10;
 
-const endpoint = z.union(
-  [endpointUrlSchema, z.strictObject({ url: endpointUrlSchema, weight: offerFields.weight })],
-  "a URL, or a mapping of url, weight",
-);
+/** The keys that are read as they are written. The others need `clusterOf`. */
+type Direct = "id" | "place" | "coordinates" | "capacity" | "ttl" | "deregister_after" | "namespace" | "tunnel";
+type Shape = { [N in Direct]: (typeof CLUSTER)[N]["schema"] } & { check: z.ZodOptional<z.ZodUnknown> };
 
-export const clusterSchema = z.strictObject({
-  id: idSchema,
-  place: z.string().min(1).max(128).optional().describe("A city, an airport or a cloud region"),
-  coordinates: strictCoordinatesSchema.optional(),
-  region: idSchema.optional(),
-  endpoints: z.array(endpoint).min(1).max(16).describe("Where clients and the proxy reach the cluster"),
-  tunnel: z.boolean().optional().describe("The agent carries the cluster's traffic, so its endpoints can be private"),
-  check: checkSchema.optional().describe("The health check that hubs run"),
-  priority: prioritySchema.optional().describe("A cluster gets clients only if no lower number can take them"),
-  ...offerFields,
-  ttl: seconds(3, 86_400).optional().describe("Seconds without a heartbeat until the cluster is critical"),
-  deregister_after: seconds(0, 2_592_000)
-    .optional()
-    .describe("Seconds of downtime until the cluster is removed. 0 means never"),
-  namespace: idSchema.optional(),
-  jurisdiction: idSchema.optional(),
-});
+export const clusterSchema = fileSchemaOf(CLUSTER) as z.ZodObject<Shape, z.core.$strict>;
 export type WrittenCluster = z.output<typeof clusterSchema>;
 
 /** Leaves out `ttl`, `deregister_after`, `namespace` and `tunnel`, whose meaning depends on the file. */
 export function clusterOf(written: WrittenCluster): DeclaredCluster {
-  const {
-    endpoints,
-    check,
-    ttl: _ttl,
-    deregister_after: _after,
-    namespace: _namespace,
-    tunnel: _tunnel,
-    ...same
-  } = written;
-  const place = same.place === undefined ? undefined : findPlace(same.place);
-  return {
-    ...same,
-    ...(place && { coordinates: place.coordinates }),
-    endpoints: endpoints.map((each) => (typeof each === "string" ? { url: each } : each)),
-    ...(check !== undefined && { check: checkOf(check) }),
-  };
+  return withPosition(fromFile(CLUSTER, written));
+}
+
+export function withPosition(cluster: DeclaredCluster): DeclaredCluster {
+  const place = cluster.place === undefined ? undefined : findPlace(cluster.place);
+  return place ? { ...cluster, coordinates: place.coordinates } : cluster;
 }
 
 export function clusterContradictions(

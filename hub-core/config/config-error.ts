@@ -1,5 +1,6 @@
 /** One configuration error, with enough detail to fix it without reading the schema. */
-import type { Path } from "./schema-walk.ts";
+import { z } from "zod";
+import { type Path, schemaAt } from "./schema-walk.ts";
 
 export interface ConfigError {
   /** 1-based position in the file; null when the value came from the environment or a flag. */
@@ -44,14 +45,25 @@ export function isSecret(path: Path): boolean {
   return path.some((step) => typeof step === "string" && SECRET_KEY.test(step));
 }
 
+const SECRETS = z.registry<{ readonly isSecret: true }>();
+
+/** Returns a schema whose values no error shows, whatever the name of its key. */
+export function redacted(schema: z.ZodType): z.ZodType {
+  return schema.clone().register(SECRETS, { isSecret: true });
+}
+
+export function isRedacted(root: z.core.$ZodType, path: Path): boolean {
+  return isSecret(path) || path.some((_, i) => SECRETS.get(schemaAt(root, path.slice(0, i + 1)) ?? root));
+}
+
 export function isHeaderValue(path: Path): boolean {
   return path.at(-2) === "headers" || path.at(-2) === "request_headers";
 }
 
 /** Formats a value for an error message. Redacts secrets and truncates long values. */
-export function shown(value: unknown, path: Path): string {
+export function shown(value: unknown, root: z.core.$ZodType, path: Path): string {
   if (value === undefined) return "nothing";
-  if (isSecret(path)) return REDACTED;
+  if (isRedacted(root, path)) return REDACTED;
   if (Array.isArray(value)) return `a list of ${value.length}`;
   if (value !== null && typeof value === "object") return "a mapping";
   if (typeof value === "number" && !Number.isFinite(value)) return notFinite(value);

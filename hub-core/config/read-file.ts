@@ -59,7 +59,7 @@ export function readFile<S extends z.ZodType>(
     ...schemaErrors(schema, issues, input, origin).filter(({ path }) => !unusable.some((each) => each.path === path)),
     ...found.slice(0, MAX_ERRORS).map((wrong) =>
       located(origin, wrong.path, {
-        value: source.substituted.get(dotted(wrong.path)) ?? shown(valueAt(input, wrong.path), wrong.path),
+        value: source.substituted.get(dotted(wrong.path)) ?? shown(valueAt(input, wrong.path), schema, wrong.path),
         expected: wrong.expected,
         message: wrong.message,
         nearest: wrong.nearest?.(),

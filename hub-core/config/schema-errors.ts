@@ -93,7 +93,7 @@ function wrongValue(
   const expected = `${expectation(root, issue, path).replace(/^a (?=number$)/, `a ${finite}`)}${unitHint(root, path, actual)}`;
   const name = path.length === 0 ? "the file" : dotted(path);
   const written = origin.source.substituted.get(dotted(path));
-  const value = written || shown(actual, path);
+  const value = written || shown(actual, root, path);
   const nearest =
     issue.code === "invalid_value" && typeof actual === "string"
       ? nearestOf(actual, issue.values.map(String))

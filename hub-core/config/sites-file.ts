@@ -1,85 +1,24 @@
 /** The sites file, which declares the sites, services and clusters of one namespace. */
 
-import { z } from "zod";
-import { prefixSchema, requestHeadersSchema, siteHostSchema } from "../common/http-schemas.ts";
-import { idSchema } from "../common/input-schemas.ts";
-import { DEFAULT_NAMESPACE } from "../common/types.ts";
+import type { z } from "zod";
 import { declarationContradictions } from "../sites/contradictions.ts";
-import {
-  type Declaration,
-  type DeclaredService,
-  FAILOVERS,
-  LIMITS,
-  type Promotion,
-  SERVICE_DEFAULTS,
-} from "../sites/declaration.ts";
-import { pageContradictions, pageNameSchema } from "../sites/declaration-schema.ts";
-import { promotionFields } from "../sites/failover.ts";
-import { receiversSchema } from "../sites/receivers.ts";
-import { checkOf, checkSchema } from "./check.ts";
-import { clusterContradictions, clusterOf, clusterSchema, withoutTunnel } from "./cluster-description.ts";
+import type { Declaration } from "../sites/declaration.ts";
+import { pageContradictions } from "../sites/declaration-schema.ts";
+import { fileSchemaOf, fromFile } from "../sites/file-form.ts";
+import { TOP_LEVEL } from "../sites/keys.ts";
+import { clusterContradictions, type WrittenCluster, withoutTunnel, withPosition } from "./cluster-description.ts";
 import type { Parsed } from "./config-error.ts";
-import { literal } from "./literal-text.ts";
 import { type Contradiction, readFile } from "./read-file.ts";
-import { bytes, inMs, seconds } from "./units.ts";
 import type { Environment } from "./variables.ts";
 
-const path = z.strictObject({
-  prefix: prefixSchema.describe("The longest prefix wins, at a segment boundary"),
-  service: idSchema,
-  strip: z.boolean().optional().describe("Removes the prefix before the request is forwarded"),
-});
+/** The parts of a file that are examined as they are written. */
+interface Input {
+  readonly sites?: unknown;
+  readonly services?: readonly { name: string; check?: unknown; clusters?: readonly WrittenCluster[] }[];
+  readonly pages?: Declaration["pages"];
+}
 
-const site = z.strictObject({
-  hosts: z.array(siteHostSchema).min(1).max(LIMITS.hostsPerSite).describe("Such as shop.example or *.shop.example"),
-  service: idSchema.describe("Gets every request that no entry of paths matches"),
-  paths: z.array(path).max(LIMITS.pathsPerSite).optional(),
-  when_down: z
-    .strictObject({ page: pageNameSchema.describe("An HTML file, relative to this file") })
-    .optional()
-    .describe("Sent with 503 when no cluster can answer"),
-});
-
-const promotion = z.strictObject({
-  ...promotionFields,
-  timeout: seconds(1, LIMITS.promotionTimeoutMs / 1_000)
-    .optional()
-    .describe("The time limit of one attempt"),
-});
-
-const service = z.strictObject({
-  name: idSchema,
-  affinity: z.enum(["none", "cookie"]).optional().describe("With cookie, a visitor stays on one cluster"),
-  failover: z.enum(FAILOVERS).optional().describe("With single_active, all requests go to one cluster"),
-  failover_after: seconds(0, LIMITS.failoverAfterMs / 1_000)
-    .optional()
-    .describe("How long the active cluster may be out of service before a standby replaces it"),
-  automatic_failover: z.boolean().optional().describe("With false, only mpreg services promote changes the cluster"),
-  promotion: promotion.optional().describe("Must succeed before a standby gets requests"),
-  drain_time: seconds(0, LIMITS.drainTimeMs / 1_000)
-    .optional()
-    .describe("How long a draining cluster keeps its visitors"),
-  timeout: seconds(0.1, LIMITS.timeoutMs / 1_000)
-    .optional()
-    .describe("The time until a response must begin"),
-  max_request_size: bytes(1_024, LIMITS.requestBytes).optional(),
-  request_headers: requestHeadersSchema.optional().describe("Added to every request. The values are secrets"),
-  public: z.boolean().optional().describe("Whether /proxy adds request_headers too"),
-  check: checkSchema.optional().describe("Applies to each cluster below that has no check of its own"),
-  clusters: z.array(clusterSchema).max(LIMITS.clustersPerService).optional(),
-});
-
-export const sitesFileSchema = z.strictObject({
-  namespace: idSchema.optional(),
-  sites: z.array(site).max(LIMITS.sites).optional(),
-  services: z.array(service).max(LIMITS.services).optional(),
-  notifications: receiversSchema.optional().describe("The receivers of a message when an incident opens or ends"),
-  pages: z
-    .record(pageNameSchema, literal(z.string(), "without variables"))
-    .optional()
-    .describe("HTML by name, used instead of a file of that name"),
-});
-type Input = z.output<typeof sitesFileSchema>;
+export const sitesFileSchema = fileSchemaOf(TOP_LEVEL) as z.ZodType<Input>;
 
 export interface SitesFile {
   readonly declaration: Declaration;
@@ -102,7 +41,8 @@ export function parseSitesFile(text: string, env: Environment, readPage: (name: 
 }
 
 function declarationOf(input: Input, pageNamed: (name: string) => Page): Declaration {
-  const { namespace = DEFAULT_NAMESPACE, sites = [], services = [], pages = {}, notifications = [] } = input;
+  const declaration = fromFile(TOP_LEVEL, input);
+  const { sites, services, pages } = declaration;
   const used = new Set(sites.flatMap(({ when_down }) => when_down?.page ?? []));
   const htmlOf = (name: string): string => {
     if (Object.hasOwn(pages, name)) return pages[name] ?? "";
@@ -111,38 +51,10 @@ function declarationOf(input: Input, pageNamed: (name: string) => Page): Declara
     return page.ok ? page.text.replaceAll("\r\n", "\n") : "";
   };
   return {
-    namespace,
-    sites: sites.map(({ paths = [], ...same }) => ({
-      ...same,
-      paths: paths.map(({ prefix, service, strip = false }) => ({ prefix, service, strip })),
-    })),
-    services: services.map(serviceOf),
+    ...declaration,
+    services: services.map((service) => ({ ...service, clusters: service.clusters.map(withPosition) })),
     pages: Object.fromEntries([...used].map((name) => [name, htmlOf(name)])),
-    ...(notifications.length > 0 && { notifications }),
   };
-}
-
-function serviceOf(written: z.output<typeof service>): DeclaredService {
-  const { drain_time, timeout, max_request_size, failover, failover_after, check, clusters = [] } = written;
-  return {
-    name: written.name,
-    affinity: written.affinity ?? SERVICE_DEFAULTS.affinity,
-    drain_time_ms: drain_time === undefined ? SERVICE_DEFAULTS.drain_time_ms : inMs(drain_time),
-    timeout_ms: timeout === undefined ? SERVICE_DEFAULTS.timeout_ms : inMs(timeout),
-    max_request_bytes: max_request_size ?? SERVICE_DEFAULTS.max_request_bytes,
-    request_headers: written.request_headers ?? {},
-    public: written.public ?? SERVICE_DEFAULTS.public,
-    ...(failover === "single_active" && { failover }),
-    ...(failover_after !== undefined && { failover_after_ms: inMs(failover_after) }),
-    ...(written.automatic_failover !== undefined && { automatic_failover: written.automatic_failover }),
-    ...(written.promotion && { promotion: promotionOf(written.promotion) }),
-    ...(check !== undefined && { check: checkOf(check) }),
-    clusters: clusters.map(clusterOf),
-  };
-}
-
-function promotionOf({ timeout, ...same }: z.output<typeof promotion>): Promotion {
-  return { ...same, ...(timeout !== undefined && { timeout_ms: inMs(timeout) }) };
 }
 
 function contradictions(input: Input, pageNamed: (name: string) => Page): Contradiction[] {

@@ -2,7 +2,7 @@
 import { isMap, isPair, isScalar, isSeq, type Pair, type Scalar } from "yaml";
 import { z } from "zod";
 import { parseExactly } from "../common/exact-json.ts";
-import { dotted, isSecret, MAX_ERRORS, shown } from "./config-error.ts";
+import { dotted, isRedacted, isSecret, MAX_ERRORS, shown } from "./config-error.ts";
 import { fromText } from "./from-text.ts";
 import { literalKind } from "./literal-text.ts";
 import { bareSchema, type Path, schemaBelow } from "./schema-walk.ts";
@@ -35,7 +35,7 @@ export function valuesOf(
   env: Environment | null,
   schema: z.core.$ZodType,
 ): Values {
-  const walk = new Walk(structure, env);
+  const walk = new Walk(structure, env, schema);
   const value = walk.value(root, bareSchema(schema), []);
   return { value, holes: walk.holes, substituted: walk.substituted, earlier: walk.earlier };
 }
@@ -49,10 +49,12 @@ class Walk {
   readonly earlier = new Map<string, string>();
   readonly #structure: YamlStructure;
   readonly #env: Environment | null;
+  readonly #root: z.core.$ZodType;
 
-  constructor(structure: YamlStructure, env: Environment | null) {
+  constructor(structure: YamlStructure, env: Environment | null, root: z.core.$ZodType) {
     this.#structure = structure;
     this.#env = env;
+    this.#root = root;
   }
 
   value(written: unknown, schema: z.core.$ZodType | undefined, path: Path): unknown {
@@ -92,7 +94,8 @@ class Walk {
     const read = fromText(schema, path, text, isOutside);
     if (read.fault !== undefined) {
       const expected = "a value without that character";
-      this.#addHole({ path, offset: offsetOf(node), value: shown(text, path), expected, reason: read.fault });
+      const quoted = shown(text, this.#root, path);
+      this.#addHole({ path, offset: offsetOf(node), value: quoted, expected, reason: read.fault });
     } else if (schema && isSecret(path) && read.value !== undefined) this.#noteEarlier(value, read.value, path);
     return read.value;
   }
@@ -106,7 +109,8 @@ class Walk {
     for (const { written: value, expected, reason } of placeholder ? [placeholder, ...faults] : faults)
       this.#addHole({ path, offset: offsetOf(node), value, expected, reason });
     if (!this.#structure.count(node, 0, Math.max(0, text.length - written.length))) return "";
-    if (text !== written) this.substituted.set(dotted(path), isFreeText ? variablesOf(written) : written);
+    if (text !== written)
+      this.substituted.set(dotted(path), isRedacted(this.#root, path) ? variablesOf(written) : written);
     return text;
   }
 

@@ -9,8 +9,8 @@ import type { Declaration, Receiver, ServiceRules, Site } from "./declaration.ts
 
 export interface Change {
   readonly action: "add" | "change" | "remove";
-  readonly kind: "site" | "service" | "cluster" | "receiver";
-  /** A host, the name of a service or a receiver, or the id of a cluster. */
+  readonly kind: "namespace" | "site" | "service" | "cluster" | "receiver";
+  /** A host, the name of a namespace, a service or a receiver, or the id of a cluster. */
   readonly name: string;
   /** The values are text for people. Null means that the field is not set. */
   readonly fields: readonly { readonly field: string; readonly from: string | null; readonly to: string | null }[];

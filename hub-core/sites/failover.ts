@@ -1,15 +1,8 @@
-/** The options of a service with `failover: single_active`, as far as the sites file and the API share them. */
-import { z } from "zod";
+/** Checks that the options of a service with `failover: single_active` fit together. */
 import type { Contradiction } from "../config/read-file.ts";
 import type { Path } from "../config/schema-walk.ts";
 import type { DeclaredService } from "./declaration.ts";
-import { isSigningSecret, SIGNING_SECRET_EXPECTED, secretUrlSchema } from "./receivers.ts";
-
-export const promotionFields = {
-  type: z.enum(["webhook", "agent"]).describe("With agent, the new cluster's agent runs its promotion command"),
-  url: secretUrlSchema.optional().describe("The webhook's URL, which is a secret"),
-  secret: z.string().max(256).optional().describe("The webhook's signing secret"),
-};
+import { isSigningSecret, SIGNING_SECRET_EXPECTED } from "./receivers.ts";
 
 /** No message contains a URL or a secret. */
 export function failoverContradictions(service: DeclaredService, at: Path): Contradiction[] {

@@ -3,7 +3,9 @@ import type { DurationMs } from "../common/types.ts";
 import type { Splits } from "../config/index.ts";
 import type { SliceUpdate } from "../mirror/index.ts";
 import type { TrafficBatch } from "../traffic/batches.ts";
-import type { Declaration, ServiceRules, Site } from "./declaration.ts";
+import type { ServiceRules } from "./declaration.ts";
+import type { AtEdges } from "./key.ts";
+import type { SITE, TOP_LEVEL } from "./keys.ts";
 
 export const FEED_PATH = "/peer/sites";
 
@@ -18,15 +20,13 @@ export interface FeedRequest {
   readonly traffic?: TrafficBatch | undefined;
 }
 
-export interface SiteRules {
-  readonly namespace: string;
+export interface SiteRules extends AtEdges<typeof TOP_LEVEL> {
   /** Rises with every change of the namespace's declaration. */
   readonly version: number;
   /** Signs affinity cookies. It is made at the first `apply`, so that rotating other keys moves no visitor. */
   readonly cookie_key: string;
-  readonly sites: readonly Site[];
+  readonly sites: readonly AtEdges<typeof SITE>[];
   readonly services: readonly ServiceRules[];
-  readonly pages: Declaration["pages"];
 }
 
 /** The sections hold the clusters of every service that a site uses. */

@@ -1,8 +1,7 @@
-/** The receivers of a namespace's notifications. The sites file and the API have the same keys for them. */
+/** The URL and the secret that each type of receiver needs. */
 import { z } from "zod";
-import { idSchema } from "../common/input-schemas.ts";
 import type { Contradiction } from "../config/read-file.ts";
-import { KEPT_SECRET, LIMITS, RECEIVER_TYPES, type Receiver } from "./declaration.ts";
+import { KEPT_SECRET, type Receiver } from "./declaration.ts";
 
 /** Standard Webhooks asks for a key of at least 24 bytes, which are 32 characters of base64. */
 const SIGNING_SECRET = /^(whsec_)?([A-Za-z0-9+/]{4}){8,}([A-Za-z0-9+/]{2}(==)?|[A-Za-z0-9+/]{3}=?)?$/;
@@ -20,21 +19,6 @@ export const SIGNING_SECRET_EXPECTED =
 export function isSigningSecret(secret = ""): boolean {
   return secret === KEPT_SECRET || SIGNING_SECRET.test(secret);
 }
-
-export const receiversSchema = z
-  .array(
-    z.strictObject({
-      name: idSchema,
-      type: z.enum(RECEIVER_TYPES),
-      url: secretUrlSchema.optional().describe("A secret. Optional for pagerduty"),
-      secret: z
-        .string()
-        .max(256)
-        .optional()
-        .describe("The signing secret of a webhook, or PagerDuty's integration key"),
-    }),
-  )
-  .max(LIMITS.receivers);
 
 /** No message contains a URL or a secret. */
 export function receiverContradictions({ name, type, url, secret }: Receiver, index: number): Contradiction[] {

@@ -4,7 +4,7 @@ import { clusterFileSchema } from "../../hub-core/config/cluster-file.ts";
 import { federationFileSchema } from "../../hub-core/config/federation-file.ts";
 import { hotSettings } from "../../hub-core/config/hot-settings.ts";
 import { nodeFileSchema } from "../../hub-core/config/node-file.ts";
-import { bareSchema, schemaAt, schemaBelow } from "../../hub-core/config/schema-walk.ts";
+import { bareSchema, knownKeys, schemaAt } from "../../hub-core/config/schema-walk.ts";
 import { sections } from "../../hub-core/config/sections.ts";
 import { PROFILES } from "../../hub-core/config/settings.ts";
 import { type Unit, unitOf } from "../../hub-core/config/units.ts";
@@ -59,14 +59,14 @@ function row(key: Key): string[] {
   ];
 }
 
-function valuesOf(declared: z.core.$ZodType): string {
+export function valuesOf(declared: z.core.$ZodType): string {
   const schema = bareSchema(declared);
   const show = (value: unknown): string => formatted(value, schema);
   if (schema instanceof z.ZodNumber) return `${show(schema.minValue)} to ${show(schema.maxValue)}`;
   if (schema instanceof z.ZodEnum) return show(schema.options);
   if (schema instanceof z.ZodLiteral) return show([...schema.values]);
   if (schema instanceof z.ZodBoolean) return show([true, false]);
-  if (schemaBelow(schema, "body_contains")) return "path, URL or map";
+  if (knownKeys(schema, []).includes("body_contains")) return "path, URL or map";
   if (schema instanceof z.ZodUnion) return schema.options.map(valuesOf).join(" or ");
   if (schema instanceof z.ZodArray || schema instanceof z.ZodTuple) return "list";
   if (schema instanceof z.ZodObject) return `\`{ ${Object.keys(schema.shape).join(", ")} }\``;

@@ -11,7 +11,8 @@ describe.each(GENERATORS.filter(({ name }) => name !== "api-examples"))("$file",
   });
 
   test("is restored after an edit of its generated part", async () => {
-    const edited = text.replace(/(.*)(\| --- |"title")/s, "$1edited");
+    const generated = name === "sites" ? /(.*?)\| --- /s : /(.*)(\| --- |"title")/s;
+    const edited = text.replace(generated, "$1edited");
     expect(edited).not.toBe(text);
     expect(await update(edited)).toBe(await update(text));
   });

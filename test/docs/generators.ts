@@ -5,6 +5,7 @@ import { withMissingExamples } from "./api/examples-file.ts";
 import { withReference } from "./command-reference.ts";
 import { withConfiguration } from "./configuration-reference.ts";
 import { withTables } from "./monitoring-tables.ts";
+import { withSiteKeys } from "./sites-reference.ts";
 
 export interface Generator {
   readonly name: string;
@@ -16,6 +17,7 @@ export interface Generator {
 export const GENERATORS: readonly Generator[] = [
   { name: "commands", file: "docs/reference/COMMANDS.md", update: withReference },
   { name: "configuration", file: "docs/reference/CONFIGURATION.md", update: withConfiguration },
+  { name: "sites", file: "docs/reference/SITES-FILE.md", update: withSiteKeys },
   { name: "monitoring", file: "docs/operation/MONITORING.md", update: withTables },
   {
     name: "dashboard",

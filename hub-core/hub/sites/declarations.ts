@@ -7,6 +7,8 @@ import type { Audience } from "../../notifications/index.ts";
 import { type ClusterRegistration, registrationOf } from "../../registry/index.ts";
 import type { Declaration } from "../../sites/declaration.ts";
 import type { SiteRules } from "../../sites/feed.ts";
+import { atEdges } from "../../sites/key.ts";
+import { SERVICE, SITE, TOP_LEVEL } from "../../sites/keys.ts";
 import { registrationsOf } from "../../sites/registrations.ts";
 import type { SecretKeys } from "../../wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
@@ -159,13 +161,12 @@ export function clustersOf(declaration: Declaration): ClusterRegistration[] {
 
 function rulesOf(all: readonly Declared[]): AllRules {
   const stamps = all.map(({ head }) => stampOf(head));
-  const rules = all.map(({ head, declaration: { namespace, sites, services, pages } }) => ({
-    namespace,
+  const rules = all.map(({ head, declaration }) => ({
+    ...atEdges(TOP_LEVEL, declaration),
     version: head.versions[0].version,
     cookie_key: head.cookie_key,
-    sites,
-    services: services.map(({ check, clusters, failover_after_ms, automatic_failover, promotion, ...rules }) => rules),
-    pages,
+    sites: declaration.sites.map((site) => atEdges(SITE, site)),
+    services: declaration.services.map((service) => atEdges(SERVICE, service)),
   }));
   return { digest: `${Math.max(0, ...stamps).toString(36)}-${hash32(stamps.join()).toString(36)}`, rules };
 }

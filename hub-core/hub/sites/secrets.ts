@@ -1,18 +1,19 @@
-/** The secrets of a declaration are the values of headers, and the URLs and secrets of receivers and promotions. */
+/** Hides the secrets of a declaration, and fills them in again. */
 import { answered, type Reply, refused } from "../../common/problem.ts";
-import { type Declaration, type DeclaredCheck, KEPT_SECRET, type Receiver } from "../../sites/declaration.ts";
+import { type Declaration, KEPT_SECRET } from "../../sites/declaration.ts";
+import { eachOf, type Keys, mappingIn, type Values } from "../../sites/key.ts";
+import { TOP_LEVEL } from "../../sites/keys.ts";
 
-type HeaderValues = Readonly<Record<string, string>>;
 /** `place` names the secret by its service, cluster or receiver, so it stays the same when a file is reordered. */
-type Replace = (value: string, place: string) => string;
+type Replace = (value: unknown, place: string) => unknown;
 
-export function withoutSecrets(declaration: Declaration): Declaration {
-  return replaceSecrets(declaration, () => KEPT_SECRET);
+export function withoutSecrets(declaration: Declaration, marker = KEPT_SECRET): Declaration {
+  return replaceSecrets(declaration, () => marker);
 }
 
 /** Fills in the values for which `wanted` has `KEPT_SECRET`. */
 export function withStoredSecrets(wanted: Declaration, stored: Declaration): Reply<Declaration> {
-  const known = new Map<string, string>();
+  const known = new Map<string, unknown>();
   replaceSecrets(stored, (value, place) => {
     known.set(place, value);
     return value;
@@ -30,24 +31,25 @@ export function withStoredSecrets(wanted: Declaration, stored: Declaration): Rep
 }
 
 function replaceSecrets(declaration: Declaration, replace: Replace): Declaration {
-  const inHeaders = (headers: HeaderValues, place: string): HeaderValues =>
-    Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, replace(value, `${place}.${name}`)]));
-  const inCheck = (check: DeclaredCheck | undefined, place: string): { check?: DeclaredCheck } =>
-    check?.headers ? { check: { ...check, headers: inHeaders(check.headers, `${place}.check.headers`) } } : {};
-  const inHook = <Hook extends Pick<Receiver, "url" | "secret">>(hook: Hook, place: string): Hook => ({
-    ...hook,
-    ...(hook.url && { url: replace(hook.url, `${place}.url`) }),
-    ...(hook.secret && { secret: replace(hook.secret, `${place}.secret`) }),
-  });
-  const services = declaration.services.map((service) => ({
-    ...service,
-    request_headers: inHeaders(service.request_headers, `services[${service.name}].request_headers`),
-    ...inCheck(service.check, `services[${service.name}]`),
-    ...(service.promotion && { promotion: inHook(service.promotion, `services[${service.name}].promotion`) }),
-    clusters: service.clusters.map((cluster) => ({ ...cluster, ...inCheck(cluster.check, `clusters[${cluster.id}]`) })),
-  }));
-  const notifications = declaration.notifications?.map((each) =>
-    inHook(each, `notifications[${each.name}, ${each.type}]`),
-  );
-  return { ...declaration, services, ...(notifications && { notifications }) };
+  const within = (keys: Keys, values: Values, prefix: string): Values =>
+    mapValues(values, (value, name) => {
+      const [key, place] = [keys[name], prefix + name];
+      // A key that only a newer build knows may be a secret.
+      if (!key || (key.isSecret && typeof value === "string")) return replace(value, place);
+      if (key.isSecret) return mapValues(value as Values, (each, header) => replace(each, `${place}.${header}`));
+      const below = mappingIn(key.schema)?.keys;
+      if (!below) return value;
+      const ids = Object.keys(below).filter((id) => below[id]?.identifies);
+      const list = ids.some((id) => below[id]?.identifies === "in the file") ? name : place;
+      return eachOf(value, (entry, index) => {
+        const id = ids.map((each) => entry[each]).join(", ") || index;
+        return within(below, entry, id === undefined ? `${place}.` : `${list}[${id}].`);
+      });
+    });
+  return within(TOP_LEVEL, declaration, "") as Declaration;
+}
+
+function mapValues(values: Values, convert: (value: unknown, name: string) => unknown): Values {
+  const present = Object.entries(values).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(present.map(([name, value]) => [name, convert(value, name)]));
 }

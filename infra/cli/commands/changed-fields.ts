@@ -1,27 +1,23 @@
 /** Describes what an apply changes about one site, service or cluster, with the keys and units of the sites file. */
 import { withUnit } from "../../../hub-core/config/units.ts";
 import type { Change } from "../../../hub-core/sites/answers.ts";
-import { SERVICE_DEFAULTS } from "../../../hub-core/sites/declaration.ts";
+import { inFile } from "../../../hub-core/sites/file-form.ts";
+import { defaultOf } from "../../../hub-core/sites/key.ts";
+import { SERVICE } from "../../../hub-core/sites/keys.ts";
 
 type Field = Change["fields"][number];
-
-const MEASURED: Readonly<Record<string, readonly [key: string, unit: Parameters<typeof withUnit>[1]]>> = {
-  drain_time_ms: ["drain_time", "milliseconds"],
-  timeout_ms: ["timeout", "milliseconds"],
-  max_request_bytes: ["max_request_size", "bytes"],
-  "check.interval_ms": ["check.interval", "milliseconds"],
-  "check.timeout_ms": ["check.timeout", "milliseconds"],
-};
 
 /** Leaves out what the user did not write: the defaults of a new service, and the coordinates of a place. */
 export function changedFields({ action, fields }: Change): string[] {
   const hasPlace = fields.some(({ field, to }) => field === "place" && to !== null);
   const isDefault = ({ field, from, to }: Field): boolean =>
-    from === null && to === String(Reflect.get(SERVICE_DEFAULTS, field));
+    from === null && to === defaultOf(Reflect.get(SERVICE, field))?.toString();
   return fields
     .filter((each) => !isDefault(each) && !(hasPlace && each.field.startsWith("coordinates.")))
     .map(({ field, from, to }) => {
-      const [key = field, unit] = MEASURED[field] ?? [];
+      // Users choose the names of prefixes and headers, which may end like a unit.
+      const isMeasured = !field.includes("/") && /^\d+$/.test(to ?? from ?? "");
+      const { name: key, unit } = isMeasured ? inFile(field) : { name: field, unit: undefined };
       const text = (value: string | null): string =>
         unit && value ? withUnit(Number(value), unit) : (value ?? "not set");
       if (action !== "change") return `${key}: ${text(to ?? from)}`;

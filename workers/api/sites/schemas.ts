@@ -46,7 +46,7 @@ export const appliedSchema = z
     changes: z.array(
       z.object({
         action: z.enum(["add", "change", "remove"]),
-        kind: z.enum(["site", "service", "cluster", "receiver"]),
+        kind: z.enum(["site", "service", "cluster", "receiver", "namespace"]),
         name: z.string(),
         fields: z.array(z.object({ field: z.string(), from: z.string().nullable(), to: z.string().nullable() })),
       }),
