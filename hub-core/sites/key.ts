@@ -16,6 +16,8 @@ interface Options {
   /** Describes a default that is not stored, unlike one that the schema fills in. */
   readonly otherwise?: string;
   readonly file?: FileForm;
+  /** Where a secret goes. Without this, every other key of its mapping counts as its address, except for durations. */
+  readonly sentTo?: "its own URL" | "the service's clusters" | "the checked URLs";
   /** The API does not have the key. */
   readonly fileOnly?: true;
   /** The value identifies its entry in a list, whatever the list's order. */

@@ -41,7 +41,7 @@ export const CHECK = {
   host: plain(checkFields.host, "The `Host` header, for an application that answers only under its own name.", {
     otherwise: "the URL's host",
   }),
-  headers: secret(checkFields.headers, "[Headers](#headers-and-secrets) to send."),
+  headers: secret(checkFields.headers, "[Headers](#headers-and-secrets) to send.", { sentTo: "the checked URLs" }),
   status: plain(checkFields.status, "The statuses that pass.", {
     otherwise: "200 to 399",
     file: {
@@ -108,7 +108,7 @@ export const CLUSTER = {
 
 const promotion = mapping({
   type: plain(z.enum(["webhook", "agent"]), "Calls a webhook, or runs the command of the new cluster's agent."),
-  url: secret(secretUrlSchema.optional(), "The webhook's URL."),
+  url: secret(secretUrlSchema.optional(), "The webhook's URL.", { sentTo: "its own URL" }),
   secret: secret(z.string().max(256).optional(), "The webhook's signing secret."),
   timeout_ms: plain(range(1_000, 600_000).optional(), "The time limit of one attempt.", {
     otherwise: withUnit(PROMOTION_TIMEOUT_MS, "milliseconds"),
@@ -131,7 +131,10 @@ export const SERVICE = {
   ),
   // Large bodies are streamed, so a `git push` costs no memory. The application has its own limit.
   max_request_bytes: plain(range(1_024, 5 * GIB).default(5 * GIB), "The largest request body.", EDGES),
-  request_headers: secret(requestHeadersSchema.default({}), "Added to each request of a site, but to no check.", EDGES),
+  request_headers: secret(requestHeadersSchema.default({}), "Added to each request of a site, but to no check.", {
+    edges: true,
+    sentTo: "the service's clusters",
+  }),
   public: plain(
     z.boolean().default(false),
     "With `true`, `/proxy` adds `request_headers` too, and uses [tunnels](TUNNELS.md) and private networks.",
@@ -180,7 +183,9 @@ export const SITE = {
 export const RECEIVER = {
   name: plain(idSchema, "The receiver's unique name.", { identifies: "in its list" }),
   type: plain(z.enum(RECEIVER_TYPES), "Its [type](../guides/NOTIFICATIONS.md#types).", { identifies: "in its list" }),
-  url: secret(secretUrlSchema.optional(), "Where messages are sent. Optional for `pagerduty`."),
+  url: secret(secretUrlSchema.optional(), "Where messages are sent. Optional for `pagerduty`.", {
+    sentTo: "its own URL",
+  }),
   secret: secret(z.string().max(256).optional(), "The signing secret of a webhook, or PagerDuty's integration key."),
 };
 

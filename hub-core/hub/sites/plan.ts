@@ -2,6 +2,7 @@
 
 import { ACTIVE_PREFIX } from "../../active/decision.ts";
 import { serviceKey } from "../../active/lease.ts";
+import type { CatalogView } from "../../common/catalog-view.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import { hash32 } from "../../common/random.ts";
@@ -20,7 +21,7 @@ import { clustersOf } from "./declarations.ts";
 import { differenceOf } from "./difference.ts";
 import { isUntried } from "./outlook.ts";
 import { type Judgement, judge, type Risk } from "./risks.ts";
-import { withStoredSecrets } from "./secrets.ts";
+import { withEarlierSecrets, withStoredSecrets } from "./secrets.ts";
 import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "./stored-form.ts";
 
 /** A namespace as a backup holds it, with the values of its headers. */
@@ -106,7 +107,7 @@ export function planOf(
   });
   const first = head?.versions.find(({ request }) => request.key === asked.request);
   if (first) return first.request.fingerprint === fingerprintOf(asked) ? unchanged : KEY_REUSED;
-  const resolved = resolve(asked, head, present, keyValues);
+  const resolved = resolve(asked, head, present, keyValues, catalog, caller);
   if (!resolved.ok) return resolved;
   const wanted = resolved.value;
   const changes = differenceOf(present, wanted);
@@ -188,13 +189,15 @@ function resolve(
   head: Head | undefined,
   present: Declaration,
   keyValues: KeyValues,
+  catalog: CatalogView,
+  caller: Caller | undefined,
 ): Reply<Declaration> {
   if (wanted.kind === "restore") return answered(wanted.declaration);
-  if (wanted.kind === "apply") return withStoredSecrets(wanted.declaration, present);
+  if (wanted.kind === "apply") return withStoredSecrets(wanted.declaration, present, caller);
   const versions = head?.versions ?? [];
   const found = wanted.version === undefined ? versions[1] : versions.find(({ version }) => version === wanted.version);
   const parts = found && partsIn(keyValues.secrets(), namespace, found);
-  if (parts) return answered(unpack(parts));
+  if (parts) return withEarlierSecrets(unpack(parts), present, catalog, caller);
   const kept = versions.map(({ version }) => version);
   const missing = wanted.version === undefined ? "no earlier version" : `no version ${wanted.version}`;
   const detail = `The namespace ${namespace} has ${missing}. Kept versions: ${kept.join(", ") || "none"}.`;

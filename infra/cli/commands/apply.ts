@@ -30,6 +30,8 @@ interface RollbackOptions extends ChangeOptions {
   readonly to?: number;
 }
 
+/** A command that signs its own token holds the key, so it may send stored secrets to new addresses. */
+const OWN_ROLE = "admin";
 const SLOW = { timeoutMs: APPLY_WITHIN_MS };
 
 function withChangeOptions(command: Command): Command {
@@ -60,7 +62,7 @@ async function apply(typed: string | undefined, options: ChangeOptions): Promise
   const file = typed ?? projectSites();
   if (file === undefined) throw usageError("name a sites file, or write one with npx --no-install mpreg init");
   const declaration = await declarationIn(file);
-  const target = await resolveTarget(options, "operator");
+  const target = await resolveTarget(options, OWN_ROLE);
   report(await applyDeclaration(target, declaration, options), options);
   const hosts = declaration.sites?.flatMap((site) => publicHosts(site.hosts)) ?? [];
   const undeployed = await undeployedHosts(hosts, target.url, options.stateDir);
@@ -94,7 +96,7 @@ export function applyDeclaration(
 async function rollBack(options: RollbackOptions): Promise<void> {
   const { namespace, to: version, dryRun, force, allow } = options;
   const json = { namespace, version, dry_run: dryRun, force, allow };
-  const target = await resolveTarget(options, "operator");
+  const target = await resolveTarget(options, OWN_ROLE);
   report(await callOk(target, ({ api }) => api.sites.rollback.$post({ header: {}, json }), SLOW), options);
 }
 
