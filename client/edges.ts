@@ -16,7 +16,7 @@ export interface EdgesOptions {
   /** A bearer token, or a function that returns the current one. */
   readonly token?: Token | (() => Token | Promise<Token>);
   /**
-   * Timeout per attempt, excluding upload time. Default: 15 s, or 100 s for proxied requests, because the edge may try
+   * Timeout per attempt, excluding upload time. Default: 15 s, or 130 s for proxied requests, because the edge may try
    * several clusters.
    */
   readonly timeoutMs?: number;

@@ -14,7 +14,7 @@ import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { check } from "../infra/agent/check.ts";
 import { HubSocket } from "../infra/agent/hub-socket.ts";
 import { requestTo } from "../infra/agent/outgoing-request.ts";
-import { Exchange } from "../infra/agent/routing/exchange.ts";
+import { transportOf } from "../infra/agent/routing/exchange.ts";
 import { Application } from "../infra/agent/tunnel/application.ts";
 import { Connection } from "../infra/agent/tunnel/connection.ts";
 import { call } from "../infra/cli/api.ts";
@@ -157,8 +157,10 @@ test("a tunnel uses the proxy", async () => {
 test("the agent reaches other clusters through the proxy, and runs health checks without it", async () => {
   const [response] = await once(requestTo("https://edge.test/a", {}).end(), "response");
   expect(await text(response)).toBe("/a undefined");
-  const outgoing = { method: "GET", headers: new Headers(), payload: { kind: "none" } } as const;
-  expect((await new Exchange("https://second.test/", outgoing, new AbortController().signal).head).status).toBe(200);
+  const transport = transportOf({ prefix: "", rest: "", search: "" }, new Headers(), { req: {} } as ServerResponse);
+  const target = { cluster_id: "second", hub_id: "hub", url: "https://second.test" };
+  const sending = { payload: { kind: "none" }, fence: undefined, needsProof: false } as const;
+  expect((await transport.send(target, new AbortController().signal, sending)).status).toBe(200);
   // A label of 64 characters is invalid, so no DNS server is asked.
   expect((await check(`http://${"a".repeat(64)}.test/`)).problem).not.toBeNull();
   expect(asked).toEqual(["CONNECT edge.test:443", "CONNECT second.test:443"]);

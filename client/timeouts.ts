@@ -1,11 +1,8 @@
 /** Timeouts after which the client fails over to another edge. */
 
 export const ANSWER_WITHIN_MS = 15_000;
-/**
- * Timeout for proxied requests. It is well above the edge's default `proxy.timeout`, so the edge reports a timeout
- * first.
- */
-export const SERVICE_WITHIN_MS = 100_000;
+/** Timeout for proxied requests. It exceeds a declared service's default, so the edge reports a timeout first. */
+export const SERVICE_WITHIN_MS = 130_000;
 /** An apply may check new clusters before it stores them, and then waits until hubs have registered them. */
 export const APPLY_WITHIN_MS = 60_000;
 /** Slowest expected upload rate. The proxy uses the same value. */

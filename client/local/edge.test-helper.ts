@@ -5,7 +5,7 @@ import { Metrics } from "../../hub-core/common/metrics.ts";
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
 import { Random } from "../../hub-core/common/random.ts";
 import type { Splits } from "../../hub-core/config/index.ts";
-import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
+import type { AllRules, Request as HubRequest } from "../../hub-core/hub/index.ts";
 import { MirrorSource } from "../../hub-core/mirror/index.ts";
 import { Router } from "../../hub-core/routing/index.ts";
 import { hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
@@ -28,6 +28,7 @@ export class TestEdge {
   readonly hubCalls: HubRequest["kind"][] = [];
   readonly revoked: string[] = [];
   splits: Splits = {};
+  rules: AllRules | undefined;
   isDown = false;
   isSynced = true;
   /** Replaces the answer to requests for a slice. */
@@ -60,11 +61,11 @@ export class TestEdge {
   }
 
   #answer(request: HubRequest): Reply {
-    const { catalog, revoked, splits, isSynced: synced } = this;
+    const { catalog, revoked, splits, rules, isSynced: synced } = this;
     this.hubCalls.push(request.kind);
     if (request.kind === "edge-sync") {
       const update = request.mirror && { ...this.#source.since(request.mirror), synced, splits };
-      return answered({ catalog: update, revoked: { digest: revoked.length, keys: revoked }, wait_ms: 0 });
+      return answered({ catalog: update, rules, revoked: { digest: revoked.length, keys: revoked }, wait_ms: 0 });
     }
     if (request.kind !== "route") return revoked.length > 0 ? refused(401, "token_revoked", "revoked") : answered({});
     const config = { maxGraphCacheSize: 100 };

@@ -58,6 +58,14 @@ export class LocalRouter {
     return this.#proxy;
   }
 
+  /** The proxy settings with the limits of this service. Waits for a slice that includes the service. */
+  async proxyFor(namespace: string, service: string): Promise<Slice["proxy"] | null> {
+    const question = readQuestion({ service });
+    for (let round = 0; round < 2 && question && this.#needsUpdate(question); round++) await this.update();
+    const own = this.#proxy?.services?.find((one) => one.namespace === namespace && one.service === service);
+    return this.#proxy && { ...this.#proxy, ...own };
+  }
+
   /** Why the last update failed, or null if it succeeded. */
   get failure(): Error | null {
     return this.#failure;

@@ -45,6 +45,7 @@ export function resolveSettings(sections: Sections, profile: Profile | null): Se
       hedgeAfter: proxy.hedge_after === "p95" ? "p95" : msOrNull(proxy.hedge_after),
       // The default is Cloudflare's request body limit on most plans.
       maxRequestBytes: proxy.max_request_size ?? 104_857_600,
+      isSet: { timeout: proxy.timeout !== undefined, size: proxy.max_request_size !== undefined },
       retryPart: proxy.retry_budget ?? 0.1,
       privateEndpoints: proxy.private_endpoints ?? null,
       sandboxPages: proxy.sandbox_pages ?? true,

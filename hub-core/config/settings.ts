@@ -37,6 +37,8 @@ export interface ProxyConfig {
   readonly maxAttempts: number;
   readonly hedgeAfter: DurationMs | "p95" | null;
   readonly maxRequestBytes: number;
+  /** Whether the file sets these limits. They then replace the defaults of a declared service. */
+  readonly isSet: { readonly timeout: boolean; readonly size: boolean };
   readonly retryPart: number;
   /** Null allows private addresses only if the edge listens on loopback. */
   readonly privateEndpoints: boolean | null;

@@ -95,3 +95,9 @@ export function invalid(found: readonly FieldError[]): Problem {
   const detail = first ? `${first.path}: ${first.message}` : "the input is not valid";
   return { status: 400, code: "invalid_request", detail, extra: { errors } };
 }
+
+export function bodyTooLarge(maxBytes: number): Problem {
+  // Terraform splits its state only after an error with the words "too large".
+  const detail = `The request body is too large. The limit is ${maxBytes} bytes.`;
+  return { status: 413, code: "body_too_large", detail, extra: { limit: maxBytes } };
+}

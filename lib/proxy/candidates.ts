@@ -4,17 +4,18 @@
  */
 import type { ClusterId, Millis } from "../../hub-core/common/types.ts";
 import type { RouteTarget } from "../../hub-core/routing/index.ts";
-import type { Outliers } from "./outliers.ts";
+import type { ServiceStats } from "./service-stats.ts";
 
 export interface Target extends Pick<RouteTarget, "cluster_id" | "hub_id"> {
   readonly url: string;
 }
 
-export interface CandidateOptions {
-  readonly outliers: Outliers;
+export interface Ranking {
+  /** The best cluster comes first. */
+  readonly named: readonly Target[];
+  readonly stats: ServiceStats;
   /** Makes a new routing decision that excludes the given clusters. The result may be empty. */
   readonly others: (than: readonly ClusterId[]) => Promise<readonly Target[]>;
-  readonly now: () => Millis;
   /** True if the first named cluster holds the client's session. It then stays first even while it is ejected. */
   readonly keepsFirst?: boolean;
 }
@@ -23,7 +24,8 @@ export interface CandidateOptions {
 const MAX_DECISIONS = 4;
 
 export class Candidates {
-  readonly #o: CandidateOptions;
+  readonly #ranking: Ranking;
+  readonly #now: () => Millis;
   /** Whether this request may serve as the trial of an ejected cluster. */
   readonly #mayTry: boolean;
   readonly #passed: ClusterId[] = [];
@@ -31,10 +33,11 @@ export class Candidates {
   #next = 0;
   #decisions = MAX_DECISIONS;
 
-  constructor(named: readonly Target[], options: CandidateOptions, mayTry: boolean) {
-    this.#o = options;
+  constructor(ranking: Ranking, now: () => Millis, mayTry: boolean) {
+    this.#ranking = ranking;
+    this.#now = now;
     this.#mayTry = mayTry;
-    this.#order = options.keepsFirst ? named : options.outliers.order(named, mayTry, options.now());
+    this.#order = ranking.keepsFirst ? ranking.named : ranking.stats.outliers.order(ranking.named, mayTry, now());
   }
 
   /** Whether a candidate remains without a new routing decision. */
@@ -44,9 +47,9 @@ export class Candidates {
 
   /** True if the first candidate is known to be down, so a new routing decision is cheaper than trying it. */
   get beginsDown(): boolean {
-    const { outliers, now } = this.#o;
+    const { outliers } = this.#ranking.stats;
     const first = this.#order[0]?.cluster_id ?? "";
-    return outliers.isDown(first) && outliers.down(this.#mayTry, now()).includes(first);
+    return outliers.isDown(first) && outliers.down(this.#mayTry, this.#now()).includes(first);
   }
 
   next(): Target {
@@ -65,11 +68,12 @@ export class Candidates {
   /** Replaces the candidates with those of a new decision. Keeps them and returns false if it finds none. */
   async decideAgain(): Promise<boolean> {
     if (this.#decisions === 0) return false;
-    const { outliers, others, now } = this.#o;
-    const found = await others([...new Set([...this.#passed, ...outliers.down(this.#mayTry, now())])]);
+    const { outliers } = this.#ranking.stats;
+    const excluded = new Set([...this.#passed, ...outliers.down(this.#mayTry, this.#now())]);
+    const found = await this.#ranking.others([...excluded]);
     this.#decisions = found.length === 0 ? 0 : this.#decisions - 1;
     if (found.length === 0) return false;
-    this.#order = outliers.order(found, this.#mayTry, now());
+    this.#order = outliers.order(found, this.#mayTry, this.#now());
     this.#next = 0;
     return true;
   }

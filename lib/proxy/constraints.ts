@@ -1,7 +1,11 @@
-/** Parses the proxy's `x-mpreg-*` routing headers, which mirror the parameters of `GET /api/route`. */
+/** Reads a call of `/proxy`. Its `x-mpreg-*` routing headers mirror the parameters of `GET /api/route`. */
 import type { z } from "@hono/zod-openapi";
+import type { Problem } from "../../hub-core/common/problem.ts";
+import { invalid } from "../http/problem.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 import { routeQuerySchema } from "../http/route-query.ts";
+import { type RequestedPath, requestedPath } from "./requested-path.ts";
+import { MAX_PASSES, passesOf } from "./upstream-request.ts";
 
 const NAMES = ["tags", "version", "namespace", "jurisdiction", "exclude", "sticky", "strategy", "max_age_ms"] as const;
 
@@ -16,7 +20,24 @@ type Judged = z.ZodSafeParseResult<z.output<typeof routeQuerySchema>>;
 const unconstrained = new Map<string, Judged>();
 const MAX_UNCONSTRAINED = 1_024;
 
-export function constraintsOf(service: string, headers: HeaderReader): Judged {
+export function readCall(
+  url: URL,
+  service: string,
+  headers: HeaderReader,
+): Problem | { readonly path: RequestedPath; readonly query: z.output<typeof routeQuerySchema> } {
+  const path = requestedPath(url, service);
+  if (!path) {
+    const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
+    return { status: 400, code: "path_invalid", detail };
+  }
+  const said = constraintsOf(service, headers);
+  if (!said.success) return invalid(faultsOf(said.error.issues));
+  if (passesOf(headers) < MAX_PASSES) return { path, query: said.data };
+  const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
+  return { status: 508, code: "proxy_loop", detail };
+}
+
+function constraintsOf(service: string, headers: HeaderReader): Judged {
   const said: [string, string][] = [];
   for (const { name, header } of CONSTRAINTS) {
     const value = headers.get(header);
@@ -30,7 +51,7 @@ export function constraintsOf(service: string, headers: HeaderReader): Judged {
 }
 
 /** Reports validation errors under the header names that the client used. */
-export function faultsOf(issues: readonly z.core.$ZodIssue[]): { readonly path: string; readonly message: string }[] {
+function faultsOf(issues: readonly z.core.$ZodIssue[]): { readonly path: string; readonly message: string }[] {
   return issues.map(({ path: [name], message }) => {
     const header = CONSTRAINT_HEADERS[name as keyof typeof CONSTRAINT_HEADERS] as string | undefined;
     return { path: header === undefined ? "path.service" : `header.${header}`, message };

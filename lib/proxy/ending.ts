@@ -19,9 +19,6 @@ export function isCausedByCluster(ending: Ending): ending is ClusterEnding {
   return ending !== "timeout" && ending !== "abandoned";
 }
 
-/** Safe methods (RFC 9110 §9.2.1): they change nothing, so a second cluster may carry them out as well. */
-const SAFE: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS", "TRACE"]);
-
 /** Cloudflare's statuses for failures before the request is sent: connection, routing, TLS, DNS or tunnel. */
 const UNSENT: ReadonlySet<number> = new Set([521, 523, 525, 526, 530]);
 /** Standard gateway errors, and Cloudflare's statuses for an origin that disconnected or timed out. */
@@ -40,30 +37,4 @@ export function endingOfStatus(status: number): Ending {
   if (status < 500) return "answered";
   if (UNSENT.has(status)) return "unsent";
   return FAILED.has(status) ? "failed" : "erred";
-}
-
-/** A private network's binding names a failure as RFC 9209 §2.3 does. These occur before a connection exists. */
-const NOT_CONNECTED =
-  /\b(dns_(error|timeout)|destination_\w+|connection_(timeout|limit_reached)|tls_certificate_error)\b/;
-
-/** Classifies a `fetch` error by its message, because the runtime provides no error codes. */
-export function endingOfError(error: unknown): Ending {
-  const text = describe(error);
-  return /refused|ECONNREFUSED|resolve|ENOTFOUND|cannot connect/i.test(text) || NOT_CONNECTED.test(text)
-    ? "unsent"
-    : "broken";
-}
-
-/**
- * Whether the request may fail over. Writes do so only if they never reached the first cluster, even with an idempotent
- * method (RFC 9110 §9.2.2): a repeated PUT could overwrite newer data.
- */
-export function mayRepeat(method: string, ending: Ending): boolean {
-  if (ending === "unsent") return true;
-  return SAFE.has(method) && (ending === "broken" || ending === "failed" || ending === "timeout");
-}
-
-function describe(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? error.message : `${error.message} ${describe(error.cause)}`;
 }

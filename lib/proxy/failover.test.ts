@@ -1,8 +1,11 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import type { Send } from "./attempt.ts";
 import type { Target } from "./candidates.ts";
-import { type FailoverOptions, firstAnswer } from "./failover.ts";
+import { type Call, type Choice, firstAnswer } from "./failover.ts";
 import { Outliers } from "./outliers.ts";
+import type { Payload } from "./payload.ts";
 import { RetryBudget } from "./retry-budget.ts";
+import { Unsent } from "./transport.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -10,11 +13,21 @@ afterEach(() => void vi.useRealTimers());
 /** How long each cluster takes; and which never answer. */
 type Behaviour = Readonly<Record<string, number | "silent" | "refuses" | "breaks" | "is busy">>;
 
+interface FailoverOptions extends Omit<Call<Response>, "limits">, Pick<Choice, "others" | "judged"> {
+  readonly payload: Payload;
+  readonly maxAttempts: number;
+  readonly timeoutMs: number;
+  readonly hedgeAfterMs: number | null;
+  readonly budget: RetryBudget;
+  readonly outliers: Outliers;
+  readonly send: Send<Response>;
+}
+
 function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, named = Number.POSITIVE_INFINITY) {
   const asked: string[] = [];
   const cancelled: string[] = [];
   const ends: string[] = [];
-  const send: FailoverOptions["send"] = ({ cluster_id }, signal) => {
+  const send: FailoverOptions["send"] = ({ cluster_id }, { signal }) => {
     asked.push(cluster_id);
     const does = behaviour[cluster_id] ?? "silent";
     return new Promise((resolve, reject) => {
@@ -22,7 +35,7 @@ function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, name
         cancelled.push(cluster_id);
         reject(new Error("aborted"));
       });
-      if (does === "refuses") reject(new Error("connect: Connection refused"));
+      if (does === "refuses") reject(new Unsent());
       if (does === "breaks") reject(new Error("Network connection lost."));
       if (does === "is busy") resolve(new Response(null, { status: 503 }));
       if (typeof does === "number") setTimeout(() => resolve(new Response(cluster_id)), does);
@@ -40,8 +53,9 @@ function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, name
     outliers: new Outliers(),
     others: async () => [],
     now: Date.now,
-    ended: ({ cluster_id }, { ending }) => void ends.push(`${cluster_id} ${ending}`),
+    judged: ({ cluster_id }, { ending }) => void ends.push(`${cluster_id} ${ending}`),
     send,
+    transport: { send: vi.fn(), discard: vi.fn(), tie: vi.fn() },
     ...more,
   };
   const [first, ...others] = Object.keys(behaviour)
@@ -49,10 +63,12 @@ function fixture(behaviour: Behaviour, more: Partial<FailoverOptions> = {}, name
     .map((cluster_id): Target => ({ cluster_id, hub_id: "h", url: "http://x" }));
   const ask = async () => {
     const startedAt = Date.now();
-    const outcome = firstAnswer([first as Target, ...others], about);
+    const limits = { ...about, hedgeAfter: about.hedgeAfterMs, maxRequestBytes: 0, retryPart: 0 };
+    const choice = { ...about, named: [first as Target, ...others], stats: about };
+    const outcome = firstAnswer({ ...about, limits }, about.payload, choice, about.send, about.budget);
     await vi.runAllTimersAsync();
-    const { target, attempts, result } = await outcome;
-    return { by: target.cluster_id, attempts, answered: result instanceof Response, tookMs: Date.now() - startedAt };
+    const { target, attempts, answer } = await outcome;
+    return { by: target.cluster_id, attempts, answered: answer !== null, tookMs: Date.now() - startedAt };
   };
   return { asked, cancelled, ends, about, ask };
 }
@@ -166,8 +182,7 @@ test("a large body whose length is known has its time to come and to be worked o
 
 test("slow connection failures do not extend a read's deadline", async () => {
   const clusters = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`c${i}`, 3_000]));
-  const send = (): Promise<never> =>
-    new Promise((_, reject) => setTimeout(() => reject(new Error("connect: Connection refused")), 3_000));
+  const send = (): Promise<never> => new Promise((_, reject) => setTimeout(() => reject(new Unsent()), 3_000));
   const { ask } = fixture(clusters, { send, hedgeAfterMs: null });
   const { answered, tookMs } = await ask();
   expect([answered, tookMs <= 33_000]).toEqual([false, true]);
@@ -179,7 +194,7 @@ test("the end of an attempt carries its response, which may come from a cache", 
     const send = async () => new Response("x", { headers });
     await fixture(
       { a: 1 },
-      { send, ended: (_, { answer }) => void cached.push(answer?.headers.has("age") === true) },
+      { send, judged: (_, { answer }) => void cached.push(answer?.headers.get("age") === "0") },
     ).ask();
   }
   expect(cached).toEqual([true, false]);

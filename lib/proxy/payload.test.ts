@@ -9,5 +9,5 @@ function read(method: string, text: string): Request {
 
 test.each(["GET", "HEAD"])("a %s may have a chunked body without bytes, and no other", async (method) => {
   expect(await payloadOf(read(method, ""), 100)).toEqual({ kind: "none" });
-  expect(await payloadOf(read(method, "a"), 100)).toEqual({ kind: "unexpected" });
+  expect(await payloadOf(read(method, "a"), 100)).toBe("unexpected");
 });

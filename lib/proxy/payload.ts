@@ -1,18 +1,19 @@
 /** The body of a proxied request. A small body is buffered for failover. A large one is streamed and sent only once. */
 import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { HeaderReader } from "../http/request-head.ts";
 
-export type Payload =
-  | { readonly kind: "none" }
-  | { readonly kind: "kept"; readonly bytes: ArrayBuffer }
-  | Streamed
-  | { readonly kind: "too-large" }
-  /** A GET or HEAD has a body. `fetch` would throw, and the clusters would be blamed. */
-  | { readonly kind: "unexpected" }
-  /** The client aborted the upload. */
-  | { readonly kind: "incomplete" };
+export type Payload = { readonly kind: "none" } | { readonly kind: "kept"; readonly bytes: ArrayBuffer } | Streamed;
 
-/** A body that can be sent to a cluster. */
-export type Sendable = Exclude<Payload, { kind: "too-large" | "unexpected" | "incomplete" }>;
+/** `unexpected` is a body on a GET or HEAD, and `incomplete` is an upload that the client has aborted. */
+export type BodyFault = "too-large" | "unexpected" | "incomplete";
+
+/** The client's request. Only one of `body` and `arrayBuffer` is read. */
+export interface Upload {
+  readonly method: string;
+  readonly headers: HeaderReader;
+  readonly body: ReadableStream | null;
+  arrayBuffer(): Promise<ArrayBuffer>;
+}
 
 interface Streamed {
   readonly kind: "stream";
@@ -31,16 +32,13 @@ const MOST_KEPT_BYTES = 64 * 1_024;
 /** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
-export async function payloadOf(
-  request: Pick<Request, "method" | "headers" | "body" | "arrayBuffer">,
-  maxBytes: number,
-): Promise<Payload> {
+export async function payloadOf(request: Upload, maxBytes: number): Promise<Payload | BodyFault> {
   if (!request.body) return { kind: "none" };
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
   const said = request.headers.get("content-length");
-  const length = said === null || request.headers.has("transfer-encoding") ? null : Number(said);
+  const length = said === null || request.headers.get("transfer-encoding") !== null ? null : Number(said);
   if (length === null) return counted(request.body, maxBytes);
-  if (length > maxBytes) return { kind: "too-large" };
+  if (length > maxBytes) return "too-large";
   if (length > MOST_KEPT_BYTES) {
     return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0, isTooLarge: () => false };
   }
@@ -49,38 +47,27 @@ export async function payloadOf(
     return bytes.byteLength === 0 ? { kind: "none" } : { kind: "kept", bytes };
   } catch {
     // The client disconnected before anything was sent to a cluster.
-    return { kind: "incomplete" };
+    return "incomplete";
   }
 }
 
 /** Accepts an empty chunked body on a GET or HEAD, which HTTP/2 to HTTP/1.1 gateways may send. */
-async function emptiness(body: ReadableStream): Promise<Payload> {
+async function emptiness(body: ReadableStream): Promise<Payload | BodyFault> {
   try {
     const { done } = await body.getReader().read();
-    return { kind: done ? "none" : "unexpected" };
+    return done ? { kind: "none" } : "unexpected";
   } catch {
-    return { kind: "incomplete" };
-  }
-}
-
-export function bodyOf(payload: Sendable): ArrayBuffer | ReadableStream | null {
-  switch (payload.kind) {
-    case "none":
-      return null;
-    case "kept":
-      return payload.bytes;
-    case "stream":
-      return payload.stream;
+    return "incomplete";
   }
 }
 
 /** Whether reading of the stream has begun, so it cannot be sent to another cluster. */
-export function isSpent(payload: Sendable): boolean {
+export function isSpent(payload: Payload): boolean {
   return payload.kind === "stream" && payload.stream.locked;
 }
 
 /** Extra time allowed for the upload. A body of unknown length extends the deadline through `movedAt` instead. */
-export function uploadMs(payload: Sendable): DurationMs {
+export function uploadMs(payload: Payload): DurationMs {
   return payload.kind === "stream" ? ((payload.length ?? 0) / LEAST_BYTES_PER_SECOND) * 1_000 : 0;
 }
 

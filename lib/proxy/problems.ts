@@ -1,60 +1,50 @@
 /** The errors of the proxy, at an edge and in the agent. */
 import { isHttp } from "../../hub-core/common/endpoint-address.ts";
 import type { Problem } from "../../hub-core/common/problem.ts";
-import type { RouteAnswer, RouteTarget } from "../../hub-core/routing/index.ts";
-import { mayRepeat } from "./ending.ts";
+import { noActiveCluster, type RouteAnswer, type RouteTarget } from "../../hub-core/routing/index.ts";
+import { bodyTooLarge } from "../http/problem.ts";
+import { mayRepeat } from "./decisions.ts";
 import type { Outcome } from "./failover.ts";
-import type { Provenance } from "./upstream-answer.ts";
+import type { Failure } from "./pipeline.ts";
 
-export function unanswered(method: string, { result, ending }: Outcome, of: Provenance): Problem {
-  const asked = of.attempts === 1 ? "1 cluster was tried" : `${of.attempts} clusters were tried`;
-  const timedOut = !(result instanceof Response) && result.timedOut;
-  const mayHaveActed = ending !== "unsent" && !mayRepeat(method, ending);
-  const warning = mayHaveActed ? "; it may still have processed the request" : "";
-  const problem = timedOut
-    ? {
-        status: 504,
-        code: "cluster_timeout",
-        detail: `${asked}; the last, ${of.cluster}, did not answer in time${warning}`,
-      }
-    : {
-        status: 502,
-        code: "cluster_unreachable",
-        detail: `${asked}; the last, ${of.cluster}, gave no answer${warning}`,
-      };
-  return { ...problem, extra: { decision_id: of.decision } };
+interface Refused {
+  readonly method: string;
+  readonly maxRequestBytes: number;
+  /** The latest routing decision. A faulty body can be refused before there is one. */
+  readonly decision: Decided | undefined;
 }
 
-export function unaddressed({
-  service,
-  decision_id,
-  chosen: { url },
-}: Pick<RouteAnswer, "service" | "decision_id"> & { readonly chosen: Pick<RouteTarget, "url"> }): Problem {
+type Decided = Pick<RouteAnswer, "service" | "decision_id"> & { readonly chosen: Pick<RouteTarget, "url"> };
+
+export function problemOf(failure: Exclude<Failure, "gone">, outcome: Outcome | null, refused: Refused): Problem {
+  const { method, maxRequestBytes } = refused;
+  if (failure === "too-large") return bodyTooLarge(maxRequestBytes);
+  if (failure === "incomplete")
+    return { status: 400, code: "body_incomplete", detail: "The request body is incomplete." };
+  if (failure === "unexpected") {
+    const detail = `A ${method} request cannot have a body. Remove the body, or use POST.`;
+    return { status: 400, code: "body_unexpected", detail };
+  }
+  const decision = refused.decision as Decided;
+  if (!outcome) return failure === "no-lease" ? noActiveCluster(decision.service).problem : unaddressed(decision);
+  const { target, attempts, ending, answer } = outcome;
+  const extra = { decision_id: decision.decision_id };
+  if (failure === "invalid") {
+    const detail = `${target.cluster_id} returned the invalid status ${answer?.status}. Expected a status between 200 and 599.`;
+    return { status: 502, code: "cluster_answer_invalid", detail, extra };
+  }
+  const last = `${attempts === 1 ? "1 cluster was" : `${attempts} clusters were`} tried; the last, ${target.cluster_id},`;
+  const warning = mayRepeat(method, ending) ? "" : "; it may still have processed the request";
+  return failure === "timeout"
+    ? { status: 504, code: "cluster_timeout", detail: `${last} did not answer in time${warning}`, extra }
+    : { status: 502, code: "cluster_unreachable", detail: `${last} gave no answer${warning}`, extra };
+}
+
+function unaddressed({ service, decision_id, chosen: { url } }: Decided): Problem {
   if (url !== null && !isHttp(url)) {
     const detail = `${service} is reached by ${new URL(url).protocol}//, and the proxy carries only HTTP. Get its address from /api/route or DNS, and connect directly`;
     return { status: 502, code: "endpoint_not_http", detail, extra: { decision_id } };
   }
   const detail = `No cluster of ${service} has an address that the edge may fetch. Private addresses require proxy.private_endpoints, and Cloudflare requires host names instead of IP addresses. A private network requires public: true in the sites file.`;
   return { status: 502, code: "cluster_unreachable", detail, extra: { decision_id } };
-}
-
-export function unexpectedBody(method: string): Problem {
-  const detail = `A ${method} request cannot have a body. Remove the body, or use POST.`;
-  return { status: 400, code: "body_unexpected", detail };
-}
-
-export const INCOMPLETE_BODY: Problem = {
-  status: 400,
-  code: "body_incomplete",
-  detail: "The request body is incomplete.",
-};
-
-export function astray(service: string): Problem {
-  const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
-  return { status: 400, code: "path_invalid", detail };
-}
-
-export function loop(service: string): Problem {
-  const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
-  return { status: 508, code: "proxy_loop", detail };
 }

@@ -6,7 +6,8 @@ import { Outliers } from "./outliers.ts";
 
 export interface ServiceStats {
   readonly outliers: Outliers;
-  readonly times: AnswerTimes;
+  /** Absent for a site, which does not hedge by response times. */
+  readonly times?: AnswerTimes;
 }
 
 const MAX_SERVICES = 256;
@@ -14,14 +15,15 @@ const of = new Map<string, ServiceStats>();
 const clock = new ClockWatch();
 
 /** Call only for services that exist, so that clients cannot evict entries with invented names. */
-export function statsOf(service: string): ServiceStats {
+export function statsOf(namespace: string, service: string): ServiceStats {
+  const key = `${namespace}/${service}`;
   // An agent proxies with this code too, and nothing restarts it after a step.
   if (clock.hasSteppedBack(Date.now())) of.clear();
-  const known = of.get(service);
+  const known = of.get(key);
   if (known) return known;
   if (of.size >= MAX_SERVICES) of.delete(of.keys().next().value as string);
   const fresh = { outliers: new Outliers(), times: new AnswerTimes() };
-  of.set(service, fresh);
+  of.set(key, fresh);
   return fresh;
 }
 

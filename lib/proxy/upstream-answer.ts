@@ -3,6 +3,7 @@
  * other services on the same origin.
  */
 import { HeaderCopy } from "../http/request-head.ts";
+import type { Outcome } from "./failover.ts";
 import { hasLostBytes } from "./header-bytes.ts";
 import { hopByHopOf } from "./upstream-request.ts";
 
@@ -16,14 +17,8 @@ const OF_THE_ORIGIN = [
   "strict-transport-security",
 ];
 
-export interface Provenance {
-  readonly cluster: string;
-  readonly attempts: number;
-  readonly decision: string;
-}
-
-export function provenanceHeaders({ cluster, attempts, decision }: Provenance): Record<string, string> {
-  return { "x-mpreg-cluster": cluster, "x-mpreg-attempts": String(attempts), "x-mpreg-decision": decision };
+export function provenanceOf({ target, attempts }: Outcome, decision: string): Record<string, string> {
+  return { "x-mpreg-cluster": target.cluster_id, "x-mpreg-attempts": String(attempts), "x-mpreg-decision": decision };
 }
 
 export interface Mapping {
@@ -42,9 +37,13 @@ export interface Mapping {
 
 const SANDBOX = "sandbox allow-scripts allow-forms allow-popups allow-modals allow-downloads";
 
-export function clientAnswer(answer: Response, of: Provenance, mapping: Mapping): Response {
-  const ours = new Response(answer.body, answer);
-  const { headers } = ours;
+/** Changes the cluster's headers into the client's. `asked` is the URL that a relative `location` refers to. */
+export function rewriteAnswer(
+  headers: Headers,
+  provenance: Record<string, string>,
+  mapping: Mapping,
+  asked = "",
+): void {
   const given = new HeaderCopy(headers);
   const hopByHop = hopByHopOf(given);
   for (const name of given.names) if (hopByHop.includes(name) || OF_THE_ORIGIN.includes(name)) headers.delete(name);
@@ -53,11 +52,9 @@ export function clientAnswer(answer: Response, of: Provenance, mapping: Mapping)
   if (cookies) headers.delete("set-cookie");
   for (const cookie of cookies ?? []) headers.append("set-cookie", cookie);
   const { location } = mapping;
-  const moved = location === null ? null : relocated(location, answer.url, mapping);
+  const moved = location === null ? null : relocated(location, asked, mapping);
   if (moved !== null && moved !== location) headers.set("location", moved);
-  const provenance = provenanceHeaders(of);
   for (const name in provenance) headers.set(name, provenance[name] as string);
-  return ours;
 }
 
 type Place = Pick<Mapping, "endpoint" | "under" | "publicHost">;

@@ -20,12 +20,12 @@ const BACKUP_MS: DurationMs = 600_000;
 /** Time for the trial checks of an apply, and for its waits for starting hubs and for the declared clusters. */
 const APPLY_MS: DurationMs = 30_000;
 
-/** Timeout for a request that is forwarded to another edge. */
-export function forwardedWithin(pathname: string, { consensus, proxy }: Timeouts): DurationMs {
+/** Timeout for a request that is forwarded to another edge. `serviceMs` is the longest of the declared services. */
+export function forwardedWithin(pathname: string, { consensus, proxy }: Timeouts, serviceMs = 0): DurationMs {
   if (/^\/api\/(state|transactions|leases|consensus|watch)(\/|$)/.test(pathname))
     return agreementWithin(consensus) + MARGIN_MS;
   if (/^\/api\/sites\/(apply|rollback)$/.test(pathname)) return 2 * agreementWithin(consensus) + APPLY_MS;
-  if (pathname.startsWith("/proxy/")) return proxy.timeoutMs * proxy.maxAttempts + MARGIN_MS;
+  if (pathname.startsWith("/proxy/")) return Math.max(serviceMs, proxy.timeoutMs * proxy.maxAttempts) + MARGIN_MS;
   return /^\/admin\/(backup|restore)$/.test(pathname) ? BACKUP_MS : FORWARDED_MS;
 }
 

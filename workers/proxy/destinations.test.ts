@@ -70,10 +70,10 @@ const ids = (targets: readonly { readonly cluster_id: string }[]): string =>
 test("further decisions find other clusters within the client's constraints", async () => {
   const clusters = { a: "1.0.0", b: "1.0.0", c: "1.0.0", d: "1.0.0", e: "1.0.0", f: "1.0.0" };
   await destinations(clusters, { question: { exclude: ["b"] } }, async (to, asked, env) => {
-    expect([ids(to.named), to.decisionId]).toEqual(["a,c,d", "first"]);
+    expect([ids(to.named), to.decision.decision_id]).toEqual(["a,c,d", "first"]);
     expect(ids(await to.others(["a", "c", "d"]))).toBe("e,f");
     // The response must carry the id of the decision that chose its cluster.
-    expect([to.decisionId, env.decisionId]).toEqual([asked[1]?.decisionId, asked[1]?.decisionId]);
+    expect([to.decision.decision_id, env.decisionId]).toEqual([asked[1]?.decisionId, asked[1]?.decisionId]);
     expect(await to.others(["a", "c", "d", "e", "f"])).toEqual([]);
     expect(asked).toHaveLength(2);
   });
@@ -82,7 +82,7 @@ test("further decisions find other clusters within the client's constraints", as
 test("a decision below its limit is complete, so no further one is made", async () => {
   await destinations({ a: "1.0.0", b: "1.0.0" }, {}, async (to, asked) => {
     expect(await to.others(["a", "b"])).toEqual([]);
-    expect([asked.length, to.decisionId]).toEqual([1, "first"]);
+    expect([asked.length, to.decision.decision_id]).toEqual([1, "first"]);
   });
 });
 

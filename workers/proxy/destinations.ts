@@ -33,8 +33,8 @@ export class Destinations {
     this.#isLast = namesAll(decision, question);
   }
 
-  get decisionId(): string {
-    return this.#decision.decision_id;
+  get decision(): RouteAnswer {
+    return this.#decision;
   }
 
   get named(): Target[] {
@@ -65,7 +65,7 @@ export class Destinations {
     const decision = reply.ok ? reply.value : null;
     const found = decision === null ? [] : reachable(decision, this.#reach);
     if (decision === null || found.length === 0) {
-      this.#c.env.decisionId = this.decisionId;
+      this.#c.env.decisionId = this.#decision.decision_id;
       return [];
     }
     this.#decision = decision;

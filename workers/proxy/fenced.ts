@@ -1,33 +1,26 @@
 /** Ends a Worker's exchange with the active cluster when the lease ends. */
-import type { FailoverOptions } from "../../lib/proxy/failover.ts";
-import { type Fence, isEndless } from "../../lib/single-active/fence.ts";
-
-type Send = FailoverOptions["send"];
+import type { Watch } from "../../lib/proxy/transport.ts";
+import type { Fence } from "../../lib/single-active/fence.ts";
 
 /** WebSocket close codes from the IANA registry. Clients reconnect after `restart`. */
 const CLOSE = { withoutCode: 1005, abnormal: 1006, failed: 1011, restart: 1012 };
 const REASON = "the cluster is no longer known to be the active one";
 
-/** `send` must leave the encoding of the response's body as it is. */
-export function fenced(send: Send, fence: Fence, message: Pick<FailoverOptions, "method" | "payload">): Send {
-  return async (target, given) => {
-    const ended = new AbortController();
-    const abort = (): void => ended.abort(new Error(REASON));
-    const stop = fence.watchRequest(message, abort);
-    const answer = await send(target, AbortSignal.any([given, ended.signal])).finally(stop);
-    const { status, statusText, headers, body, webSocket } = answer;
-    if (webSocket) return new Response(null, { status, headers, webSocket: bridge(webSocket, fence) });
-    if (!body || !isEndless(message, headers)) return answer;
-    // The runtime would otherwise pass the body on by itself, and end the request's timers.
-    const { readable, writable } = new IdentityTransformStream();
-    const stopBody = fence.watchResponse(message, headers, abort);
-    body.pipeTo(writable, { signal: ended.signal }).then(stopBody, stopBody);
-    return new Response(readable, { status, statusText, headers, encodeBody: "manual" });
-  };
+/** The response's body must still have its encoding. */
+export function fenced(answer: Response, watch: Watch, fence: Fence): Response {
+  const { status, statusText, headers, body, webSocket } = answer;
+  if (webSocket) return new Response(null, { status, headers, webSocket: bridge(webSocket, watch, fence) });
+  if (!body) return answer;
+  // The runtime would otherwise pass the body on by itself, and end the request's timers.
+  const { readable, writable } = new IdentityTransformStream();
+  const ended = new AbortController();
+  const stop = watch(() => ended.abort(new Error(REASON)));
+  body.pipeTo(writable, { signal: ended.signal }).then(stop, stop);
+  return new Response(readable, { status, statusText, headers, encodeBody: "manual" });
 }
 
 /** Returns the client's end of a WebSocket whose messages pass only while the fence is open. */
-function bridge(cluster: WebSocket, fence: Fence): WebSocket {
+function bridge(cluster: WebSocket, watch: Watch, fence: Fence): WebSocket {
   const { 0: client, 1: server } = new WebSocketPair();
   const close = (code: number, reason: string): void => {
     stop();
@@ -40,7 +33,7 @@ function bridge(cluster: WebSocket, fence: Fence): WebSocket {
       }
     }
   };
-  const stop = fence.watch(() => close(CLOSE.restart, REASON));
+  const stop = watch(() => close(CLOSE.restart, REASON));
   const pass = (from: WebSocket, to: WebSocket): void => {
     from.binaryType = "arraybuffer";
     from.accept();

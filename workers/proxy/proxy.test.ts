@@ -1,10 +1,12 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { endingOfError, endingOfStatus, mayRepeat } from "../../lib/proxy/ending.ts";
+import { mayRepeat } from "../../lib/proxy/decisions.ts";
+import { endingOfStatus } from "../../lib/proxy/ending.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { RetryBudget } from "../../lib/proxy/retry-budget.ts";
-import { clientAnswer, cookiesUnder, cookieUnder, relocated } from "../../lib/proxy/upstream-answer.ts";
+import { cookiesUnder, cookieUnder, relocated, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
 import { passesOf, upstreamHeaders, upstreamUrl } from "../../lib/proxy/upstream-request.ts";
+import { endingOfError } from "./transport.ts";
 
 const ASKED = new URL("https://edge.example/proxy/s/");
 const ISSUER = "mpreg-federation";
@@ -118,14 +120,13 @@ test("origin-wide response headers are removed", () => {
   const headers = new Headers({ "service-worker-allowed": "/", "clear-site-data": '"*"', etag: '"1"' });
   for (const cookie of ["a=1; Path=/", "b=2; Expires=Thu, 01 Jan 2026 00:00:00 GMT"])
     headers.append("set-cookie", cookie);
-  const of = { cluster: "c", attempts: 1, decision: "d" };
   const mapping = { endpoint: "http://c.example", under: "/proxy/s", isBelow: true, location: null, isSandboxed: true };
-  const answer = clientAnswer(new Response("", { headers }), of, mapping);
-  expect(answer.headers.getSetCookie()).toEqual([
+  rewriteAnswer(headers, {}, mapping);
+  expect(headers.getSetCookie()).toEqual([
     "a=1; Path=/proxy/s",
     "b=2; Expires=Thu, 01 Jan 2026 00:00:00 GMT; Path=/proxy/s",
   ]);
-  expect(["service-worker-allowed", "clear-site-data", "etag"].map((name) => answer.headers.has(name))).toEqual([
+  expect(["service-worker-allowed", "clear-site-data", "etag"].map((name) => headers.has(name))).toEqual([
     false,
     false,
     true,
@@ -144,11 +145,11 @@ test("cookies with bytes that are not UTF-8 stay as they came, unless they could
 });
 
 test("a page of a service runs in an origin of its own, whatever the service says, unless all are trusted", () => {
-  const of = { cluster: "c", attempts: 1, decision: "d" };
   const policy = (isSandboxed: boolean) => {
     const page = new Response("<script>", { headers: { "content-security-policy": "default-src 'self'" } });
     const mapping = { endpoint: "http://c.example", under: "/proxy/s", isBelow: true, location: null, isSandboxed };
-    return clientAnswer(page, of, mapping).headers.get("content-security-policy");
+    rewriteAnswer(page.headers, {}, mapping);
+    return page.headers.get("content-security-policy");
   };
   expect(policy(true)).toMatch(/^default-src 'self', sandbox (?!.*allow-same-origin)/);
   expect(policy(false)).toBe("default-src 'self'");

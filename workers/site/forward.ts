@@ -1,110 +1,128 @@
-/** Forwards a visitor's request to a cluster of its site, with the failover of the proxy. */
+/** A site's part in each phase of a visitor's request. */
 import { longestPrefix } from "../../hub-core/sites/hosts.ts";
-import { discard } from "../../lib/proxy/attempt.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import { mayRepeat } from "../../lib/proxy/ending.ts";
-import type { Outcome } from "../../lib/proxy/failover.ts";
-import { payloadOf } from "../../lib/proxy/payload.ts";
-import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
-import { type Fence, underLease } from "../../lib/single-active/fence.ts";
-import { discardBody } from "../pipeline/http/discard-body.ts";
-import { Attempts } from "./attempts.ts";
-import type { ServedSite, Service } from "./catalog.ts";
+import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
+import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
+import { isWebSocket, MAX_PASSES, upstreamUrl } from "../../lib/proxy/upstream-request.ts";
+import { FetchTransport } from "../proxy/transport.ts";
+import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
+import { RECONSIDER_MS, SiteChoice } from "./choice.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { leaseSourceOf } from "./leases.ts";
-import { clusterHeaders, HOPS_HEADER, isApplications, visitorAnswer } from "./messages.ts";
+import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
 import { plainPage } from "./pages.ts";
 import type { Visit } from "./visit.ts";
 
-/** Cloudflare's status for an origin that has accepted a request and does not answer it. */
-const ORIGIN_TIMEOUT = 524;
+/** Cloudflare's cache ignores `Vary` unless it is told otherwise. Its keys contain `x-forwarded-host`, so sites never mix. */
+const CACHE: RequestInitCfProperties = { vary: { default: { action: "passthrough" } } };
 
-/** The service that a request's path selects, and the clusters that it has tried. */
-interface Passage {
-  readonly service: Service;
-  /** The prefix that the cluster does not see. */
-  readonly stripped: string | null;
-  readonly downPage: string | null;
-  tried: Outcome["tried"];
-}
+/** 503 says that the site is down. It must not hide that a cluster was merely slow, or may have processed a write. */
+const STATUS_OF = {
+  gone: 400,
+  incomplete: 400,
+  unexpected: 400,
+  "too-large": 413,
+  broken: 502,
+  invalid: 502,
+  "no-cluster": 503,
+  "no-lease": 503,
+  unreachable: 503,
+  timeout: 504,
+} as const;
 
-export async function forward(visit: Visit, site: ServedSite, follower: Follower, scope: Scope): Promise<Response> {
-  const startedAt = Date.now();
+export function serve(visit: Visit, site: ServedSite, follower: Follower, scope: Scope): Response | Promise<Response> {
+  const { request, method, scheme, position, origin } = visit;
   const below = longestPrefix(site.paths, visit.path);
   const { service } = below ?? site;
-  const passage: Passage = {
-    service,
-    stripped: below?.strip ? below.prefix : null,
-    downPage: site.downPage,
-    tried: [],
-  };
-  const response = await respond(visit, passage, follower, scope);
-  const now = Date.now();
-  follower.traffic.count(
-    {
-      namespace: service.namespace,
-      service: service.rules.name,
-      site: site.name,
-      tried: passage.tried,
-      status: response.status,
-      tookMs: now - startedAt,
-      origin: visit.origin,
+  const { namespace, rules, affinity } = service;
+  const { proxy } = (follower.catalog as SiteCatalog).snapshot;
+  const stripped = below?.strip ? below.prefix : null;
+  const hops = 1 + Math.max(0, Number(visit.headers.get(HOPS_HEADER)) || 0);
+  let pinned: Target | undefined;
+  const passage: Passage<Response, Response> = {
+    request,
+    method,
+    isSite: true,
+    isUpgrade: isWebSocket(visit.headers),
+    // Listening to the request's signal would cost about a tenth of the throughput.
+    gone: null,
+    now: Date.now,
+    limits: {
+      timeoutMs: rules.timeout_ms,
+      maxRequestBytes: rules.max_request_bytes,
+      hedgeAfter: Math.min(RECONSIDER_MS, rules.timeout_ms / 2),
+      maxAttempts: proxy.max_attempts,
+      retryPart: proxy.retry_budget,
     },
-    now,
-  );
-  follower.afterResponse(scope, visit.position, now);
-  return response;
+    transport: transportOf(visit, service, scope, stripped, hops),
+    async choose(active) {
+      if (!active) {
+        const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
+        if (value !== undefined) pinned = await pinnedBy(value, service, visit, follower, scope);
+        if (rules.failover === "single_active")
+          return { keeper: follower.leases, source: leaseSourceOf(service, position, scope) };
+      } else if (follower.catalog?.standing(service, active, Date.now()) === "closed") {
+        // The active cluster may have registered after this catalog was made.
+        await follower.awaitRecent(visit, scope);
+      }
+      return new SiteChoice(visit, service, follower, scope, pinned, active);
+    },
+    async answer(answer, { target, ending }) {
+      const moves = affinity && decide(DECISIONS.pin, { holdsSession: target === pinned, ending });
+      const cookie = moves ? await affinity.cookieFor(target, scheme) : null;
+      return visitorAnswer(answer, visit, { endpoint: target.url, stripped, cookie });
+    },
+    refuse(failure) {
+      const status = STATUS_OF[failure];
+      if (status >= 500) scope.log("warn", "site_unanswered", { host: visit.host, service: rules.name });
+      return plainPage(status, status === 503 ? site.downPage : null);
+    },
+    count({ status }, tried, tookMs) {
+      const now = Date.now();
+      follower.traffic.count({ namespace, service: rules.name, site: site.name, tried, status, tookMs, origin }, now);
+      follower.afterResponse(scope, position, now);
+    },
+  };
+  // The response to TRACE repeats the request's headers.
+  const showsSecrets = method === "TRACE" && Object.keys(rules.request_headers).length > 0;
+  if (hops <= MAX_PASSES && !showsSecrets) return forward(passage);
+  const page = plainPage(hops > MAX_PASSES ? 508 : 405);
+  void passage.count?.(page, [], 0);
+  return page;
 }
 
-async function respond(visit: Visit, passage: Passage, follower: Follower, scope: Scope): Promise<Response> {
-  const { request, method, path, search } = visit;
-  const { service, stripped, downPage } = passage;
-  const { max_request_bytes, request_headers: secrets } = service.rules;
-  const hops = 1 + Math.max(0, Number(visit.headers.get(HOPS_HEADER)) || 0);
-  if (hops > MAX_PASSES) return plainPage(508);
-  // The response to TRACE repeats the request's headers.
-  if (method === "TRACE" && Object.keys(secrets).length > 0) return plainPage(405);
-  const payload = await payloadOf(request, max_request_bytes);
-  if (payload.kind === "too-large") {
-    if (request.body) await discardBody(request.body.getReader(), scope.log);
-    return plainPage(413);
-  }
-  if (payload.kind === "incomplete" || payload.kind === "unexpected") return plainPage(400);
-
-  const message = {
-    payload,
-    path: { rest: path.slice(1 + (stripped?.length ?? 0)), search },
-    headers: clusterHeaders(visit, { secrets, stripped, hops }),
-  };
-  const { affinity } = service;
-  const value = affinity?.valueIn(visit.headers.get("cookie"), visit.scheme);
-  const pinned = value === undefined ? undefined : await pinnedBy(value, service, visit, follower, scope);
-  const attempt = (fence?: Fence): Promise<Outcome> | null =>
-    new Attempts(visit, service, follower, scope, fence).run(message, pinned);
-  const outcome = await (service.rules.failover === "single_active"
-    ? underLease(follower.leases, leaseSourceOf(service, visit.position, scope), { method, payload }, async (fence) => {
-        // The active cluster may have registered after this catalog was made.
-        const isKnown = follower.catalog?.standing(service, fence.cluster, Date.now()) !== "closed";
-        if (!isKnown) await follower.awaitRecent(visit, scope);
-        return attempt(fence);
-      })
-    : attempt());
-  if (outcome) passage.tried = outcome.tried;
-
-  if (payload.kind === "stream" && payload.isTooLarge()) return plainPage(413);
-  if (payload.kind === "stream" && payload.broken?.aborted) return plainPage(400);
-  const answer = outcome?.result;
-  if (!outcome || !(answer instanceof Response) || !isApplications(answer)) {
-    scope.log("warn", "site_unanswered", { host: visit.host, service: service.rules.name });
-    if (outcome) await discard(outcome);
-    const status = outcome ? failureStatus(method, outcome) : 503;
-    return plainPage(status, status === 503 ? downPage : null);
-  }
-  const { target, ending } = outcome;
-  // If every cluster answers 503, the last one that was tried is no better than the visitor's own.
-  const moves = affinity && target !== pinned && ending !== "failed";
-  const cookie = moves ? await affinity.cookieFor(target, visit.scheme) : null;
-  return visitorAnswer(answer, visit, { endpoint: target.url, stripped, cookie });
+function transportOf(
+  visit: Visit,
+  service: Service,
+  scope: Scope,
+  stripped: string | null,
+  hops: number,
+): FetchTransport {
+  const { request, method, scheme, authority, search } = visit;
+  const { env, log } = scope;
+  const path = { rest: visit.path.slice(1 + (stripped?.length ?? 0)), search };
+  return new FetchTransport({
+    request,
+    method,
+    path,
+    log,
+    headers: clusterHeaders(visit, { secrets: service.rules.request_headers, stripped, hops }),
+    clusters: env.CLUSTERS ?? null,
+    tunnels: { env, namespace: service.namespace, site: visit },
+    networks: privateNetworksOf(env),
+    cf: CACHE,
+    // An endpoint with a binding of its own gets the site's host. See `SiteEnv`.
+    direct(address, init) {
+      const { origin } = endpointOf(address);
+      const server = env[origin as `http://${string}`];
+      if (!server) return null;
+      const url = `${scheme}://${authority}${upstreamUrl(address, path).slice(origin.length)}`;
+      // `fetch` escapes an apostrophe in the query of a text, but leaves the URL of a request as it is.
+      return server.fetch(url.includes("'") && url === request.url ? request : url, init);
+    },
+  });
 }
 
 /** The endpoint that the value of an affinity cookie names, if it still exists. */
@@ -120,10 +138,4 @@ async function pinnedBy(
   // An isolate with a newer catalog may have set the cookie, so an old catalog must not end the session.
   await follower.awaitRecent(visit, scope);
   return follower.catalog?.pinned(service, value);
-}
-
-/** 503 says that the site is down. It must not hide that a cluster was merely slow, or may have processed a write. */
-function failureStatus(method: string, { result, ending }: Outcome): 502 | 503 | 504 {
-  if (result instanceof Response ? result.status === ORIGIN_TIMEOUT : result.timedOut) return 504;
-  return mayRepeat(method, ending) ? 503 : 502;
 }

@@ -1,5 +1,4 @@
 /** Every change that the site Worker makes to a request or a response. */
-import { isFinalStatus, isOfCloudflare } from "../../lib/proxy/ending.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";
 import { hopByHopOf, isWebSocket, OTHER_FORWARDED } from "../../lib/proxy/upstream-request.ts";
@@ -41,11 +40,6 @@ export function clusterHeaders(visit: Visit, { secrets, stripped, hops }: Additi
   if (isWebSocket(given)) headers.set("upgrade", "websocket");
   for (const name in secrets) headers.set(name, secrets[name] as string);
   return headers;
-}
-
-/** False for an invalid status, and for the error pages with which Cloudflare reports that it cannot reach an origin. */
-export function isApplications({ status }: Response): boolean {
-  return status === 101 || (isFinalStatus(status) && !isOfCloudflare(status));
 }
 
 interface Changes {

@@ -3,7 +3,7 @@ import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
 import type { Log } from "../../hub-core/common/log-events.ts";
 import type { SiteEnv } from "./env.ts";
 import { Follower, type Scope } from "./follower.ts";
-import { forward } from "./forward.ts";
+import { serve } from "./forward.ts";
 import { plainPage } from "./pages.ts";
 import { visitOf } from "./visit.ts";
 
@@ -30,7 +30,7 @@ export function siteWorker(readVisit = visitOf): SiteWorker {
         const visit = readVisit(request, env);
         const site = follower.catalog?.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
         follower.updateSoon(scope, visit.position);
-        if (site) return await forward(visit, site, follower, scope);
+        if (site) return await serve(visit, site, follower, scope);
         return plainPage(follower.catalog ? 404 : 503);
       } catch (error) {
         scope.log("error", "site_failed", { error: String(error) });

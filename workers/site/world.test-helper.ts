@@ -38,6 +38,8 @@ export class World {
   worker = siteWorker();
   /** Node's ciphers run in other threads, so virtual time must wait for them. */
   #ciphers = 0;
+  /** In Node, the signal of a request no longer aborts once the request has been garbage-collected. */
+  readonly #requests: Request[] = [];
   readonly #ctx = { waitUntil: (): void => undefined };
 
   /** `www.shop.example` is served by the service `web`, which has these rules. */
@@ -111,6 +113,7 @@ export class World {
     const name = new URL(url).hostname.split(".")[0] as string;
     const isRegion = REGIONS.some(({ id }) => id === name);
     this.calls.push(name);
+    this.#requests.push(request);
     if (!isRegion) this.received = { request, cf: init.cf };
     const does = this.does[name];
     if (does) return does(request);

@@ -3,7 +3,7 @@ import { type Env, peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { tunnelIndex } from "../../hub-core/common/endpoint-address.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import { mayRepeat } from "../../lib/proxy/ending.ts";
+import { mayRepeat } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
 import type { Fence } from "../../lib/single-active/fence.ts";

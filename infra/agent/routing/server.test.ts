@@ -13,6 +13,7 @@ import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
 import { TestEdge } from "../../../client/local/edge.test-helper.ts";
+import { service } from "../../../hub-core/hub/sites/sites.test-helper.ts";
 import { clusterView } from "../../../hub-core/routing/testing/memory-catalog.ts";
 import { signed } from "../../../test/api/edge-in-process.ts";
 import { runParts } from "../part.ts";
@@ -141,6 +142,30 @@ test("the federation's proxy settings apply", async () => {
   expect(await statusWith("{ timeout: 100ms }", hangs)).toBe(504);
   expect(await statusWith("{ hedge_after: 20ms }", hangs, echo)).toBe(200);
   expect(await statusWith("{ private_endpoints: false }", echo)).toBe(502);
+});
+
+test.each([
+  ["{ timeout: 10m }", { timeout_ms: 100, max_request_bytes: 2_000 }],
+  ["{ timeout: 10m, max_request_size: 1024 }", { timeout_ms: 100, max_request_bytes: 2_000 }],
+  ["{ timeout: 100ms, max_request_size: 2000 }", { timeout_ms: 120_000, max_request_bytes: 5 * 2 ** 30 }],
+])("with proxy: %s and a service with %o, the agent and the edge apply the same limits", async (proxy, limits) => {
+  const { edge, send } = await start([() => undefined], proxy);
+  const declared = (namespace: string, own: object) => {
+    const services = [{ ...service("api", []), ...own }];
+    return { namespace, version: 1, cookie_key: "key", sites: [], pages: {}, services };
+  };
+  edge.rules = { digest: "1", rules: [declared("default", { max_request_bytes: 9_000 }), declared("shop", limits)] };
+  const refusal = { code: "body_too_large", limit: 2_000 };
+  const init = { method: "POST", headers: { "x-mpreg-namespace": "shop", "content-length": "2001" } };
+  const atEdge = await fetch(`${edge.edges[0]}/proxy/api/`, { ...init, body: "x".repeat(2_001) });
+  expect(await atEdge.json()).toMatchObject(refusal);
+  expect((await send("/proxy/api/", init, randomBytes(2_001))).json).toMatchObject(refusal);
+  expect((await send("/proxy/api/", { method: "POST" }, randomBytes(2_000))).json.code).toBe("cluster_timeout");
+});
+
+test("an invalid status is refused as at an edge", async () => {
+  const { send } = await start([({ socket }) => void socket.end("HTTP/1.1 700 Odd\r\n\r\n")]);
+  expect((await send("/proxy/api/")).json.code).toBe("cluster_answer_invalid");
 });
 
 test("a stream ends at the cluster when the client leaves, and breaks at the client when the cluster dies", async () => {

@@ -12,7 +12,8 @@ import { armsOf } from "../../../hub-core/routing/index.ts";
 import { clusterView, hubView, MemoryCatalog } from "../../../hub-core/routing/testing/memory-catalog.ts";
 import { TrafficOutbox } from "../../../hub-core/traffic/batches.ts";
 import { recordKeys } from "../../../hub-core/wire/catalog.ts";
-import { endingOfStatus, isCausedByCluster, mayRepeat } from "../../../lib/proxy/ending.ts";
+import { mayRepeat } from "../../../lib/proxy/decisions.ts";
+import { endingOfStatus, isCausedByCluster } from "../../../lib/proxy/ending.ts";
 import { Outliers } from "../../../lib/proxy/outliers.ts";
 import type { Case } from "./cases.ts";
 

@@ -90,6 +90,17 @@ export const sliceSchema = z
         private_endpoints: z.boolean().nullable(),
         sandbox_pages: z.boolean(),
         tokens: z.object({ issuer: z.string(), audience: z.string().nullable() }),
+        services: z
+          .array(
+            z.object({
+              namespace: z.string(),
+              service: z.string(),
+              timeout_ms: z.number(),
+              max_request_bytes: z.int(),
+            }),
+          )
+          .optional()
+          .openapi({ description: "The limits of declared services, which replace the federation's" }),
       })
       .openapi({ description: "The federation's proxy settings, for agents" }),
   })
@@ -146,6 +157,14 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
       services.filter((name) => names.has(name)).map((service) => ({ namespace, service })),
     );
   if (singleActive.length > 0 && protocol < ACTIVE_SINCE) return sendProblem(c, CALLER_TOO_OLD);
+  const { settings } = deployment.federation;
+  const { sites } = c.env.declared;
+  const limits = (sites?.rules ?? []).flatMap(({ namespace }) =>
+    services.flatMap((service) => {
+      const own = covers(namespaces, namespace) && sites?.proxySettings(namespace, service, settings.proxy);
+      return own ? { namespace, service, timeout_ms: own.timeoutMs, max_request_bytes: own.maxRequestBytes } : [];
+    }),
+  );
   const now = Date.now();
   const slice: Slice = {
     hub_id: mirror.hubId,
@@ -159,7 +178,7 @@ export const sliceRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid
     ...(singleActive.length > 0 && { single_active: singleActive }),
     places: resolve(places, findPlace),
     caller: { position: network, address: clientOf(c.req.raw.headers), namespaces },
-    proxy: proxySettings(deployment.federation.settings),
+    proxy: { ...proxySettings(settings), ...(limits.length > 0 && { services: limits }) },
   };
   return c.json(slice, 200);
 });

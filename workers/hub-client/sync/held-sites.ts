@@ -1,5 +1,8 @@
 /** The isolate's copy of the sites' rules. It contains secrets, which only the site feed and the proxy pass on. */
+
+import type { Settings } from "../../../hub-core/config/index.ts";
 import type { AllRules } from "../../../hub-core/hub/index.ts";
+import { SERVICE_DEFAULTS, type ServiceRules } from "../../../hub-core/sites/declaration.ts";
 import { isSingleActive } from "../../../hub-core/sites/single-active.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
@@ -9,7 +12,9 @@ export class HeldSites implements AllRules {
   readonly rules: AllRules["rules"];
   /** The names of the services to which some site sends requests. */
   readonly services: readonly string[];
-  readonly #publicHeaders = new Map<string, HeaderValues>();
+  /** The longest timeout of any service. */
+  readonly timeoutMs: number;
+  readonly #declared = new Map<string, ServiceRules>();
 
   constructor({ digest, rules }: AllRules) {
     this.digest = digest;
@@ -19,8 +24,8 @@ export class HeldSites implements AllRules {
       ...new Set(sites.flatMap(({ service, paths }) => [service, ...paths.map((path) => path.service)])),
     ];
     for (const { namespace, services } of rules)
-      for (const service of services)
-        if (service.public) this.#publicHeaders.set(`${namespace}/${service.name}`, service.request_headers);
+      for (const service of services) this.#declared.set(`${namespace}/${service.name}`, service);
+    this.timeoutMs = [...this.#declared.values()].reduce((most, { timeout_ms }) => Math.max(most, timeout_ms), 0);
   }
 
   isSingleActive(namespace: string | null, service: string): boolean {
@@ -32,6 +37,19 @@ export class HeldSites implements AllRules {
    * service's headers and use its tunnels.
    */
   proxyHeaders(namespace: string, service: string): HeaderValues | undefined {
-    return this.#publicHeaders.size === 0 ? undefined : this.#publicHeaders.get(`${namespace}/${service}`);
+    const rules = this.#declared.get(`${namespace}/${service}`);
+    return rules?.public ? rules.request_headers : undefined;
+  }
+
+  /** The proxy's settings with the service's own limits. Undefined unless the service is declared. */
+  proxySettings(namespace: string, service: string, proxy: Settings["proxy"]): Settings["proxy"] | undefined {
+    const rules = this.#declared.get(`${namespace}/${service}`);
+    if (!rules) return undefined;
+    const { timeout_ms: ms, max_request_bytes: bytes } = rules;
+    return {
+      ...proxy,
+      timeoutMs: proxy.isSet.timeout && ms === SERVICE_DEFAULTS.timeout_ms ? proxy.timeoutMs : ms,
+      maxRequestBytes: proxy.isSet.size && bytes === SERVICE_DEFAULTS.max_request_bytes ? proxy.maxRequestBytes : bytes,
+    };
   }
 }

@@ -1,6 +1,6 @@
 /** Limits the size of request bodies. */
 import type { Context, MiddlewareHandler } from "hono";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import { bodyTooLarge } from "../../../lib/http/problem.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 import { discardBody } from "./discard-body.ts";
 import { sendProblem } from "./problem.ts";
@@ -32,19 +32,13 @@ export function bodyLimit(maxBytes: number): MiddlewareHandler<EdgeEnv> {
 }
 
 /** Discards the `rest` of the body, then responds with 413. */
-export async function refuseLarge(
+async function refuseLarge(
   c: Context<EdgeEnv>,
   maxBytes: number,
-  rest: ReadableStreamDefaultReader<Uint8Array> | null,
+  rest: ReadableStreamDefaultReader<Uint8Array>,
 ): Promise<Response> {
-  if (rest) await discardBody(rest, c.env.telemetry.log);
+  await discardBody(rest, c.env.telemetry.log);
   return sendProblem(c, bodyTooLarge(maxBytes));
-}
-
-export function bodyTooLarge(maxBytes: number): Problem {
-  // Terraform splits its state only after an error with the words "too large".
-  const detail = `The request body is too large. The limit is ${maxBytes} bytes.`;
-  return { status: 413, code: "body_too_large", detail, extra: { limit: maxBytes } };
 }
 
 /** Reads the whole body, or returns null if it exceeds `maxBytes`. */

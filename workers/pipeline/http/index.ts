@@ -1,10 +1,10 @@
 export { coordinatesSchema, httpUrlSchema, idSchema, tagSchema } from "../../../hub-core/common/input-schemas.ts";
 export { anyJson, boundedJson, jsonBytes, jsonFault } from "../../../hub-core/common/json-value.ts";
 export { choice } from "../../../lib/http/choice.ts";
-export { invalid, PROBLEM_TYPE, type ProblemBody, problemBody } from "../../../lib/http/problem.ts";
+export { bodyTooLarge, invalid, PROBLEM_TYPE, type ProblemBody, problemBody } from "../../../lib/http/problem.ts";
 export { HeaderCopy, type HeaderReader, hasBody, headOf, type RequestHead } from "../../../lib/http/request-head.ts";
 export { REQUEST_ID_HEADER, requestIdOf } from "../../../lib/http/request-id.ts";
-export { bodyLimit, bodyTooLarge, MAX_BODY_BYTES, MAX_KEYS_BODY_BYTES, refuseLarge, takesKeys } from "./body-limit.ts";
+export { bodyLimit, MAX_BODY_BYTES, MAX_KEYS_BODY_BYTES, takesKeys } from "./body-limit.ts";
 export { type Check, checkOf } from "./check.ts";
 export { clientOf, clientRefusal } from "./client-rate.ts";
 export { crossOrigin, proxyPreflight } from "./cross-origin.ts";

@@ -1,0 +1,35 @@
+/** All that the pipeline needs from a runtime. A transport serves one request, and knows its path and its headers. */
+import type { HeaderReader } from "../http/request-head.ts";
+import type { Fence } from "../single-active/fence.ts";
+import type { Target } from "./candidates.ts";
+import type { Payload } from "./payload.ts";
+
+/** The head of a cluster's response. The pipeline never touches the body. */
+export interface Answer {
+  readonly status: number;
+  readonly headers: HeaderReader;
+}
+
+export interface Sending {
+  readonly payload: Payload;
+  /** The transport stamps the headers with it, and writes the request only if it is still open after connecting. */
+  readonly fence: Fence | undefined;
+  /** True if it is worth an extra connection to know for certain whether the request has left. */
+  readonly needsProof: boolean;
+}
+
+/** Calls `close` when the lease ends. Returns a function that stops watching. */
+export type Watch = (close: () => void) => () => void;
+
+export interface Transport<A extends Answer> {
+  /** Rejects with `Unsent` if the request has certainly not left. `signal` also ends a response that has begun. */
+  send(target: Target, signal: AbortSignal, sending: Sending): Promise<A>;
+  /** Frees a response that the client will not get. */
+  discard(answer: A): void;
+  /** Makes a WebSocket or a streamed response end with its lease. */
+  tie(answer: A, watch: Watch, fence: Fence): A;
+  /** Reads away a body that is too large, if the client would otherwise miss the refusal. */
+  discardUpload?(): Promise<void>;
+}
+
+export class Unsent extends Error {}

@@ -1,0 +1,139 @@
+/** An edge's part in each phase of a proxied request. */
+import type { Context } from "hono";
+import type { Problem } from "../../hub-core/common/problem.ts";
+import { clustersServing, isHealthy } from "../../hub-core/common/service-health.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.ts";
+import { noActiveCluster } from "../../hub-core/routing/index.ts";
+import { countryOf } from "../../hub-core/traffic/figures.ts";
+import type { Target } from "../../lib/proxy/candidates.ts";
+import { readCall } from "../../lib/proxy/constraints.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import type { AttemptEnd } from "../../lib/proxy/failover.ts";
+import { locationOf } from "../../lib/proxy/header-bytes.ts";
+import { forward } from "../../lib/proxy/pipeline.ts";
+import { problemOf } from "../../lib/proxy/problems.ts";
+import { statsOf } from "../../lib/proxy/service-stats.ts";
+import { provenanceOf, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
+import { isWebSocket, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
+import { decisionOf, questionOf } from "../api/routing/route/index.ts";
+import type { EdgeEnv } from "../pipeline/edge-env.ts";
+import { headOf, sendProblem } from "../pipeline/http/index.ts";
+import { CANDIDATES, Destinations } from "./destinations.ts";
+import { LatencyBounds } from "./latency-bounds.ts";
+import { FetchTransport } from "./transport.ts";
+
+/** Status for a client disconnect, as in nginx. It appears only in logs and metrics. */
+const CLIENT_GONE = 499;
+/** Disables Cloudflare's cache, which would otherwise share responses whose path looks like a static file. */
+const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
+
+export async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
+  const request = c.req.raw;
+  const { method, url: address, headers: given } = headOf(request);
+  const url = new URL(address);
+  const call = readCall(url, service, given);
+  if ("code" in call) return sendProblem(c, call);
+  const { path, query } = call;
+  const { network, caller, clusters, privateNetworks: networks, declared, deployment } = c.env;
+  const { proxy, security } = deployment.federation.settings;
+  const { log } = c.env.telemetry;
+  const namespace = query.namespace ?? DEFAULT_NAMESPACE;
+  // The first requests of an isolate arrive before the rules of sites.
+  if (declared.sites === null) await c.env.mirrored();
+  const limits = declared.sites?.proxySettings(namespace, service, proxy) ?? proxy;
+  const added = declared.sites?.proxyHeaders(namespace, service);
+  const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
+  const direct = questionOf({ ...query, limit: CANDIDATES }, network, given);
+  const question = tunnels ? { ...direct, tunnels: true } : direct;
+  const headers = upstreamHeaders(request, url, { requestId: caller.requestId, tokens: security }, given);
+  for (const name in added) headers.set(name, added[name] as string);
+  let destinations: Destinations;
+  let refusal: Problem | undefined;
+  return forward<Response, Response>({
+    request,
+    method,
+    limits,
+    isSite: false,
+    isUpgrade: isWebSocket(given),
+    gone: request.signal,
+    now: Date.now,
+    transport: new FetchTransport({ request, method, path, headers, clusters, tunnels, networks, cf: UNCACHED, log }),
+    async choose(active) {
+      if (!active || destinations.named[0]?.cluster_id !== active) {
+        const reply = await decisionOf(c, question);
+        if (!reply.ok) {
+          refusal = (active ? noActiveCluster(service) : reply).problem;
+          return null;
+        }
+        destinations = new Destinations(c, question, reply.value, added !== undefined);
+      }
+      const { named, decision } = destinations;
+      const leases = !active && decision.active && c.env.leases;
+      if (leases) return { keeper: leases.keeper, source: leases.source({ namespace, service }) };
+      return {
+        named: named.length > 0 ? named : await destinations.beyondNamed(),
+        stats: statsOf(namespace, service),
+        others: (than) => destinations.others(than),
+        judged: (target, end) => learn(c, target, end),
+      };
+    },
+    async answer(answer, outcome) {
+      const prefix = c.env.addressed === null ? "" : `/hubs/${encodeURIComponent(c.env.addressed)}`;
+      const mapping = {
+        endpoint: endpointOf(outcome.target.url).base,
+        under: `${prefix}${path.prefix}`,
+        publicHost: headers.get("x-forwarded-host"),
+        isBelow: url.pathname.length > path.prefix.length,
+        location: answer.headers.has("location") ? await locationOf(answer, c.executionCtx) : null,
+        isSandboxed: proxy.sandboxPages,
+      };
+      const ours = new Response(answer.body, answer);
+      rewriteAnswer(ours.headers, provenanceOf(outcome, destinations.decision.decision_id), mapping, answer.url);
+      return ours;
+    },
+    refuse(failure, outcome) {
+      if (failure === "gone") return new Response(null, { status: CLIENT_GONE });
+      const decision = destinations?.decision;
+      const problem = refusal ?? problemOf(failure, outcome, { ...limits, method, decision });
+      return sendProblem(c, problem, outcome ? provenanceOf(outcome, decision.decision_id) : {});
+    },
+    async count({ status }, tried, tookMs) {
+      // The client chooses the service and the namespace, so a request counts only if the catalog has them.
+      if (tried.length === 0 && !(status === 503 && (await isDown(c, namespace, service)))) return;
+      const origin = countryOf(request.cf?.country) ?? deployment.region.id;
+      c.env.reporter.served({ namespace, service, site: "", tried, status, tookMs, origin });
+    },
+  });
+}
+
+function learn(c: Context<EdgeEnv>, target: Target, end: AttemptEnd): void {
+  const { telemetry } = c.env;
+  telemetry.metrics.count("edge_proxy_attempts_total", 1, { outcome: end.ending });
+  if (end.isEjected) telemetry.metrics.count("edge_proxy_ejections_total", 1, { reason: end.ending });
+  if (end.isDoubtful) c.env.reporter.unreachable(target.cluster_id, target.hub_id);
+  // Uploads and cached responses (RFC 9111 §5.1) do not reflect the latency to the cluster.
+  if (end.ending === "answered" && !c.req.raw.body && end.answer?.headers.get("age") === null)
+    reportLatencyBounds(c, target, end.tookMs);
+}
+
+const latencyBounds = new LatencyBounds();
+
+/** Reports latency bounds measured from this edge's location, which `cf.colo` gives as an airport code. */
+function reportLatencyBounds({ env, req }: Context<EdgeEnv>, { cluster_id }: Target, tookMs: DurationMs): void {
+  const known = latencyBounds.answered(cluster_id, tookMs, Date.now());
+  if (known.length === 0) return;
+  const { region } = env.deployment;
+  const colo = (req.raw.cf as { readonly colo?: unknown } | undefined)?.colo;
+  const found = typeof colo === "string" ? env.findPlace(colo) : null;
+  const here = found?.ok
+    ? { from: colo as string, coordinates: found.coordinates }
+    : { from: region.id, coordinates: region.coordinates };
+  env.reporter.latencyBounds(known.map((bound) => ({ ...here, ...bound })));
+}
+
+/** A client that asks for a version which does not exist gets 503 too. That must not make a healthy service look broken. */
+async function isDown({ env }: Context<EdgeEnv>, namespace: string, service: string): Promise<boolean> {
+  const held = await env.mirrored();
+  const clusters = held ? clustersServing(held.mirror, namespace, service) : [];
+  return clusters.length > 0 && !clusters.some((cluster) => isHealthy(cluster, service));
+}

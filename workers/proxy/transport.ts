@@ -1,0 +1,119 @@
+/** The transport of a Worker, on `fetch`. The edge's proxy and the site Worker share it. */
+import { isTunnel } from "../../hub-core/common/endpoint-address.ts";
+import type { Log } from "../../hub-core/common/log-events.ts";
+import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { Target } from "../../lib/proxy/candidates.ts";
+import type { Ending } from "../../lib/proxy/ending.ts";
+import { endpointOf } from "../../lib/proxy/endpoint.ts";
+import type { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
+import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
+import { type Sending, type Transport, Unsent } from "../../lib/proxy/transport.ts";
+import { upstreamUrl } from "../../lib/proxy/upstream-request.ts";
+import { discardBody } from "../pipeline/http/discard-body.ts";
+import { sendThroughTunnel, type Tunnels } from "../tunnel/send.ts";
+import { fenced } from "./fenced.ts";
+
+export interface Outgoing {
+  readonly request: Request;
+  readonly method: string;
+  readonly path: Pick<RequestedPath, "rest" | "search">;
+  readonly headers: Headers;
+  /** The network of a self-hosted Worker. Null means the global `fetch`. */
+  readonly clusters: Fetcher | null;
+  /** Null if the request may not use tunnels. */
+  readonly tunnels: Tunnels | null;
+  readonly networks: PrivateNetworks;
+  /** Settings for Cloudflare's cache. */
+  readonly cf: RequestInitCfProperties;
+  /** Sends a request to an endpoint in another way than through `clusters`. Returns null if it has none. */
+  readonly direct?: (address: string, init: RequestInit) => Promise<Response> | null;
+  readonly log: Log;
+}
+
+export class FetchTransport implements Transport<Response> {
+  readonly tie = fenced;
+  readonly #outgoing: Outgoing;
+  #hasBroken = false;
+
+  constructor(outgoing: Outgoing) {
+    this.#outgoing = outgoing;
+  }
+
+  async send(target: Target, signal: AbortSignal, { payload, fence, needsProof }: Sending): Promise<Response> {
+    const { method, path, headers, clusters, tunnels, networks, cf, direct } = this.#outgoing;
+    const { url: address } = target;
+    const network = networks.of(address);
+    const mustProve = clusters !== null && (needsProof || this.#hasBroken);
+    if (mustProve && !isTunnel(address)) await findListener(network ?? clusters, address, signal).catch(rethrow);
+    if (fence?.isOpen === false) throw new Unsent();
+    fence?.stamp(headers);
+    const body = payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : payload.stream;
+    const plain = { method, headers, body, signal, redirect: "manual" } as const;
+    const init = fence ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
+    try {
+      if (isTunnel(address)) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
+      if (network) return await network.fetch(upstreamUrl(address, path), init);
+      const sent = direct?.(address, init);
+      if (sent) return await sent;
+      const to = upstreamUrl(address, path);
+      return await (clusters ? clusters.fetch(to, init) : fetch(to, { ...init, cf }));
+    } catch (error) {
+      this.#hasBroken ||= !signal.aborted;
+      return rethrow(error);
+    }
+  }
+
+  discard({ body }: Response): void {
+    // Cancelling rejects if the response was already aborted.
+    body?.cancel().catch(() => undefined);
+  }
+
+  async discardUpload(): Promise<void> {
+    const { request, log } = this.#outgoing;
+    if (request.body) await discardBody(request.body.getReader(), log);
+  }
+}
+
+function rethrow(error: unknown): never {
+  throw endingOfError(error) === "unsent" ? new Unsent() : error;
+}
+
+/** A private network's binding names a failure as RFC 9209 §2.3 does. These occur before a connection exists. */
+const NOT_CONNECTED =
+  /\b(dns_(error|timeout)|destination_\w+|connection_(timeout|limit_reached)|tls_certificate_error)\b/;
+
+/** Classifies a `fetch` error by its message, because the runtime provides no error codes. */
+export function endingOfError(error: unknown): Ending {
+  const text = describe(error);
+  return /refused|ECONNREFUSED|resolve|ENOTFOUND|cannot connect/i.test(text) || NOT_CONNECTED.test(text)
+    ? "unsent"
+    : "broken";
+}
+
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause === undefined ? error.message : `${error.message} ${describe(error.cause)}`;
+}
+
+const PATIENCE_MS: DurationMs = 3_000;
+
+/**
+ * Throws unless the cluster accepts a TCP connection. workerd reports a refused connection and a broken one with the same
+ * error, but a write may fail over only after the former. Cloudflare has distinct statuses for them.
+ */
+async function findListener(network: Fetcher, address: string, signal: AbortSignal): Promise<void> {
+  const socket = network.connect(endpointOf(address).authority);
+  // `closed` rejects together with `opened`, which is awaited below.
+  socket.closed.catch(() => undefined);
+  let clock: ReturnType<typeof setTimeout> | undefined;
+  const late = new Promise<never>((_, reject) => {
+    clock = setTimeout(() => reject(new Error(`cannot connect within ${PATIENCE_MS} ms`)), PATIENCE_MS);
+    signal.addEventListener("abort", () => reject(signal.reason), { once: true });
+  });
+  try {
+    await Promise.race([socket.opened, late]);
+  } finally {
+    clearTimeout(clock);
+    socket.close().catch(() => undefined);
+  }
+}
