@@ -297,7 +297,7 @@ export class Canaries {
   #observed(run: Run, rows: readonly TrafficRow[], now: Millis): Observed[] {
     return rows.flatMap((figures) => {
       const cluster = this.#o.catalog.cluster(figures.cluster);
-      const side = cluster && isCurrent(figures, now) ? sideOf(run, cluster) : null;
+      const side = cluster && !figures.isSteered && isCurrent(figures, now) ? sideOf(run, cluster) : null;
       return cluster && side ? [{ side, region: cluster.record.region, figures }] : [];
     });
   }

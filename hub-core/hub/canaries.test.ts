@@ -3,6 +3,7 @@ import type { Canary } from "../canary/answers.ts";
 import type { Reply } from "../common/problem.ts";
 import type { HubId } from "../common/types.ts";
 import { plainQuestion } from "../routing/testing/question.ts";
+import { TrafficOutbox } from "../traffic/batches.ts";
 import { noFigures } from "../traffic/figures.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
@@ -129,6 +130,26 @@ test("CANARY-5: it waits and says why, without traffic, without a region's count
   lab.world.run(15_000);
   lab.serve(2, ["west"]);
   expect(lab.status()).toMatchObject({ percent: 10, waiting: { detail: "the cluster web-2 of version 2 is failing" } });
+});
+
+test.each([
+  [true, "running"],
+  [false, "stopped"],
+])("CANARY-3: after failures with isSteered %s, the canary is %s", (isSteered, state) => {
+  const lab = new Lab();
+  const outbox = new TrafficOutbox(() => "proxy");
+  lab.start();
+  const failed = { ...WEB, site: "", tried: ["web-2"], status: 500, tookMs: 1, origin: "DE" };
+  for (let second = 0; second < 4; second++) {
+    outbox.count({ ...failed, status: 200 }, lab.world.now);
+    for (let i = 0; i < 10; i++) outbox.count({ ...failed, isSteered }, lab.world.now);
+    const traffic = outbox.next();
+    const counts = { counters: [], histograms: [] };
+    lab.api.send("west", { kind: "edge-sync", counts, decisions: [], mirror: null, revokedDigest: null, traffic });
+    outbox.acknowledge(traffic);
+    lab.serve(1, ["east", "west"]);
+  }
+  expect(lab.status()?.state).toBe(state);
 });
 
 test("CANARY-2: failures that no hub would find conclusive alone stop the version, and one message has the figures", () => {

@@ -55,17 +55,17 @@ export class TrafficOutbox {
     return this.#hasFailure;
   }
 
-  count({ namespace, service, site, tried, status, tookMs, origin }: Served, now: Millis): void {
+  count({ namespace, service, site, isSteered, tried, status, tookMs, origin }: Served, now: Millis): void {
     const at = startOf("minute", now);
     const last = tried.length - 1;
     this.#requests += 1;
     this.#hasFailure ||= status >= 500 || last > 0;
     for (let attempt = 0; attempt < last; attempt++) {
-      const left = rowIn(this.#waiting, at, { namespace, service, site, cluster: tried[attempt] as ClusterId });
+      const left = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[attempt] ?? "" });
       if (left) left.failovers += 1;
       if (left && attempt > 0) addRetries(left, { attempts: 1, failed: 1 });
     }
-    const row = rowIn(this.#waiting, at, { namespace, service, site, cluster: tried[last] ?? "" });
+    const row = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[last] ?? "" });
     if (row) addResponse(row, status, tookMs, origin);
     if (row && last > 0) addRetries(row, { attempts: 1, failed: Number(status >= 500) });
   }

@@ -9,6 +9,8 @@ export interface Series {
   readonly site: string;
   /** It is empty if no cluster was tried. */
   readonly cluster: ClusterId;
+  /** The callers have influenced the choice of the cluster. Only canaries need this, so hubs do not store it. */
+  readonly isSteered?: boolean | undefined;
 }
 
 export interface Figures {

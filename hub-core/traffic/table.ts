@@ -22,13 +22,13 @@ export function rowIn(rows: Rows, at: Millis, series: Series): TrafficRow | null
   if (rows.size >= MAX_SERIES && (site !== "" || cluster !== ""))
     return rowIn(rows, at, { namespace, service, site: "", cluster: "" });
   if (rows.size >= 2 * MAX_SERIES) return null;
-  const row = { at, namespace, service, site, cluster, ...noFigures() };
+  const row = { at, namespace, service, site, cluster, ...(series.isSteered && { isSteered: true }), ...noFigures() };
   rows.insert(row);
   return row;
 }
 
-export function keyOf({ namespace, service, site, cluster }: Series): string {
-  return `${namespace} ${service} ${site} ${cluster}`;
+export function keyOf({ namespace, service, site, cluster, isSteered }: Series): string {
+  return `${namespace} ${service} ${site} ${cluster}${isSteered ? " steered" : ""}`;
 }
 
 export class TrafficTable implements Rows {

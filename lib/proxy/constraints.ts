@@ -14,7 +14,8 @@ export const CONSTRAINT_HEADERS = Object.fromEntries(
 ) as Readonly<Record<(typeof NAMES)[number], string>>;
 const CONSTRAINTS = NAMES.map((name) => ({ name, header: CONSTRAINT_HEADERS[name] }));
 
-type Judged = z.ZodSafeParseResult<z.output<typeof routeQuerySchema>>;
+type Query = z.output<typeof routeQuerySchema>;
+type Judged = z.ZodSafeParseResult<Query>;
 
 /** Caches the result per service for the common case of no routing headers. */
 const unconstrained = new Map<string, Judged>();
@@ -24,7 +25,7 @@ export function readCall(
   url: URL,
   service: string,
   headers: HeaderReader,
-): Problem | { readonly path: RequestedPath; readonly query: z.output<typeof routeQuerySchema> } {
+): Problem | { readonly path: RequestedPath; readonly query: Query } {
   const path = requestedPath(url, service);
   if (!path) {
     const detail = `The path escapes the service ${service}. Resolve .. segments before you send the request.`;
@@ -35,6 +36,11 @@ export function readCall(
   if (passesOf(headers) < MAX_PASSES) return { path, query: said.data };
   const detail = `A cluster of ${service} has an address that points back at an edge. Register the cluster's own address.`;
   return { status: 508, code: "proxy_loop", detail };
+}
+
+/** Whether the caller influences which cluster it gets. With `sticky`, it can try keys until one leads to a version. */
+export function isSteered({ version, tags, exclude, jurisdiction, sticky, strategy }: Query): boolean {
+  return Boolean(version || tags?.length || exclude?.length || jurisdiction || sticky) || strategy !== "best";
 }
 
 function constraintsOf(service: string, headers: HeaderReader): Judged {

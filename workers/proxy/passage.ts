@@ -6,7 +6,7 @@ import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.
 import { noActiveCluster } from "../../hub-core/routing/index.ts";
 import { countryOf } from "../../hub-core/traffic/figures.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import { readCall } from "../../lib/proxy/constraints.ts";
+import { isSteered, readCall } from "../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import type { AttemptEnd } from "../../lib/proxy/failover.ts";
 import { locationOf } from "../../lib/proxy/header-bytes.ts";
@@ -101,7 +101,16 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
       // The client chooses the service and the namespace, so a request counts only if the catalog has them.
       if (tried.length === 0 && !(status === 503 && (await isDown(c, namespace, service)))) return;
       const origin = countryOf(request.cf?.country) ?? deployment.region.id;
-      c.env.reporter.served({ namespace, service, site: "", tried, status, tookMs, origin });
+      c.env.reporter.served({
+        namespace,
+        service,
+        site: "",
+        isSteered: isSteered(query),
+        tried,
+        status,
+        tookMs,
+        origin,
+      });
     },
   });
 }

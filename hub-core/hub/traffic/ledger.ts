@@ -40,7 +40,7 @@ export class Ledger {
   /** Returns the rows that are new. */
   receive(batch: TrafficBatch | undefined, now: Millis): readonly TrafficRow[] {
     const rows = this.#inbox.accept(batch);
-    for (const row of rows) {
+    for (const { isSteered: _, ...row } of rows) {
       // The sender's clock may be ahead.
       this.#open.add(row, startOf("minute", Math.min(row.at, now)));
       this.totals.add(row, 0);

@@ -118,3 +118,10 @@ test("TRAFFIC-8: a hub that has left is missing only from periods that began bef
     answerOf(lab.api.ask("g", { kind: "traffic-read", query: { ...ALWAYS, since } })).departed;
   expect([departed(before), departed(lab.world.now)]).toEqual([[], ["r-west"]]);
 });
+
+test("a request whose caller chose the cluster is stored in the same row as the others", () => {
+  const lab = new Lab();
+  for (const isSteered of [true, false]) lab.serve({ isSteered });
+  lab.world.run(70_000);
+  expect(lab.written("traffic").flatMap(({ rows }) => rows.map(requestsOf))).toEqual([2]);
+});
