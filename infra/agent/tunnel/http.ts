@@ -4,6 +4,7 @@ import { buildConnector, type Dispatcher, Pool } from "undici";
 import type { RequestHead } from "../../../lib/tunnel/protocol.ts";
 import type { Stream } from "../../../lib/tunnel/stream.ts";
 import { CONNECT_WITHIN_MS, type Endpoint, requestHeaders, responseHead, serverNameOf } from "./endpoint.ts";
+import { Valve } from "./valve.ts";
 
 /** The same as workerd accepts. */
 const MAX_HEADER_BYTES = 128 * 1_024;
@@ -16,7 +17,11 @@ function poolOf(endpoint: Endpoint): Pool {
   const connect = buildConnector({ timeout: CONNECT_WITHIN_MS });
   const servername = serverNameOf(endpoint);
   const pool = new Pool(endpoint.url.origin, {
-    connect: (options, done) => connect({ ...options, servername }, done),
+    connect: (options, done) =>
+      connect({ ...options, servername }, (...result) => {
+        if (result[1]) new Valve(result[1]);
+        done(...result);
+      }),
     maxHeaderSize: MAX_HEADER_BYTES,
     // The site's rules decide how long a response may take.
     headersTimeout: 0,
@@ -29,6 +34,8 @@ function poolOf(endpoint: Endpoint): Pool {
 export function forwardRequest(stream: Stream, head: RequestHead, endpoint: Endpoint): void {
   const { method, path, kind } = head;
   const body = kind === "body" ? (stream.rest() ?? Readable.from(stream, { objectMode: false })) : null;
+  // The upload can fail after undici has stopped listening to it.
+  if (body instanceof Readable) body.on("error", () => undefined);
   const request = { method, path, headers: requestHeaders(head, endpoint), body, servername: endpoint.url.hostname };
   poolOf(endpoint).dispatch(request, new Relay(stream, head, endpoint));
 }
@@ -38,7 +45,7 @@ class Relay implements Dispatcher.DispatchHandler {
   readonly #stream: Stream;
   readonly #asked: RequestHead;
   readonly #endpoint: Endpoint;
-  #resume: () => void = () => undefined;
+  #valve: Valve | undefined;
   #isSent = false;
 
   constructor(stream: Stream, asked: RequestHead, endpoint: Endpoint) {
@@ -54,9 +61,9 @@ class Relay implements Dispatcher.DispatchHandler {
     else this.#stream.onFailure = abort;
   }
 
-  onHeaders(status: number, raw: Buffer[], resume: () => void): boolean {
+  onHeaders(status: number, raw: Buffer[]): boolean {
     const headers = raw.map((bytes) => bytes.toString("latin1"));
-    this.#resume = resume;
+    this.#valve = Valve.current;
     if (status >= 200) this.#stream.respond(responseHead(status, headers, this.#asked, this.#endpoint));
     return true;
   }
@@ -64,13 +71,18 @@ class Relay implements Dispatcher.DispatchHandler {
   onData(bytes: Buffer): boolean {
     this.#stream.write(bytes);
     if (this.#stream.backlog === 0) return true;
-    this.#stream.drained().then(this.#resume, () => undefined);
-    return false;
+    const open = (): void => this.#valve?.open(this);
+    this.#valve?.close(this);
+    this.#stream.drained().then(open, open);
+    return true;
   }
 
   onComplete(): void {
     this.#stream.onFailure = null;
-    void this.#stream.finish();
+    // undici takes a reset for the end of a body that has no length.
+    if (this.#valve?.hasLostBytes) this.#stream.reset();
+    else void this.#stream.finish();
+    this.#valve?.open(this);
   }
 
   onError(error: Error): void {
