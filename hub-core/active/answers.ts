@@ -28,6 +28,8 @@ export interface ActiveService {
   readonly since: string | null;
   readonly reason: string;
   readonly change: ActiveChange | null;
+  /** Why the last change was cancelled before its promotion could begin. */
+  readonly refusal?: string | undefined;
   /** True if the answering hub cannot renew its leases. The other fields are then the last that it knows. */
   readonly lacks_quorum: boolean;
   /** The cluster that an automatic change would choose now. */
@@ -46,6 +48,7 @@ export interface ActiveList {
 export interface PromotionResult {
   readonly cluster_id: ClusterId;
   readonly epoch: number;
+  /** 0 reports during the phase `waiting` whether the agent has a command. */
   readonly attempt: number;
   /** Null means success. */
   readonly error: string | null;

@@ -1,5 +1,8 @@
 /** The clusters that can become active, and their health as the catalog shows it. */
+
+import { NO_HEARTBEAT } from "../common/agent-silence.ts";
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
+import { isTunnelled } from "../common/endpoint-address.ts";
 import { clustersServing, isHealthy } from "../common/service-health.ts";
 import type { ClusterId } from "../common/types.ts";
 import { tierOf } from "../routing/index.ts";
@@ -11,6 +14,10 @@ export interface Candidate {
   readonly isDeclared: boolean;
   /** Completes "The cluster …". It is null for a healthy one. */
   readonly fault: string | null;
+  /** True if the fault may only mean that the cluster's agent or tunnel is not connected. */
+  readonly isSilent: boolean;
+  /** As in the cluster's record. Only an agent that reports its readiness can run beside a declared cluster. */
+  readonly reportsReadiness: boolean | null;
 }
 
 export const UNCONFIRMED = "has no hub that can check it";
@@ -28,7 +35,10 @@ export function candidatesOf(
     .map((id) => {
       const [view, entry] = [views.get(id), declared.get(id)];
       const priority = entry || !view ? (entry?.priority ?? 0) : tierOf(view);
-      return { id, priority, isDeclared: entry !== undefined, fault: faultOf(view, service.name) };
+      const [isDeclared, fault] = [entry !== undefined, faultOf(view, service.name)];
+      const isSilent = fault !== null && !isDeclared && (!view || lacksAgent(view));
+      const reportsReadiness = isDeclared || (view?.record.reportsReadiness ?? null);
+      return { id, priority, isDeclared, fault, isSilent, reportsReadiness };
     })
     .sort((a, b) => a.priority - b.priority);
 }
@@ -48,4 +58,9 @@ function faultOf(view: ClusterView | undefined, service: string): string | null 
   const { state } = view.record;
   if (state === "passing" || state === "warning") return "reports the service as unhealthy";
   return { critical: "is failing", draining: "is drained", maintenance: "is in maintenance" }[state];
+}
+
+function lacksAgent({ record, vouched }: ClusterView): boolean {
+  if (record.ttlMs === null || record.state === "draining" || record.state === "maintenance") return false;
+  return !vouched || record.reason.startsWith(NO_HEARTBEAT) || isTunnelled(record);
 }

@@ -14,6 +14,8 @@ export interface Change extends ActiveChange {
   /** True if the change goes ahead although the new cluster is not healthy. */
   readonly is_forced: boolean;
   readonly skips_promotion: boolean;
+  /** The cluster whose agent has reported that it can promote, and the version of the decision that it replaced. */
+  readonly ready?: { readonly cluster_id: ClusterId; readonly version: number };
 }
 
 export interface Decision {
@@ -31,6 +33,7 @@ export interface Decision {
   readonly stuck_in: number | null;
   /** The Idempotency-Key of the last `promote`. */
   readonly request: string | null;
+  readonly refusal?: string | undefined;
   /** The saved epoch, if the cluster was chosen by a restore. */
   readonly restored_from?: number | undefined;
 }
@@ -85,6 +88,7 @@ export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing
   return {
     ...decision,
     change,
+    refusal: undefined,
     restored_from: undefined,
     stuck_in: decision.cluster_id === null ? decision.stuck_in : null,
   };

@@ -24,7 +24,11 @@ export interface Situation {
   readonly seenAt: Millis;
   /** Since when the active cluster has been out of service. Before the first choice, since when a cluster is known. */
   readonly faultySince: Millis;
+  /** Until this time, the active cluster's agent may still be reconnecting. */
+  readonly excusedUntil: Millis;
   readonly haveLeasesEnded: boolean;
+  /** False while a hub runs a build that would drop an agent's report of readiness. */
+  readonly canReportReadiness: boolean;
   /** The webhook's answer to the current attempt, if it has arrived. */
   readonly result: { readonly error: string | null } | null;
 }
@@ -62,7 +66,7 @@ function watch(decision: Decision, active: string, situation: Situation): Step {
   const afterMs = options.failover_after_ms ?? timing.adoptedWithinMs;
   const toleratedMs = fault === UNCONFIRMED ? Math.max(afterMs, timing.adoptedWithinMs) : afterMs;
   // The leases run out during the tolerated time, and not after it.
-  const at = faultySince + toleratedMs - waitMsFor(decision.lease_ms);
+  const at = Math.max(faultySince + toleratedMs - waitMsFor(decision.lease_ms), situation.excusedUntil);
   return now < at ? at : begun(decision, { to, reason: `${active} ${fault}`, is_automatic: true }, now);
 }
 
@@ -73,12 +77,35 @@ function wait(decision: Changing, situation: Situation): Step {
   const isReady = change.is_forced || faultIn(candidates, change.to) === null;
   if (!change.is_automatic) {
     if (!haveLeasesEnded) return NEVER;
-    return isReady ? prepare(decision, situation) : cancelled(decision);
+    if (!isReady) return cancelled(decision);
+    if (canPromote(decision, situation)) return prepare(decision, situation);
+    return { ...cancelled(decision), refusal: withoutAgent(change.to) };
   }
   const to = isReady ? change.to : standbyOf(candidates, active);
-  if (to === null || faultIn(candidates, active) === null || options.automatic_failover === false)
-    return cancelled(decision);
-  return haveLeasesEnded ? prepare({ ...decision, change: { ...change, to } }, situation) : NEVER;
+  const hasFailed = faultIn(candidates, active) !== null && situation.now >= situation.excusedUntil;
+  if (to === null || !hasFailed || options.automatic_failover === false) return cancelled(decision);
+  if (!haveLeasesEnded) return NEVER;
+  const next = { ...decision, change: { ...change, to, error: null } };
+  if (canPromote(next, situation)) return prepare(next, situation);
+  // The standbys take turns until one has an agent. The old cluster stays named, so it serves again if it recovers.
+  const standbys = candidates.filter(({ id, fault }) => id !== active && fault === null).map(({ id }) => id);
+  const other = standbys[(standbys.indexOf(change.to) + 1) % standbys.length] ?? to;
+  if (other === change.to && change.error !== null) return NEVER;
+  return { ...decision, change: { ...change, to: other, error: withoutAgent(to) } };
+}
+
+/** A promotion cannot be undone, so it begins only if somebody will run it (ACTIVE-10). */
+function canPromote({ change, restored_from }: Changing, situation: Situation): boolean {
+  const { options, candidates, canReportReadiness } = situation;
+  if (options.promotion?.type !== "agent" || change.skips_promotion || !canReportReadiness) return true;
+  // The cluster that a restore replaces is not the primary, so it must not stay active.
+  if (restored_from !== undefined || change.ready?.cluster_id === change.to) return true;
+  // After a failure there is little to lose, so a cluster whose agent is unknown is tried.
+  return !(candidates.find(({ id }) => id === change.to)?.reportsReadiness ?? !change.is_automatic);
+}
+
+function withoutAgent(cluster: string): string {
+  return `${cluster} has no running agent with a promote command`;
 }
 
 function prepare(decision: Changing, { options, timing, now }: Situation): Decision {

@@ -2,6 +2,7 @@
  * Consensus for one group on one hub. Combines Raft, the replicated state machine, waiting client requests and
  * background maintenance. A hub that is not yet a replica of the group waits for the leader to add it.
  */
+
 import type { Metrics } from "../common/metrics.ts";
 import type { Context, StoredLog } from "../common/outbox.ts";
 import { answered, type Reply } from "../common/problem.ts";
@@ -22,6 +23,7 @@ import { Forwarding } from "./forwarding.ts";
 import { GroupMaintenance } from "./group-maintenance.ts";
 import type { GroupState } from "./group-state.ts";
 import { onWallClock, refillAfterPause } from "./log-time.ts";
+import { inOwnRoom } from "./own-room.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
 import { type ConsensusMessage, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
 import { commitStatusUnknown } from "./readers.ts";
@@ -71,6 +73,8 @@ export interface ConsensusContext extends Context {
   readonly trace?: string | null;
   /** Returns the limit on the size of all keys, or null while some hub cannot decode a `resize`. */
   readonly maxBytes?: (isRestoring: boolean) => number | null;
+  /** False while some hub cannot decode the condition `own-room`. */
+  readonly hasOwnRoom?: () => boolean;
 }
 
 export interface GroupLeader {
@@ -281,7 +285,19 @@ export class Consensus {
 
   /** Submits an internal command, such as this hub's vote or an expiry. */
   propose(operation: Command["operation"], deadline: Millis, finish: (reply: Reply) => void): void {
-    this.#forwarding.writers.submit({ operation, idempotency: null, deadline, finish });
+    this.#submitOwn({ operation, idempotency: null, deadline, finish });
+  }
+
+  /** Earlier builds cannot read a log with `own-room`, so it is used only once the limits have refused the write. */
+  #submitOwn(write: Parameters<Forwarding["writers"]["submit"]>[0]): void {
+    const { writers } = this.#forwarding;
+    const finish = (reply: Reply): void => {
+      const isFull = !reply.ok && reply.problem.code === "capacity_exhausted";
+      const operation = isFull && this.#replies?.hasOwnRoom?.() ? inOwnRoom(write.operation) : null;
+      if (operation) writers.submit({ ...write, operation });
+      else write.finish(reply);
+    };
+    writers.submit({ ...write, finish });
   }
 
   /** Applies committed entries and advances pending requests until a pass makes no progress. */
@@ -367,16 +383,20 @@ export class Consensus {
       options.metrics.count("consensus_proposals_total", 1, { group, outcome: reply.ok ? "ok" : reply.problem.code });
       later(onWallClock(completed(request, reply, this.state), this.raft, this.#now));
     };
-    const { writers } = this.#forwarding;
+    const submit = (then: (reply: Reply) => void): void => {
+      // The caller of a put expects the key in the answer, which a transaction lacks.
+      if (operation.kind === "transaction") this.#submitOwn({ ...asked, finish: then });
+      else this.#forwarding.writers.submit({ ...asked, finish: then });
+    };
     // Earlier builds cannot read a resized store, so the first limits stay until they refuse a write.
     const resize = (): boolean => this.#resize(deadline, "isRestored" in request);
     const resizeIfFull = (reply: Reply): void => {
       if (reply.ok || reply.problem.code !== "capacity_exhausted" || !resize()) return finish(reply);
-      writers.submit({ ...asked, finish });
+      submit(finish);
     };
     const isResized = this.state.keyValues.resizedTo !== null;
     if (isResized) resize();
-    writers.submit({ ...asked, finish: isResized ? finish : resizeIfFull });
+    submit(isResized ? finish : resizeIfFull);
   }
 
   /**

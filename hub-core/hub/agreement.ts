@@ -37,7 +37,7 @@ import { FULLEST_BYTES, StrongKeyValues } from "../state/strong/index.ts";
 import { isGone } from "../wire/catalog.ts";
 import type { KeyValues } from "../wire/key-values.ts";
 import { GLOBAL_GROUP } from "../wire/log.ts";
-import { LARGE_STORE_SINCE, LEAVING_SINCE, SITES_SINCE } from "../wire/versions.ts";
+import { LARGE_STORE_SINCE, LEAVING_SINCE, OWN_ROOM_SINCE, SITES_SINCE } from "../wire/versions.ts";
 import type { StoredState } from "./contract.ts";
 import { malformed, maxOpen, RESERVED } from "./decisions/keys.ts";
 import { isRevocation } from "./decisions/revocations.ts";
@@ -433,6 +433,7 @@ export class Agreement {
       log: ctx.log.bind(ctx),
       reply: (id, reply) => ctx.reply(id, this.#asNewcomer(consensus, reply)),
       trace: ctx.trace,
+      hasOwnRoom: () => this.#behind(group, OWN_ROOM_SINCE, ctx).length === 0,
       maxBytes: (isRestoring) => {
         if (this.#behind(group, LARGE_STORE_SINCE, ctx).length > 0) return null;
         // The limit under which a backup was taken is unknown here, or is restored after its keys.

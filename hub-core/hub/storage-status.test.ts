@@ -3,6 +3,7 @@ import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import { healthOf } from "./reports/health.ts";
 import type { Request } from "./requests/requests.ts";
+import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
 
 const SETTLED_MS = 15_000;
 /** A global, a regional and a local hub. */
@@ -39,6 +40,29 @@ test("HUB-15: without room in storage, writes are refused with the reason, and a
   hub.step({ kind: "storage", shortage: null }, world.now);
   expect(answerTo(world, write)).toMatchObject({ ok: true, status: 201 });
   expect(consensusOf(world, "g").status).toBe("healthy");
+});
+
+test("HUB-15: a full disk refuses neither a rollback nor a cluster that returns or serves a site", () => {
+  const world = new HubWorld(HUBS.slice(0, 1));
+  const hubs = new Applier(world);
+  const register = (clusterId: string, name: string) => {
+    const cluster = { clusterId, endpoints: [{ url: "https://a.example" }], services: [{ name }] };
+    return hubs.ask("g", { kind: "cluster-register", cluster }).ok;
+  };
+  world.run(2_000);
+  for (const timeout_ms of [1_000, 2_000]) hubs.apply("g", declaration([service("web", [], { timeout_ms })]));
+  register("returns", "queue");
+  hubs.ask("g", { kind: "cluster-remove", clusterId: "returns" });
+  world.hubs.get("g")?.step({ kind: "storage", shortage: "the disk is full" }, world.now);
+  expect([register("returns", "queue"), register("new", "web"), register("other", "queue")]).toEqual([
+    true,
+    true,
+    false,
+  ]);
+  const { write } = answerOf(hubs.plan("g", { kind: "rollback" }));
+  expect(write && hubs.ask("g", { kind: "sites-write", action: "rollback", idempotencyKey: "k", ...write }).ok).toBe(
+    true,
+  );
 });
 
 test("RAFT-64: hubs that all lost their storage report that and do not create a new log", () => {

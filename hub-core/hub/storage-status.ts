@@ -1,5 +1,7 @@
 /** The state of the hub's storage, as reported by its runner. */
 import { type Reply, refused } from "../common/problem.ts";
+import { DEFAULT_NAMESPACE } from "../common/types.ts";
+import type { Hub } from "./hub.ts";
 import type { Request } from "./requests/requests.ts";
 
 /**
@@ -23,6 +25,17 @@ export function needsRoom({ kind }: Pick<Request, "kind">): boolean {
   return NEEDS_ROOM.has(kind);
 }
 
+type Parts = Pick<Hub, "declarations" | "registry">;
+
+/** The requests that bring a site back may use the runner's reserve. They add little to what was stored before. */
+function isRepair(request: Request, { declarations, registry }: Parts): boolean {
+  if (request.kind === "sites-write") return request.action === "rollback";
+  if (request.kind !== "cluster-register") return false;
+  const { clusterId, namespace = DEFAULT_NAMESPACE, services } = request.cluster;
+  const declared = declarations.of(namespace)?.declaration.services ?? [];
+  return registry.remembers(clusterId) || services.some(({ name }) => declared.some((each) => each.name === name));
+}
+
 export class StorageStatus {
   /** True if the hub's earlier storage was lost. */
   readonly isLost: boolean;
@@ -33,8 +46,8 @@ export class StorageStatus {
     this.isLost = isLost;
   }
 
-  refusal(request: Request): Reply | null {
-    if (this.shortage === null || !needsRoom(request)) return null;
+  refusal(request: Request, hub: Parts): Reply | null {
+    if (this.shortage === null || !needsRoom(request) || isRepair(request, hub)) return null;
     if (request.kind === "state-transaction" && request.writes.every(({ kind }) => kind !== "put")) return null;
     const detail = `${this.shortage}, so nothing was written. Reads and routes go on. Writes are accepted again as soon as there is room.`;
     return refused(507, "storage_full", detail);

@@ -122,6 +122,7 @@ export function clusterItem({ owner, vouched, record }: ClusterView): Extract<It
     registeredAt: 0,
     downMs: 0,
     declaredIn: 0,
+    reportsReadiness: null,
     expiringToken: null,
   };
   return { kind: "cluster", owner, vouched, record: slim };

@@ -26,7 +26,9 @@ export const agentMessageSchema = z.discriminatedUnion("type", [
     cluster: registrationSchema,
     /** Number of redirects that the agent followed to reach this hub. */
     redirects: z.int().min(0).max(16).optional(),
+    reports_readiness: z.boolean().optional(),
   }),
+  z.strictObject({ type: z.literal("inquire"), seq, cluster_id: registrationSchema.shape.cluster_id }),
   z.strictObject({ type: z.literal("heartbeat"), seq, ...heartbeatSchema.shape }),
   bare("drain"),
   bare("undrain"),
@@ -63,10 +65,12 @@ function withExactMetadata(message: AgentMessage, text: string): ParsedMessage {
 export function requestIn(message: AgentMessage, of: ClusterId): ClusterWrite {
   switch (message.type) {
     case "register": {
-      const { redirects = 0 } = message;
+      const { redirects = 0, reports_readiness: reportsReadiness = false } = message;
       const sentOn = redirects > 0 ? { assigned: true, redirects } : null;
-      return { kind: "cluster-register", cluster: registrationOf(message.cluster), ...sentOn };
+      return { kind: "cluster-register", cluster: { ...registrationOf(message.cluster), reportsReadiness }, ...sentOn };
     }
+    case "inquire":
+      return { kind: "cluster-check", clusterId: of };
     case "heartbeat":
       return { kind: "cluster-heartbeat", clusterId: of, ...reportOf(message) };
     case "drain":

@@ -187,3 +187,18 @@ test("AGENT-6: an agent's session survives hibernation and ends when its token e
   expect(closings(late)).toEqual([[9, 4401]]);
   expect(says(2, {})).toEqual([]);
 });
+
+test("AGENT-3: an inquiry replaces no agent, and shows whether the cluster's socket is open and in use", () => {
+  const { sessions, says, register } = sessionsOf();
+  const inquire = (now: number) => {
+    const [asking] = says(2, { type: "inquire", cluster_id: "a" }, now);
+    return answer(sessions.answered(asking as unknown as Asking, answered(null, 202)))[0]?.body;
+  };
+  for (const agent of [1, 2]) sessions.opened(agent, fresh);
+  register(1);
+  expect([inquire(60_000), inquire(100_000)]).toEqual([{ has_agent: true }, { has_agent: false }]);
+  says(1, { type: "heartbeat" }, 100_000);
+  expect(inquire(101_000)).toEqual({ has_agent: true });
+  sessions.closed(1);
+  expect(inquire(102_000)).toEqual({ has_agent: false });
+});

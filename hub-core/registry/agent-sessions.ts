@@ -2,7 +2,7 @@
  * Tracks the agents connected to a hub. Their messages become the same requests as HTTP API calls. This class decides
  * which agent represents which cluster and what happens when a socket closes.
  */
-import { type Reply, refused } from "../common/problem.ts";
+import { answered, type Reply, refused } from "../common/problem.ts";
 import { RateLimit } from "../common/rate-limit.ts";
 import type { ClusterId, DurationMs, Millis } from "../common/types.ts";
 import { answerText, MAX_AGENT_MESSAGE_CHARS, readAgentMessage, requestIn } from "./agent-messages.ts";
@@ -48,10 +48,14 @@ const CLOSE = {
 
 const MESSAGES_PER_SECOND = 10;
 const BURST_MS: DurationMs = 10_000;
+/** An agent sends a heartbeat every minute, so a socket that is silent for longer belongs to a dead machine. */
+const SILENT_MS: DurationMs = 90_000;
 
 export class AgentSessions {
   /** Sessions in connection order, oldest first. */
   readonly #sessions = new Map<AgentId, AgentSession>();
+  /** The time of each socket's last message. After hibernation, the time counts from the first inquiry. */
+  readonly #receivedAt = new Map<AgentId, Millis>();
   readonly #maxAgents: number;
   readonly #rate = new RateLimit({ perSecond: () => MESSAGES_PER_SECOND, burstMs: BURST_MS });
 
@@ -87,7 +91,9 @@ export class AgentSessions {
       return [send(agent, number, refusal), close(agent, CLOSE.token, "the token has expired")];
     }
     const { clusterId } = session;
-    const about = message.type === "register" ? message.cluster.cluster_id : clusterId;
+    this.#receivedAt.set(agent, now);
+    const named = message.type === "register" ? message.cluster : message;
+    const about = "cluster_id" in named ? named.cluster_id : clusterId;
     if (about === null) {
       return [
         send(
@@ -117,6 +123,8 @@ export class AgentSessions {
       return [answer];
     }
     if (request.kind === "cluster-remove") return [answer, ...this.#silence(agent), close(agent, CLOSE.left, "left")];
+    if (request.kind === "cluster-check")
+      return [send(agent, seq, answered({ has_agent: this.#hasAgent(request.clusterId, agent) }))];
     if (request.kind !== "cluster-register") return [answer];
     return [...this.#replaced(agent, request.cluster.clusterId), this.#keep(agent, request.cluster.clusterId), answer];
   }
@@ -128,6 +136,7 @@ export class AgentSessions {
   closed(agent: AgentId): ClusterWrite | null {
     const clusterId = this.#sessions.get(agent)?.clusterId ?? null;
     this.#sessions.delete(agent);
+    this.#receivedAt.delete(agent);
     return clusterId === null ? null : { kind: "cluster-check", clusterId };
   }
 
@@ -135,6 +144,15 @@ export class AgentSessions {
   dismissed(): AgentAct[] {
     const left = refused(503, "hub_left", "this hub has left: connect again");
     return [...this.#sessions.keys()].flatMap((agent) => [send(agent, null, left), ...this.#dismiss(agent)]);
+  }
+
+  #hasAgent(clusterId: ClusterId, inquirer: AgentId): boolean {
+    const now = this.#receivedAt.get(inquirer) ?? 0;
+    const [agent] = [...this.#sessions].find(([, session]) => session.clusterId === clusterId) ?? [];
+    if (agent === undefined) return false;
+    const receivedAt = Math.min(now, this.#receivedAt.get(agent) ?? now);
+    this.#receivedAt.set(agent, receivedAt);
+    return now - receivedAt < SILENT_MS;
   }
 
   #dismiss(agent: AgentId): AgentAct[] {

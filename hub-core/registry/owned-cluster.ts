@@ -1,4 +1,5 @@
 /** One cluster that this hub owns. Tracks its heartbeats and health checks, and decides what to publish. */
+import { NO_HEARTBEAT } from "../common/agent-silence.ts";
 import { Beat } from "../common/beat.ts";
 import { canonical } from "../common/canonical-json.ts";
 import {
@@ -410,7 +411,7 @@ export class OwnedCluster {
   #passTime(now: Millis, hubLateAt: Millis): void {
     this.secondOpinion?.passTime(now);
     if (now >= this.#heartbeatBy && !this.#health.heartbeatIsMissed) {
-      this.#health.missed(`no heartbeat for ${this.record.ttlMs} ms`);
+      this.#health.missed(`${NO_HEARTBEAT} for ${this.record.ttlMs} ms`);
       // The heartbeats may return before the service does.
       if (!this.record.healthCheck) this.suspect(now);
     }

@@ -46,6 +46,8 @@ export interface ClusterRegistration {
   readonly metadata?: Json | undefined;
   readonly jurisdiction?: string | undefined;
   readonly namespace?: string | undefined;
+  /** Only the socket of an agent sets it. */
+  readonly reportsReadiness?: boolean;
 }
 
 export const DEFAULT_WEIGHT = 1;
@@ -128,6 +130,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     checkOptions: cluster.checkOptions ?? null,
     checkViews: null,
     declaredIn: 0,
+    reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,
     expiringToken: null,
   };
   if (known || !former || !stillFails(former, record)) return record;

@@ -420,6 +420,11 @@ export class Registry {
     return this.#catalog.directory.census(this.#o.configured);
   }
 
+  /** True if the cluster is registered, or its tombstone is still kept. */
+  remembers(clusterId: string): boolean {
+    return this.#catalog.claims.highestIncarnation(clusterId) > 0;
+  }
+
   /** Returns when a hub was last reported to have left, or 0. */
   leftAt(hubId: HubId): Millis {
     return this.#catalog.directory.leftAt(hubId);

@@ -42,6 +42,7 @@ import {
   INCIDENTS_SINCE,
   LEAVING_SINCE,
   NOTIFICATIONS_SINCE,
+  READINESS_SINCE,
   SITES_SINCE,
   WEAK_SPOTS_SINCE,
 } from "./versions.ts";
@@ -236,6 +237,8 @@ const clusterRecord = variant(2, {
   checkViews: since(CHECK_OPTIONS_SINCE, nullable(list(checkView, 2)), null),
   /** The stamp of the declaration from which the record was made, or 0 if the cluster was registered. */
   declaredIn: since(SITES_SINCE, uint, 0),
+  /** Whether the cluster's agent reports that it is ready before a promotion. Null if no agent is known. */
+  reportsReadiness: since(READINESS_SINCE, nullable(bool), null),
   /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
   expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
 });
@@ -531,5 +534,6 @@ export const CLUSTER_DEFAULTS = {
   checkOptions: null,
   checkViews: null,
   declaredIn: 0,
+  reportsReadiness: null,
   expiringToken: null,
 } as const satisfies Partial<ClusterRecord>;

@@ -67,6 +67,8 @@ const transactionCondition = union({
   unchanged: variant(3, { prefix: text(KEY_BYTES), since: uint }),
   /** The key is absent, or has neither a lease nor a session of Consul's API. It needs protocol version 9. */
   unlocked: variant(4, { key: text(KEY_BYTES) }),
+  /** The writes fit into the room that only hubs may use, whatever the limits are. It needs protocol version 11. */
+  "own-room": variant(5, {}),
 });
 export type TransactionCondition = Decoded<typeof transactionCondition>;
 

@@ -18,6 +18,7 @@
  *    Adds the records `usage` and `standings`, from which hubs announce weak spots.
  * 11: Adds the role `agent` to audit records, and a cluster's `expiringToken`.
  *    Adds the versions that a canary has `replaced`.
+ *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
@@ -40,6 +41,8 @@ export const CANARIES_SINCE = 10;
 export const INCIDENTS_SINCE = 9;
 export const ACTIVE_SINCE = 10;
 export const REPLACED_SINCE = 11;
+export const READINESS_SINCE = 11;
+export const OWN_ROOM_SINCE = 11;
 
 export interface VersionRange {
   readonly oldest: number;

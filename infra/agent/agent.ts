@@ -3,6 +3,7 @@
  * shutdown. If its WebSocket breaks, it reconnects through the next edge while the cluster stays registered.
  */
 
+import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
 import { type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
@@ -13,6 +14,7 @@ import type { ClusterFile } from "../../hub-core/config/index.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";
+import { standBy } from "./standby.ts";
 import { isSuperseded } from "./token-end.ts";
 import { Tunnel } from "./tunnel/tunnel.ts";
 
@@ -32,8 +34,6 @@ const UNKNOWN_IN_FLIGHT_MS = 10_000;
 /** Timeout per HTTP attempt during shutdown. Supervisors typically allow only 30 s in total. */
 const LAST_WORDS_MS = 3_000;
 const REPLACED = 4409;
-/** How often a replaced agent checks whether it must take over again. */
-const STAND_BY_MS = 2_000;
 
 /** The hub that the agent was redirected to. */
 interface Sent {
@@ -54,6 +54,8 @@ export class Agent implements AgentPart {
   #wasRegistered = false;
   /** Unlike `#wasRegistered`, this stays true during a standby. */
   #isFileAccepted = false;
+  /** True if a sites file declares the cluster, so that the agent is only there for its promote command. */
+  #isDeclared = false;
 
   constructor(options: AgentOptions) {
     const { clusterId, registration, tunnel: endpoints } = options.file;
@@ -63,6 +65,7 @@ export class Agent implements AgentPart {
   }
 
   get isReady(): boolean {
+    if (this.#isDeclared) return true;
     return this.#wasRegistered && this.#socket?.closing === null && this.#tunnel?.isOpen !== false;
   }
 
@@ -88,11 +91,18 @@ export class Agent implements AgentPart {
         return error.closing;
       });
       if (stop.aborted) break;
+      if (this.#isDeclared) {
+        log(
+          "declared",
+          `a sites file declares ${file.clusterId}, so the hubs check it, and this agent only promotes it`,
+        );
+        return void (await once(stop, "abort"));
+      }
       if (closed?.code === REPLACED) {
         log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
         this.#wasRegistered = false;
         await this.#tunnel?.close(file.drainTimeoutMs);
-        await this.#untilGone();
+        await standBy(this.#o, file.clusterId, async () => (await this.#probe()).some(({ healthy }) => healthy));
         await this.#untilReachable();
         continue;
       }
@@ -121,18 +131,6 @@ export class Agent implements AgentPart {
       if (probes.some(({ healthy }) => healthy)) return;
       if (isFirst) log("waiting", "no service is healthy yet: waiting for one before the cluster is registered");
       await sleep(file.intervalMs, null, { signal: stop }).catch(() => null);
-    }
-  }
-
-  /** Waits until the cluster is deregistered. The agent that replaced this one may stop first, as in a rollback. */
-  async #untilGone(): Promise<void> {
-    const { edges, token, stop } = this.#o;
-    const edge = new Edges({ edges, token });
-    while (!stop.aborted) {
-      await sleep(STAND_BY_MS, null, { signal: stop }).catch(() => null);
-      const answer = await edge.send(this.#path, { signal: stop }).catch(() => null);
-      await answer?.body?.cancel();
-      if (answer?.status === 404) return;
     }
   }
 
@@ -210,7 +208,13 @@ export class Agent implements AgentPart {
   async #register(socket: HubSocket, report: Report): Promise<boolean> {
     const { file, edges, log } = this.#o;
     const { redirects = 0 } = this.#sent ?? {};
-    const answer = await socket.ask("register", { cluster: withHealth(file.registration, report), redirects });
+    const message = { cluster: withHealth(file.registration, report), redirects };
+    let answer = await socket.ask("register", { ...message, reports_readiness: true });
+    // A hub of an earlier release refuses the field that it does not know.
+    if (answer.status === 400) answer = await socket.ask("register", message);
+    const mayOnlyPromote = !this.#tunnel && file.services.some(({ promote }) => promote !== undefined);
+    this.#isDeclared = mayOnlyPromote && answer.body?.code === "cluster_declared";
+    if (this.#isDeclared) return false;
     if (answer.status >= 400) {
       this.#refused(answer);
       // At the first registration, these statuses mean that the cluster file is wrong. Later they can pass, for example

@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
 import { ProblemError, problemOf, reasonOf } from "../../client/errors.ts";
+import { steadyNow } from "../../client/steady-clock.ts";
 import type { ActiveChange, ActiveList, ActiveService, PromotionResult } from "../../hub-core/active/answers.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.ts";
 import type { ClusterFile } from "../../hub-core/config/index.ts";
@@ -27,6 +28,8 @@ export class Promotions implements AgentPart {
   readonly #edges: Edges;
   /** The latest attempt of each service, and its run. */
   readonly #runs = new Map<string, { readonly attempt: string; readonly done: Promise<void> }>();
+  /** When readiness was last reported, by service. */
+  readonly #readyAt = new Map<string, number>();
 
   constructor(context: AgentContext, file: ClusterFile) {
     this.#context = context;
@@ -58,7 +61,9 @@ export class Promotions implements AgentPart {
   /** Runs each attempt once, and never next to an earlier one. */
   #consider(active: ActiveService): void {
     const { service, epoch, change, promotion } = active;
-    if (promotion?.type !== "agent" || change?.phase !== "promoting" || change.to !== this.#file.clusterId) return;
+    if (promotion?.type !== "agent" || change?.to !== this.#file.clusterId) return;
+    if (change.phase === "waiting" && active.cluster_id !== null) this.#reportReadiness(active, change);
+    if (change.phase !== "promoting") return;
     const attempt = `${epoch}/${change.attempt}`;
     const earlier = this.#runs.get(service);
     if (earlier?.attempt === attempt) return;
@@ -66,10 +71,23 @@ export class Promotions implements AgentPart {
     this.#runs.set(service, { attempt, done: earlier ? earlier.done.then(run) : run() });
   }
 
+  /** The hubs keep the old cluster unless this arrives. It is repeated, because the hubs may ask again. */
+  #reportReadiness({ service, epoch }: ActiveService, { to }: ActiveChange): void {
+    const now = steadyNow();
+    if (!this.#commandOf(service) || now - (this.#readyAt.get(service) ?? -Infinity) < RETRY_MS) return;
+    this.#readyAt.set(service, now);
+    // Hubs of an earlier release refuse the report, and do not wait for it.
+    this.#send(this.#edges, service, { cluster_id: to, epoch, attempt: 0, error: null }).catch(() => null);
+  }
+
+  #commandOf(service: string): string | undefined {
+    return this.#file.services.find(({ name }) => name === service)?.promote;
+  }
+
   async #promote(active: ActiveService, { to, attempt }: ActiveChange, timeoutMs: DurationMs): Promise<void> {
     const { log, stop } = this.#context;
     const { service, epoch, previous } = active;
-    const command = this.#file.services.find(({ name }) => name === service)?.promote;
+    const command = this.#commandOf(service);
     const fields = { service, epoch, attempt };
     log("promoting", `promoting ${service} for epoch ${epoch}, attempt ${attempt}`, fields);
     const env = {
@@ -84,23 +102,19 @@ export class Promotions implements AgentPart {
       : `the agent's file of ${to} has no promote command for ${service}`;
     if (error === null) log("promoted", `${service} is promoted`, fields);
     else log("promotion_failed", `the promotion of ${service} failed: ${error}`, { ...fields, error });
-    await this.#report(service, { cluster_id: to, epoch, attempt, error });
+    // If the report is lost, the hubs start another attempt.
+    await this.#send(new Edges(this.#context), service, { cluster_id: to, epoch, attempt, error }).catch(
+      (fault: unknown) =>
+        log("promotion_unreported", `the hubs did not take the result: ${reasonOf(fault)}`, { service }),
+    );
   }
 
-  /** If the report is lost, the hubs start another attempt. */
-  async #report(service: string, result: PromotionResult): Promise<void> {
+  async #send(edges: Edges, service: string, result: PromotionResult): Promise<void> {
     const headers = { "content-type": "application/json", "idempotency-key": crypto.randomUUID() };
     const init = { method: "POST", headers, body: JSON.stringify({ namespace: this.#namespace, ...result }) };
-    try {
-      const response = await new Edges(this.#context).send(
-        `/api/services/${encodeURIComponent(service)}/promotion`,
-        init,
-      );
-      if (!response.ok) throw new ProblemError(await problemOf(response));
-      await response.body?.cancel();
-    } catch (error) {
-      this.#context.log("promotion_unreported", `the hubs did not take the result: ${reasonOf(error)}`, { service });
-    }
+    const response = await edges.send(`/api/services/${encodeURIComponent(service)}/promotion`, init);
+    if (!response.ok) throw new ProblemError(await problemOf(response));
+    await response.body?.cancel();
   }
 }
 

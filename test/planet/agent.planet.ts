@@ -205,6 +205,18 @@ test("a standby agent takes over when its replacement stops", async () => {
   await named("taken-back");
 });
 
+test("a standby agent takes over when its replacement crashes together with its service", async () => {
+  const [old, next] = [await Service.start(), await Service.start()];
+  const first = await AgentProcess.beside(old, "outlived");
+  const second = await AgentProcess.beside(next, "outlived");
+  await first.says("replaced");
+  next.crash();
+  second.kill("SIGKILL");
+  const registrations = () => first.told.filter(({ event }) => event === "registered");
+  await eventually("another registration", async () => (registrations().length > 1 ? true : undefined), 40_000);
+  await named("outlived");
+});
+
 test("REG-141: a hub of another region repeats a failed check, and `clusters show` names both hubs", async () => {
   const service = await Service.start();
   const health_check = { url: `${service.url}/`, interval_ms: 1_000, body_contains: "all is well" };

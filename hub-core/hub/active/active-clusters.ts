@@ -12,10 +12,13 @@ import {
 import { type ServiceName, serviceKey } from "../../active/lease.ts";
 import { announcementsOf, errorOf, promotionPost } from "../../active/messages.ts";
 import { nextStep, type Situation } from "../../active/next-step.ts";
+import { Silence } from "../../active/silence.ts";
 import { LeaseWait, timingOf } from "../../active/timing.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
 import type { PostOutcome } from "../../notifications/index.ts";
 import { type DeclaredService, PROMOTION_TIMEOUT_MS, singleActiveIn } from "../../sites/declaration.ts";
+import { isGone } from "../../wire/catalog.ts";
+import { READINESS_SINCE } from "../../wire/versions.ts";
 import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 import { DecisionStore, type Stored } from "./decision-store.ts";
@@ -30,6 +33,7 @@ interface Progress {
   readonly version: number;
   readonly seenAt: Millis;
   readonly wait: LeaseWait | null;
+  readonly silence: Silence;
   faultySince: Millis | null;
   isAnnounced: boolean;
   postId: string | null;
@@ -83,7 +87,7 @@ export class ActiveClusters {
 
   describe(governed: Governed): ActiveService {
     const { namespace, service, declared } = governed;
-    const { cluster_id, epoch, previous, since, reason, change } = this.store.of(governed).decision;
+    const { cluster_id, epoch, previous, since, reason, change, refusal } = this.store.of(governed).decision;
     const { automatic_failover = true, promotion } = declared;
     return {
       namespace,
@@ -94,6 +98,7 @@ export class ActiveClusters {
       since,
       reason,
       change: change && shownPartOf(change),
+      ...(refusal && { refusal }),
       lacks_quorum: this.leases.lacksQuorum,
       automatic_failover,
       standby: standbyOf(this.candidatesOf(governed), cluster_id),
@@ -138,7 +143,7 @@ export class ActiveClusters {
     if (services.size + this.#progress.size === 0) return;
     const { catchUp, registry } = this.#hub;
     const isDeciding = store.isLeader && catchUp.done(ctx.now);
-    const inputs = [services, store.all, registry.catalog.version, isDeciding];
+    const inputs = [services, store.all, registry.catalog.version, isDeciding, this.leases.resumedAt];
     if (ctx.now < this.#nextAt && inputs.every((each, i) => each === this.#reviewed[i])) return;
     this.#reviewed = inputs;
     this.#nextAt = NEVER;
@@ -155,13 +160,24 @@ export class ActiveClusters {
   #follow(name: ServiceName, candidates: readonly Candidate[], now: Millis): Progress {
     const stored = this.store.of(name);
     const known = this.#progress.get(serviceKey(name));
-    const progress = known?.version === stored.version ? known : progressOf(stored, now);
+    const progress = known?.version === stored.version ? known : progressOf(stored, known, now);
     this.#progress.set(serviceKey(name), progress);
     progress.wait?.advance(now);
     const { cluster_id } = stored.decision;
     const isFaulty = cluster_id === null ? candidates.length > 0 : faultIn(candidates, cluster_id) !== null;
     progress.faultySince = isFaulty ? (progress.faultySince ?? now) : null;
+    progress.silence.follow(stored.decision, candidates, () => this.#outageEnd, now);
     return progress;
+  }
+
+  get #outageEnd(): Millis {
+    const starts = Array.from(this.#hub.registry.catalog.hubs(), ({ record }) => record?.startedAt ?? 0);
+    return Math.max(this.leases.resumedAt, ...starts);
+  }
+
+  get #canReportReadiness(): boolean {
+    const hubs = [...this.#hub.registry.catalog.hubs()];
+    return hubs.every(({ state, record }) => isGone(state) || !record || record.protocol >= READINESS_SINCE);
   }
 
   /** Returns when to look again. */
@@ -178,6 +194,8 @@ export class ActiveClusters {
       seenAt: progress.seenAt,
       faultySince: progress.faultySince ?? now,
       haveLeasesEnded: progress.wait?.isOver === true,
+      excusedUntil: progress.silence.excusedUntil,
+      canReportReadiness: isChanging(decision) && this.#canReportReadiness,
       result: progress.result,
     });
     if (typeof step === "number") return step;
@@ -213,11 +231,24 @@ export class ActiveClusters {
   }
 }
 
-function progressOf({ decision, version }: Stored, now: Millis): Progress {
-  const wait = decision.change?.phase === "waiting" ? new LeaseWait(decision.lease_ms, now) : null;
-  return { version, seenAt: now, wait, faultySince: null, isAnnounced: false, postId: null, result: null, writeAt: 0 };
+function progressOf({ decision, version }: Stored, known: Progress | undefined, now: Millis): Progress {
+  // A report of readiness continues the change, so no lease was renewed in between.
+  const running = decision.change?.ready?.version === known?.version ? known?.wait : null;
+  const wait = decision.change?.phase === "waiting" ? (running ?? new LeaseWait(decision.lease_ms, now)) : null;
+  const silence = known?.silence ?? new Silence();
+  return {
+    version,
+    seenAt: now,
+    wait,
+    silence,
+    faultySince: null,
+    isAnnounced: false,
+    postId: null,
+    result: null,
+    writeAt: 0,
+  };
 }
 
-function shownPartOf({ epoch, is_forced, skips_promotion, ...shown }: Change): ActiveChange {
+function shownPartOf({ epoch, is_forced, skips_promotion, ready, ...shown }: Change): ActiveChange {
   return shown;
 }

@@ -67,6 +67,10 @@ function promote(clusterId: string, more: object = {}) {
   return hubs.ask(at, { kind: "active-promote", ...DB, ...asked });
 }
 
+function reportReadiness(cluster_id: string): void {
+  answerOf(hubs.ask(at, { kind: "active-report", ...DB, cluster_id, epoch: state().epoch, attempt: 0, error: null }));
+}
+
 /** The clusters that some hub permits requests to now. */
 function served(): string[] {
   const replies = [...world.hubs.values()].map(({ active }) => {
@@ -253,11 +257,13 @@ test("ACTIVE-5: a silent agent is asked again, its late success counts, and a re
   const report = (cluster_id: string, epoch: number) =>
     hubs.ask(at, { kind: "active-report", ...DB, cluster_id, epoch, attempt: 1, error: null });
   promote("b");
+  reportReadiness("b");
   expect(report("b", 2)).toMatchObject({ problem: { code: "promotion_outdated" } });
   world.run(11_000);
   expect(state().change).toMatchObject({ phase: "promoting", attempt: 2, error: expect.stringContaining("in time") });
   expect(answerOf(report("b", 2))).toMatchObject({ cluster_id: "b", epoch: 2 });
   promote("a");
+  reportReadiness("a");
   world.run(5_000);
   promote("b", { skipPromotion: true });
   expect(report("a", 3)).toMatchObject({ problem: { code: "promotion_outdated" } });
@@ -325,6 +331,98 @@ test("ACTIVE-7: a restore completes the change that was under way, with its prom
   start(ALONE, { promotion: WEBHOOK });
   expect(restoreFrom({ change: { to: "b" } }).cluster_id).toBe("b");
   expect(hookCalls()).toMatchObject([{ cluster_id: "b" }]);
+});
+
+/** Starts with the clusters `a` and `b` behind tunnels, whose agents send heartbeats. */
+function startAgents(options: Partial<DeclaredService> = {}, more: { reportsReadiness?: boolean } = {}): void {
+  start(ALONE, { ...options, clusters: [] });
+  for (const [priority, clusterId] of ["a", "b"].entries()) {
+    const offer = { endpoints: [{ url: "tunnel://endpoint-1" }], services: [{ name: "db" }], ttlMs: 15_000 };
+    const cluster = { clusterId, ...offer, metadata: { routing: { priority } }, ...more };
+    answerOf(hubs.ask(at, { kind: "cluster-register", cluster }));
+  }
+  activeAfter(5, "a", "b");
+}
+
+function activeAfter(seconds: number, ...connected: string[]): string | null {
+  for (let passed = 0; passed < seconds; passed += 5) {
+    for (const clusterId of connected) hubs.send(at, { kind: "cluster-heartbeat", clusterId });
+    world.run(5_000);
+  }
+  return state().cluster_id;
+}
+
+test.each<[string, () => unknown]>([
+  ["a restart", () => world.restart(at)],
+  ["a pause", () => world.stepClock(600_000)],
+  ["a partition from both agents", () => activeAfter(60)],
+])("ACTIVE-9: after %s, the primary's agent may return 40 s after the standby's, but not never", (_, outage) => {
+  startAgents();
+  outage();
+  expect([activeAfter(40, "b"), activeAfter(60, "a", "b")]).toEqual(["a", "a"]);
+  outage();
+  expect(activeAfter(70, "b")).toBe("b");
+});
+
+test("ACTIVE-9: without an outage, a silent primary is replaced after its TTL and failover_after", () => {
+  startAgents();
+  expect(activeAfter(20, "b")).toBe("b");
+});
+
+test("ACTIVE-10: without an agent, even a forced change keeps the old cluster, and readiness does not prolong the wait", () => {
+  start(ALONE, { promotion: { type: "agent" } });
+  promote("b", { force: true });
+  expect(order(watch(6_000)).at(-1)).toBe("a@1");
+  expect(state().refusal).toBe("b has no running agent with a promote command");
+  promote("b");
+  world.run(3_000);
+  reportReadiness("b");
+  world.run(1_000);
+  expect(state().change?.phase).toBe("waiting");
+  world.run(1_000);
+  expect([state().change?.phase, state().refusal]).toEqual(["promoting", undefined]);
+});
+
+test.each([
+  [{ reportsReadiness: false }, "promoting"],
+  [{ reportsReadiness: true }, undefined],
+  [{}, undefined],
+])("ACTIVE-10: only an agent of an earlier release is promoted without a report (%o)", (agent, phase) => {
+  startAgents({ promotion: { type: "agent" } }, agent);
+  promote("b");
+  activeAfter(5, "a", "b");
+  expect(state().change?.phase).toBe(phase);
+});
+
+test("ACTIVE-10: a failed primary serves again if no standby has an agent, and otherwise that standby is promoted", () => {
+  start(ALONE, { promotion: { type: "agent" }, clusters: ["a", "b", "c"].map((id) => cluster(id, "east")) });
+  failing.add("a");
+  world.run(20_000);
+  failing.clear();
+  expect(order(watch(15_000))).toEqual(["none", "a@1"]);
+  failing.add("a");
+  for (let second = 0; second < 20; second++, world.run(1_000)) reportReadiness("c");
+  expect(state().change).toMatchObject({ to: "c", phase: "promoting" });
+});
+
+test("STRONG-18: groups that are far above their limit still store a rollback and a promotion, but no key of a user", () => {
+  start(THREE_REGIONS);
+  declare({ timeout_ms: 1_000 });
+  const stored = { filler: `"${"x".repeat(11 * 2 ** 20)}"`, "mpreg/config": '{"limits":{"max_strong_bytes":8388608}}' };
+  for (const group of [...world.hubs.values()].flatMap(({ agreement }) => agreement.all())) {
+    const { keyValues } = group.state;
+    keyValues.apply({ kind: "resize", maxBytes: 2 ** 24 }, world.now);
+    for (const [key, value] of Object.entries(stored))
+      keyValues.apply({ kind: "put", key, value, lease: null, expect: null, fence: null }, world.now);
+    keyValues.apply({ kind: "resize", maxBytes: 2 ** 23 }, world.now);
+  }
+  hubs.apply(at, { kind: "rollback" });
+  answerOf(promote("b"));
+  world.run(6_000);
+  expect(state("l-west").cluster_id).toBe("b");
+  expect(answerOf(hubs.ask("l-west", { kind: "sites-export", namespace: "default" })).version).toBe(3);
+  const writes = [{ kind: "put", key: "k", value: "1", lease: null, newHolder: false }] as const;
+  expect(hubs.ask(at, { kind: "state-transaction", group: "global", conditions: [], writes }).ok).toBe(false);
 });
 
 test("ACTIVE-8: the secrets of a promotion reach no edge, export or list of changes, and an export keeps them", () => {

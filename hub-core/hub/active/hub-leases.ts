@@ -26,6 +26,10 @@ export class HubLeases {
   /** Until this time, the hub counts as being in contact with a quorum. */
   #confirmedUntil: Millis = 0;
   #lacksQuorum = false;
+  /** The time of the last confirmed read, or of the first attempt. */
+  #contactAt: Millis | null = null;
+  /** When this hub last reached a quorum after a gap that an election does not explain. */
+  resumedAt: Millis = 0;
 
   constructor(hub: Pick<Hub, "config">, store: DecisionStore, services: () => ReadonlyMap<string, ServiceName>) {
     this.#hub = hub;
@@ -53,6 +57,7 @@ export class HubLeases {
     if (services.size === 0) {
       this.#renewAt = Number.POSITIVE_INFINITY;
       this.#lacksQuorum = false;
+      this.#contactAt = null;
       return;
     }
     const inputs = [services, this.#store.all];
@@ -64,9 +69,12 @@ export class HubLeases {
     const beat = new Beat(this.#hub.config.network.restMs);
     this.#renewAt = beat.rests ? beat.upTo(now + leaseMs / 3, now) : now + renewMsFor(leaseMs);
     const ticket = this.#holder.ticket(this.#clock);
+    this.#contactAt ??= now;
     this.#store.confirm(leaseMs, now, (reply, later) => {
       this.#lacksQuorum = !reply.ok && later.now >= this.#confirmedUntil;
       if (!reply.ok) return;
+      if (later.now - (this.#contactAt ?? now) > 2 * leaseMs) this.resumedAt = later.now;
+      this.#contactAt = later.now;
       this.#confirmedUntil = Math.max(this.#confirmedUntil, now + leaseMs);
       if (ticket.askedAt >= (this.#confirmed ?? ticket).askedAt) this.#confirmed = ticket;
       this.#takeLeases();

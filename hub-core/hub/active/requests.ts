@@ -157,8 +157,9 @@ function promoted(
 }
 
 /** A success counts for any attempt of the epoch, because it may arrive after the leader has stopped waiting. */
-function reported({ config }: Parts, present: Decision, report: Report, now: Millis): Reply<Decision> {
+function reported({ active, config }: Parts, present: Decision, report: Report, now: Millis): Reply<Decision> {
   const { service, cluster_id, epoch, attempt, error } = report;
+  if (attempt === 0) return answered(readied(present, report, active.store.of(report).version));
   if (present.epoch !== epoch || cluster_id !== (present.cluster_id ?? present.change?.to)) {
     const detail = `${cluster_id} is not being promoted for ${service} in the epoch ${epoch}, so the report was ignored.`;
     return refused(409, "promotion_outdated", detail, { epoch: present.epoch });
@@ -167,6 +168,13 @@ function reported({ config }: Parts, present: Decision, report: Report, now: Mil
   if (error === null) return answered(completed(present, timingOf(config).leaseMs, now));
   const isAwaited = present.change.phase === "promoting" && present.change.attempt === attempt;
   return answered(isAwaited ? failed(present, error) : present);
+}
+
+function readied(present: Decision, { cluster_id, epoch, error }: Report, version: number): Decision {
+  const { change } = present;
+  const isAwaited = change?.phase === "waiting" && change.to === cluster_id && present.epoch === epoch;
+  if (!isAwaited || error !== null || change.ready?.cluster_id === cluster_id) return present;
+  return { ...present, change: { ...change, ready: { cluster_id, version } } };
 }
 
 function notSingleActive({ declarations }: Parts, { namespace, service }: ServiceName): Reply<never> {

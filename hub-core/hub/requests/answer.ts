@@ -57,7 +57,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
       unknownYet(hub, request) ??
       hub.departure.refusal(request) ??
       refusalFor(hub, asked, now) ??
-      hub.storage.refusal(request) ??
+      hub.storage.refusal(request, hub) ??
       (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??
       tooFast(hub, request, caller, now);
     if (refusal) {

@@ -51,6 +51,7 @@ import {
   MAX_LEASE_MS,
   MAX_LEASES,
   MIN_LEASE_MS,
+  OWN_ROOM,
   RESERVE,
 } from "./limits.ts";
 import {
@@ -153,7 +154,11 @@ export class StrongKeyValues implements KeyValues {
       if (!isJson(value)) return notJson(key);
     }
     const replaced = effective.flatMap(({ key }) => this.#space.get(key) ?? []);
-    const full = this.#shortage(puts, replaced);
+    const full = this.#shortage(
+      puts,
+      replaced,
+      conditions.some(({ kind }) => kind === "own-room"),
+    );
     if (full) return full;
     this.#space.write(effective);
     return answered({ revision: this.revision, group: this.#group });
@@ -174,12 +179,13 @@ export class StrongKeyValues implements KeyValues {
   }
 
   /** A store can be above its limits, so only growth is refused. `replaced` are the keys that are written or deleted. */
-  #shortage(puts: readonly Put[], replaced: readonly { readonly bytes: number }[]): Reply<never> | null {
+  #shortage(puts: readonly Put[], replaced: readonly { readonly bytes: number }[], isOwn = false): Reply<never> | null {
     const keys = puts.length - replaced.length;
     const bytes = puts.reduce((sum, put) => sum + sizeOf(put), 0) - replaced.reduce((sum, key) => sum + key.bytes, 0);
     const reserve = this.#resizedTo !== null && puts.every(mayUseReserve) ? RESERVE : { keys: 0, bytes: 0 };
-    if (keys > 0 && this.#space.size + keys > MAX_KEYS + reserve.keys) return noRoom("key", this.usage());
-    if (bytes > 0 && this.#space.bytes + bytes > this.#maxBytes + reserve.bytes) return noRoom("value", this.usage());
+    const max = isOwn ? OWN_ROOM : { keys: MAX_KEYS + reserve.keys, bytes: this.#maxBytes + reserve.bytes };
+    if (keys > 0 && this.#space.size + keys > max.keys) return noRoom("key", this.usage());
+    if (bytes > 0 && this.#space.bytes + bytes > max.bytes) return noRoom("value", this.usage());
     return null;
   }
 
@@ -192,6 +198,7 @@ export class StrongKeyValues implements KeyValues {
   }
 
   #violation(condition: TransactionCondition): Reply<never> | null {
+    if (condition.kind === "own-room") return null;
     if (condition.kind === "unlocked") {
       const held = this.#space.get(condition.key);
       return held && isLock(held) ? keyLocked(held.key) : null;

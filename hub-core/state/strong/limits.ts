@@ -14,8 +14,10 @@ export const HIGHEST_MAX_BYTES = 48 * 1_024 * 1_024;
 export const MAX_LEASES = 4_096;
 /** Room beyond the limits of a resized store, so that a full one still elects leaders and revokes tokens. */
 export const RESERVE = { keys: 8_192, bytes: 2 * 1_024 * 1_024, bytesPerKey: 4_096 } as const;
-/** The most that any group can hold. */
+/** The most that the writes of users can put into a group. */
 export const FULLEST_BYTES = HIGHEST_MAX_BYTES + RESERVE.bytes;
+/** The limits for declarations and decisions. They lie above all others, so that no application can block a rollback. */
+export const OWN_ROOM = { keys: MAX_KEYS + RESERVE.keys + 2_048, bytes: FULLEST_BYTES + 4 * 1_024 * 1_024 } as const;
 /** Allowed range of a lease's TTL. A shorter lease could expire during a leader election. */
 export const MIN_LEASE_MS: DurationMs = 1_000;
 export const MAX_LEASE_MS: DurationMs = 24 * 3_600_000;

@@ -5,7 +5,7 @@ import { type Decoded, list, nullable, struct, text, uint, union, variant } from
 import { KEY_BYTES, VALUE_BYTES } from "../../wire/log.ts";
 import { KeySpace } from "./key-space.ts";
 import { Leases } from "./leases.ts";
-import { MAX_CHANGES, MAX_KEYS, MAX_LEASES, RESERVE } from "./limits.ts";
+import { MAX_CHANGES, MAX_LEASES, OWN_ROOM } from "./limits.ts";
 import { type StoredKey, storedKey, utf8Bytes } from "./stored-key.ts";
 import { type Change, WatchHistory } from "./watch-history.ts";
 
@@ -15,7 +15,7 @@ const standing = { value: text(VALUE_BYTES), createdAt: uint, heldSince: uint, l
 const contents = struct({
   revision: uint,
   leases: list(struct({ lease: id, ttlMs: uint, grantedAt: uint, expiresAt: uint }), MAX_LEASES),
-  keys: list(struct({ key, version: uint, ...standing }), MAX_KEYS + RESERVE.keys),
+  keys: list(struct({ key, version: uint, ...standing }), OWN_ROOM.keys),
   forgotten: uint,
   changes: list(
     union({

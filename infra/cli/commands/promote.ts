@@ -73,9 +73,11 @@ async function followed(
   return last;
 }
 
-function stateText({ service, cluster_id, epoch, change }: ActiveService, wanted: string): string {
+function stateText({ service, cluster_id, epoch, change, refusal }: ActiveService, wanted: string): string {
   if (change === null) {
     const state = `${cluster_id} is the active cluster of ${service} (epoch ${epoch})`;
+    if (refusal && cluster_id !== wanted)
+      return `${refusal}, so nothing was changed. ${state}\nStart that agent, or prepare the cluster by hand and use --skip-promotion.`;
     return cluster_id === wanted ? state : `${wanted} stopped being healthy, or another change took over. ${state}`;
   }
   if (change.phase === "retrying")

@@ -189,8 +189,9 @@ async function activeClusters(api: Recorder): Promise<void> {
     (await api.call<ActiveList>("listActiveServices", { namespace })).services[0] as ActiveService;
   while ((await current()).epoch === 0) await sleep(100);
   await api.call("promoteCluster", { name: "db" }, { namespace, cluster_id: "db-virginia" });
-  while ((await current()).change?.phase !== "promoting") await sleep(250);
   const result = { namespace, cluster_id: "db-virginia", epoch: 2, attempt: 1, error: null };
+  await api.call("reportPromotion", { name: "db" }, { ...result, epoch: 1, attempt: 0 });
+  while ((await current()).change?.phase !== "promoting") await sleep(250);
   await api.call("reportPromotion", { name: "db" }, result);
   await current();
 }

@@ -37,7 +37,7 @@ const reportSchema = z
   .strictObject({
     ...target,
     epoch: z.int().min(1),
-    attempt: z.int().min(1),
+    attempt: z.int().min(0).openapi({ description: "0 reports during the phase `waiting` that the agent is ready" }),
     error: z.string().max(16_384).nullable().openapi({ description: "Null means success" }),
   })
   .openapi("PromotionResult");
@@ -62,6 +62,7 @@ const activeServiceSchema = z
         error: z.string().nullable().openapi({ description: "Why the last attempt to promote failed" }),
       })
       .nullable(),
+    refusal: z.string().optional().openapi({ description: "Why the last change was cancelled before its promotion" }),
     lacks_quorum: z.boolean().openapi({ description: "True if the answering hub gets no leases, and may be behind" }),
     standby: z.string().nullable().openapi({ description: "The cluster that an automatic change would choose now" }),
     automatic_failover: z.boolean(),

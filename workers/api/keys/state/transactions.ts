@@ -90,7 +90,9 @@ export const commitTransaction = operation(postTransaction, async (c, { json, ex
 
 export const transactionRoutes = routesOf([commitTransaction]);
 
-function conditionOf(given: z.output<typeof conditionSchema>): TransactionCondition {
+type UsersCondition = Exclude<TransactionCondition, { kind: "own-room" }>;
+
+function conditionOf(given: z.output<typeof conditionSchema>): UsersCondition {
   if ("version" in given) return { kind: "version", ...given };
   if ("unlocked" in given) return { kind: "unlocked", key: given.key };
   if ("fencing_token" in given) return { kind: "fence", key: given.key, token: given.fencing_token };
@@ -114,7 +116,7 @@ function oversized(values: readonly Json[]): Problem | null {
 async function outsideNamespaces(
   c: HubContext,
   group: GroupId,
-  conditions: readonly TransactionCondition[],
+  conditions: readonly UsersCondition[],
   writes: readonly TransactionWrite[],
 ): Promise<Problem | null> {
   let problem: Problem | null = null;
