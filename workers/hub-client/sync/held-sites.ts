@@ -2,7 +2,9 @@
 
 import type { Settings } from "../../../hub-core/config/index.ts";
 import type { AllRules } from "../../../hub-core/hub/index.ts";
-import { SERVICE_DEFAULTS, type ServiceRules } from "../../../hub-core/sites/declaration.ts";
+import type { ServiceRules } from "../../../hub-core/sites/declaration.ts";
+import { defaultOf } from "../../../hub-core/sites/key.ts";
+import { SERVICE } from "../../../hub-core/sites/keys.ts";
 import { isSingleActive } from "../../../hub-core/sites/single-active.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
@@ -48,8 +50,9 @@ export class HeldSites implements AllRules {
     const { timeout_ms: ms, max_request_bytes: bytes } = rules;
     return {
       ...proxy,
-      timeoutMs: proxy.isSet.timeout && ms === SERVICE_DEFAULTS.timeout_ms ? proxy.timeoutMs : ms,
-      maxRequestBytes: proxy.isSet.size && bytes === SERVICE_DEFAULTS.max_request_bytes ? proxy.maxRequestBytes : bytes,
+      timeoutMs: proxy.isSet.timeout && ms === defaultOf(SERVICE.timeout_ms) ? proxy.timeoutMs : ms,
+      maxRequestBytes:
+        proxy.isSet.size && bytes === defaultOf(SERVICE.max_request_bytes) ? proxy.maxRequestBytes : bytes,
     };
   }
 }
