@@ -14,6 +14,9 @@ export type Merged<T, All = T> = T extends unknown
 type KeyOfAny<T> = T extends unknown ? keyof T : never;
 
 export type Health = AnswerOf<EdgeApi["health"]["$get"]>;
+type GroupLogRoute = EdgeApi["admin"]["groups"][":group"]["log"];
+export type GroupLog = AnswerOf<GroupLogRoute["$get"]>;
+export type GroupLogRepair = InferRequestType<GroupLogRoute["$post"]>["json"];
 export type HubStatus = AnswerOf<EdgeApi["api"]["status"]["$get"]>;
 export type RegistryStatus = AnswerOf<EdgeApi["api"]["registry"]["status"]["$get"]>;
 export type Cluster = AnswerOf<EdgeApi["api"]["clusters"][":id"]["$get"]>;

@@ -11,6 +11,7 @@ import { consensusRoutes } from "./api/admin/consensus/index.ts";
 import { diagnosticRoutes } from "./api/admin/diagnostics/index.ts";
 import { drainRoutes } from "./api/admin/drain.ts";
 import { gossipRoutes } from "./api/admin/gossip.ts";
+import { groupLogRoutes } from "./api/admin/group-logs.ts";
 import { healthRoutes } from "./api/admin/health.ts";
 import { logRoutes } from "./api/admin/logs.ts";
 import { metricsRoutes } from "./api/admin/metrics/index.ts";
@@ -80,6 +81,7 @@ const routes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .route("/", revocationRoutes)
   .route("/", drainRoutes)
   .route("/", shutdownRoutes)
+  .route("/", groupLogRoutes)
   .route("/", auditRoutes)
   .route("/", logRoutes)
   .route("/", backupRoutes)

@@ -55,7 +55,10 @@ export function readDeployment(env: Env): Deployment {
     hosted,
     regionUrls,
     protocolVersion: protocolVersionOf(env),
-    hubConfig: (id) => hubConfigOf(federation, id, (regionId) => regionUrls.get(regionId) ?? ""),
+    hubConfig: (id) => {
+      const config = hubConfigOf(federation, id, (regionId) => regionUrls.get(regionId) ?? "");
+      return config && env.MPREG_SEED_URLS ? { ...config, seedUrls: env.MPREG_SEED_URLS.split(" ") } : config;
+    },
   };
 }
 

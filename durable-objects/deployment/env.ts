@@ -18,6 +18,8 @@ export interface Env {
   readonly MPREG_HUBS?: string;
   /** Comma-separated ids of hubs that lost their storage, so that their stored state may be incomplete. */
   readonly MPREG_LOST_HUBS?: string;
+  /** The URLs of a node's seeds, separated by spaces. Its hub founds no group before it knows them all. */
+  readonly MPREG_SEED_URLS?: string;
   /** Set if the hubs run neither on Cloudflare nor with its emulated limits. See `accept-socket.ts`. */
   readonly MPREG_SELF_HOSTED?: string;
   /** Self-hosted only: a writable directory on the hubs' storage disk, used by `storage/free-space.ts`. */

@@ -81,6 +81,8 @@ const GOSSIP = {
 
 const CONSENSUS = {
   consensus_founded: info("This hub created the group's Raft log"),
+  consensus_two_logs: error("The group has two Raft logs. Run `mpreg keep-log`"),
+  consensus_log_replaced: warn("This hub deleted its Raft log, and joins the group's other one"),
   consensus_leader: info("This hub became the group's leader"),
   consensus_follows: debug("This hub follows a new leader"),
   consensus_stepped_down: warn(

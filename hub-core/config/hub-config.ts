@@ -19,6 +19,8 @@ export interface HubConfig {
   readonly hub: HubIdentity;
   /** Hubs to contact at startup: the configured parent, siblings and children. */
   readonly seeds: readonly HubIdentity[];
+  /** The seeds of a node, which knows only their addresses until they are introduced. */
+  readonly seedUrls?: readonly string[];
   /** Members of the group above the parent, which this hub joins if it becomes the acting coordinator. */
   readonly above: readonly HubIdentity[];
   /** Every hub that the federation file names, this one included. */

@@ -5,7 +5,7 @@
 
 import type { Metrics } from "../common/metrics.ts";
 import type { Context, StoredLog } from "../common/outbox.ts";
-import { answered, type Reply } from "../common/problem.ts";
+import { answered, type Reply, refused } from "../common/problem.ts";
 import type { Random } from "../common/random.ts";
 import { inMillionths } from "../common/required-votes.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
@@ -25,12 +25,13 @@ import type { GroupState } from "./group-state.ts";
 import { onWallClock, refillAfterPause } from "./log-time.ts";
 import { inOwnRoom } from "./own-room.ts";
 import { QuorumLoss } from "./quorum-loss.ts";
-import { type ConsensusMessage, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
+import { type ConsensusMessage, type QuorumView, type RaftMessage, type RaftTiming, replicasOf } from "./raft/index.ts";
 import { commitStatusUnknown } from "./readers.ts";
 import { Reading } from "./reading.ts";
+import { type VoterLoss, voterLossOf } from "./recovery.ts";
 import { Replication } from "./replication.ts";
 import type { GroupRequest } from "./requests.ts";
-import type { RosterMember } from "./roster.ts";
+import { awaitedHubs, type RosterMember } from "./roster.ts";
 import { StartupLiveness } from "./startup-liveness.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
 import { type Recheck, revisionUnknown, Watchers } from "./watchers.ts";
@@ -49,8 +50,8 @@ export interface ConsensusOptions {
   readonly self: HubId;
   /** The group's configured coordinator, which bootstraps the group and is its preferred leader. */
   readonly parent: HubId;
-  /** The configured members of the group, including this hub. */
-  readonly expected: readonly HubId[];
+  /** Everyone who could hold a log of the group. Only the parent asks. */
+  readonly witnesses: () => readonly string[];
   readonly replica: number;
   readonly incarnation: number;
   readonly stored: StoredLog | undefined;
@@ -101,6 +102,7 @@ export class Consensus {
   #publishedLineage = -1;
   #known: GroupLeader | null = null;
   #isResizing = false;
+  #isStopped = false;
   #now: Millis = 0;
   #replies: ConsensusContext | null = null;
 
@@ -147,6 +149,47 @@ export class Consensus {
     return this.raft.state.isVoter;
   }
 
+  /** The hubs and seeds that this hub waits for while it has no log. */
+  get awaited(): readonly string[] {
+    const { self, parent, witnesses, members } = this.options;
+    return self === parent ? awaitedHubs(self, witnesses(), members()) : [parent];
+  }
+
+  /** True while this replica takes no part in its log, because the group has another one. */
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  /** True if no command was ever written to this log. Only its sole voter can know that. */
+  get isUnused(): boolean {
+    const { log, configuration, isVoter } = this.raft.state;
+    if (!isVoter || configuration.voters.length > 1 || configuration.outgoing || log.snapshotIndex > 0) return false;
+    for (let index = 1; index <= log.lastIndex; index++)
+      if (log.entry(index)?.entry.body.kind === "commands") return false;
+    return true;
+  }
+
+  /** Counts only the voters that have returned with another disk. One that is down may still have its own. */
+  get voterLoss(): VoterLoss {
+    const replicas = new Map(this.options.members().map(({ hubId, replica }) => [hubId, replica]));
+    const { configuration } = this.raft.state;
+    return voterLossOf(configuration, ({ hubId, replica }) => (replicas.get(hubId) || replica) === replica);
+  }
+
+  /** Stopping ends all waiting requests. */
+  setStopped(isStopped: boolean, ctx: ConsensusContext): void {
+    this.#begin(ctx);
+    this.#isStopped = isStopped;
+    this.raft.forgetLeader(ctx.now);
+    if (isStopped) {
+      const quorum = this.#withoutVotes(ctx.now);
+      this.#forwarding.writers.expire(Number.POSITIVE_INFINITY, quorum);
+      this.#reading.readers.expire(Number.POSITIVE_INFINITY, { quorum, leader: null });
+      this.#watchers.expire(Number.POSITIVE_INFINITY);
+    }
+    this.settle(ctx);
+  }
+
   start(ctx: ConsensusContext): void {
     const { now } = ctx;
     this.raft.start(now);
@@ -167,7 +210,7 @@ export class Consensus {
     const isMine = from !== self && (message.to === 0 || message.to === replica);
     if (isMine && INVITES.has(message.kind) && message.to === replica && state.lineage === 0 && message.lineage !== 0)
       state.join(message.lineage, ctx);
-    if (!isMine || message.lineage !== state.lineage || state.lineage === 0) {
+    if (!isMine || message.lineage !== state.lineage || state.lineage === 0 || this.#isStopped) {
       metrics.count("consensus_foreign_messages_total", 1, { group: this.group });
       return;
     }
@@ -202,7 +245,8 @@ export class Consensus {
     const { now } = ctx;
     this.#begin(ctx);
     const finish = (reply: Reply): void => ctx.reply(id, reply);
-    if (isWrite(request)) this.#write(id, request, now);
+    if (this.#isStopped) finish(this.stoppedReply(now));
+    else if (isWrite(request)) this.#write(id, request, now);
     else if (request.kind === "state-watch") this.#watch(id, request, now, recheck);
     else this.#read(id, request, now, finish);
   }
@@ -225,7 +269,7 @@ export class Consensus {
     // Suspect the peers that have been silent since startup. A leader need not, because check-quorum detects silent
     // followers.
     if (!this.raft.leadership) for (const hubId of missed) this.raft.setSuspected(hubId, true, ctx);
-    if (this.raft.nextDeadline() <= now) this.raft.tick(ctx);
+    if (this.#raftDeadline() <= now) this.raft.tick(ctx);
     const quorum = this.raft.quorum(now);
     this.#forwarding.tick(now, quorum);
     this.#reading.tick(now, quorum);
@@ -235,7 +279,7 @@ export class Consensus {
 
   nextDeadline(): Millis {
     return Math.min(
-      this.raft.nextDeadline(),
+      this.#raftDeadline(),
       this.#forwarding.nextDeadline(),
       this.#reading.nextDeadline(),
       this.#watchers.nextDeadline(),
@@ -263,7 +307,7 @@ export class Consensus {
 
   /** True while the group still needs this draining hub as a leader or voter, until another hub has taken over. */
   get isStillRequired(): boolean {
-    return this.#maintenance.isStillRequired;
+    return !this.#isStopped && this.#maintenance.isStillRequired;
   }
 
   /** Ends all long polls with an empty result, so that their clients can continue at another hub. */
@@ -320,6 +364,14 @@ export class Consensus {
   }
 
   // ── Internals ──────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #raftDeadline(): Millis {
+    return this.#isStopped ? Number.POSITIVE_INFINITY : this.raft.nextDeadline();
+  }
+
+  #withoutVotes(now: Millis): QuorumView {
+    return { ...this.raft.quorum(now), have: 0 };
+  }
 
   #countLeaders(): void {
     const { led } = this;
@@ -468,6 +520,13 @@ export class Consensus {
 
   get threshold(): number {
     return inMillionths(this.options.config.threshold);
+  }
+
+  /** Clients know from this code that nothing was written, and that another hub may help. */
+  stoppedReply(now: Millis): Reply<never> {
+    const { group, self } = this.options;
+    const detail = `group ${group} has two logs, and ${self} has stopped its own, so nothing was read or written. Ask another hub, and run mpreg keep-log.`;
+    return refused(503, "no_quorum", detail, { group, quorum: this.#withoutVotes(now) });
   }
 
   /** The error reply for a group of which this hub is not yet a replica. */

@@ -71,7 +71,7 @@ test("RAFT-58: a new group acknowledges no write before a full quorum has stored
   for (const id of ["a", "b"]) expect(briefly(stage.of(id).state.keyValues.get("late"))).toBe("200");
 });
 
-test("RAFT-58: a group starts once a commit quorum is up, and adds the other hubs later", () => {
+test("RAFT-36: a group starts only when its last hub is up", () => {
   const stage = new Stage({ hubs: ["a", "b", "c", "d", "e"], parent: "a", threshold: 0.6 });
   for (const id of ["c", "d", "e"]) stage.player(id).replica = 0;
   stage.start("b", "a");
@@ -80,9 +80,8 @@ test("RAFT-58: a group starts once a commit quorum is up, and adds the other hub
   expect([stage.leaders, outcome(stage, early)]).toMatchObject([[], { status: 503, code: "no_quorum" }]);
   stage.player("c").replica = 1;
   stage.start("c");
-  const late = stage.put("a", "late");
-  stage.run(400);
-  expect([stage.votersNow, outcome(stage, late)]).toEqual([["a", "b", "c"], 201]);
+  stage.run(6_000);
+  expect(stage.leaders).toEqual([]);
   for (const id of ["d", "e"]) stage.player(id).replica = 1;
   stage.start("d", "e");
   stage.run(3_000);

@@ -2,10 +2,12 @@
  * Background work for a group: bootstrapping, configuration changes, expiry of leases and proposals, automatic votes
  * and leadership transfer.
  */
+import { type Backoff, delayOf } from "../common/backoff.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Verdict } from "../wire/log.ts";
 import type { Consensus, ConsensusContext } from "./consensus.ts";
 import { LeadershipReturn } from "./leadership-return.ts";
+import { newLineage } from "./lineage.ts";
 import type { Leadership } from "./raft/index.ts";
 import {
   foundingVoters,
@@ -16,8 +18,9 @@ import {
   type RosterView,
 } from "./roster.ts";
 
-/** Polling interval while a bootstrap, configuration change or leadership transfer is in progress. */
+/** Polling interval while a configuration change or leadership transfer is in progress. */
 const RECHECK_MS: DurationMs = 250;
+const FOUNDING_PAUSE: Backoff = { firstMs: RECHECK_MS, longestMs: 30_000 };
 /** An internal command that is not applied within this time is submitted again. */
 const COMMAND_TIMEOUT_MS: DurationMs = 10_000;
 /** Delay before a rejected internal command is retried. An immediate retry would fail for the same reason. */
@@ -25,7 +28,7 @@ const COMMAND_RETRY_MS: DurationMs = 1_000;
 
 export class GroupMaintenance {
   readonly #c: Consensus;
-  #startedAt: Millis = 0;
+  #foundingChecks = 0;
   #checkAt: Millis = Number.NEGATIVE_INFINITY;
   /** For each open proposal, the local time at which this hub will vote, or null while its vote is in flight. */
   readonly #votes = new Map<string, Millis | null>();
@@ -57,11 +60,11 @@ export class GroupMaintenance {
   }
 
   start(now: Millis): void {
-    this.#startedAt = now;
     this.#checkAt = now;
   }
 
   rosterChanged(): void {
+    this.#foundingChecks = 0;
     this.#checkAt = Number.NEGATIVE_INFINITY;
   }
 
@@ -132,13 +135,13 @@ export class GroupMaintenance {
     const { now } = ctx;
     if (!this.#mayFound || this.#checkAt > now) return;
     const { options, raft } = this.#c;
-    const waited = now - this.#startedAt;
-    this.#checkAt = now + RECHECK_MS;
+    // The other hubs may be deployed days later, and each of their records causes a check anyway.
+    this.#checkAt = now + delayOf(FOUNDING_PAUSE, this.#foundingChecks++);
+    if (this.#c.awaited.length > 0) return;
     const { threshold } = this.#c;
-    const voters = foundingVoters(raft.state.me, options.expected, options.members(), threshold, waited);
-    if (voters === null) return;
+    const voters = foundingVoters(raft.state.me, options.members(), threshold);
     const configuration = { voters, outgoing: null, learners: [], threshold };
-    raft.found(options.random.uint48(), configuration, ctx);
+    raft.found(newLineage(now, options.random), configuration, ctx);
     ctx.log("info", "consensus_founded", { group: this.#c.group });
     this.#checkAt = now;
   }

@@ -2,9 +2,10 @@ export { isWrite } from "./answers.ts";
 export { Consensus, type ConsensusContext } from "./consensus.ts";
 export { GroupState } from "./group-state.ts";
 export { MAX_PENDING } from "./limits.ts";
+export { type HeldLog, oldestFirst } from "./lineage.ts";
 export { listProposals } from "./proposals/proposal-answers.ts";
 export type { ConsensusMessage } from "./raft/index.ts";
-export { newestLog } from "./recovery.ts";
+export { applyRest, newestLog, type VoterLoss } from "./recovery.ts";
 export {
   type ConsensusAnswers,
   type ConsensusRequest,

@@ -21,7 +21,7 @@ function started() {
     group: GROUP,
     self: "a",
     parent: "b",
-    expected: ["a", "b", "c"],
+    witnesses: () => ["a", "b", "c"],
     replica: 1,
     incarnation: 1,
     stored: disk.load(),

@@ -1,11 +1,12 @@
 /**
- * Offline recovery of a group that cannot elect a leader because too many voters lost their disks. If the lost voters
+ * Recovery of a group that cannot elect a leader because too many voters lost their disks. If the lost voters
  * are fewer than a commit quorum, the most up-to-date surviving log contains every committed entry (leader
  * completeness, Raft §5.4.3). That replica becomes the only voter, and the other hubs rejoin as new members.
  */
 import type { StoredLog, StoredWrite } from "../common/outbox.ts";
 import type { GroupId, HubId } from "../common/types.ts";
-import { encodeEntry, type Replica } from "../wire/log.ts";
+import { type Configuration, encodeEntry, type Replica } from "../wire/log.ts";
+import type { GroupState } from "./group-state.ts";
 import { isCommitQuorum, isMajority, replicasOf, voterSets } from "./raft/configuration.ts";
 import { loadLog, type RaftLog } from "./raft/log.ts";
 
@@ -39,11 +40,7 @@ export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], sto
   const isLeft = (member: Replica): boolean =>
     logs.some(({ replica }) => replica.hubId === member.hubId && replica.replica === member.replica);
   if (configuration.voters.length === 0 || isMajority(configuration, isLeft)) return { kind: "none" };
-  // Entries may be missing if the lost voters alone form a commit quorum of any voter set.
-  const mayLack = voterSets(configuration).some((set) =>
-    isCommitQuorum({ ...configuration, voters: set, outgoing: null }, (member) => !isLeft(member)),
-  );
-  if (mayLack) {
+  if (voterLossOf(configuration, isLeft) === "writes") {
     const { voters } = configuration;
     return { kind: "unsafe", voters: voters.length, left: voters.filter(isLeft).length };
   }
@@ -57,6 +54,26 @@ export function recoveryOf(group: GroupId, stored: readonly StoredReplica[], sto
     { table: "raft-vote", group, value: { lineage: log.vote.lineage, term, votedFor: null } },
   ];
   return { kind: "safe", survivor: hubId, writes };
+}
+
+/** `quorum`: the remaining disks cannot commit. `writes`: they may also lack acknowledged writes. */
+export type VoterLoss = "none" | "quorum" | "writes";
+
+export function voterLossOf(configuration: Configuration, isLeft: (voter: Replica) => boolean): VoterLoss {
+  if (configuration.voters.length === 0 || isCommitQuorum(configuration, isLeft)) return "none";
+  // Entries may be missing if the lost voters alone form a commit quorum of any voter set.
+  const mayLack = voterSets(configuration).some((set) =>
+    isCommitQuorum({ ...configuration, voters: set, outgoing: null }, (member) => !isLeft(member)),
+  );
+  return mayLack ? "writes" : "quorum";
+}
+
+/** Applies all entries after `applied`, whether or not they are known to be committed. */
+export function applyRest(log: RaftLog, applied: number, state: GroupState): void {
+  for (let index = applied + 1; index <= log.lastIndex; index++) {
+    const entry = log.entry(index)?.entry;
+    if (entry) state.apply(entry, { index, term: entry.term, at: entry.at, configuration: log.configurationAt(index) });
+  }
 }
 
 /** Throws if a stored log is corrupt, which would prevent its hub from starting. */

@@ -5,7 +5,7 @@ import type { MemberState } from "../wire/catalog.ts";
 import { type Configuration, MAX_VOTERS } from "../wire/log.ts";
 import { votersOf } from "./consensus.test-helper.ts";
 import {
-  BOOTSTRAP_WAIT_MS,
+  awaitedHubs,
   foundingVoters,
   nextCheckAt,
   nextConfiguration,
@@ -207,46 +207,32 @@ test("RAFT-43: a recheck is scheduled only for a learner's catch-up or a failed 
   expect(nextCheckAt(voters("abcdefg", "h"), full, 250)).toBe(Number.POSITIVE_INFINITY);
 });
 
-const LATER = BOOTSTRAP_WAIT_MS;
-/** The founding voters as computed by the parent, `a`. */
-const founding = (named: string, others: readonly RosterMember[], waited: number, threshold = 600_000) => {
-  const members = [member("a", { lineage: 0, isParent: true }), ...others];
-  const first = foundingVoters({ hubId: "a", replica: 1 }, [...named], members, threshold, waited);
-  return first?.map(({ hubId }) => hubId).join("") ?? null;
-};
 const lineagesOf = (lineages: Record<HubId, number | null>) =>
   Object.entries(lineages).map(([id, lineage]) => member(id, { lineage }));
 
 test.each([
-  ["all say that they have none", { b: 0, c: 0 }, 0, "abc"],
-  ["one is not heard of, at once", { b: 0 }, 0, null],
-  ["one is not heard of, later", { b: 0 }, LATER, "ab"],
-  ["nobody is heard of", {}, 60_000, null],
-  ["one is known, but not what it has", { b: null, c: null }, 60_000, null],
-  ["one has it", { b: 0, c: 9 }, 60_000, null],
-  ["one that nobody expected has it", { b: 0, c: 0, z: 9 }, 60_000, null],
-  ["one that nobody expected has none either", { b: 0, c: 0, d: 0 }, 0, "abcd"],
-] as const)("RAFT-36: whether a group is bootstrapped: %s", (_, lineages, waited, first) => {
-  expect(founding("abc", lineagesOf(lineages), waited)).toBe(first);
+  ["all report that they have no log", { b: 0, c: 0 }, ""],
+  ["a quorum has none, and one is silent", { b: 0 }, "c"],
+  ["all are silent", {}, "bc"],
+  ["their records are missing", { b: null, c: null }, "bc"],
+  ["one has a log", { b: 0, c: 9 }, "c"],
+  ["one that nobody expected has a log", { b: 0, c: 0, z: 9 }, "z"],
+  ["one that nobody expected has none either", { b: 0, c: 0, d: 0 }, ""],
+] as const)("RAFT-36: whom a founder waits for: %s", (_, lineages, awaited) => {
+  expect(awaitedHubs("a", [..."abc"], lineagesOf(lineages)).join("")).toBe(awaited);
 });
 
-test("RAFT-36: a departed hub does not count towards bootstrapping", () => {
-  const others = [member("b", { lineage: 0 }), member("c", { lineage: 0, state: "failed" })];
-  expect([founding("abc", others, 0), founding("abc", others, LATER)]).toEqual([null, "ab"]);
-  expect(founding("ab", [member("b", { lineage: 0, state: "left" })], 60_000)).toBeNull();
+test.each(["failed", "left"] as const)("RAFT-36: the record of a hub that has %s proves nothing", (state) => {
+  expect(awaitedHubs("a", ["b"], [member("b", { lineage: 0, state })])).toEqual(["b"]);
 });
 
 test.each([
-  ["half of an even number is not more than half", "abcd", "b", 500_000, null],
-  ["more than half are", "abcd", "bc", 500_000, "abc"],
-  ["a group of one is founded by that one", "a", "", 1_000_000, "a"],
-  ["the threshold asks for more than a majority", "abcdefg", "bcd", 600_000, null],
-  ["as many as the threshold asks for", "abcdefg", "bcde", 600_000, "abcde"],
-  ["of more than may vote, as many as the voters' commits take", "abcdefghi", "ehi", 500_000, "aehi"],
-  ["more than may vote are there", "abcdefghi", "bcdefghi", 500_000, "abcdefg"],
-] as const)("RAFT-58: a group starts with at least a commit quorum: %s", (_, named, there, threshold, first) => {
-  const others = [...there].map((id) => member(id, { lineage: 0 }));
-  expect(founding(named, others, LATER, threshold)).toBe(first);
+  ["a", "a"],
+  ["abcd", "abcd"],
+  ["abcdefghi", "abcdefg"],
+])("RAFT-58: the group %s starts with the voters %s", (hubs, first) => {
+  const members = [...hubs].map((id) => member(id, { lineage: 0, isParent: id === "a" }));
+  expect(foundingVoters({ hubId: "a", replica: 1 }, members, 500_000).map(({ hubId }) => hubId)).toEqual([...first]);
 });
 
 /** The global hub `g` shares its region with `a`. The hubs in `down` failed long ago. */

@@ -194,29 +194,22 @@ function byHubId(a: Replica, b: Replica): number {
   return a.hubId < b.hubId ? -1 : a.hubId > b.hubId ? 1 : 0;
 }
 
-/** How long the coordinator waits for all configured hubs before it bootstraps the group without the missing ones. */
-export const BOOTSTRAP_WAIT_MS: DurationMs = 3_000;
-
 /**
- * Returns the initial voters of a new group, or null if it cannot be bootstrapped yet. Enough of the `expected`
- * (configured) hubs must be up, and no hub may report an existing log.
+ * Returns the hubs that keep a group from being founded, because they have a log or have not reported. A quorum of
+ * empty hubs proves nothing: one may have lost its disk, and another may never have joined.
  */
-export function foundingVoters(
-  me: Replica,
-  expected: readonly HubId[],
-  members: readonly RosterMember[],
-  threshold: number,
-  waited: DurationMs,
-): readonly Replica[] | null {
-  const others = members.filter(({ hubId }) => hubId !== me.hubId);
-  if (others.some(({ lineage }) => lineage !== null && lineage !== 0)) return null;
-  const here = members.filter((one) => one.hubId === me.hubId || (one.lineage === 0 && isHere(one)));
-  const heard = new Set(here.map(({ hubId }) => hubId));
-  const isAll = expected.every((hubId) => heard.has(hubId));
-  // Require as many hubs as a commit quorum of the full configured group, so that early writes are not left on too few
-  // disks.
-  const enough = requiredVotes(Math.min(MAX_VOTERS, expected.length), threshold);
-  if (!isAll && (waited < BOOTSTRAP_WAIT_MS || heard.size < enough)) return null;
+export function awaitedHubs(self: HubId, witnesses: readonly string[], members: readonly RosterMember[]): string[] {
+  const holders = members.flatMap(({ hubId, lineage }) => (lineage ? [hubId] : []));
+  const empty = new Set(members.filter(isEmpty).map(({ hubId }) => hubId));
+  return [...new Set([...witnesses, ...holders])].filter((name) => name !== self && !empty.has(name));
+}
+
+function isEmpty(member: RosterMember): boolean {
+  return member.lineage === 0 && isHere(member);
+}
+
+export function foundingVoters(me: Replica, members: readonly RosterMember[], threshold: number): readonly Replica[] {
+  const here = members.filter((one) => one.hubId === me.hubId || isEmpty(one));
   return chooseVoters(here, threshold)
     .map(({ hubId, replica }) => (hubId === me.hubId ? me : { hubId, replica }))
     .sort(byHubId);

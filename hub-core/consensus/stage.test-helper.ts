@@ -333,7 +333,7 @@ export class Stage {
       group: GROUP,
       self: id,
       parent,
-      expected: hubs,
+      witnesses: () => hubs.filter((id) => this.player(id).state !== "left"),
       replica,
       incarnation,
       stored: disk.vote.lineage === 0 ? undefined : disk.copy().load(),

@@ -76,6 +76,11 @@ export class Coordination {
     });
   }
 
+  /** Call when a group's log is replaced, because the terms of two logs cannot be compared. */
+  forget(group: GroupId, out: Outbox): void {
+    if (this.#standings.delete(group)) out.notify({ kind: "coordinator-changed", group });
+  }
+
   /** Returns the group's coordinator, or undefined before the first election result. */
   standing(group: GroupId): ElectionResult | undefined {
     return this.#standings.get(group);

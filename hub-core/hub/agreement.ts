@@ -42,6 +42,7 @@ import type { StoredState } from "./contract.ts";
 import { malformed, maxOpen, RESERVED } from "./decisions/keys.ts";
 import { isRevocation } from "./decisions/revocations.ts";
 import type { StepContext } from "./effects.ts";
+import { lineageIn } from "./founding.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";
 import { asFarAsKnown } from "./requests/starting.ts";
@@ -64,6 +65,7 @@ export interface AgreementOptions {
   /** Returns an error if this hub must reject writes to the global group, otherwise null. */
   readonly exclusion: () => Reply | null;
   readonly isRemoved: (region: RegionId) => boolean;
+  readonly witnesses: (group: GroupId) => readonly string[];
   /** Whether this hub has caught up with the others since its start. */
   readonly isSynced: () => boolean;
   /** Whether this hub has only just started. */
@@ -75,7 +77,7 @@ export interface AgreementOptions {
 export class Agreement {
   readonly relay: Relay;
   readonly #o: Omit<AgreementOptions, "stored">;
-  readonly #all: readonly Consensus[];
+  #all: readonly Consensus[];
   /** The hubs that this one had met before its start. */
   readonly #formerPeers: StoredState["peers"];
   /** Groups that received requests in this step and have not processed them yet. */
@@ -217,6 +219,7 @@ export class Agreement {
   readSecrets(id: string, ctx: StepContext, answer: (keyValues: KeyValues) => Reply): void {
     const consensus = this.of(GLOBAL_GROUP);
     if (!consensus) return ctx.reply(id, this.elsewhere(GLOBAL_GROUP));
+    if (consensus.isStopped) return ctx.reply(id, consensus.stoppedReply(ctx.now));
     consensus.confirm(id, () => answer(consensus.state.keyValues), ctx.now);
     this.#asked.add(consensus);
   }
@@ -249,21 +252,51 @@ export class Agreement {
     this.#publishChanges(ctx);
   }
 
+  setStopped(group: GroupId, isStopped: boolean, ctx: StepContext): void {
+    const consensus = this.of(group);
+    if (!consensus || consensus.isStopped === isStopped) return;
+    consensus.setStopped(isStopped, this.#contextFor(consensus, ctx));
+    this.#publishChanges(ctx);
+  }
+
+  /** Deletes this hub's log. It joins the log `lineage` in the same step, so that it can neither found nor rejoin another. */
+  replaceLog(id: GroupId, lineage: number, ctx: StepContext): void {
+    const { coordination, groups, registry } = this.#o;
+    const [old, group] = [this.of(id), groups().find((each) => each.id === id)];
+    if (!old || !group) return;
+    old.setStopped(true, this.#contextFor(old, ctx));
+    this.#asked.delete(old);
+    ctx.persist({ table: "raft-vote", group: id, value: null });
+    ctx.log("warn", "consensus_log_replaced", { group: id });
+    const fresh = this.#open(group, { logs: new Map() });
+    this.#all = this.#all.map((each) => (each === old ? fresh : each));
+    const groupContext = this.#contextFor(fresh, ctx);
+    fresh.raft.state.join(lineage, groupContext);
+    fresh.start(groupContext);
+    if (registry.draining) fresh.handOver(groupContext);
+    coordination.forget(id, ctx);
+    this.#publishChanges(ctx);
+  }
+
+  leadAlone(group: GroupId, ctx: StepContext): void {
+    const consensus = this.of(group);
+    consensus?.raft.leadAlone(this.#contextFor(consensus, ctx));
+    this.settle(group, ctx);
+  }
+
   status(now: Millis): ConsensusAnswers["consensus-status"] {
     return { groups: Object.fromEntries(this.all().map((consensus) => [consensus.group, consensus.status(now)])) };
   }
 
-  #open(group: Group, stored: StoredState): Consensus {
+  #open(group: Group, stored: Pick<StoredState, "isLost" | "logs">): Consensus {
     const { config, identity, random, metrics } = this.#o;
-    const { hub, seeds, consensus, limits, membership } = config;
+    const { hub, consensus, limits, membership } = config;
     const parent = group.role === "up" ? (hub.parent as HubId) : hub.hubId;
-    const isIn = (other: { readonly hubId: HubId; readonly parent: HubId | null }): boolean =>
-      other.hubId === parent || other.parent === parent;
     return new Consensus({
       group: group.id,
       self: hub.hubId,
       parent,
-      expected: [hub, ...seeds].filter(isIn).map(({ hubId }) => hubId),
+      witnesses: () => this.#o.witnesses(group.id),
       replica: identity.replica,
       incarnation: identity.incarnation,
       stored: stored.logs.get(group.id),
@@ -302,8 +335,7 @@ export class Agreement {
         failureDomain: this.#o.config.failureDomains?.get(region),
         isParent: downGroupOf({ ...identity, region }) === id,
         replica: record?.replica ?? 0,
-        // A record relayed by an older hub has lost its replica id and log ids.
-        lineage: !record?.replica ? null : (record.logs.find(({ group }) => group === id)?.lineage ?? 0),
+        lineage: lineageIn(record, id),
         // A removed region leaves only the global group. Its own group keeps working.
         state: id === GLOBAL_GROUP && this.#o.isRemoved(region) ? "left" : state,
         stateSince: since,

@@ -16,6 +16,7 @@ import type { HubEvent } from "./contract.ts";
 import { groupsToHandOver, hasHandedOver } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
+import { isLogRepair, type LogRepairRequest } from "./log-repair.ts";
 import type { Request } from "./requests/requests.ts";
 import { type GlobalRequest, needsGlobalGroup } from "./sites/requests.ts";
 
@@ -55,7 +56,7 @@ export interface Departed extends Unfinished {
   readonly last_voter_of: readonly GroupId[];
 }
 
-type ImmediateRequest = Exclude<Request, ActiveWrite | ConsensusRequest | GlobalRequest>;
+type ImmediateRequest = Exclude<Request, ActiveWrite | ConsensusRequest | GlobalRequest | LogRepairRequest>;
 
 interface Shutdown {
   readonly withinMs?: DurationMs;
@@ -213,6 +214,7 @@ function logged({ groups, ...counts }: Unfinished) {
 
 function isWork(request: Request): boolean {
   if (request.kind === "drain" || request.kind === "undrain" || needsGlobalGroup(request)) return true;
+  if (isLogRepair(request)) return true;
   if (!isConsensusRequest(request)) return false;
   return (
     isWrite(request) || request.kind === "state-watch" || ("consistency" in request && request.consistency !== "stale")

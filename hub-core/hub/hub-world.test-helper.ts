@@ -86,6 +86,10 @@ export class HubWorld {
     this.#schedule(0, id, { kind: "start" });
   }
 
+  introduce(hub: HubId, other: HubIdentity): void {
+    this.#schedule(0, hub, { kind: "introduce", hubs: [other] });
+  }
+
   ask(hub: HubId, id: string, { caller, ...request }: Question): void {
     this.#schedule(0, hub, { kind: "requests", asked: [{ id, request, ...(caller && { caller }) }] });
   }

@@ -38,6 +38,7 @@ import { Departure } from "./departure.ts";
 import { Directory } from "./directory.ts";
 import { StepContext } from "./effects.ts";
 import { type EventualState, openEventual } from "./eventual.ts";
+import { Founding } from "./founding.ts";
 import { type Group, type GroupParts, openGroups, wantedLinks } from "./group.ts";
 import { GroupLookup } from "./group-lookup.ts";
 import { Identity } from "./identity.ts";
@@ -50,6 +51,7 @@ import { openLossWatch } from "./loss-watch.ts";
 import { answer, answerNow } from "./requests/answer.ts";
 import { WriteRate } from "./requests/write-rate.ts";
 import { Declarations } from "./sites/declarations.ts";
+import { SplitGroups } from "./split-groups.ts";
 import { StorageStatus } from "./storage-status.ts";
 import { Ledger } from "./traffic/ledger.ts";
 import { UptimeWatch } from "./traffic/uptime-watch.ts";
@@ -78,6 +80,7 @@ export class Hub {
   readonly decided: DecisionLog;
   readonly tests: TestMessages;
   readonly agreement: Agreement;
+  readonly splitGroups: SplitGroups = new SplitGroups(this);
   readonly decisions: Decisions;
   readonly declarations: Declarations = new Declarations(this);
   readonly active: ActiveClusters = new ActiveClusters(this);
@@ -107,6 +110,7 @@ export class Hub {
   readonly #linkMonitor: LinkMonitor;
   readonly #cleanup: Cleanup = new Cleanup(this);
   readonly #directory: Directory;
+  readonly #founding: Founding;
   readonly #identity: Identity;
   readonly #wake = new Wake();
   /** The state machines that are not specific to a group, in tick order. */
@@ -223,7 +227,9 @@ export class Hub {
       resendMs: config.gossip.intervalMs,
     });
     this.decisions = new Decisions({ config, file: options.config, hub: this });
+    this.#founding = new Founding(this, config.seedUrls ?? []);
     this.agreement = new Agreement({
+      witnesses: (group) => this.#founding.witnesses(group),
       judge: (key, value) => this.decisions.judge(key, value),
       refuse: (key) => this.decisions.unknown(key),
       exclusion: () => this.decisions.exclusion(),
@@ -348,7 +354,9 @@ export class Hub {
         this.active.posted(event.id, event.outcome);
         return this.notifications.posted(event.id, event.outcome, ctx);
       case "introduce":
-        return introduce(this, event.hubs, ctx);
+        this.#founding.introduced(event.hubs);
+        introduce(this, event.hubs, ctx);
+        return this.agreement.catalogChanged(ctx);
       case "storage":
         this.storage.shortage = event.shortage;
         return;
@@ -380,6 +388,7 @@ export class Hub {
    */
   #runDue(ctx: StepContext): void {
     const now = this.#now;
+    this.splitGroups.review(ctx);
     for (const { membership, gossip } of this.groups) {
       if (membership.nextDeadline() <= now) membership.tick(ctx);
       if (gossip.nextDeadline() <= now) gossip.tick(ctx);
@@ -436,6 +445,7 @@ export class Hub {
     this.incidents.noticed(notice);
     switch (notice.kind) {
       case "member-changed":
+        this.splitGroups.hubChanged();
         this.#overlayStale = true;
         if (this.departure.state !== "leaving")
           this.agreement.judged(notice.group, notice.hub.hubId, notice.to === "alive", ctx);
@@ -451,6 +461,7 @@ export class Hub {
       case "removed":
         return this.audit.removed(notice, ctx);
       case "rumor-applied":
+        if (notice.rumor.body.kind === "hub" || notice.rumor.body.kind === "hub-state") this.splitGroups.hubChanged();
         if (notice.from !== null) {
           this.#catalogStale = true;
           // Most rumors carry a cluster's load, which cannot change who votes.

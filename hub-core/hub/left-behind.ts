@@ -1,7 +1,7 @@
 /** Reads the storage of stopped hubs, to find what a changed configuration would make unreachable. */
 import type { StoredLog } from "../common/outbox.ts";
 import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../common/types.ts";
-import { GroupState, newestLog } from "../consensus/index.ts";
+import { applyRest, GroupState, newestLog } from "../consensus/index.ts";
 import { readStored } from "../registry/index.ts";
 import { StrongKeyValues } from "../state/strong/index.ts";
 import { type Rumor, readStateKey } from "../wire/catalog.ts";
@@ -86,10 +86,7 @@ function replayed(group: GroupId, hubs: readonly StoredHub[]): ReplayedGroup | n
   const state = new GroupState({ group, keyValues: new StrongKeyValues(group), validate: () => null });
   if (snapshot) state.restore(snapshot.data);
   // The stored commit index lags, and the next leader would commit the rest of the newest log.
-  for (let index = log.snapshotIndex + 1; index <= log.lastIndex; index++) {
-    const entry = log.entry(index)?.entry;
-    if (entry) state.apply(entry, { index, term: entry.term, at: entry.at, configuration: log.configurationAt(index) });
-  }
+  applyRest(log, log.snapshotIndex, state);
   const reserved = reservedKeysIn(state.keyValues);
   const removed = reserved.filter(
     ({ key, value }) => key.startsWith(REGIONS) && regionDecision.safeParse(value).data?.state === "removed",

@@ -104,7 +104,10 @@ export class Membership {
     const { selfId, contacts, roster, links } = this.#shared;
     if (hub.hubId === selfId || this.#own.state === "left") return;
     if (!contacts.add(hub, true, ctx.now)) ctx.log("warn", "contact_dropped", { hub_id: hub.hubId });
-    if (!roster.get(hub.hubId) && !links.has(hub.hubId)) ctx.dial(hub.hubId);
+    const state = roster.get(hub.hubId)?.state;
+    // A parent that returns with a new disk does not know whom to dial.
+    const mayBeBack = state === "left" && hub.hubId === this.#shared.options.self.parent;
+    if ((state === undefined || mayBeBack) && !links.has(hub.hubId)) ctx.dial(hub.hubId);
     this.#settle(ctx);
   }
 

@@ -3,9 +3,10 @@
  */
 import { Beat } from "../common/beat.ts";
 import type { Context } from "../common/outbox.ts";
-import type { HubIdentity, Millis } from "../common/types.ts";
+import type { GroupId, HubIdentity, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import { type HubRecord, type Leadership, type LinksRecord, recordKeys, type SummaryRecord } from "../wire/catalog.ts";
+import { GLOBAL_GROUP } from "../wire/log.ts";
 import { NEWEST_VERSION } from "../wire/versions.ts";
 import type { Catalog } from "./catalog.ts";
 import { LinkTrips, linksRecord, type MeasuredLink, shouldPublish } from "./links-record.ts";
@@ -24,6 +25,13 @@ export interface SelfRecordsOptions {
   readonly owned: OwnedClusters;
 }
 
+/** A hub's memory of having met two logs of a group. */
+interface Split {
+  /** Names the alert. */
+  readonly id: number;
+  readonly isStopped: boolean;
+}
+
 /** Delay that combines a burst of registrations into one update of the hub record. */
 const COALESCE_MS = 500;
 const SUMMARY_SPACING_MS = 5_000;
@@ -38,6 +46,8 @@ export class SelfRecords {
   #leaving = false;
   #cutOffSince: Millis | null = null;
   #logs: HubRecord["logs"] = [];
+  /** Stored in the record's `logs` under names that no group can have, so that every build can read the record. */
+  #splits: HubRecord["logs"] = [];
   #leads: readonly Leadership[] = [];
   #sitesStamp = 0;
   #hubAt: Millis = Number.POSITIVE_INFINITY;
@@ -61,7 +71,12 @@ export class SelfRecords {
   start(ctx: Context): void {
     this.#startedAt = ctx.now;
     const hub = this.#o.log.newest(recordKeys.hub)?.body;
-    if (hub?.kind === "hub") this.#draining = hub.draining;
+    if (hub?.kind === "hub") {
+      this.#draining = hub.draining;
+      this.#splits = hub.logs.filter(({ group }) => group.includes(" "));
+      // Even for a moment, a record without them would allow the parent to found another log.
+      this.#logs = hub.logs.filter((entry) => !this.#splits.includes(entry));
+    }
     const links = this.#o.log.newest(recordKeys.links)?.body;
     if (links?.kind === "links") {
       this.#links = links;
@@ -87,6 +102,20 @@ export class SelfRecords {
 
   setLogs(logs: HubRecord["logs"], ctx: Context): void {
     this.#logs = logs;
+    this.#publishHub(ctx);
+  }
+
+  splitOf(group: GroupId): Split | null {
+    const entry = this.#splits.find((each) => each.group.endsWith(scopeOf(group)));
+    return entry ? { id: entry.lineage, isStopped: entry.group.startsWith("stopped") } : null;
+  }
+
+  setSplit(group: GroupId, split: Split | null, ctx: Context): void {
+    const known = this.splitOf(group);
+    if (known?.id === split?.id && known?.isStopped === split?.isStopped) return;
+    const others = this.#splits.filter((each) => !each.group.endsWith(scopeOf(group)));
+    const name = `${split?.isStopped ? "stopped" : "split"} ${scopeOf(group)}`;
+    this.#splits = split ? [...others, { group: name, lineage: split.id }] : others;
     this.#publishHub(ctx);
   }
 
@@ -184,7 +213,7 @@ export class SelfRecords {
       startedAt: this.#startedAt,
       cutOffSince: this.#cutOffSince,
       replica: this.#o.replica,
-      logs: this.#logs,
+      logs: [...this.#logs, ...this.#splits],
       leads: this.#leads,
       leaving: this.#leaving,
       sitesStamp: this.#sitesStamp,
@@ -204,6 +233,10 @@ export class SelfRecords {
     log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, ctx);
     this.#seenVersion = catalog.version;
   }
+}
+
+function scopeOf(group: GroupId): string {
+  return group === GLOBAL_GROUP ? "global" : "region";
 }
 
 function sameLeadership(a: Leadership, b: Leadership | undefined): boolean {

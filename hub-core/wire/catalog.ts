@@ -177,7 +177,7 @@ const hubRecord = variant(1, {
   cutOffSince: since(2, nullable(uint), null),
   /** The hub's replica id (see `StoredIdentity.replica`), or 0 if unknown. */
   replica: since(2, uint, 0),
-  /** The Raft logs that the hub replicates. */
+  /** The Raft logs that the hub replicates, followed by the splits that it has met (see `SelfRecords`). */
   logs: since(2, list(struct({ group: id, lineage: uint }), 4), []),
   /** The newest protocol version that the hub supports. */
   protocol: since(3, uint, 2),

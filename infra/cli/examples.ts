@@ -82,6 +82,7 @@ export const EXAMPLES: readonly string[] = [
   "mpreg rolling-update --dry-run",
   "mpreg backup monday.backup --key-file backup.key",
   "mpreg restore monday.backup --key-file backup.key",
+  "mpreg keep-log hub-2 --save discarded.json",
   "mpreg dr-drill",
   "mpreg chaos cut us-east eu-west",
   "mpreg chaos heal us-east eu-west",

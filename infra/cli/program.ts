@@ -210,6 +210,10 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       description: "Load a backup into an empty federation.",
       load: async () => (await import("./commands/backup.ts")).restoreCommand,
     },
+    "keep-log": {
+      description: "Repair a group that has two logs, or has lost its disks.",
+      load: async () => (await import("./commands/keep-log.ts")).keepLogCommand,
+    },
     "dr-drill": {
       description: "Test a backup by restoring it into a new local planet.",
       needsUnix: true,

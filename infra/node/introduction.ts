@@ -22,6 +22,7 @@ export interface IntroducerOptions {
 interface Contact {
   dueAt: number;
   isFound: boolean;
+  isParent: boolean;
   /** The outcome of the last attempt. It is logged only when it changes. */
   finding: string | null;
 }
@@ -29,11 +30,14 @@ interface Contact {
 const RETRY_MS = 500;
 /** Introductions are repeated, because a hub forgets them when it restarts inside its runtime. */
 const REPEAT_MS = 60_000;
+/** No hub dials a parent that has left, and one that returns with a new disk and no seeds knows nobody. */
+const CHECK_PARENT_MS = 2_000;
 
 export class Introducer {
   readonly #o: IntroducerOptions;
   /** Contact state, by URL. */
   readonly #contacts = new Map<string, Contact>();
+  #checkParentAt = 0;
 
   constructor(options: IntroducerOptions) {
     this.#o = options;
@@ -47,6 +51,7 @@ export class Introducer {
   async run(signal: AbortSignal): Promise<void> {
     const { directory, hub, seeds } = this.#o;
     do {
+      void this.#watchParent();
       const local = await neighbours(directory, hub.hubId);
       const all = [...seeds, ...local.map(({ hub_id, address }) => ({ hubId: hub_id, url: address }))];
       for (const url of this.#contacts.keys()) if (!all.some((seed) => seed.url === url)) this.#contacts.delete(url);
@@ -57,7 +62,7 @@ export class Introducer {
   }
 
   async #contact(seed: Seed, local: readonly IntroducedHub[], signal: AbortSignal): Promise<void> {
-    const contact = this.#contacts.get(seed.url) ?? { dueAt: 0, isFound: false, finding: null };
+    const contact = this.#contacts.get(seed.url) ?? { dueAt: 0, isFound: false, isParent: false, finding: null };
     if (performance.now() < contact.dueAt) return;
     this.#contacts.set(seed.url, contact);
     contact.dueAt = Number.POSITIVE_INFINITY;
@@ -67,9 +72,12 @@ export class Introducer {
     };
     try {
       const announced = local.find(({ address }) => address === seed.url);
-      // Skip the repeat if membership is healthy, because each introduction adds an audit record.
-      if (!contact.isFound || (await this.#hasMembershipFault()))
-        report("info", await this.#introduce(seed, announced));
+      // Skip the repeat if the hub misses nobody, because each introduction adds an audit record.
+      if (!contact.isFound || (await this.#lacksPeers())) {
+        const other = announced ?? (await this.#identify(seed));
+        contact.isParent = other.hub_id === this.#o.hub.parent;
+        report("info", await this.#introduce(seed, other));
+      }
       contact.isFound = true;
       contact.dueAt = performance.now() + REPEAT_MS;
     } catch (error) {
@@ -79,19 +87,34 @@ export class Introducer {
     }
   }
 
-  async #hasMembershipFault(): Promise<boolean> {
+  async #watchParent(): Promise<void> {
+    const { api, hub, url } = this.#o;
+    const [address, contact] = [...this.#contacts].find(([, { isFound, isParent }]) => isFound && isParent) ?? [];
+    if (!address || !contact || performance.now() < this.#checkParentAt) return;
+    this.#checkParentAt = performance.now() + CHECK_PARENT_MS;
+    const status = await api<Partial<RegistryStatus>>(url, "/api/registry/status").catch(() => null);
+    if (!status?.hubs?.some(({ hub_id, state }) => hub_id === hub.parent && state === "left")) return;
+    // The process of a hub that was shut down may keep running.
+    const health = await api<Health>(address, pathAt(hub.parent ?? "", "/health")).catch(() => null);
+    if (health?.draining !== false) return;
+    contact.isFound = false;
+    contact.dueAt = 0;
+  }
+
+  async #lacksPeers(): Promise<boolean> {
     const { checks } = await this.#o.api<Health>(this.#o.url, "/health");
-    return checks?.membership_protocol.status !== "healthy";
+    return checks?.membership_protocol.status !== "healthy" || checks.consensus_manager.details.includes("not formed");
   }
 
   /** Introduces the seed's hub to ours, and returns a description of the result. */
-  async #introduce(seed: Seed, announced: IntroducedHub | undefined): Promise<string> {
+  async #introduce(seed: Seed, other: IntroducedHub): Promise<string> {
     const { api, hub, url } = this.#o;
-    const other = announced ?? (await this.#identify(seed));
-    if (other.hub_id === hub.hubId) return `${seed.url} is this hub, or another hub with the id ${hub.hubId}`;
-    if (other.tier === "global" && hub.tier === "global" && !(await this.#startedAfter(other)))
+    const isSelf = other.hub_id === hub.hubId;
+    if (!isSelf && other.tier === "global" && hub.tier === "global" && !(await this.#startedAfter(other)))
       return `${other.hub_id} at ${seed.url} was started as a second global hub, and cannot join`;
+    // The hub waits for each seed before it founds its group, so it must also learn which one is itself.
     await api(url, "/admin/introduce", [other]);
+    if (isSelf) return `${seed.url} is this hub, or another hub with the id ${hub.hubId}`;
     return `found the ${other.tier} hub ${other.hub_id} at ${seed.url}`;
   }
 

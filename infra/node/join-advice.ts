@@ -25,7 +25,7 @@ export async function adviseUntilJoined({ node, status, findings, log, signal }:
   while (await pause(CHECK_EVERY_MS, signal)) {
     const current = await status().catch(() => null);
     if (current === null || signal.aborted) continue;
-    const advice = joinAdvice(node, current, findings());
+    const advice = [...joinAdvice(node, current, findings()), ...foundingAdvice(current)];
     if (advice.length === 0) return log("info", `linked to ${current.links.map(({ peer }) => peer).join(", ")}`);
     for (const line of advice) if (!logged.includes(line)) log("warn", line);
     logged = advice;
@@ -56,6 +56,12 @@ function joinAdvice({ hub }: Pick<NodeFile, "hub">, status: HubStatus, findings:
     ...findings.map((finding) => `so far: ${finding}`),
     ...listen,
   ];
+}
+
+function foundingAdvice({ checks }: HubStatus): string[] {
+  const remedy = "A new group needs every seed once. Start them all, or take unused addresses out of network.seeds";
+  const faults = checks.consensus_manager.details.split("; ").filter((fault) => fault.includes("not formed"));
+  return faults.map((fault) => `${fault}. ${remedy}`);
 }
 
 function isLocal(url: string): boolean {

@@ -23,7 +23,7 @@ import { hubApi } from "./hub-api.ts";
 import { Introducer } from "./introduction.ts";
 import { adviseUntilJoined } from "./join-advice.ts";
 import { bindAddress, serveMetrics } from "./metrics-port.ts";
-import { announce, nodeOf, withdraw } from "./neighbours.ts";
+import { announce, neighbours, nodeOf, withdraw } from "./neighbours.ts";
 import { announcements, homeOf, recordAccess } from "./node-access.ts";
 import type { NodeLog } from "./node-log.ts";
 import { givenKey, nodeSecrets, previousUserKeys } from "./node-secrets.ts";
@@ -159,7 +159,9 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
   const expiresInMs = Math.min(TOKEN_MS, settings.security.tokenExpiryMs);
   const tokenFor = (role: Role): Promise<string> =>
     issueToken(keys.userKey, settings.security, { role, subject: "start-node", expiresInMs });
-  return { node, home, build, secrets, tokenFor, sites, gateway, run, log };
+  const children = (await neighbours(announcements(stateDir), hub.hubId)).filter(({ parent }) => parent === hub.hubId);
+  const seedUrls = [...node.seeds.map(({ url }) => url), ...children.map(({ address }) => address)];
+  return { node, home, seedUrls, build, secrets, tokenFor, sites, gateway, run, log };
 }
 
 /** Runs until workerd exits, the node is stopped, or the certificates change. */

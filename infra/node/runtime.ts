@@ -22,6 +22,8 @@ export interface RuntimeOptions {
   readonly node: NodeFile;
   /** The directory of this node's files. */
   readonly home: string;
+  /** The addresses of the hubs that may hold a log of this node's group. */
+  readonly seedUrls: readonly string[];
   readonly build: Pick<WorkerdConfig, "bundle" | "assets" | "compatibilityDate" | "compatibilityFlags">;
   readonly secrets: Readonly<Record<string, string>>;
   readonly tokenFor: (role: Role) => Promise<string>;
@@ -91,7 +93,7 @@ export async function startRuntime(options: RuntimeOptions, certificates: Certif
 }
 
 function configOf(
-  { node, home, build, secrets, sites, gateway }: RuntimeOptions,
+  { node, home, seedUrls, build, secrets, sites, gateway }: RuntimeOptions,
   certificates: Certificates,
   storageKey: string,
   lost: readonly string[],
@@ -114,6 +116,7 @@ function configOf(
       MPREG_REGION: hub.region,
       MPREG_FEDERATION: JSON.stringify(federationOf(node)),
       MPREG_HUBS: hub.hubId,
+      ...(seedUrls.length > 0 && { MPREG_SEED_URLS: seedUrls.join(" ") }),
       MPREG_SELF_HOSTED: "1",
       MPREG_LOG_LEVEL: settings.monitoring.logLevel,
       ...(lost.length > 0 && { MPREG_LOST_HUBS: lost.join(",") }),

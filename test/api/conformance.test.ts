@@ -140,7 +140,7 @@ test("latency reports and drains honour the Idempotency-Key, so a late retry doe
 test("every write documents the Idempotency-Key header", () => {
   // These operations only read, or are idempotent anyway.
   const without =
-    /^(GET|POST \/(api\/(catalog|simulate|decisions|tickets)|admin\/(backup|restore|introduce)|peer|proxy|dns-query)|[A-Z]+ \/proxy)/;
+    /^(GET|POST \/(api\/(catalog|simulate|decisions|tickets)|admin\/(backup|restore|introduce|groups)|peer|proxy|dns-query)|[A-Z]+ \/proxy)/;
   const operations = Object.entries(apiDocument().paths ?? {}).flatMap(([path, item]) =>
     Object.entries(item as Record<string, { parameters?: { name: string }[] }>).map(([method, { parameters }]) => {
       return { name: `${method.toUpperCase()} ${path}`, takes: parameters?.map(({ name }) => name) ?? [] };
@@ -280,6 +280,8 @@ test.each<[string, string, Role]>([
   ["POST", "/api/latency", "operator"],
   ["POST", "/api/gossip/test-message", "operator"],
   ["POST", "/admin/introduce", "admin"],
+  ["GET", "/admin/groups/global/log/keys", "admin"],
+  ["POST", "/admin/groups/global/log", "admin"],
 ])("%s %s is 401 without a token and needs the role %s", async (method, path, needed) => {
   const none = await edge.send(path, { method });
   expect(none.status).toBe(401);

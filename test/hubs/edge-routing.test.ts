@@ -1,12 +1,12 @@
 /** Routes that an edge decides from memory, on the real runtime. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, Planet, type Region } from "./region.ts";
+import { call, eventually, Planet, type Region, US_ONLY } from "./region.ts";
 
 let planet: Planet;
 let us: Region;
 
 beforeAll(async () => {
-  planet = await Planet.start(["us-east"]);
+  planet = await Planet.start(["us-east"], { federation: US_ONLY });
   us = planet.region("us-east");
   await register("near", 39);
   // An edge mirrors the hub that sees most, or another that has caught up before it, and stays with that one.

@@ -1,6 +1,6 @@
 import { Response } from "miniflare";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { call, eventually, Planet, type Region } from "./region.ts";
+import { call, eventually, Planet, type Region, US_ONLY } from "./region.ts";
 
 let planet: Planet;
 let region: Region;
@@ -11,7 +11,7 @@ beforeAll(async () => {
     await request.arrayBuffer();
     return new Response(null, { status: isFull ? 500 : 204 });
   };
-  planet = await Planet.start(["us-east"], { disk: disk as never });
+  planet = await Planet.start(["us-east"], { federation: US_ONLY, disk: disk as never });
   region = planet.region("us-east");
 });
 afterAll(() => planet.stop());

@@ -30,6 +30,9 @@ hubs:
   - { id: local-lon, region: eu-west, hub_tier: local, parent_hub: regional-eu, coordinates: { latitude: 51.51, longitude: -0.13 } }
 `;
 
+/** A group is founded only once all its hubs run, so a test that writes with one region must name no other. */
+export const US_ONLY = FEDERATION.replaceAll(/^.*eu-west.*\n/gm, "");
+
 export type Role = "viewer" | "operator" | "admin";
 
 export interface LogLine {

@@ -25,7 +25,7 @@ let planet: Planet;
 let us: Region;
 
 beforeAll(async () => {
-  planet = await Planet.start(["us-east"], {
+  planet = await Planet.start(["us-east", "eu-west"], {
     federation: `${FEDERATION}${SECURITY}\n`,
     variables: () => variables,
     written: (line) => seen.push(line),

@@ -2,15 +2,14 @@
 import { expect, onTestFinished, test } from "vitest";
 import { LIMITS } from "../../infra/platform/limits.ts";
 import { everyoneAlive } from "../hubs/answers.ts";
-import { call, FEDERATION, Planet } from "../hubs/region.ts";
+import { call, Planet, US_ONLY } from "../hubs/region.ts";
 
 const PATIENCE = { timeout: 120_000 };
-const WITHOUT_EUROPE = FEDERATION.replace(/^.*eu-west.*\n/gm, "");
 
 test("a new region joins, votes and writes while the running hubs still have the file that does not name it", async () => {
   let deployed: Record<string, string> = {
     MPREG_BUILD: "old",
-    MPREG_FEDERATION: WITHOUT_EUROPE,
+    MPREG_FEDERATION: US_ONLY,
     MPREG_REGION_URLS: "",
   };
   // The hubs of eu-west do not start before its edge is called.

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
+export const COMMAND = join(import.meta.dirname, "../../infra/bin/mpreg.js");
 const KEY = "a key that both machines were given, 0123456789";
 
 export interface Node {

@@ -20,6 +20,7 @@ export interface CliOptions {
   readonly demand: number | null;
   readonly singleActive: boolean;
   readonly canaries: boolean;
+  readonly nodes: boolean;
   readonly jobs: number;
   readonly trace: boolean;
   readonly json: boolean;
@@ -42,6 +43,7 @@ export const USAGE = `npm run simulate -- [options]
   --demand N      clients ask for this part of what their region's clusters can carry, as 0.7; regions are lost and come back
   --single-active  add a service with one active cluster, and edges that are paused, cut off and given wrong clocks
   --canaries      an operator starts and stops canaries of good and broken versions
+  --nodes         hubs find each other through seeds, and their disks are replaced during the other faults
   --jobs N        threads for many seeds (default 1)
   --trace         print every event and effect
   --json          the outcome as JSON`;
@@ -67,6 +69,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       demand: { type: "string" },
       "single-active": { type: "boolean", default: false },
       canaries: { type: "boolean", default: false },
+      nodes: { type: "boolean", default: false },
       jobs: { type: "string", default: "1" },
       trace: { type: "boolean", default: false },
       json: { type: "boolean", default: false },
@@ -110,6 +113,7 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     demand,
     singleActive: values["single-active"],
     canaries,
+    nodes: values.nodes,
     jobs,
     trace,
     json,

@@ -9,6 +9,7 @@ const STANDARD = [
   "--group 4 --minutes 4 --clusters 2 --state-writes 0 --exactly --every 8 --faults storage-loss,eviction,crash,leader-isolation",
   "--group 9 --minutes 3 --clusters 2 --state-writes 0 --exactly --every 10 --faults silent-death,isolation,partition,slow-links",
   "--hubs 9 --minutes 2 --state-writes 0 --faults all",
+  "--nodes --hubs 3 --regions 2 --minutes 2 --faults all",
 ];
 
 function outcomesOf(line: string, seeds: readonly number[]) {

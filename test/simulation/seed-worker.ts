@@ -31,6 +31,7 @@ export function runSeed(options: CliOptions, seed: number, progress?: (progress:
       ...(options.stateWrites === null ? {} : { stateWritesPerMinute: options.stateWrites }),
       ...(options.clients === null ? {} : { clients: options.clients }),
       ...(options.demand === null ? {} : { demand: options.demand }),
+      nodes: options.nodes,
       canaries: options.canaries,
       ...(options.trace ? { print: (line: string) => console.log(line) } : {}),
       ...(progress ? { progress } : {}),

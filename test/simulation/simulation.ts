@@ -13,6 +13,7 @@ import { inspect } from "./inspector.ts";
 import { allInvariants } from "./invariants/index.ts";
 import type { Machine, MachineKind } from "./machine.ts";
 import { CLEAN } from "./network/paths.ts";
+import { asNodes, introduceSeeds, replaceDisks } from "./nodes.ts";
 import { SingleActive } from "./single-active/single-active.ts";
 import type { Topology } from "./topology.ts";
 import { Trace } from "./trace.ts";
@@ -50,6 +51,8 @@ export interface SimulationOptions {
   readonly singleActive?: boolean;
   /** An operator starts and stops canaries. */
   readonly canaries?: boolean;
+  /** Hubs are nodes that find each other through seeds, and their disks are replaced. */
+  readonly nodes?: boolean;
   readonly print?: (line: string) => void;
   /** Called with the run's progress at intervals of virtual time. */
   readonly progress?: (progress: Progress) => void;
@@ -81,7 +84,9 @@ export interface Outcome {
 
 export function simulate(options: SimulationOptions, kind: MachineKind<Machine>): Outcome {
   const trace = new Trace(options.print ? { print: options.print } : {});
-  const world = new World({ seed: options.seed, topology: options.topology, kind, trace });
+  const topology = options.nodes ? asNodes(options.topology) : options.topology;
+  const world = new World({ seed: options.seed, topology, kind, trace });
+  if (options.nodes) introduceSeeds(world);
   const plan = drawPlan(options.faults, world.random("plan"), options.exactly ?? false, options.every ?? null);
   let convergedAfterMs: DurationMs | null = null;
   const stage: Stage = { demand: null, consultation: null };
@@ -140,6 +145,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const theatre = new Theatre(world, world.random("faults"), (hub) => groups.mayLose(hub));
   unleash(theatre, plan, options.minutes * 60_000);
   const trouble = options.minutes * 60_000;
+  if (options.nodes) replaceDisks(theatre, trouble);
   demand?.begin();
   demand?.loseRegions(theatre, trouble);
   for (let done = 0; done < trouble; done += POLL_MS) {

@@ -37,6 +37,9 @@ const MAX_DOUBLINGS = 3;
 /** Upper bound of the election timeout until a replica has known a leader since its start (RAFT-77). */
 const FIRST_ELECTION_MS: DurationMs = 2_000;
 
+/** A leader without an election needs a term that no other replica has reached. Pre-votes keep their terms close. */
+const SKIPPED_TERMS = 1_000;
+
 /** Messages with a higher term are ignored, because accepting one could exhaust the term space. */
 const MAX_TERM = 2 ** 48;
 
@@ -93,6 +96,23 @@ export class Raft {
     state.voteFor(state.me, ctx);
     state.appendOwn({ kind: "configuration", configuration }, ctx);
     this.#lead(ctx);
+  }
+
+  /** Continues the log as its only voter. The caller must know that the present voters can never commit again. */
+  leadAlone(ctx: Context): void {
+    const { state } = this;
+    const { threshold } = state.configuration;
+    this.#follow(state.term + SKIPPED_TERMS, ctx);
+    state.voteFor(state.me, ctx);
+    const configuration = { voters: [state.me], outgoing: null, learners: [], threshold };
+    state.appendOwn({ kind: "configuration", configuration }, ctx);
+    this.#lead(ctx);
+  }
+
+  /** Becomes a follower that knows no leader. */
+  forgetLeader(now: Millis): void {
+    this.#resign();
+    this.leaderGone(now);
   }
 
   // ── Events ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -343,10 +363,7 @@ export class Raft {
   #stepDown(ctx: Context): void {
     const { state } = this;
     ctx.log("warn", "consensus_stepped_down", { group: state.group, term: state.term });
-    state.leader = null;
-    this.#resign();
-    this.#following.reset();
-    this.#resetElectionTimer(ctx.now);
+    this.forgetLeader(ctx.now);
   }
 
   #resign(): void {

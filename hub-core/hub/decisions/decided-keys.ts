@@ -13,11 +13,15 @@ type KeyValues = Consensus["state"]["keyValues"];
 
 export class DecidedKeys {
   #seen = -1;
+  #source: KeyValues | null = null;
   #keys: readonly Decided[] = [];
 
   /** Returns the same array as long as no key under `mpreg/` changes. */
   of({ state: { keyValues } }: Consensus): readonly Decided[] {
     const { revision } = keyValues;
+    // The revisions of a replaced log mean nothing in the next one.
+    if (keyValues !== this.#source) this.#seen = -1;
+    this.#source = keyValues;
     if (revision === this.#seen) return this.#keys;
     if (this.#hasChanged(keyValues)) this.#keys = reservedKeysIn(keyValues);
     this.#seen = revision;

@@ -21,6 +21,7 @@ export type HealthParts = Pick<
   | "registry"
   | "self"
   | "softwareVersion"
+  | "splitGroups"
   | "startedAt"
   | "storage"
 >;
@@ -194,13 +195,17 @@ function isCutOff(hub: Pick<Hub, "links" | "self">, { membership, role }: Group)
 // ── Consensus ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 const LOST = "this hub has lost its data, and no other hub has given it back yet";
+const VOTERS_LOST = 'too many voters have lost their disks. See "A lost disk" in docs/operation/RUNBOOKS.md';
 
-/** Consensus faults only degrade the hub, because stale reads still work and failed writes report their own errors. */
-function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "storage">, now: Millis): Fault[] {
+/** Apart from a split, consensus faults only degrade the hub. Stale reads still work, and writes report their errors. */
+function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "splitGroups" | "storage">, now: Millis): Fault[] {
   const faults = hub.agreement.all().flatMap((consensus): Fault[] => {
     const { role, leader, quorum } = consensus.status(now);
     const message = (what: string): Fault => ({ status: "degraded", message: `${consensus.group}: ${what}` });
-    if (role === "none") return [message(hub.storage.isLost ? LOST : "not formed yet")];
+    const split = hub.splitGroups.faultOf(consensus);
+    if (split) return [{ ...message(split), status: "unhealthy" }];
+    if (role === "none") return [message(hub.storage.isLost ? LOST : notFormed(consensus.awaited))];
+    if (consensus.voterLoss !== "none") return [message(VOTERS_LOST)];
     if (quorum.have < quorum.need) return [message(`no quorum, ${quorum.have} of ${quorum.need} votes`)];
     return leader === null ? [message("no leader")] : [];
   });
@@ -213,6 +218,10 @@ function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "storage">, no
       message: `storage failed ${secondsSince(crashed.at, now)}, and the hub restarted`,
     });
   return faults;
+}
+
+function notFormed(awaited: readonly string[]): string {
+  return awaited.length === 0 ? "not formed yet" : `not formed yet, waiting for ${awaited.join(", ")}`;
 }
 
 function consensusNotes(hub: Pick<Hub, "agreement">, now: Millis): string[] {

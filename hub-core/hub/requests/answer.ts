@@ -27,6 +27,7 @@ import { setDraining } from "../draining.ts";
 import type { StepContext } from "../effects.ts";
 import { answerState } from "../eventual.ts";
 import type { Hub } from "../hub.ts";
+import { answerLogRepair, isLogRepair, type LogRepairRequest } from "../log-repair.ts";
 import { circumstancesOf } from "../loss-watch.ts";
 import { configOf } from "../reports/config-view.ts";
 import { groupListOf } from "../reports/group-list.ts";
@@ -69,6 +70,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     if (!isRepeated && !isProgressPoll(hub, request)) hub.audit.asked(asked, now);
     if (own.kind === "state-watch") hub.agreement.request(id, own, ctx, recheckOf(hub, asked));
     else if (isConsensusRequest(own)) hub.agreement.request(id, own, ctx);
+    else if (isLogRepair(own)) answerLogRepair(hub, id, own, ctx);
     else if (isActiveWrite(own)) writeActive(hub, id, own, caller, ctx);
     else if (needsGlobalGroup(own)) askGlobalGroup(hub, id, own, caller, ctx);
     else if (own.kind === "mirror" && own.waitMs !== undefined) awaitChanges(hub, id, own, own.waitMs, ctx);
@@ -140,7 +142,7 @@ function aboutQuestion(request: Request): LogFields {
 
 export function answerNow(
   hub: Hub,
-  request: Exclude<Request, ActiveWrite | ConsensusRequest | GlobalRequest>,
+  request: Exclude<Request, ActiveWrite | ConsensusRequest | GlobalRequest | LogRepairRequest>,
   ctx: StepContext,
 ): Reply {
   const { now } = ctx;

@@ -167,6 +167,9 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "config":
     case "drain":
     case "group-list":
+    case "group-log-export":
+    case "group-log-get":
+    case "group-log-repair":
     case "hub-remove":
     case "latency-report":
     case "log-read":

@@ -19,6 +19,7 @@ import type { ActiveAnswers, ActiveRequest } from "../active/requests.ts";
 import type { AuditPage } from "../audit/listing.ts";
 import type { Departed, Departing } from "../departure.ts";
 import type { DrainAnswer } from "../draining.ts";
+import type { LogRepairAnswers, LogRepairRequest } from "../log-repair.ts";
 import type { Circumstances } from "../loss-watch.ts";
 import type { ConfigAnswer } from "../reports/config-view.ts";
 import type { GroupList } from "../reports/group-list.ts";
@@ -34,6 +35,7 @@ export type Request =
   | ConsensusRequest
   | GossipRequest
   | IncidentRequest
+  | LogRepairRequest
   | NotificationRequest
   | RegistryRequest
   | RoutingRequest
@@ -49,6 +51,7 @@ interface Answers
     CanaryAnswers,
     GossipAnswers,
     IncidentAnswers,
+    LogRepairAnswers,
     NotificationAnswers,
     RegistryAnswers,
     RoutingAnswers,

@@ -246,6 +246,10 @@ async function administration(api: Recorder, address: string): Promise<void> {
   const coordinates = { latitude: 53.35, longitude: -6.26 };
   const hub = { hub_id: "regional-eu", tier: "regional", region: "eu-west", parent: "global-hub" };
   await api.call("introduceHubs", {}, [{ ...hub, coordinates, address }]);
+  const group = "us-east";
+  const { lineage } = await api.call<{ lineage: number }>("getGroupLog", { group });
+  await api.call("exportGroupLog", { group });
+  await api.call("repairGroupLog", { group }, { step: "resume", keep: lineage });
   await api.call("listConfiguredHubs");
   await api.call("getHubLocation");
   await api.call("testUpgrade", { to: hub.hub_id });

@@ -143,9 +143,9 @@ export class Groups {
         `${hub.id} voted for ${nameOf(before)} and then ${nameOf(votedFor)} in term ${term} of ${group.id}`,
       );
     if (stored.lineage !== 0 && lineage !== stored.lineage)
-      throw new Violation("one-lineage", `${hub.id} took on another log of ${group.id}`);
+      throw new Violation("one-log", `${hub.id} took on another log of ${group.id}`);
     if (group.lineage !== 0 && lineage !== 0 && lineage !== group.lineage)
-      throw new Violation("one-lineage", `${hub.id} has a log of ${group.id} that is not that of the others`);
+      throw new Violation("one-log", `${hub.id} has a log of ${group.id} that is not that of the others`);
     if (lineage !== 0) group.lineage = lineage;
     stored.lineage = lineage;
     stored.term = term;

@@ -17,6 +17,11 @@ export class Theatre {
   /** Whether the loss of a hub's storage is still within what is promised. */
   readonly mayLose: (hub: SimHub) => boolean;
   isInLongFault = false;
+  /**
+   * Disks that may not have their records back yet. The other hubs hold those only in memory, so they must not all
+   * restart meanwhile (docs/operation/RUNBOOKS.md, "A lost disk").
+   */
+  emptyDisks = 0;
   /** Ends of faults under way, so that all can be called off at once. */
   readonly #endings = new Set<() => void>();
 

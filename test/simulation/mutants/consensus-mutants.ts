@@ -204,16 +204,25 @@ const LOG: readonly Mutant[] = [
   {
     name: "founds its group again though others have its log",
     file: "hub-core/consensus/roster.ts",
-    find: "if (others.some(({ lineage }) => lineage !== null && lineage !== 0)) return null;\n  const here = members.filter((one) => one.hubId === me.hubId || (one.lineage === 0 && isHere(one)));",
-    replace: "const here = others.length === 0 ? members : members.filter(isHere);",
+    find: "return member.lineage === 0 && isHere(member);",
+    replace: "return member.lineage !== null && isHere(member);",
     scenario: group(4, "storage-loss", 4),
     withinSeeds: 12,
   },
   {
+    name: "a node with a new disk founds its group without asking its seeds",
+    file: "hub-core/hub/hub.ts",
+    find: "config.seedUrls ?? []",
+    // The first starts are left alone, because they would break another invariant before a disk is replaced.
+    replace: "now > 1_800_000_002_000 ? [] : (config.seedUrls ?? [])",
+    scenario: ["--nodes", "--hubs", "3", "--regions", "2", "--minutes", "2", "--faults", "none"],
+    withinSeeds: 4,
+  },
+  {
     name: "takes what an older version does not say for there being no log",
-    file: "hub-core/hub/agreement.ts",
-    find: "lineage: !record?.replica ? null :",
-    replace: "lineage: record === null ? null :",
+    file: "hub-core/hub/founding.ts",
+    find: "return !record?.replica ? null :",
+    replace: "return !record ? null :",
     scenario: [
       "--hubs",
       "9",

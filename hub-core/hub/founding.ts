@@ -1,0 +1,74 @@
+/** Finds out who could hold a group's log. A parent without a log must ask them all before it founds one (RAFT-36). */
+import type { GroupId, HubId, HubIdentity, Millis } from "../common/types.ts";
+import { type HubRecord, isGone, type MemberState } from "../wire/catalog.ts";
+import { ARRIVAL_MS } from "./catch-up.ts";
+import type { Hub } from "./hub.ts";
+
+export interface Peer {
+  readonly hubId: HubId;
+  /** Null if only its address is known. */
+  readonly state: MemberState | null;
+  readonly lineage: number | null;
+}
+
+/** Returns the id of the log that a hub holds: 0 if it has none, and null if that is unknown. */
+export function lineageIn(record: HubRecord | null | undefined, group: GroupId): number | null {
+  // A record relayed by an older hub has lost its replica id and log ids.
+  return !record?.replica ? null : (record.logs.find((log) => log.group === group)?.lineage ?? 0);
+}
+
+/** The other hubs of a group, including those that this hub knows only from its storage or from another group. */
+export function peersIn(hub: Pick<Hub, "known" | "registry">, group: GroupId, parent: HubId): Peer[] {
+  return hub
+    .known()
+    .filter((other) => other.hubId === parent || other.parent === parent)
+    .map(({ hubId }) => {
+      const view = hub.registry.catalog.hub(hubId);
+      return { hubId, state: view?.state ?? null, lineage: lineageIn(view?.record, group) };
+    });
+}
+
+type FoundingParts = Pick<Hub, "config" | "groups" | "known" | "now" | "registry" | "self">;
+
+export class Founding {
+  readonly #hub: FoundingParts;
+  readonly #silentSeeds: Set<string>;
+  #informedSince: Millis | null = null;
+
+  constructor(hub: FoundingParts, seedUrls: readonly string[]) {
+    this.#hub = hub;
+    this.#silentSeeds = new Set(seedUrls);
+  }
+
+  introduced(hubs: readonly HubIdentity[]): void {
+    for (const { address } of hubs) this.#silentSeeds.delete(address);
+  }
+
+  /** The hubs that must report that they have no log. A seed is listed by its URL until its hub is known. */
+  witnesses(group: GroupId): string[] {
+    const { config, self } = this.#hub;
+    const known = this.#hub.known();
+    const children = peersIn(this.#hub, group, self.hubId)
+      .filter(({ hubId, state, lineage }) => state !== "left" || lineage || config.named.includes(hubId))
+      .map(({ hubId }) => hubId);
+    // A local hub proves that its regional hub exists.
+    const implied = known.flatMap(({ tier, parent }) =>
+      self.tier === "global" && tier === "local" && !known.some(({ hubId }) => hubId === parent) ? (parent ?? []) : [],
+    );
+    const seeds = [...this.#silentSeeds].filter((url) => ![self, ...known].some(({ address }) => address === url));
+    return [...new Set([...children, ...implied, ...seeds, ...this.#unaskedParent()])];
+  }
+
+  /** No file names the children of a regional node, but the global group has their records. */
+  #unaskedParent(): HubId[] {
+    const { config, groups, now, registry, self } = this.#hub;
+    if (self.parent === null || config.named.includes(self.parent)) return [];
+    const above = groups.find(({ role }) => role === "up");
+    const others = (above?.membership.members() ?? []).flatMap(({ identity: { hubId }, state }) =>
+      hubId === self.hubId || isGone(state) ? [] : [hubId],
+    );
+    const isInformed = above?.gossip.comparedAt && others.length > 0 && others.every((id) => registry.hasLogOf(id));
+    this.#informedSince = isInformed ? (this.#informedSince ?? now) : null;
+    return now - (this.#informedSince ?? now) >= ARRIVAL_MS ? [] : [self.parent];
+  }
+}

@@ -1,0 +1,87 @@
+/** Hubs that are configured as nodes: each knows only itself, and at most the addresses of its seeds. */
+import type { HubId } from "../common/types.ts";
+import type { HubConfig } from "../config/hub-config.ts";
+import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
+import { Applier, answerOf } from "./sites/sites.test-helper.ts";
+
+export const THREE_SERVERS: readonly WorldHub[] = [
+  { id: "a", region: "east", tier: "global", parent: null },
+  { id: "b", region: "west", tier: "regional", parent: "a" },
+  { id: "c", region: "south", tier: "regional", parent: "a" },
+];
+
+const urlOf = (id: HubId): string => `http://${id}.test`;
+
+export class Servers {
+  readonly world: HubWorld;
+  readonly api: Applier;
+  readonly #configs = new Map<HubId, HubConfig>();
+  /** The position in the trace at which each hub got its present disk. */
+  readonly #diskSince = new Map<HubId, number>();
+
+  /** Without `seeds`, each node has only its parent as a seed. */
+  constructor(hubs: readonly WorldHub[], seeds?: readonly HubId[]) {
+    this.world = new HubWorld(hubs);
+    this.api = new Applier(this.world);
+    for (const [id, { config, self }] of this.world.hubs) {
+      const seedUrls = (seeds ?? (self.parent === null ? [] : [self.parent])).map(urlOf);
+      const hub = { ...self, address: urlOf(id) };
+      this.#configs.set(id, { ...config, hub, seeds: [], above: [], named: [id], seedUrls });
+      this.world.kill(id);
+    }
+    this.world.run(0);
+  }
+
+  start(...ids: HubId[]): this {
+    const { world } = this;
+    for (const id of ids) {
+      const steps = world.trace.slice(this.#diskSince.get(id)).filter(({ hub }) => hub === id);
+      const config = this.#configs.get(id) as HubConfig;
+      world.boot(id, storedAfter(steps.flatMap(({ effects }) => effects)), world.now, { config });
+    }
+    return this.cutOff(...world.island);
+  }
+
+  /** Separates these hubs from the rest, introduces the seeds that can be reached, and lets the hubs settle. */
+  cutOff(...ids: HubId[]): this {
+    const { world } = this;
+    world.island = new Set(ids);
+    for (const [id, { config }] of world.hubs)
+      for (const [other, { self }] of world.hubs)
+        if (config.seedUrls?.includes(self.address) && ids.includes(id) === ids.includes(other))
+          world.introduce(id, self);
+    world.run(20_000);
+    return this;
+  }
+
+  stop(...ids: HubId[]): this {
+    for (const id of ids) this.world.kill(id);
+    this.world.run(3_000);
+    return this;
+  }
+
+  loseDisks(...ids: HubId[]): this {
+    this.stop(...ids);
+    for (const id of ids) this.#diskSince.set(id, this.world.trace.length);
+    return this;
+  }
+
+  lineage(id: HubId, group = "global"): number | undefined {
+    return this.world.hubs.get(id)?.agreement.of(group)?.lineage;
+  }
+
+  health(id: HubId): string {
+    const { status, details } = answerOf(this.api.ask(id, { kind: "health" })).checks.consensus_manager;
+    return `${status}: ${details}`;
+  }
+
+  put(id: HubId, key: string, group = "global"): number {
+    const reply = this.api.ask(id, { kind: "state-put", group, key, value: id });
+    return reply.ok ? reply.status : reply.problem.status;
+  }
+
+  get(id: HubId, key: string, group = "global"): number {
+    const reply = this.api.ask(id, { kind: "state-get", group, key, consistency: "linearizable" });
+    return reply.ok ? reply.status : reply.problem.status;
+  }
+}

@@ -1,0 +1,126 @@
+/** Notices that a group has two logs, stops the newer one, and announces the split and its end (RAFT-78, RAFT-79). */
+import type { GroupId } from "../common/types.ts";
+import { type Consensus, type HeldLog, oldestFirst } from "../consensus/index.ts";
+import type { Announcement } from "../notifications/index.ts";
+import { isGone } from "../wire/catalog.ts";
+import type { StepContext } from "./effects.ts";
+import { type Peer, peersIn } from "./founding.ts";
+import type { Hub } from "./hub.ts";
+
+type SplitParts = Pick<Hub, "agreement" | "catchUp" | "declarations" | "known" | "notifications" | "registry">;
+
+const REMEDY = 'Run mpreg keep-log, as "Two logs" in docs/operation/RUNBOOKS.md explains';
+
+export class SplitGroups {
+  readonly #hub: SplitParts;
+  #isStale = true;
+  /** The receivers at the last review, or null before the hub was synced. */
+  #audiences: unknown = null;
+  /** The groups whose log the operator has chosen. Their split ends without the hubs that have left. */
+  readonly #resumed = new Set<GroupId>();
+
+  constructor(hub: SplitParts) {
+    this.#hub = hub;
+  }
+
+  /** Call when the state or the record of a hub has changed. */
+  hubChanged(): void {
+    this.#isStale = true;
+  }
+
+  /** Describes the split for `/health`. Returns null if the group has one log. */
+  faultOf(consensus: Consensus): string | null {
+    const logs = logsOf(consensus, this.#peersOf(consensus).filter(isRunning));
+    if (logs.length < 2 && !consensus.isStopped) return null;
+    return `two logs${holdersOf(logs)}${consensus.isStopped ? ", so this hub has stopped its own" : ""}. ${REMEDY}`;
+  }
+
+  /** Runs in every step, and costs a few comparisons while no hub changes. */
+  review(ctx: StepContext): void {
+    const { agreement, catchUp, declarations } = this.#hub;
+    const audiences = catchUp.done(ctx.now) ? declarations.audiences : null;
+    if (!this.#isStale && audiences === this.#audiences) return;
+    this.#isStale = false;
+    this.#audiences = audiences;
+    for (const consensus of agreement.all()) this.#review(consensus, ctx);
+  }
+
+  /** Follows the operator's choice. Returns false if this hub knows of no split. */
+  setStopped(group: GroupId, isStopped: boolean, ctx: StepContext): boolean {
+    const { agreement, registry } = this.#hub;
+    const split = registry.selfRecords.splitOf(group);
+    if (!split) return false;
+    if (!isStopped) this.#resumed.add(group);
+    registry.selfRecords.setSplit(group, { ...split, isStopped }, ctx);
+    agreement.setStopped(group, isStopped, ctx);
+    this.#isStale = true;
+    return true;
+  }
+
+  #review(consensus: Consensus, ctx: StepContext): void {
+    const { agreement, notifications, registry } = this.#hub;
+    const { group, lineage } = consensus;
+    const peers = this.#peersOf(consensus);
+    const logs = logsOf(consensus, peers.filter(isRunning));
+    const [oldest, newer] = logs;
+    const isSynced = this.#audiences !== null;
+    let split = registry.selfRecords.splitOf(group);
+    if (oldest && newer) {
+      this.#resumed.delete(group);
+      const isNewer = lineage !== 0 && lineage !== oldest.lineage;
+      if (isNewer && !split && consensus.isUnused) return agreement.replaceLog(group, oldest.lineage, ctx);
+      if (!split) ctx.log("error", "consensus_two_logs", { group, older: oldest.holders.join(", ") });
+      const id = split?.id ?? Math.max(...logs.map((log) => log.lineage));
+      split = { id, isStopped: isNewer || split?.isStopped === true };
+      if (isSynced) notifications.announce(announcementOf(group, id, logs), ctx);
+    } else if (split && isSynced && (this.#resumed.delete(group) || isUnited(consensus, peers))) {
+      notifications.announce(announcementOf(group, split.id, logs), ctx);
+      split = null;
+    }
+    registry.selfRecords.setSplit(group, split, ctx);
+    agreement.setStopped(group, split?.isStopped === true, ctx);
+  }
+
+  #peersOf({ group, options }: Consensus): Peer[] {
+    return peersIn(this.#hub, group, options.parent);
+  }
+}
+
+function isRunning({ state }: Peer): boolean {
+  return state !== null && !isGone(state);
+}
+
+/** A hub that is down may return with its log. */
+function isUnited(consensus: Consensus, peers: readonly Peer[]): boolean {
+  if (consensus.isStopped && peers.length === 0) return false;
+  const counted = peers.filter(({ state, lineage }) => consensus.isStopped || state !== "left" || lineage !== null);
+  return counted.every(({ lineage }) => lineage !== null) && logsOf(consensus, counted).length < 2;
+}
+
+function logsOf({ lineage: own, options: { self, parent } }: Consensus, peers: readonly Peer[]): HeldLog[] {
+  const all = [...peers, { hubId: self, lineage: own }];
+  const logs = [...new Set(all.flatMap(({ lineage }) => lineage || []))].map((lineage) => ({
+    lineage,
+    holders: all.flatMap((one) => (one.lineage === lineage ? one.hubId : [])).sort(),
+  }));
+  return oldestFirst(logs, parent);
+}
+
+function holdersOf(logs: readonly HeldLog[]): string {
+  const [older, ...newer] = logs.map(({ holders }) => holders.join(", "));
+  return newer.length === 0 ? "" : ` (the older at ${older}, the newer at ${newer.join(" and at ")})`;
+}
+
+function announcementOf(group: GroupId, id: number, logs: readonly HeldLog[]): Announcement {
+  const isOver = logs.length < 2;
+  return {
+    id: `logs-${id.toString(36)}`,
+    namespace: null,
+    phase: isOver ? "ended" : "opened",
+    subject: `logs/${group}`,
+    severity: "critical",
+    summary: `The group ${group} has ${isOver ? "one log again" : `two logs${holdersOf(logs)}`}.`,
+    impact: isOver ? "Its hubs agree on keys and sites." : `Its hubs may disagree on keys and sites. ${REMEDY}.`,
+    path: "/console/",
+  };
+}
