@@ -22,7 +22,8 @@ export interface AgentOptions extends AgentContext {
   readonly file: ClusterFile;
 }
 
-const RECONNECT: Backoff = { firstMs: 500, longestMs: 30_000 };
+/** The longest pause is below the default TTL, within which a restarted hub expects a heartbeat. */
+const RECONNECT: Backoff = { firstMs: 500, longestMs: 10_000 };
 const PING_EVERY_MS = 10_000;
 /** Heartbeat interval when nothing changes. The reply shows whether the cluster has moved to another hub. */
 const BEAT_MS = 60_000;
