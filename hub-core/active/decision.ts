@@ -137,6 +137,7 @@ export function restored(present: Decision, saved: SavedDecision, now: Millis): 
   const hasReached = (present.change?.epoch ?? present.epoch) >= Math.max(1, saved.epoch);
   const epoch = Math.max(saved.epoch + 1, epochByClock(now));
   const direct = { reason: "a backup was restored", is_forced: true, skips_promotion: true };
+  if (chosen === null && hasReached) return present;
   if (chosen !== null && knowsBetter(present, saved, hasReached))
     return hasReached ? present : begun(present, { ...direct, to: chosen, ...present.change, epoch }, now);
   const skips_promotion = saved.change === null || saved.change.skips_promotion === true;
@@ -146,6 +147,8 @@ export function restored(present: Decision, saved: SavedDecision, now: Millis): 
 /** A new federation counts its epochs from 1 again, so they alone do not show which decision is the later one. */
 function knowsBetter(present: Decision, saved: SavedDecision, hasReached: boolean): boolean {
   const { cluster_id, epoch, previous, since, change, restored_from } = present;
+  // A rename changes the id and perhaps the epoch of a decision, but not its time.
+  if (since !== null && since === saved.since) return true;
   if (epoch === saved.epoch && cluster_id === saved.cluster_id) return true;
   if (restored_from !== undefined) return restored_from >= saved.epoch || (change?.epoch ?? epoch) === saved.epoch;
   const isFirstChoice = epoch === 1 && previous === null && change === null;

@@ -6,13 +6,14 @@ import { answered, type Reply } from "../common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../common/types.ts";
 import type { Splits } from "../config/hub-config.ts";
 import type { Announcement } from "../notifications/index.ts";
-import { canaryKey } from "../routing/index.ts";
+import { canaryKey, hasVersion } from "../routing/index.ts";
 import { isCurrent, type TrafficRow } from "../traffic/figures.ts";
 import { CANARY_SLOTS, type Run } from "../wire/canary-records.ts";
 import { type CanaryRecord, type RecordBody, recordKeys } from "../wire/catalog.ts";
 import { announcementOf, type Canary, canaryOf } from "./answers.ts";
 import { addFindings, Comparison, NO_FINDINGS, type Observed } from "./comparison.ts";
 import { type CanaryAnswers, type CanaryRequest, runAfter, type ServiceName } from "./requests.ts";
+import { awaitsClusters } from "./restore.ts";
 import {
   isDeployed,
   isSameRun,
@@ -147,6 +148,14 @@ export class Canaries {
     return answered(this.#describe(entry));
   }
 
+  /** True if the version has lost a canary that is cleared, and that therefore no longer keeps clients from it. */
+  hasRetired(name: ServiceName, version: string | undefined): boolean {
+    const run = this.#entries.get(canaryKey(name))?.run;
+    if (run?.state !== "cleared") return false;
+    const lost = [...(run.cause === null ? run.replaced : [run.version]), ...run.barred];
+    return lost.some((each) => hasVersion(each, version ?? null));
+  }
+
   nextDeadline(): Millis {
     return this.#nextAt;
   }
@@ -215,6 +224,7 @@ export class Canaries {
   #clearIfAlone(entry: Entry, ctx: Context): void {
     const { catalog, isSynced } = this.#o;
     const { run } = entry;
+    if (awaitsClusters(run, ctx.now)) return;
     const servers = serversUnder(run, catalog);
     const sides = new Set(servers.map(({ canary }) => canary));
     if (sides.size !== 1 || servers.some(({ hold }) => hold !== null)) return;

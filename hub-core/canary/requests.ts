@@ -105,9 +105,9 @@ function stop(request: Stop, situation: Situation): Reply<Run> {
   return refused(409, "canary_conflict", detail);
 }
 
-function restore({ saved }: Restore, { current, others }: Situation): Reply<Run> {
+function restore({ saved }: Restore, { current, others, now }: Situation): Reply<Run> {
   // A backup may have more than `MAX_CANARIES`, because both sides of a partition can start that many.
-  if (current || others < CANARY_SLOTS) return answered(restoredRun(saved, current));
+  if (current || others < CANARY_SLOTS) return answered(restoredRun(saved, current, now));
   return refused(409, "too_many_canaries", `${others} services have a canary. Clear one, and repeat the restore.`);
 }
 

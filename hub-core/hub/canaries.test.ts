@@ -323,6 +323,29 @@ test("SITE-17: only a rollback to the replaced version alone brings it back with
   expect(revived({ kind: "rollback" })).toMatchObject([{ ...old, allowed: false }]);
 });
 
+test("SITE-11: a restore gives a replaced version no clients, whether its cluster returns late or after the canary", () => {
+  const [lab, fresh] = [new Lab(), new Lab()];
+  lab.start();
+  lab.serve(12, ["west"]);
+  const { runs } = answerOf(lab.api.ask("east", { kind: "canary-export" }));
+  const removal = lab.api.ask("west", { kind: "cluster-remove", clusterId: "web-2", isRestored: true });
+  expect(codeOf(removal)).toBe("cluster_withheld");
+  const cluster = {
+    clusterId: "web-1",
+    endpoints: [{ url: "https://web-1.example" }],
+    services: [{ name: "web", version: "1" }],
+  };
+  for (const each of [lab, fresh]) {
+    each.api.ask("west", { kind: "cluster-remove", clusterId: "web-1" });
+    each.world.run(1_000);
+    for (const saved of runs) answerOf(each.api.ask("east", { kind: "canary-restore", ...WEB, saved }));
+    each.world.run(1_000);
+    const restored = { draining: false, maintenance: null };
+    answerOf(each.api.ask("west", { kind: "cluster-register", cluster, restored, assigned: true }));
+    expect(each.routed()).toBe("20 web-2");
+  }
+});
+
 test("an incident does not name a stopped version as the cluster that takes over", () => {
   const lab = new Lab();
   lab.register("1", "web-3");

@@ -159,3 +159,16 @@ test("ACTIVE-7: a restore into a new federation brings back the active cluster w
   expect(await send(fresh, "/admin/restore", taken)).toMatchObject({ groups: [{ written: 0 }] });
   expect(await send(fresh, "/api/active")).toMatchObject({ services: [restored] });
 });
+
+test("SITE-11: a restore that would serve a standby writes nothing, and a new federation remembers removed standbys", async () => {
+  await apply(edge, shop());
+  const early = await backup();
+  for (const clusters of [[a, b], [a]])
+    await apply(edge, declaration([service("web", clusters, { failover: "single_active" })]));
+  await edge.send("/api/state/later", { method: "PUT", role: "admin", body: "1" });
+  expect(await send(edge, "/admin/restore?replace=everything", early)).toMatchObject({ code: "cluster_withheld" });
+  expect(await send(edge, "/api/state/later")).toMatchObject({ value: 1 });
+  const fresh = await startEdge(Date.now());
+  await send(fresh, "/admin/restore", await backup());
+  expect(await apply(fresh, shop())).toMatchObject({ code: "cluster_withheld" });
+});

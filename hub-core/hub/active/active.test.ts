@@ -327,6 +327,21 @@ test("ACTIVE-7: a cluster that a new federation has promoted stays active, with 
   expect(restoreFrom({})).toEqual(after);
 });
 
+test("ACTIVE-7: a backup from before the clusters were renamed changes nothing", () => {
+  start(ALONE);
+  const before = state();
+  expect(restoreFrom({ cluster_id: "former-id", epoch: 1, since: before.since })).toEqual(before);
+});
+
+test("SITE-11: the saved drain of a standby does not move the service back once that standby is active", () => {
+  start(ALONE);
+  promote("b");
+  world.run(6_000);
+  const saved = { clusterId: "b", endpoints: [{ url: "https://b.example" }], services: [{ name: "db" }] };
+  answerOf(hubs.ask(at, { kind: "cluster-register", cluster: saved, restored: { draining: true, maintenance: null } }));
+  expect(order(watch(6_000))).toEqual(["b@2"]);
+});
+
 test("ACTIVE-7: a restore completes the change that was under way, with its promotion", () => {
   start(ALONE, { promotion: WEBHOOK });
   expect(restoreFrom({ change: { to: "b" } }).cluster_id).toBe("b");

@@ -38,6 +38,7 @@ import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } f
 import { refusalFor } from "./authority.ts";
 import { type CatalogParts, catalogUpdate, syncEdge } from "./edge-sync.ts";
 import type { AnswerTo, Caller, HubLocation, ReplyTo, Request } from "./requests.ts";
+import { unsafeRemoval, withSafeDrain } from "./restored-clusters.ts";
 import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 
 type TestStart = Extract<Request, { kind: "test-message-start" }>;
@@ -242,6 +243,10 @@ export function answerNow(
     case "sites-versions":
     case "sites-progress":
       return answerLocally(hub, request);
+    case "cluster-register":
+      return hub.registry.request(withSafeDrain(hub, request, now), ctx);
+    case "cluster-remove":
+      return (request.isRestored && unsafeRemoval(hub, request.clusterId)) ?? hub.registry.request(request, ctx);
     default:
       return hub.registry.request(request, ctx);
   }

@@ -28,6 +28,7 @@ import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf }
 export interface SavedDeclaration {
   readonly version: number;
   readonly declaration: Declaration;
+  readonly marks?: Head["marks"] | undefined;
 }
 
 export interface PlanRequest {
@@ -128,7 +129,8 @@ export function planOf(
     isRollback: asked.wanted.kind === "rollback",
     decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),
   });
-  const { risks, revived, droppedHosts, typos, remembered: marks } = judgement;
+  const { risks, revived, droppedHosts, typos, remembered } = judgement;
+  const marks = asked.wanted.kind === "restore" && !head ? (asked.wanted.marks ?? []) : remembered;
   const next = { ...nextHead(hub, asked, { wanted, packed, head }, caller, now), ...(marks.length > 0 && { marks }) };
   return answered({
     version,

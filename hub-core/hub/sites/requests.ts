@@ -82,7 +82,11 @@ export function askGlobalGroup(
     if (request.kind === "sites-plan") return planOf(hub, keyValues, request, caller, hub.now);
     const declarations = hub.declarations
       .all()
-      .map(({ head, declaration }) => ({ version: head.versions[0].version, declaration }));
+      .map(({ head, declaration }) => ({
+        version: head.versions[0].version,
+        declaration,
+        ...(head.marks && { marks: head.marks }),
+      }));
     return answered({ declarations });
   });
 }

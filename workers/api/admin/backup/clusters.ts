@@ -1,5 +1,6 @@
 /** Clusters, with their drains and maintenance windows, as a section of a backup. */
 
+import { ACTIVE_PREFIX } from "../../../../hub-core/active/decision.ts";
 import { canonical } from "../../../../hub-core/common/canonical-json.ts";
 import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { Json } from "../../../../hub-core/common/types.ts";
@@ -10,7 +11,7 @@ import { askSynced } from "../../../hub-client/index.ts";
 import type { HubContext } from "../../../pipeline/edge-env.ts";
 import { instead } from "./reach.ts";
 import { type Write, writeAll } from "./retries.ts";
-import type { ClusterBackup } from "./schemas.ts";
+import type { ClusterBackup, GroupBackup } from "./schemas.ts";
 import { askComplete, CONFLICT, type Section } from "./sections.ts";
 
 type Cluster = AnswerTo<"cluster-get">;
@@ -42,7 +43,7 @@ export const clusters: Section<ClusterBackup> = {
   },
   remove(c, clusterId) {
     const options = instead(c, "DELETE", `/api/clusters/${encodeURIComponent(clusterId)}`);
-    const question = { kind: "cluster-remove", clusterId, onlyIfSynced: true } as const;
+    const question = { kind: "cluster-remove", clusterId, isRestored: true, onlyIfSynced: true } as const;
     return { send: () => askSynced(c, question, options), asGood: "cluster_unknown" };
   },
 };
@@ -51,12 +52,20 @@ export const clusters: Section<ClusterBackup> = {
  * Registers the missing declared clusters with their drain and window. The declaration then takes them over, instead of
  * creating them in service.
  */
-export async function holdDeclared(c: HubContext, entries: readonly ClusterBackup[]): Promise<Reply> {
+export async function holdDeclared(
+  c: HubContext,
+  entries: readonly ClusterBackup[],
+  { keys }: GroupBackup,
+): Promise<Reply> {
   const writes: Write[] = [];
   for (const entry of entries
     .filter(({ declared }) => declared)
     .map(clusters.current)
     .filter(clusters.isSaved)) {
+    const { namespace, services } = entry.registration;
+    // A standby gets no requests anyway, and may since have become the active cluster under another id.
+    const decision = `${ACTIVE_PREFIX}${namespace}/${services[0]?.name}`;
+    if (keys.some(({ key }) => key === decision)) continue;
     const found = await askComplete(c, { kind: "cluster-get", clusterId: clusters.idOf(entry) });
     if (found.ok) continue;
     if (found.problem.status >= 500) return found;

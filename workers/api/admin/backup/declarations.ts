@@ -38,9 +38,7 @@ export async function restoreDeclarations(
     return notEmpty("The federation has sites in namespaces", differing, { entries: differing.length });
   const names = new Set(saved.value.map(({ declaration }) => declaration.namespace));
   const surplus = replace ? [...present.keys()].filter((name) => !names.has(name)) : [];
-  // With `replace`, a dry run would stumble over the hosts that the restore is about to free.
-  const done =
-    check && replace ? answered(null) : await applyAll(c, [...surplus.map(emptied), ...wanted], replace, check);
+  const done = await applyAll(c, [...surplus.map(emptied), ...wanted], replace, check);
   return done.ok
     ? answered({ entries: entries.length, written: wanted.length, deleted: surplus.length, ended: 0 })
     : done;
@@ -64,6 +62,8 @@ async function applyAll(
     const request = crypto.randomUUID();
     const reply = await withRetries(() => applyHere(c, intent, request));
     if (reply.ok) continue;
+    // A dry run stumbles over the hosts and the room that the restore is about to free.
+    if (replace && dryRun && reply.problem.code !== "cluster_withheld") continue;
     if (!replace || !["host_taken", "id_taken"].includes(reply.problem.code)) return reply;
     blocked.push(saved);
   }
@@ -73,7 +73,7 @@ async function applyAll(
 
 function parsed(entries: NonNullable<GroupBackup["declarations"]>): Reply<SavedDeclaration[]> {
   const saved: SavedDeclaration[] = [];
-  for (const { version, declaration } of entries) {
+  for (const { version, declaration, marks } of entries) {
     const { data, error } = declarationSchema.safeParse(declaration);
     if (!data)
       return refused(
@@ -81,7 +81,7 @@ function parsed(entries: NonNullable<GroupBackup["declarations"]>): Reply<SavedD
         "backup_damaged",
         `The backup has invalid sites: ${error.issues[0]?.message}. Nothing was written.`,
       );
-    saved.push({ version, declaration: data });
+    saved.push({ version, declaration: data, marks });
   }
   return answered(saved);
 }

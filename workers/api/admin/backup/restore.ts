@@ -81,7 +81,8 @@ async function restoreGroup(
   // Everything that keeps visitors from a cluster must be in force before the sites return.
   const canaries = await restoreCanaries(c, saved.canaries ?? [], options.check);
   if (!canaries.ok) return canaries;
-  const held = await holdDeclared(c, options.check ? [] : (backup.declared_clusters ?? backup.clusters?.entries ?? []));
+  const clusters = backup.declared_clusters ?? backup.clusters?.entries ?? [];
+  const held = await holdDeclared(c, options.check ? [] : clusters, saved);
   if (!held.ok) return held;
   const declarations = await restoreDeclarations(c, saved.declarations, options);
   return declarations.ok ? answered({ ...restored, declarations: declarations.value }) : declarations;

@@ -39,6 +39,16 @@ const proposalBackupSchema = z
   .openapi("ProposalBackup");
 export type ProposalBackup = z.output<typeof proposalBackupSchema>;
 
+const markSchema = z
+  .object({
+    address: z.string(),
+    id: z.string(),
+    service: z.string(),
+    version: z.string().nullable(),
+    role: z.enum(["active", "standby", "stopped", "replaced", "trial", "drained", "renamed"]),
+  })
+  .openapi({ description: "The role of an endpoint that the sites file no longer has" });
+
 export const groupBackupSchema = z
   .object({
     group: groupName,
@@ -53,7 +63,13 @@ export const groupBackupSchema = z
       .optional()
       .openapi({ description: "The pending proposals. Absent if an older build read the group" }),
     declarations: z
-      .array(z.object({ version: z.int().min(1), declaration: value }))
+      .array(
+        z.object({
+          version: z.int().min(1),
+          declaration: value,
+          marks: z.array(markSchema).max(1_000).readonly().optional(),
+        }),
+      )
       .optional()
       .openapi({ description: "The sites of each namespace, with their secrets. Only in the group `global`" }),
     canaries: z
