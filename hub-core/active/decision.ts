@@ -33,6 +33,8 @@ export interface Decision {
   readonly stuck_in: number | null;
   /** The Idempotency-Key of the last `promote`. */
   readonly request: string | null;
+  /** True from a rename of the service until the agent of the active cluster offers the new name. */
+  readonly awaits_agent?: boolean | undefined;
   readonly refusal?: string | undefined;
   /** The saved epoch, if the cluster was chosen by a restore. */
   readonly restored_from?: number | undefined;

@@ -76,6 +76,9 @@ function exceptionOf(run: Run, compared: Compared, servers: readonly Server[]): 
   const serving = servers.filter(({ serves }) => serves);
   if (run.state === "stopped" && serving.some(({ hold }) => hold === "stopped"))
     return `${summaryOf(run, compared, null)} A stopped version gets the clients anyway, because no other can serve them.`;
+  const back = [...run.barred, ...run.replaced].filter((lost) => serving.some(({ version }) => version === lost));
+  if (run.state === "cleared" && back.length > 0)
+    return `${summaryOf(run, compared, null)} So do those of version ${back.join(" and ")}.`;
   if (run.state !== "promoted" || serving.every(({ canary }) => canary !== null)) return null;
   const versions = new Set(serving.map(({ version }) => (version === null ? "clusters without a version" : version)));
   return `Version ${run.version} of ${run.service} has passed its canary, but no healthy cluster has it. Clients get ${[...versions].sort().join(" and ")}.`;

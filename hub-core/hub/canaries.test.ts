@@ -283,6 +283,11 @@ test.each([undefined, "3"])("CANARY-9: a stop of %s after a hotfix returns all c
   expect(lab.routed()).toBe("20 web-1");
 });
 
+test("a clear names the versions that it gives clients again", () => {
+  const cleared = answerOf(finished().api.ask("west", { kind: "canary-clear", ...WEB }));
+  expect(cleared.summary).toContain("So do those of version 1.");
+});
+
 test("CANARY-9: once only the replaced version is left, the next canary is compared with it", () => {
   const lab = finished();
   lab.register("1", "web-2");

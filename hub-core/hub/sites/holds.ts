@@ -30,13 +30,21 @@ export function marksOf(outlook: Outlook, singleActive: ReadonlySet<string>): Ma
         hold,
         singleActive.has(service) && hold !== "standby" ? "active" : null,
         canary === "running" ? "trial" : null,
-        record.draining ? "drained" : null,
+        isWithdrawn(record) ? "drained" : null,
       ] as const;
       return roles.flatMap((role) =>
         role ? addressesOf(record).map((address) => ({ address, id, service, version, role })) : [],
       );
     }),
   );
+}
+
+/** A removed active server becomes a former primary once another works in its place. Until then, a typo can be undone. */
+export function recalled(stored: readonly Mark[], now: Outlook, singleActive: ReadonlySet<string>): Mark[] {
+  return stored.map((mark) => {
+    const servers = mark.role === "active" && singleActive.has(mark.service) ? now.get(mark.service) : [];
+    return servers?.some((each) => each.serves && !isAt(each, mark.address)) ? { ...mark, role: "standby" } : mark;
+  });
 }
 
 /** `marks` are those of `before`, followed by the remembered ones. */
@@ -92,10 +100,16 @@ export function remembered(marks: readonly Mark[], shown: readonly Mark[], allow
   const current = shown.filter(({ role }) => role !== "drained");
   const [subjects, names] = [new Set(current.map(subjectOf)), new Set(current.map(nameOf))];
   const lifted = new Set(allowed.flatMap(({ cluster }) => addressesOf(cluster.record)));
+  // An active cluster that only loses some of its endpoints has not moved.
+  const active = new Set(shown.filter(({ role }) => role === "active").map(({ address }) => address));
+  const staying = new Set(
+    marks.filter(({ role, address }) => role === "active" && active.has(address)).map((m) => m.id),
+  );
   let characters = 0;
   return marks.filter(lasts).flatMap((mark): Mark[] => {
     if (lifted.has(mark.address) || names.has(nameOf(mark))) return [];
-    const role = subjects.has(subjectOf(mark)) ? "renamed" : mark.role;
+    const role =
+      subjects.has(subjectOf(mark)) || (mark.role === "active" && staying.has(mark.id)) ? "renamed" : mark.role;
     subjects.add(subjectOf(mark));
     names.add(nameOf(mark));
     characters += JSON.stringify(mark).length;
@@ -112,6 +126,10 @@ function isNoNews(old: Server, server: Server, mark: Mark): boolean {
   return isAlike && (old.hold === null || server.hold !== null);
 }
 
+function isWithdrawn({ draining, state }: ClusterRecord): boolean {
+  return draining || state === "maintenance";
+}
+
 function isAt({ cluster }: Server, address: string): boolean {
   return addressesOf(cluster.record).includes(address);
 }
@@ -123,7 +141,7 @@ function isOfLease({ role }: Mark): boolean {
 /** Health does not matter, because a former primary that is down now gets requests as soon as it is back. */
 function defies({ serves, hold, canary, cluster }: Server, mark: Mark): boolean {
   if (mark.role === "active" || mark.role === "renamed") return false;
-  if (mark.role === "drained") return !cluster.record.draining;
+  if (mark.role === "drained") return !isWithdrawn(cluster.record);
   if (mark.role === "standby") return hold !== "standby";
   return canary === null && (serves || hold === null);
 }
@@ -146,7 +164,7 @@ function reasonOf(server: Server, { id, service, version, address }: Mark, hold:
     stopped: `${runs}, and a canary has stopped that`,
     replaced: `${runs}, and a canary has replaced that`,
     trial: `${runs}, whose canary is still running`,
-    drained: "is drained",
+    drained: "is drained or in maintenance",
   };
   return `${subject} ${facts[hold]}`;
 }

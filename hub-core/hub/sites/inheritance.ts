@@ -24,7 +24,8 @@ export function inheritedBy(heir: Heir, past: Past): Decision {
   const { service, clusters, sources } = heir;
   const marks = past.marks.filter(({ role }) => role === "active" || role === "standby");
   const predecessor = predecessorOf(heir, { ...past, marks });
-  const source = past.decisionOf(predecessor);
+  const isEarly = predecessor !== service && clusters.length === 0;
+  const source = { ...past.decisionOf(predecessor), ...(isEarly && { awaits_agent: true }) };
   const has = (id: ClusterId | null | undefined): boolean => clusters.some(({ clusterId }) => clusterId === id);
   const renamed = (id: ClusterId): ClusterId => {
     const addresses = marks.filter((mark) => mark.service === predecessor && mark.id === id).map((m) => m.address);

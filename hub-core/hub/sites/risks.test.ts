@@ -104,6 +104,37 @@ describe("after a promotion from a to b", () => {
     expect(objections(file(service("web", [a, b])))).toEqual(["a standby"]);
   });
 
+  test("SITE-17: a rollback does not undo a move of the active cluster, unless the new address fails", () => {
+    const at = (...urls: string[]) =>
+      file({
+        ...single("web", [a, { ...b, endpoints: urls.map((url) => ({ url })) }]),
+        check: { path: "/" },
+        automatic_failover: false,
+      });
+    accept(at("https://b.example", "https://second.example"));
+    accept(at("https://b.example"));
+    accept(ROLLBACK);
+    accept(at("https://moved.example"));
+    expect(objections(ROLLBACK)).toEqual(["b standby"]);
+    world.answerCheck = () => ({ kind: "refused" });
+    world.run(20_000);
+    accept(ROLLBACK);
+  });
+
+  test("SITE-18: the agent of a standby that offers a new name first is not promoted for that", () => {
+    const register = ({ id: clusterId, endpoints }: DeclaredCluster) =>
+      answerOf(
+        api.ask("g", { kind: "cluster-register", cluster: { clusterId, endpoints, services: [{ name: "shop" }] } }),
+      );
+    accept(file(single("shop", [])));
+    register(a);
+    world.run(120_000);
+    register(b);
+    expect(settled()).toBe("shop b@2");
+    answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "b" }));
+    expect(settled()).toBe("shop a@3");
+  });
+
   test("SITE-17: an id does not pass to another server of the service, also in two steps", () => {
     accept(file(single("web", renamed)));
     expect(objections(file(single("web", swapped(a, b))))).toEqual(["a standby", "b standby"]);

@@ -12,7 +12,7 @@ import { type Declaration, singleActiveIn } from "../../sites/declaration.ts";
 import { isServed, type Server, type ServingState } from "../../sites/serving.ts";
 import type { ClusterRecord } from "../../wire/catalog.ts";
 import { hostsOf } from "./conflicts.ts";
-import { exchangesOf, marksOf, type Revival, remembered, revivalsOf } from "./holds.ts";
+import { exchangesOf, marksOf, type Revival, recalled, remembered, revivalsOf } from "./holds.ts";
 import { inheritedBy } from "./inheritance.ts";
 import { catalogWith, type Flow, flowsOf, isUntried, type Outlook, outlookOf } from "./outlook.ts";
 import type { Mark } from "./stored-form.ts";
@@ -70,7 +70,9 @@ export function judge(edit: Edit): Judgement {
   const governed = new Set(singleActiveIn(present.declaration).map(({ name }) => name));
   const oldActives = activesOf(present.declaration, old, decisionOf, "cluster");
   const before = outlook(edit, old, oldActives);
-  const marks = [...marksOf(before, governed), ...edit.remembered];
+  const now = outlook(edit, catalog, oldActives);
+  const earlier = recalled(edit.remembered, now, governed);
+  const marks = [...marksOf(before, governed), ...earlier];
   const decisions = decisionsOf(edit, next, flows, marks, governed);
   const inherited = (service: string): Decision => decisions.get(service) as Decision;
   const actives = activesOf(wanted.declaration, next, inherited, "cluster");
@@ -81,7 +83,7 @@ export function judge(edit: Edit): Judgement {
     const found = (["cluster", "target"] as const).flatMap((end) => {
       const was = outlook(edit, old, activesOf(present.declaration, old, decisionOf, end));
       const kept = undisturbed(edit, was, view, activesOf(wanted.declaration, view, inherited, end));
-      return revivalsOf(was, outlook(edit, view, kept), flows, [...marksOf(was, governed), ...edit.remembered]);
+      return revivalsOf(was, outlook(edit, view, kept), flows, [...marksOf(was, governed), ...earlier]);
     });
     const distinct = new Map([...exchangesOf(marks, shown), ...found].map((revival) => [revival.cluster_id, revival]));
     return [...distinct.values()].map((revival) => ({ ...revival, allowed: isAskedFor(revival, edit, after) }));
@@ -89,7 +91,6 @@ export function judge(edit: Edit): Judgement {
   const revived = marks.length > 0 ? revivedIn(next) : [];
   const isRevived = (id: ClusterId): boolean => revived.some(({ cluster_id }) => cluster_id === id);
   const fallback = marks.length > 0 ? revivedIn(catalogWith(catalog, wanted.records, "critical")) : [];
-  const now = outlook(edit, catalog, oldActives);
   const working = flows.filter(({ from }) => isServed(now.get(from) ?? []));
   const targets = activesOf(wanted.declaration, next, inherited, "target");
   const risks = [...Map.groupBy(working, ({ to }) => to)].flatMap(([service, inflows]): Risk[] => {
