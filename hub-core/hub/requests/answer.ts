@@ -35,6 +35,7 @@ import { healthOf } from "../reports/health.ts";
 import { type MetricsParts, metricsOf } from "../reports/metrics.ts";
 import { statusOf } from "../reports/status.ts";
 import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } from "../sites/requests.ts";
+import { withheldFrom } from "../sites/secrets.ts";
 import { refusalFor } from "./authority.ts";
 import { type CatalogParts, catalogUpdate, syncEdge } from "./edge-sync.ts";
 import type { AnswerTo, Caller, HubLocation, ReplyTo, Request } from "./requests.ts";
@@ -59,6 +60,9 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
       unknownYet(hub, request) ??
       hub.departure.refusal(request) ??
       refusalFor(hub, asked, now) ??
+      (request.kind === "cluster-register"
+        ? withheldFrom(request.cluster, hub.declarations, hub.registry.catalog, caller)
+        : null) ??
       hub.storage.refusal(request, hub) ??
       (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??
       tooFast(hub, request, caller, now);

@@ -117,3 +117,11 @@ test.each(["declared", "registered"])("SITE-20: a rollback brings no header to a
   else expect(register("web", as("operator"))).toBe("ok");
   expect([rollBack("operator"), rollBack("admin")]).toEqual(["secret_withheld", "ok"]);
 });
+
+test("SITE-20: an operator registers no new address for a service with headers and declared clusters", () => {
+  expect(["api", "db", "web"].map((name) => register(name, as("operator")))).toEqual(["ok", "ok", "secret_withheld"]);
+  expect(register("web", as("agent", { clusters: ["own"] }))).toBe("ok");
+  expect(register("web", as("operator"))).toBe("ok");
+  expect(register("web", as("operator"), "https://moved.test")).toBe("secret_withheld");
+  expect(register("web", as("admin"), "https://moved.test")).toBe("ok");
+});

@@ -201,11 +201,13 @@ function tokenOf(
   if (tokenFile) return async () => tokenIn(await readText(tokenFile), tokenFile);
   const token = options.token ?? file?.token ?? null;
   if (token !== null || hasNamedEdges) return async () => token;
+  // The holder of the key may add a cluster to a service with secret headers, but must not lend that right to others.
+  const role = options.consul === undefined && options.kubernetes === undefined ? "admin" : "operator";
   let last: string | null = null;
   return async () => {
     // While the planet is stopped, keep using the last token so that the agent retries until it is back.
     if (last === null || (await readFederationState(options.stateDir)))
-      last = (await resolveTarget(options, "operator")).token;
+      last = (await resolveTarget(options, role)).token;
     return last;
   };
 }

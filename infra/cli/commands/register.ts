@@ -60,7 +60,8 @@ export function registerCommand(command: Command): Command {
 
 async function register(options: RegisterOptions): Promise<void> {
   const given = options.file === undefined ? fromFlags(options) : withFlags(await fromFile(options.file), options);
-  const target = await resolveTarget(options, "operator");
+  // The holder of the key may add a cluster to a service with secret headers.
+  const target = await resolveTarget(options, "admin");
   const { clusterRegion } = options;
   const body =
     clusterRegion === undefined ? given : { ...(given as object), region: await regionAt(target, clusterRegion) };
