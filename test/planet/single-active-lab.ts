@@ -82,7 +82,7 @@ export async function startAgent(planet: LocalPlanet, id: Cluster, options: Agen
     cluster: { id, place, priority, endpoints: [url], tunnel, ttl: 3 },
     services: [{ name: "orders", health: `${url}/health`, promote }],
     edges: [planet.region(region).url],
-    token: planet.state.tokens.operator,
+    token: (await planet.mpreg("token", "--role", "agent", "--cluster", id)).stdout.trim(),
     agent: { interval: 0.5 },
   };
   await writeFile(file, JSON.stringify(content));
