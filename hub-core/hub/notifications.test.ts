@@ -6,7 +6,7 @@ import type { Receiver } from "../sites/declaration.ts";
 import { MAX_NOTIFICATIONS } from "../wire/notification-records.ts";
 import { EMPTY, HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
 import type { Caller, Question, Request } from "./index.ts";
-import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
+import { Applier, answerOf, declaration, cluster as declaredCluster, service } from "./sites/sites.test-helper.ts";
 
 const HUBS: readonly WorldHub[] = [
   { id: "g", region: "east", tier: "global", parent: null },
@@ -371,7 +371,7 @@ function agentIn({ world }: Lab, days: number, leftDays: number, role: Caller["r
   const expiresAt = world.now + leftDays * DAY;
   const token = { subject: "s", role, tokenId: `t${leftDays}`, issuedAt: expiresAt - days * DAY, expiresAt };
   const caller: Caller = { ...token, clusters: ["*"], requestId: "r", trace: null };
-  return (verb: "register" | "heartbeat" | "remove", clusterId: string): void => {
+  return (verb: "register" | "heartbeat" | "check" | "remove", clusterId: string): void => {
     const cluster = { clusterId, endpoints: [{ url: "https://c.example" }], services: [{ name: "search" }] };
     const request: Request =
       verb === "register"
@@ -422,4 +422,18 @@ test("NOTIFY-10: short-lived tokens, and those that no cluster depends on, are n
   agentIn(lab, 30, 1, "operator")("register", "static");
   expect(answerOf(lab.api.ask("g", { kind: "cluster-list" })).clusters).toHaveLength(3);
   expect([...aboutTokens(lab), ...expiring(lab)]).toEqual([]);
+});
+
+test("NOTIFY-10: the token of an agent that only promotes is announced too, and an edit does not end the warning", () => {
+  const lab = new Lab();
+  const apply = (weight: number): void => {
+    lab.api.apply("g", { ...declared([HOOK]), services: [service("web", [declaredCluster("a", "west", { weight })])] });
+    lab.world.run(15_000);
+  };
+  apply(1);
+  agentIn(lab, 30, 2)("check", "a");
+  apply(2);
+  expect(aboutTokens(lab)).toHaveLength(1);
+  agentIn(lab, 30, 30)("check", "a");
+  expect(aboutTokens(lab).slice(1)).toEqual([expect.stringContaining("was renewed")]);
 });

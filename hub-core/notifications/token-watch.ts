@@ -81,7 +81,8 @@ export class TokenWatch {
     if (ctx.now >= expiryOf(warning)) return;
     const clusters = others === 0 ? record.clusterId : `${record.clusterId} and ${others} more`;
     const summary = `The agent's token for ${clusters} expires at ${isoTime(expiryOf(warning))}.`;
-    const impact = "Its clusters then lose their traffic. Issue a new one with mpreg token --role agent --cluster ID.";
+    const effect = record.declaredIn > 0 ? "Its promotions then fail" : "Its clusters then lose their traffic";
+    const impact = `${effect}. Issue a new token with mpreg token --role agent --cluster ID.`;
     this.#o.announce({ ...warning, ...COMMON, phase: "opened", summary, impact }, ctx);
   }
 

@@ -139,7 +139,9 @@ export class DeclaredClusters {
       config: config.registry,
       now,
     });
-    return { ...record, declaredIn: stamp };
+    // An edit of the sites file renews no token. It drops an expired one, whose agent may be gone for good.
+    const token = former?.declaredIn ? former.expiringToken : null;
+    return { ...record, declaredIn: stamp, expiringToken: token && token.expiresAt > now ? token : null };
   }
 
   /** Call after every change of the catalog. */

@@ -257,7 +257,7 @@ export class Registry {
     return this.#owned.size;
   }
 
-  /** Call after an accepted registration or heartbeat. */
+  /** Call after an accepted request of the cluster's agent. */
   tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
     this.#owned.tokenUsed(id, used, ctx);
   }

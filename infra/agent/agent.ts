@@ -3,7 +3,6 @@
  * shutdown. If its WebSocket breaks, it reconnects through the next edge while the cluster stays registered.
  */
 
-import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
 import { type Problem, ProblemError, problemOf, reasonOf, UnreachableError } from "../../client/errors.ts";
@@ -97,7 +96,7 @@ export class Agent implements AgentPart {
           "declared",
           `a sites file declares ${file.clusterId}, so the hubs check it, and this agent only promotes it`,
         );
-        return void (await once(stop, "abort"));
+        return this.#showToken();
       }
       if (closed?.code === REPLACED) {
         log("replaced", `another agent has registered ${file.clusterId}, so this one is on standby`);
@@ -114,6 +113,16 @@ export class Agent implements AgentPart {
       await this.#pause();
     }
     if (this.#wasRegistered) await this.#leave();
+  }
+
+  /** A declared cluster gets no heartbeats. Its hub learns from a request for a check when the token expires. */
+  async #showToken(): Promise<void> {
+    const { edges, token, stop } = this.#o;
+    const edge = new Edges({ edges, token });
+    do {
+      const answer = await edge.send(`${this.#path}/check`, { method: "POST", signal: stop }).catch(() => null);
+      await answer?.body?.cancel().catch(() => null);
+    } while (await sleep(BEAT_MS, true, { signal: stop }).catch(() => false));
   }
 
   /** A tunnel gets requests as soon as it is open, because an earlier agent may have registered the cluster. */

@@ -90,6 +90,10 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
 }
 
 function noteToken({ registry }: Pick<Hub, "registry">, request: Request, caller: Caller, ctx: Context): void {
+  // The agent of a declared cluster sends neither a registration nor heartbeats.
+  const isAgentsCheck = request.kind === "cluster-check" && caller.role === "agent";
+  if (isAgentsCheck && registry.catalog.cluster(request.clusterId)?.record.declaredIn)
+    registry.tokenUsed(request.clusterId, caller, ctx);
   if (request.kind === "cluster-heartbeat") registry.tokenUsed(request.clusterId, caller, ctx);
   if (request.kind === "cluster-register" && !request.restored)
     registry.tokenUsed(request.cluster.clusterId, caller, ctx);

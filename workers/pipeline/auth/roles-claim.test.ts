@@ -1,0 +1,20 @@
+import { expect, test } from "vitest";
+import { type RoleRules, roleOf } from "./roles-claim.ts";
+
+const roleMapping = { admin: [], operator: [], viewer: [] };
+const RULES: RoleRules = { adminRoles: [], operatorRoles: [], rolesClaim: "roles", roleMapping };
+const AGENT = { roles: ["agent"], clusters: ["a"] };
+
+test("only a token with clusters and no other role is an agent's, so existing tokens keep their roles", () => {
+  const withAlias = { ...RULES, operatorRoles: ["agent"] };
+  expect(roleOf({ signer: "secret", claims: AGENT }, withAlias)).toBe("agent");
+  expect(roleOf({ signer: "secret", claims: { roles: ["agent"] } }, withAlias)).toBe("operator");
+  expect(roleOf({ signer: "secret", claims: { roles: ["agent"] } }, RULES)).toBeNull();
+  expect(roleOf({ signer: "secret", claims: { ...AGENT, roles: ["agent", "viewer"] } }, RULES)).toBe("viewer");
+});
+
+test("with a mapping, a provider's group that is called agent grants nothing", () => {
+  const mapped = { ...RULES, roleMapping: { ...roleMapping, viewer: ["staff"] } };
+  expect(roleOf({ signer: "provider", claims: AGENT }, mapped)).toBeNull();
+  expect(roleOf({ signer: "provider", claims: AGENT }, RULES)).toBe("agent");
+});
