@@ -111,7 +111,8 @@ type NamesIn<When> = When extends unknown ? keyof When & keyof Facts : never;
 
 /** The compiler demands every fact that one of the rows names. */
 export function decide<R extends Row>(rows: readonly R[], facts: NoInfer<Pick<Facts, NamesIn<R[0]>>>): R[1] {
-  return rows.find((row) => holds(row[0], facts))?.[1];
+  for (const row of rows) if (holds(row[0], facts)) return row[1];
+  return undefined;
 }
 
 function holds(when: Record<string, unknown>, facts: Record<string, unknown>): boolean {

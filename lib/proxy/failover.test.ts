@@ -163,7 +163,7 @@ test("the timeout for a body of unknown length runs from its last chunk", async 
     length,
     movedAt: () => movedAt,
   } as const;
-  const { ask } = fixture({ a: "silent" }, { method: "POST", payload: { ...payload, isTooLarge: () => false } });
+  const { ask } = fixture({ a: "silent" }, { method: "POST", payload });
   expect(await ask()).toMatchObject({ answered: false, tookMs: 90_000 });
 });
 
@@ -174,7 +174,6 @@ test("a large body whose length is known has its time to come and to be worked o
     broken: null,
     length: 1_000_000,
     movedAt: () => 0,
-    isTooLarge: () => false,
   } as const;
   const { ask } = fixture({ a: 5_000 }, { method: "POST", payload });
   expect(await ask()).toMatchObject({ answered: true, tookMs: 5_000 });
@@ -250,7 +249,7 @@ test("a request that fails at its clusters stops at the attempt limit", async ()
 
 test("a streamed body fails over as long as it is unread", async () => {
   const payload = (stream: ReadableStream) =>
-    ({ kind: "stream", stream, broken: null, length: 9, movedAt: () => 0, isTooLarge: () => false }) as const;
+    ({ kind: "stream", stream, broken: null, length: 9, movedAt: () => 0 }) as const;
   const whole = fixture({ a: "refuses", b: 10 }, { method: "POST", payload: payload(new ReadableStream()) });
   expect(await whole.ask()).toMatchObject({ by: "b", attempts: 2 });
   const begun = new ReadableStream();

@@ -12,15 +12,14 @@ import { isSpent, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
 import type { Answer, Transport } from "./transport.ts";
 
+type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
+
 export interface Call<A extends Answer> {
   readonly method: string;
   readonly isUpgrade: boolean;
   /** Aborts when the client disconnects. Null leaves it to the runtime, which then cancels the whole request. */
   readonly gone: AbortSignal | null;
-  readonly limits: Pick<
-    Settings["proxy"],
-    "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart"
-  >;
+  readonly limits: Limits;
   readonly transport: Transport<A>;
   readonly now: () => Millis;
 }

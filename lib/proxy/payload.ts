@@ -18,33 +18,30 @@ export interface Upload {
 interface Streamed {
   readonly kind: "stream";
   readonly stream: ReadableStream;
-  /** Aborts if the client disconnects or exceeds the limit. Null if the runtime enforces Content-Length. */
+  /** Aborts with a `BodyFault` if the client leaves or exceeds the limit. Null if the runtime enforces Content-Length. */
   readonly broken: AbortSignal | null;
   /** Content-Length in bytes, or null if unknown. */
   readonly length: number | null;
   /** Arrival time of the latest chunk. Tracked only for bodies of unknown length. */
   readonly movedAt: () => Millis;
-  /** Whether a body of unknown length has exceeded the limit. */
-  readonly isTooLarge: () => boolean;
 }
 
+export const NO_BODY: Payload = { kind: "none" };
 const MOST_KEPT_BYTES = 64 * 1_024;
 /** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
-export async function payloadOf(request: Upload, maxBytes: number): Promise<Payload | BodyFault> {
-  if (!request.body) return { kind: "none" };
+export async function payloadOf(request: Upload, maxBytes: number, now = Date.now): Promise<Payload | BodyFault> {
+  if (!request.body) return NO_BODY;
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
   const said = request.headers.get("content-length");
   const length = said === null || request.headers.get("transfer-encoding") !== null ? null : Number(said);
-  if (length === null) return counted(request.body, maxBytes);
+  if (length === null) return counted(request.body, maxBytes, now);
   if (length > maxBytes) return "too-large";
-  if (length > MOST_KEPT_BYTES) {
-    return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0, isTooLarge: () => false };
-  }
+  if (length > MOST_KEPT_BYTES) return { kind: "stream", stream: request.body, broken: null, length, movedAt: () => 0 };
   try {
     const bytes = await request.arrayBuffer();
-    return bytes.byteLength === 0 ? { kind: "none" } : { kind: "kept", bytes };
+    return bytes.byteLength === 0 ? NO_BODY : { kind: "kept", bytes };
   } catch {
     // The client disconnected before anything was sent to a cluster.
     return "incomplete";
@@ -55,7 +52,7 @@ export async function payloadOf(request: Upload, maxBytes: number): Promise<Payl
 async function emptiness(body: ReadableStream): Promise<Payload | BodyFault> {
   try {
     const { done } = await body.getReader().read();
-    return done ? { kind: "none" } : "unexpected";
+    return done ? NO_BODY : "unexpected";
   } catch {
     return "incomplete";
   }
@@ -75,31 +72,21 @@ export function uploadMs(payload: Payload): DurationMs {
  * Streams a body and enforces its size limit. On failure it stalls the stream and aborts the request, because the
  * runtime would end an errored stream cleanly and the cluster would accept a truncated body.
  */
-function counted(body: ReadableStream<Uint8Array>, maxBytes: number): Streamed {
+function counted(body: ReadableStream<Uint8Array>, maxBytes: number, now: () => Millis): Streamed {
   const reader = body.getReader();
   const broken = new AbortController();
   let left = maxBytes;
-  let movedAt = Date.now();
-  const next = async (): Promise<ReadableStreamReadResult<Uint8Array>> => {
-    const part = await reader.read();
-    movedAt = Date.now();
-    left -= part.value?.byteLength ?? 0;
-    if (left < 0) throw new Error(`The request body exceeds the limit of ${maxBytes} bytes.`);
-    return part;
-  };
+  let movedAt = now();
   const stream = new ReadableStream<Uint8Array>({
     async pull(controller) {
-      try {
-        const { done, value } = await next();
-        if (done) controller.close();
-        else controller.enqueue(value);
-      } catch (error) {
-        broken.abort(error);
-        await new Promise<never>(() => undefined);
-      }
+      const part = await reader.read().catch(() => null);
+      movedAt = now();
+      left -= part?.value?.byteLength ?? 0;
+      if (part && left >= 0) return part.done ? controller.close() : controller.enqueue(part.value);
+      broken.abort((part ? "too-large" : "incomplete") satisfies BodyFault);
+      await new Promise<never>(() => undefined);
     },
     cancel: (reason) => reader.cancel(reason),
   });
-  const isTooLarge = () => left < 0;
-  return { kind: "stream", stream, broken: broken.signal, length: null, movedAt: () => movedAt, isTooLarge };
+  return { kind: "stream", stream, broken: broken.signal, length: null, movedAt: () => movedAt };
 }

@@ -7,11 +7,11 @@ import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
 import { isFinalStatus, isOfCloudflare } from "./ending.ts";
 import { type Call, type Choice, firstAnswer, type Outcome } from "./failover.ts";
 import { leased } from "./leased.ts";
-import { type BodyFault, isSpent, type Payload, payloadOf, type Upload } from "./payload.ts";
+import { type BodyFault, isSpent, NO_BODY, type Payload, payloadOf, type Upload } from "./payload.ts";
 import type { Answer } from "./transport.ts";
 
 /** One request, and all that differs between a site, `/proxy` and the agent. `R` is the response to the client. */
-export interface Passage<A extends Answer, R> extends Call<A> {
+export interface Passage<A extends Answer, R = unknown> extends Call<A> {
   readonly request: Upload;
   readonly isSite: boolean;
   /** After it has returned `Leases`, it is called again with the active cluster. Null means that there is no cluster. */
@@ -40,17 +40,17 @@ const ORIGIN_TIMEOUT = 524;
 export async function forward<A extends Answer, R>(passage: Passage<A, R>): Promise<R> {
   const { request, limits, transport, now } = passage;
   const startedAt = now();
-  const payload = await payloadOf(request, limits.maxRequestBytes);
+  const payload = request.body ? await payloadOf(request, limits.maxRequestBytes, now) : NO_BODY;
   if (payload === "too-large") await transport.discardUpload?.();
   const end = typeof payload === "string" ? payload : await send(passage, payload);
   const isTried = typeof end !== "string";
   const response = isTried ? await answer(passage, payload as Payload, end) : passage.refuse(end, null);
-  await passage.count?.(response, isTried ? end.tried : [], now() - startedAt);
-  return response;
+  const counted = passage.count?.(response, isTried ? end.tried : [], now() - startedAt);
+  return counted ? counted.then(() => response) : response;
 }
 
 /** If a lease ends first and the request may be repeated, it waits for the next lease. */
-async function send<A extends Answer>(passage: Passage<A, unknown>, payload: Payload): Promise<Outcome<A> | Untried> {
+async function send<A extends Answer>(passage: Passage<A>, payload: Payload): Promise<Outcome<A> | Untried> {
   const first = await passage.choose();
   for (let round = 1; ; round++) {
     const fence = first && "keeper" in first ? await awaitFence(first) : undefined;
@@ -69,12 +69,7 @@ async function awaitFence({ keeper, source }: Leases): Promise<Fence | undefined
   return lease ? new Fence(keeper, source, lease) : undefined;
 }
 
-function senderOf<A extends Answer>(
-  passage: Passage<A, unknown>,
-  payload: Payload,
-  choice: Choice,
-  fence?: Fence,
-): Send<A> {
+function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choice: Choice, fence?: Fence): Send<A> {
   const { method, isSite, transport, now } = passage;
   const { named, stats, hasAffinity = false, isLastResort } = choice;
   const facts = { isSite, hasAffinity, isSafe: isSafe(method), body: payload.kind, hasNext: named.length > 1 };
@@ -86,9 +81,10 @@ function senderOf<A extends Answer>(
     broken?.addEventListener("abort", () => control.abort());
     const needsProof = mustKnow && !stats.outliers.respondedRecently(target.cluster_id, now());
     const once = (): Promise<A> => transport.send(target, signal, { payload, fence, needsProof });
-    return once().catch((error) =>
-      !signal.aborted && decide(DECISIONS.resend, facts) ? once() : Promise.reject(error),
-    );
+    // An upload that breaks while the connection opens must not make the cluster look dead.
+    if (broken) return once().catch((error) => Promise.reject(broken.reason ?? error));
+    if (!decide(DECISIONS.resend, facts)) return once();
+    return once().catch((error) => (signal.aborted ? Promise.reject(error) : once()));
   };
   return fence ? leased(plain, passage, payload, fence) : plain;
 }
@@ -100,10 +96,10 @@ function answer<A extends Answer, R>(passage: Passage<A, R>, payload: Payload, o
   return passage.refuse(failure, outcome);
 }
 
-function failureOf(passage: Passage<Answer, unknown>, payload: Payload, { answer, ending }: Outcome): Failure | null {
+function failureOf(passage: Passage<Answer>, payload: Payload, { answer, ending }: Outcome): Failure | null {
   const { method, gone, isSite, isUpgrade } = passage;
   if (gone?.aborted) return "gone";
-  if (payload.kind === "stream" && payload.broken?.aborted) return payload.isTooLarge() ? "too-large" : "incomplete";
+  if (payload.kind === "stream" && payload.broken?.aborted) return payload.broken.reason as BodyFault;
   // A site shows its own page instead of the one with which Cloudflare reports that it cannot reach an origin.
   if (answer && !(isSite && isOfCloudflare(answer.status)))
     return isFinalStatus(answer.status) || (answer.status === 101 && isUpgrade) ? null : "invalid";

@@ -35,7 +35,7 @@ export interface Service {
 }
 
 /** The visitor for whom clusters are chosen. */
-export interface Asker {
+interface Asker {
   readonly position: Position;
   /** Selects the side of a traffic split. */
   readonly address: string | null;

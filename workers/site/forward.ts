@@ -8,7 +8,7 @@ import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { isWebSocket, MAX_PASSES, upstreamUrl } from "../../lib/proxy/upstream-request.ts";
 import { FetchTransport } from "../proxy/transport.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
-import { RECONSIDER_MS, SiteChoice } from "./choice.ts";
+import { choiceFor, RECONSIDER_MS } from "./choice.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { leaseSourceOf } from "./leases.ts";
 import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
@@ -67,7 +67,7 @@ export function serve(visit: Visit, site: ServedSite, follower: Follower, scope:
         // The active cluster may have registered after this catalog was made.
         await follower.awaitRecent(visit, scope);
       }
-      return new SiteChoice(visit, service, follower, scope, pinned, active);
+      return choiceFor(visit, service, follower, scope, pinned, active);
     },
     async answer(answer, { target, ending }) {
       const moves = affinity && decide(DECISIONS.pin, { holdsSession: target === pinned, ending });

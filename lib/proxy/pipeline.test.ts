@@ -1,0 +1,50 @@
+import { expect, test } from "vitest";
+import { Outliers } from "./outliers.ts";
+import { forward } from "./pipeline.ts";
+import { type Answer, type Transport, Unsent } from "./transport.ts";
+
+/** Runs a request through a transport that has neither `fetch` nor sockets, and lists what happens. */
+async function phases(send: Transport<Answer>["send"], body: ReadableStream | null = null): Promise<string[]> {
+  const steps: string[] = [];
+  const note = (step: string): void => void steps.push(step);
+  const method = body ? "POST" : "GET";
+  await forward({
+    request: { method, body, headers: { get: () => null }, arrayBuffer: async () => new ArrayBuffer(0) },
+    method,
+    isSite: false,
+    isUpgrade: false,
+    gone: null,
+    now: Date.now,
+    limits: { timeoutMs: 60_000, maxRequestBytes: 4, maxAttempts: 3, hedgeAfter: null, retryPart: 1 },
+    transport: { send, discard: ({ status }) => note(`discard ${status}`), tie: (answer) => answer },
+    choose: async () => ({
+      named: ["a", "b"].map((cluster_id) => ({ cluster_id, hub_id: "hub", url: "" })),
+      stats: { outliers: new Outliers() },
+      others: async () => [],
+      judged: ({ cluster_id }, { ending, isDoubtful }) => note(`${cluster_id} ${ending}${isDoubtful ? "!" : ""}`),
+    }),
+    answer: ({ status }) => note(`answer ${status}`),
+    refuse: (failure) => note(`refuse ${failure}`),
+    count: (_, tried) => note(`count ${tried}`),
+  });
+  return steps;
+}
+
+test.each([
+  [200, ["b answered", "answer 200"]],
+  [700, ["b erred", "discard 700", "refuse invalid"]],
+])("after 503 and %i, each response is either delivered or freed, and the request counts once", async (last, end) => {
+  const steps = await phases(async ({ cluster_id }) => ({
+    status: cluster_id === "a" ? 503 : last,
+    headers: { get: () => null },
+  }));
+  expect(steps).toEqual(["a failed!", "discard 503", ...end, "count a,b"]);
+});
+
+test("an upload that exceeds its limit before the connection is open is not held against any cluster", async () => {
+  const steps = await phases(async (_, signal) => {
+    await expect.poll(() => signal.aborted, { timeout: 20_000 }).toBe(true);
+    throw new Unsent();
+  }, new Blob(["large"]).stream());
+  expect(steps).toEqual(["a broken", "refuse too-large", "count a"]);
+});
