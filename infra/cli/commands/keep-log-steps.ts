@@ -1,5 +1,6 @@
 /** Leaves a group with one working log. An interrupted run loses nothing, and the next one completes it. */
 import type { GroupLog, GroupLogRepair } from "../../../client/answers.ts";
+import { problemIn } from "../api.ts";
 import { CommandError } from "../errors.ts";
 
 interface Contents {
@@ -39,7 +40,11 @@ export async function replicasOf(calls: GroupCalls, first: string): Promise<Grou
     const replica = await calls.describe(hub).catch((error: Error) => {
       if (mayBeSilent) return null;
       const advice = `Start or update it. If it is gone for good, run mpreg hubs remove ${hub}`;
-      throw hub === first ? error : new CommandError(`${hub} does not show its log (${error.message}). ${advice}`);
+      const isMistyped = hub === first && ["hub_unknown", "group_unknown"].includes(problemIn(error).code ?? "");
+      const isRefused = [401, 403].includes(problemIn(error).status ?? 0);
+      throw isMistyped || isRefused
+        ? error
+        : new CommandError(`${hub} does not show its log (${error.message}). ${advice}`);
     });
     if (replica) replicas.push(replica);
     for (const { hub_id, has_left } of replica?.peers ?? []) if (!hasLeft.has(hub_id)) hasLeft.set(hub_id, has_left);
