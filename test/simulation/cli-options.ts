@@ -3,6 +3,7 @@ import { parseArgs } from "node:util";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import { parseFaults } from "./faults/plan.ts";
 import { PROFILES, type Profile } from "./hub-settings.ts";
+import { ALL_ACTIONS } from "./operator/operator.ts";
 import { federation, flatGroup, type Topology } from "./topology.ts";
 
 export interface CliOptions {
@@ -18,6 +19,7 @@ export interface CliOptions {
   readonly stateWrites: number | null;
   readonly clients: number | null;
   readonly demand: number | null;
+  readonly operator: readonly string[] | null;
   readonly singleActive: boolean;
   readonly canaries: boolean;
   readonly nodes: boolean;
@@ -41,6 +43,8 @@ export const USAGE = `npm run simulate -- [options]
   --state-writes N  writes of eventual state per minute (default 60)
   --clients N     clients of strong keys in each group (default 3)
   --demand N      clients ask for this part of what their region's clusters can carry, as 0.7; regions are lost and come back
+  --operator      an operator edits, renames, rolls back, drains, promotes, runs canaries and restores; implies --nodes
+  --actions LIST  only these actions of the operator, separated by commas (default: a subset drawn by the seed)
   --single-active  add a service with one active cluster, and edges that are paused, cut off and given wrong clocks
   --canaries      an operator starts and stops canaries of good and broken versions
   --nodes         hubs find each other through seeds, and their disks are replaced during the other faults
@@ -67,6 +71,8 @@ export function parseCli(args: readonly string[]): CliOptions | string {
       "state-writes": { type: "string" },
       clients: { type: "string" },
       demand: { type: "string" },
+      operator: { type: "boolean", default: false },
+      actions: { type: "string" },
       "single-active": { type: "boolean", default: false },
       canaries: { type: "boolean", default: false },
       nodes: { type: "boolean", default: false },
@@ -77,6 +83,11 @@ export function parseCli(args: readonly string[]): CliOptions | string {
   });
   const profile = PROFILES.find((name) => name === values.profile);
   if (!profile) return `--profile ${values.profile}: one of ${PROFILES.join(", ")}`;
+  if (values.operator && (values["single-active"] || values.group))
+    return "--operator needs a federation and its own sites file, so leave out --group and --single-active";
+  const actions = values.actions?.split(",").map((name) => name.trim()) ?? ALL_ACTIONS;
+  if (actions.some((name) => !ALL_ACTIONS.includes(name)))
+    return `--actions ${values.actions}: some of ${ALL_ACTIONS.join(", ")}`;
   const faults = parseFaults(values.faults);
   if ("unknown" in faults) return `--faults ${faults.unknown}: no fault of that name`;
   const numbers = {
@@ -111,9 +122,10 @@ export function parseCli(args: readonly string[]): CliOptions | string {
     stateWrites,
     clients,
     demand,
+    operator: values.operator ? actions : null,
     singleActive: values["single-active"],
     canaries,
-    nodes: values.nodes,
+    nodes: values.nodes || values.operator,
     jobs,
     trace,
     json,

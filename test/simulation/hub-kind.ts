@@ -2,6 +2,9 @@
 
 import type { GroupId } from "../../hub-core/common/types.ts";
 import { Hub, type ReplyTo } from "../../hub-core/hub/index.ts";
+import { SliceSource } from "../../hub-core/mirror/index.ts";
+import type { FeedAnswer } from "../../hub-core/sites/feed.ts";
+import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
 import type { GroupView, Insight, MachineKind, ReplicaView } from "./machine.ts";
 
 export const realHubs: MachineKind<Hub> = {
@@ -67,6 +70,29 @@ function replicaView({ group, raft, replication, state }: ReturnType<Hub["agreem
   };
 }
 
+const slices = new WeakMap<Hub, SliceSource>();
+
+function siteFeedOf(hub: Hub): FeedAnswer | null {
+  const { catalog, declared } = hub.registry;
+  if (!hub.catchUp.done(hub.now) || !declared.isComplete(hub.now)) return null;
+  const source = slices.get(hub) ?? new SliceSource(catalog);
+  slices.set(hub, source);
+  const { digest, rules } = hub.declarations.rules;
+  const services = rules.flatMap((each) => each.services.map(({ name }) => name));
+  return {
+    hub_id: hub.self.hubId,
+    protocol_version: NEWEST_VERSION,
+    catalog_version: catalog.version,
+    changed_at: hub.now,
+    sections: source.sections(services, null, NEWEST_VERSION),
+    rules_digest: digest,
+    rules,
+    splits: hub.canaries.splits,
+    proxy: { max_attempts: 1, retry_budget: 0, private_endpoints: false },
+    wait_ms: 0,
+  };
+}
+
 function lookInside(hub: Hub): Insight {
   const groups = new Map<GroupId, GroupView>();
   for (const group of hub.groups) {
@@ -90,6 +116,11 @@ function lookInside(hub: Hub): Insight {
         max: gossip.queueLimit,
       })),
     splits: () => hub.canaries.splits,
+    siteFeed: () => siteFeedOf(hub),
+    sitesFile: (namespace) => {
+      const found = hub.declarations.of(namespace);
+      return found && { version: found.head.versions[0].version, declaration: found.declaration };
+    },
     incidents: () => {
       const reply = hub.incidents.request({ kind: "incident-list", limit: 1_000 }) as ReplyTo<"incident-list">;
       return reply.ok ? reply.value.incidents : [];

@@ -4,6 +4,8 @@ import type { DurationMs, GroupId, HubId, Millis } from "../../hub-core/common/t
 import type { HubConfig, Splits } from "../../hub-core/config/hub-config.ts";
 import type { Effect, HubEvent, StoredState } from "../../hub-core/hub/contract.ts";
 import type { IncidentAnswer } from "../../hub-core/incidents/index.ts";
+import type { Exported } from "../../hub-core/sites/answers.ts";
+import type { FeedAnswer } from "../../hub-core/sites/feed.ts";
 import type { EventualValue } from "../../hub-core/state/index.ts";
 import type { MemberState, RumorStore } from "../../hub-core/wire/catalog.ts";
 import type { Configuration, Replica } from "../../hub-core/wire/log.ts";
@@ -84,6 +86,9 @@ export interface Insight {
   readonly state: StateInsight;
   /** Returns the splits that the hub gives to edges. */
   splits(): Splits;
+  /** Returns what an edge of the hub gives to site Workers, or null while that is incomplete. */
+  siteFeed(): FeedAnswer | null;
+  sitesFile(namespace: string): Exported | undefined;
   /** Returns the incidents as the API lists them. */
   incidents(): readonly IncidentAnswer[];
 }

@@ -4,6 +4,7 @@
  */
 import { type CliOptions, parseCli, USAGE } from "./cli-options.ts";
 import { EXPECTED_MARKS } from "./expected-marks.ts";
+import { OPERATOR_MARKS } from "./operator/operator.ts";
 import { ProgressLine } from "./progress-line.ts";
 import { describeMarks, describeOutcome, TABLE_HEAD, tableRow } from "./report.ts";
 import { runSeeds } from "./seed-pool.ts";
@@ -83,7 +84,8 @@ function concludeOne(interrupted: boolean): void {
 function concludeMany(interrupted: boolean): void {
   const outcomes = results.map(({ outcome }) => outcome);
   const failed = outcomes.filter(({ failure }) => failure);
-  say(describeMarks(outcomes, interrupted ? [] : EXPECTED_MARKS));
+  const expected = options.operator ? OPERATOR_MARKS : EXPECTED_MARKS;
+  say(describeMarks(outcomes, interrupted ? [] : expected));
   const rest = interrupted ? `, interrupted before ${options.seeds - results.length} more` : "";
   say(`${results.length - failed.length} of ${results.length} seeds clean${rest}`);
   for (const { seed, failure } of failed) say(`  seed ${seed}: ${failure?.invariant}: ${failure?.detail}`);

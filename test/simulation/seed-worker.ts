@@ -26,6 +26,7 @@ export function runSeed(options: CliOptions, seed: number, progress?: (progress:
       faults: options.faults,
       exactly: options.exactly,
       every: options.every,
+      operator: options.operator,
       singleActive: options.singleActive,
       ...(options.clusters === null ? {} : { clusters: options.clusters }),
       ...(options.stateWrites === null ? {} : { stateWritesPerMinute: options.stateWrites }),

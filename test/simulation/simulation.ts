@@ -14,6 +14,7 @@ import { allInvariants } from "./invariants/index.ts";
 import type { Machine, MachineKind } from "./machine.ts";
 import { CLEAN } from "./network/paths.ts";
 import { asNodes, introduceSeeds, replaceDisks } from "./nodes.ts";
+import { Operator } from "./operator/operator.ts";
 import { SingleActive } from "./single-active/single-active.ts";
 import type { Topology } from "./topology.ts";
 import { Trace } from "./trace.ts";
@@ -29,6 +30,7 @@ import { World } from "./world.ts";
 const POLL_MS: DurationMs = 250;
 const STATE_WRITES_PER_MINUTE = 60;
 const STRONG_CLIENTS = 3;
+const RECOVERED_MS: DurationMs = 3_000;
 const DAY_WORK_MS: DurationMs = 15_000;
 
 export interface SimulationOptions {
@@ -49,6 +51,8 @@ export interface SimulationOptions {
   readonly demand?: number;
   /** Adds a service with `failover: single_active`, and edges that send it requests. */
   readonly singleActive?: boolean;
+  /** The actions with which an operator changes sites that have visitors. */
+  readonly operator?: readonly string[] | null;
   /** An operator starts and stops canaries. */
   readonly canaries?: boolean;
   /** Hubs are nodes that find each other through seeds, and their disks are replaced. */
@@ -89,9 +93,11 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
   if (options.nodes) introduceSeeds(world);
   const plan = drawPlan(options.faults, world.random("plan"), options.exactly ?? false, options.every ?? null);
   let convergedAfterMs: DurationMs | null = null;
-  const stage: Stage = { demand: null, consultation: null };
+  const stage: Stage = { demand: null, consultation: null, operator: null };
   const failure = guard(world, () => {
     convergedAfterMs = play(world, options, plan, stage);
+    if (stage.operator)
+      recover(stage.operator, world, new World({ seed: options.seed, topology: options.topology, kind, trace }));
   });
   return {
     seed: options.seed,
@@ -111,6 +117,7 @@ export function simulate(options: SimulationOptions, kind: MachineKind<Machine>)
 
 /** The results that are reported even if the run fails. */
 interface Stage {
+  operator: Operator | null;
   demand: Demand | null;
   consultation: Consultation | null;
 }
@@ -131,7 +138,8 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const population = populate(world, options.clusters ?? Math.max(4, world.hubs.length));
   const demand = options.demand === undefined ? null : new Demand(world, options.demand);
   stage.demand = demand;
-  const consultation = consult(world, groups, options.clients ?? STRONG_CLIENTS);
+  const clients = options.clients ?? STRONG_CLIENTS;
+  const consultation = consult(world, groups, clients, clients > 0 || !options.operator);
   stage.consultation = consultation;
   const told = teller(world, options);
   awaitAgreement(world, "formation", bound, () => told("formation", 0));
@@ -139,13 +147,20 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   const singleActive = options.singleActive ? new SingleActive(world) : null;
   awaitQuiet(world, "sites-are-applied", bound, () => singleActive?.declare() ?? null);
   singleActive?.begin();
+  const operator = options.operator ? new Operator(world, options.operator) : null;
+  stage.operator = operator;
+  const awaitOperator = (): DurationMs =>
+    awaitQuiet(world, "visitors-are-served", bound, () => operator?.complaint() ?? null);
+  awaitOperator();
   const writers = writeState(world, options.stateWritesPerMinute ?? STATE_WRITES_PER_MINUTE);
-  const registrations = world.livesForMonths ? new Registrations(world) : null;
+  const hasOtherClusters = options.clusters !== 0 || !operator;
+  const registrations = world.livesForMonths && hasOtherClusters ? new Registrations(world) : null;
   const rollouts = options.canaries ? new Rollouts(world) : null;
   const theatre = new Theatre(world, world.random("faults"), (hub) => groups.mayLose(hub));
   unleash(theatre, plan, options.minutes * 60_000);
   const trouble = options.minutes * 60_000;
   if (options.nodes) replaceDisks(theatre, trouble);
+  operator?.begin(theatre);
   demand?.begin();
   demand?.loseRegions(theatre, trouble);
   for (let done = 0; done < trouble; done += POLL_MS) {
@@ -160,6 +175,7 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   registrations?.rest();
   singleActive?.rest();
   rollouts?.rest();
+  operator?.rest();
   theatre.healAll();
   world.network.paths.frames = CLEAN;
   invariant(theatre.active === 0, "all faults end at the healing");
@@ -168,6 +184,9 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
   awaitQuiet(world, "clients-are-served", bound, () => demand?.complaint() ?? null);
   awaitQuiet(world, "a-cluster-is-active", bound, () => singleActive?.complaint() ?? null);
   awaitQuiet(world, "sites-are-applied", bound, () => singleActive?.remove() ?? null);
+  awaitOperator();
+  operator?.leave();
+  awaitOperator();
   awaitQuiet(world, "groups-come-to-rest", bound, () => restless(world, groups));
   awaitQuiet(world, "groups-serve", bound, () => consultation.complaint());
   awaitQuiet(world, "groups-come-to-rest", bound, () => restless(world, groups));
@@ -184,6 +203,18 @@ function play(world: World, options: SimulationOptions, plan: ReturnType<typeof 
     awaitQuiet(world, "nothing-is-left-over", bound, () => leftovers(world));
   }
   return converged;
+}
+
+/** Restores the operator's last backup into an empty federation, in which every decision must still stand. */
+function recover(operator: Operator, lost: World, empty: World): void {
+  empty.run(lost.elapsed);
+  for (const hub of empty.hubs) empty.start(hub);
+  const bound = settlingTime(empty);
+  awaitAgreement(empty, "formation", bound, () => undefined);
+  operator.moveTo(empty);
+  awaitQuiet(empty, "backup-is-complete", bound, () => operator.complaint());
+  empty.run(RECOVERED_MS);
+  lost.marks.reach("operator:recovery");
 }
 
 /** Gives the hubs the days in which they confirm tombstones and compact their logs. */

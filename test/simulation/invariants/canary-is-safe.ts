@@ -5,6 +5,7 @@
 import { readStored } from "../../../hub-core/registry/own-log.ts";
 import { isCanaryKey } from "../../../hub-core/wire/catalog.ts";
 import { Violation } from "../failure.ts";
+import { applicationOf } from "../operator/sites-file.ts";
 import type { Invariant } from "./invariant.ts";
 
 export function canaryIsSafe(): Invariant {
@@ -23,6 +24,8 @@ export function canaryIsSafe(): Invariant {
         if (state === "stopped") stopped.add(copy);
         else if (state !== "cleared" && stopped.has(copy))
           throw new Violation(name, `${copy} is ${state} after its stop`);
+        // The versions of the operator's service are good or broken one by one.
+        if (applicationOf(service) === "web") continue;
         if (step > 0 && service !== "good") throw new Violation(name, `${copy} has reached step ${step}`);
         if (cause === "errors" && service !== "broken") throw new Violation(name, `${copy} was stopped without errors`);
       }

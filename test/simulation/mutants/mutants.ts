@@ -5,6 +5,7 @@ import { FAILOVER_MUTANTS } from "./failover-mutants.ts";
 import { LOAD_MUTANTS } from "./load-mutants.ts";
 import { MONTH_MUTANTS } from "./month-mutants.ts";
 import type { Mutant } from "./mutant.ts";
+import { OPERATOR_MUTANTS } from "./operator-mutants.ts";
 import { STATE_MUTANTS } from "./state-mutants.ts";
 
 const SMALL = ["--hubs", "6", "--minutes", "1"];
@@ -227,6 +228,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...FAILOVER_MUTANTS,
   ...LOAD_MUTANTS,
   ...ACTIVE_MUTANTS,
+  ...OPERATOR_MUTANTS,
   {
     name: "ends only the incidents that it has opened itself",
     file: "hub-core/incidents/recorder.ts",

@@ -31,7 +31,12 @@ export interface Consultation {
   waits(): Waits[];
 }
 
-export function consult(world: World, groups: Groups, registerClients: number): Consultation {
+export function consult(
+  world: World,
+  groups: Groups,
+  registerClients: number,
+  hasLocksAndBallots = true,
+): Consultation {
   const histories = new Histories(groups, world);
   const times = new AnswerTimes();
   const state = { resting: false };
@@ -42,8 +47,10 @@ export function consult(world: World, groups: Groups, registerClients: number): 
     const client = (name: string): Client =>
       new Client({ world, random, group, histories, times, name, resting: () => state.resting, idle: pause });
     for (let number = 1; number <= registerClients; number++) new Registers(client(`client ${number}`)).start();
-    for (let number = 1; number <= LOCK_CLIENTS; number++) new Locks(client(`contender ${number}`)).start();
-    new Ballots(client("proposer")).start();
+    if (hasLocksAndBallots) {
+      for (let number = 1; number <= LOCK_CLIENTS; number++) new Locks(client(`contender ${number}`)).start();
+      new Ballots(client("proposer")).start();
+    }
     last.push(new LastWords(group, new Registers(client("last words"))));
   }
   return {
