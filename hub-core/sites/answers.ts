@@ -52,7 +52,7 @@ export interface Applied {
   readonly moves: Consequences["moves"] | null;
   readonly unserved: readonly Unserved[];
   readonly revived: readonly Revived[];
-  /** The hosts that are served now, and would belong to no site. */
+  /** The hosts that have a site now, and would have none. */
   readonly dropped_hosts: readonly string[];
   readonly failing: readonly Failing[];
   /** The clusters that hubs had not yet registered, updated or removed when the call returned. */

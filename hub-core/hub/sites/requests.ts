@@ -80,13 +80,11 @@ export function askGlobalGroup(
     // The step that confirms the read may also have applied a new declaration.
     hub.declarations.read(hub.now);
     if (request.kind === "sites-plan") return planOf(hub, keyValues, request, caller, hub.now);
-    const declarations = hub.declarations
-      .all()
-      .map(({ head, declaration }) => ({
-        version: head.versions[0].version,
-        declaration,
-        ...(head.marks && { marks: head.marks }),
-      }));
+    const declarations = hub.declarations.all().map(({ head, declaration }) => ({
+      version: head.versions[0].version,
+      declaration,
+      ...(head.marks && { marks: head.marks }),
+    }));
     return answered({ declarations });
   });
 }

@@ -181,7 +181,7 @@ test("SITE-17: a rename ends neither a running canary nor a drain", () => {
   expect(objections(file(service("web", [{ ...a, id: "c" }, b])))).toEqual(["c drained"]);
 });
 
-test("SITE-6: a plan names a served host that loses its site, unless a wildcard takes it over", () => {
+test("SITE-6: a plan names a host that loses its site, also while that is down, unless a wildcard takes it over", () => {
   const web = service("web", [a]);
   const planFor = (host: string) =>
     answerOf(api.plan("g", { ...file(web), sites: [{ hosts: [host], service: "web", paths: [] }] }));
@@ -191,4 +191,6 @@ test("SITE-6: a plan names a served host that loses its site, unless a wildcard 
     { droppedHosts: ["shop.example"], typos: [] },
     { droppedHosts: [], typos: [] },
   ]);
+  answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "a" }));
+  expect(planFor("shpo.example")).toMatchObject({ droppedHosts: ["shop.example"], typos: [{ service: "web" }] });
 });

@@ -99,7 +99,8 @@ export function judge(edit: Edit): Judgement {
     const others = fallback.filter((each) => each.service === service && !isRevived(each.cluster_id));
     return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
   });
-  const dropped = working.filter(({ to }) => to === undefined);
+  // A site that is down for a moment, as during a failover, still has its visitors.
+  const dropped = flows.filter(({ to }) => to === undefined);
   const lifted = [...after.values()].flat().filter(({ id }) => isRevived(id));
   return {
     risks,

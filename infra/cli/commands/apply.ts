@@ -116,7 +116,7 @@ function report(applied: Applied, { json, force = false }: ChangeOptions): void 
     applied.dry_run && applied.changed
       ? movesLines(applied.moves, dropped.length + revived.length + unserved.length > 0)
       : [],
-    dropped.map((host) => `warning: ${host} loses its working site, so its visitors get 404`),
+    dropped.map((host) => `warning: ${host} loses its site, so its visitors get 404`),
     revived.map(({ cluster_id, reason }) => `warning: ${cluster_id} can get requests, although ${visibleLine(reason)}`),
     changes.flatMap(failoverWarnings),
     failing.map(({ cluster_id, reason }) => `warning: ${cluster_id} fails its check: ${visibleLine(reason)}`),

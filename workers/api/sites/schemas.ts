@@ -72,7 +72,7 @@ export const appliedSchema = z
       }),
     dropped_hosts: z
       .array(z.string())
-      .openapi({ description: "The hosts that were served, and belong to no site afterwards" }),
+      .openapi({ description: "The hosts that had a site, and belong to no site afterwards" }),
     failing: z.array(z.object({ cluster_id: z.string(), reason: z.string() })).openapi({
       description: "The new or changed clusters that failed one check from the edge. It tries at most ten",
     }),
