@@ -112,6 +112,9 @@ export async function firstAnswer<A extends Answer>(
         continue;
       }
       const { attempt, ended } = first;
+      // The usual case needs no decision.
+      if (ended.ending === "answered" && asked.length === 1)
+        return { target: attempt.target, attempts: 1, tried: asked, ending: "answered", answer: ended.answer };
       running = running.filter((other) => other !== attempt);
       if (ended.ending === "unsent") unsent += 1;
       const next = decide(DECISIONS.retry, {

@@ -83,8 +83,8 @@ function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choic
     const once = (): Promise<A> => transport.send(target, signal, { payload, fence, needsProof });
     // An upload that breaks while the connection opens must not make the cluster look dead.
     if (broken) return once().catch((error) => Promise.reject(broken.reason ?? error));
-    if (!decide(DECISIONS.resend, facts)) return once();
-    return once().catch((error) => (signal.aborted ? Promise.reject(error) : once()));
+    const mayResend = (): boolean => !signal.aborted && decide(DECISIONS.resend, facts);
+    return once().catch((error) => (mayResend() ? once() : Promise.reject(error)));
   };
   return fence ? leased(plain, passage, payload, fence) : plain;
 }

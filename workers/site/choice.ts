@@ -49,7 +49,7 @@ export function choiceFor(
     stats: service,
     hasAffinity,
     isLastResort: first.length === 0,
-    keepsFirst: decide(DECISIONS.keepEjected, { holdsSession: kept !== null, isDown }),
+    keepsFirst: kept !== null && decide(DECISIONS.keepEjected, { holdsSession: true, isDown }),
     async others(than) {
       const others = orLastResorts(best(than));
       if (others.length > 0 || hasAnswer) return others;
