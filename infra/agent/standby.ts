@@ -1,14 +1,13 @@
 /** An agent that was replaced waits here until its successor has left or died. */
+
+import type { Cluster } from "../../client/answers.ts";
 import { Edges } from "../../client/edges.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../../hub-core/common/agent-silence.ts";
 import type { ClusterId, DurationMs } from "../../hub-core/common/types.ts";
-import type { AnswerTo } from "../../hub-core/hub/index.ts";
 import { pause } from "../runtime/pause.ts";
 import { HubSocket } from "./hub-socket.ts";
 import type { AgentContext } from "./part.ts";
-
-type Cluster = AnswerTo<"cluster-get">;
 
 const POLL_MS: DurationMs = 2_000;
 /** If the hubs have not answered for this long, the successor has probably lost its connection too. */
