@@ -158,15 +158,16 @@ export function gatewayConfig(config: GatewayConfig): string {
       ...["requests", "upgrades"].map((name) => `(name = "${name}", http = (), service = "gateway")`),
       `(name = "${AGENTS_SOCKET}", address = ${text(config.listen)}, ${protocolOf(config.keyPair)}, service = "gateway")`,
     ],
-    bindings: [`(name = "TUNNEL", durableObjectNamespace = "TunnelObject")`],
-    fields: objectFields("TunnelObject", "tunnels"),
+    bindings: [`(name = "TUNNEL", durableObjectNamespace = "TunnelObject")`, `(name = "DISK", service = "storage")`],
+    // An object with a database could not even start on a full disk.
+    fields: objectFields("TunnelObject", "tunnels", "inMemory = void"),
   });
 }
 
-function objectFields(className: string, storageKey: string): string[] {
+function objectFields(className: string, storageKey: string, storage = `localDisk = "storage"`): string[] {
   return [
     `durableObjectNamespaces = [(className = "${className}", uniqueKey = ${text(storageKey)}, enableSql = true)]`,
-    `durableObjectStorage = (localDisk = "storage")`,
+    `durableObjectStorage = (${storage})`,
   ];
 }
 

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
 import { objectIdOf } from "../../infra/runtime/hub-databases.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 
@@ -43,7 +44,19 @@ function fill(file: string): void {
   }
 }
 
-test("a full disk allows reads and rejects writes until space is freed", async (context) => {
+async function openedTunnel(): Promise<Tunnel> {
+  const { url, tokens } = planet.state;
+  const stop = AbortSignal.timeout(30_000);
+  const context = { edges: [url], token: async () => tokens.operator, coordinates: null, namespace: null, stop };
+  const options = { clusterId: crypto.randomUUID(), namespace: null, endpoints: [url] };
+  const tunnel = new Tunnel({ ...context, log: () => undefined }, options);
+  tunnel.open();
+  await tunnel.opened(stop);
+  expect(tunnel.isOpen).toBe(true);
+  return tunnel;
+}
+
+test("a full disk allows reads and tunnels, and rejects writes until space is freed", async (context) => {
   if (!hasDisk) context.skip("only root can mount a disk of its own");
   expect(await planet.call(null, "/api/state/before", write(1))).toMatchObject({ status: 201 });
   const filler = join(planet.stateDir, "filler");
@@ -64,12 +77,17 @@ test("a full disk allows reads and rejects writes until space is freed", async (
     });
   }
   expect((await planet.mpreg("status")).stdout).toContain("the disk that holds this hub's data is full");
+  await (await openedTunnel()).close(0);
   rmSync(filler);
   await until(
     "writes are taken",
     10_000,
     async () => (await planet.call(null, "/api/state/after", write(2))).status === 201,
   );
+  const tunnel = await openedTunnel();
+  const notes = () => readdirSync(join(planet.stateDir, "gateway/storage")).join();
+  await expect.poll(notes, { timeout: 10_000 }).toMatch(/[0-9a-f]{64}\.connected/);
+  await tunnel.close(0);
 });
 
 test("a planet starts with a damaged database, and nothing that was acknowledged is missing", async () => {

@@ -14,6 +14,7 @@ import { CALL_HEADER, callOf, faultResponse } from "./calls.ts";
 import { type Attachment, Connection } from "./connection.ts";
 import type { TunnelEnv } from "./env.ts";
 import { exchange } from "./exchange.ts";
+import { type Notes, notesOf } from "./notes.ts";
 import { type Credentials, checkToken, type Verdict } from "./token-check.ts";
 
 const CREDENTIALS_HEADER = "x-mpreg-credentials";
@@ -24,7 +25,7 @@ const TRUSTED_MS: DurationMs = 5_000;
 const CHECK_WAIT_MS: DurationMs = 1_000;
 /** The key of the time of the latest grant whose token was refused. */
 const REFUSED_UP_TO = "refused-up-to";
-/** The key that is true while the object has connections. If it has none at its start, a restart has closed them. */
+/** The key that is set while the object has connections. If it has none at its start, a restart has closed them. */
 const CONNECTED = "connected";
 /** After such a restart, requests wait this long for the agent, which dials again at once. */
 const RETURN_WAIT_MS: DurationMs = 1_000;
@@ -41,6 +42,8 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
   readonly #connections = new Map<WebSocket, Connection>();
   readonly #spare = spareWindow();
   readonly #log: Log;
+  readonly #notes: Notes;
+  #refusedUpTo: Millis = 0;
   #watch: ReturnType<typeof setInterval> | null = null;
   #check: Promise<void> | null = null;
   #checkedAt: Millis = 0;
@@ -56,7 +59,13 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
     for (const socket of ctx.getWebSockets()) this.#adopt(socket);
     const [first] = this.#connections.values();
     if (first) this.#log("debug", "tunnel_woken", { cluster_id: first.attachment.grant.clusterId });
-    else if (ctx.storage.kv.delete(CONNECTED)) this.#expectReturn();
+    this.#notes = notesOf(ctx, env.DISK);
+    void ctx.blockConcurrencyWhile(async () => {
+      this.#refusedUpTo = await this.#notes.get(REFUSED_UP_TO);
+      if (first || (await this.#notes.get(CONNECTED)) === 0) return;
+      this.#notes.set(CONNECTED, 0);
+      this.#expectReturn();
+    });
   }
 
   override async fetch(request: Request): Promise<Response> {
@@ -109,7 +118,7 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
     this.ctx.acceptWebSocket(server);
     server.serializeAttachment({ ...credentials, openedAt: now, isRetired: false } satisfies Attachment);
     this.#adopt(server);
-    if (this.#connections.size === 1) this.ctx.storage.kv.put(CONNECTED, true);
+    if (this.#connections.size === 1) this.#notes.set(CONNECTED, 1);
     this.#returning?.end();
     return new Response(null, { status: 101, webSocket: client });
   }
@@ -190,19 +199,17 @@ export class TunnelObject extends DurableObject<TunnelEnv> {
     return verdicts;
   }
 
-  get #refusedUpTo(): Millis {
-    return this.ctx.storage.kv.get<Millis>(REFUSED_UP_TO) ?? 0;
-  }
-
   #remember({ grant }: Credentials): void {
-    if (grant.grantedAt > this.#refusedUpTo) this.ctx.storage.kv.put(REFUSED_UP_TO, grant.grantedAt);
+    if (grant.grantedAt <= this.#refusedUpTo) return;
+    this.#refusedUpTo = grant.grantedAt;
+    this.#notes.set(REFUSED_UP_TO, grant.grantedAt);
   }
 
   #close(socket: WebSocket, code: number, reason: string): void {
     const connection = this.#connections.get(socket);
     if (!connection) return;
     this.#connections.delete(socket);
-    if (this.#connections.size === 0) this.ctx.storage.kv.delete(CONNECTED);
+    if (this.#connections.size === 0) this.#notes.set(CONNECTED, 0);
     connection.close(code, reason);
     if (reason !== "")
       this.#log("warn", "tunnel_closed", { cluster_id: connection.attachment.grant.clusterId, reason });

@@ -1,0 +1,22 @@
+import { expect, test } from "vitest";
+import { notesOf } from "./notes.ts";
+
+test("notes in files outlive their object, and a full disk loses only the new value", async () => {
+  const files = new Map<string, string>();
+  let isFull = false;
+  const fetch = async (url: string, { method, body }: RequestInit = {}) => {
+    if (method === "PUT" && isFull) throw new Error("No space left on device");
+    if (method === "PUT") files.set(url, String(body));
+    if (method === "DELETE") files.delete(url);
+    return new Response(files.get(url) ?? "Not Found");
+  };
+  const open = (id: string) => notesOf({ id } as never, { fetch } as never);
+  const notes = open("a");
+  notes.set("key", 7);
+  expect([await notes.get("key"), await open("a").get("key"), await open("b").get("key")]).toEqual([7, 7, 0]);
+  isFull = true;
+  notes.set("key", 8);
+  expect(await notes.get("key")).toBe(7);
+  notes.set("key", 0);
+  expect(await notes.get("key")).toBe(0);
+});
