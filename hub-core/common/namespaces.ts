@@ -20,8 +20,8 @@ export function coversKeysUnder(limit: Namespaces, prefix: string): boolean {
   return limit.some((name) => name.endsWith("*") && prefix.startsWith(name.slice(0, -1)));
 }
 
-/** True if an agent's token names the cluster. A pattern may have one `*`, as in `k8s:paris:*` or `*@node-1`. */
-export function coversCluster(patterns: readonly string[], id: string): boolean {
+/** True if an agent's token names the cluster or service. A pattern may have one `*`, as in `k8s:paris:*` or `*@node-1`. */
+export function coversName(patterns: readonly string[], id: string): boolean {
   return patterns.some((pattern) => {
     const [head = "", tail] = pattern.split("*");
     return tail === undefined ? id === head : id.startsWith(head) && id.slice(head.length).endsWith(tail);
@@ -31,16 +31,16 @@ export function coversCluster(patterns: readonly string[], id: string): boolean 
 /** A hub stores the caller with an agent's socket, where the platform allows 2 KiB. */
 const MAX_PATTERN_CHARS = 512;
 
-/** Returns what is wrong with the clusters of an agent's token, or null. */
-export function clustersFault(patterns: readonly string[]): string | null {
+/** Returns what is wrong with the clusters and services of an agent's token, or null. */
+export function namesFault(patterns: readonly string[]): string | null {
   if (patterns.join().length > MAX_PATTERN_CHARS) return `at most ${MAX_PATTERN_CHARS} characters in total`;
   const isValid = patterns.length > 0 && patterns.every((each) => /^(?=.)[\w.:@-]*(\*[\w.:@-]*)?$/.test(each));
-  return isValid ? null : "cluster ids of letters, digits and . _ : @ -, each with at most one *";
+  return isValid ? null : "names of letters, digits and . _ : @ -, each with at most one *";
 }
 
-/** Returns null if the cluster is one of an agent's own. */
-export function foreignCluster(own: readonly string[], id: string): Refusal | null {
-  if (coversCluster(own, id)) return null;
-  const detail = `the token has the role agent for ${own.join(", ") || "no cluster"}, and not for the cluster ${id}`;
-  return refused(403, "forbidden", detail, { clusters: own });
+/** Returns null if the cluster or service is one of an agent's own. */
+export function foreignName(own: readonly string[], id: string, kind = "cluster"): Refusal | null {
+  if (coversName(own, id)) return null;
+  const detail = `the token has the role agent for ${own.join(", ") || `no ${kind}`}, and not for the ${kind} ${id}`;
+  return refused(403, "forbidden", detail, { [`${kind}s`]: own });
 }

@@ -113,7 +113,13 @@ test("REG-100: a tombstone that an older build stored with an expiry still suppr
   register("r2-l1", "a", {}, HERE);
   for (const hub of world.nodes.keys()) world.kill(hub);
   const node = world.node("r1-l1");
-  const body = { kind: "tombstone", clusterId: "a", incarnation: 2 ** 20 - 1, deletedAt: world.now + 1 } as const;
+  const body = {
+    kind: "tombstone",
+    clusterId: "a",
+    incarnation: 2 ** 20 - 1,
+    deletedAt: world.now + 1,
+    offer: "",
+  } as const;
   const about = { origin: "r1-l1", seq: node.seqCeiling - 1, key: "cluster/a", priority: "urgent" } as const;
   const bytes = Uint8Array.of(3, ...encode(rumorCodec, { ...about, expiresAt: world.now + DAY, body }, 3));
   node.stored.set(about.key, { bytes });

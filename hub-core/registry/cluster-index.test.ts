@@ -8,7 +8,7 @@ const record = (origin: string, incarnation: number): Claim => {
   return { origin, body: clusterRecord({ clusterId: "x", incarnation }) };
 };
 const tombstone = (origin: string, incarnation: number): Claim => {
-  return { origin, body: { kind: "tombstone", clusterId: "x", incarnation, deletedAt: 0 } };
+  return { origin, body: { kind: "tombstone", clusterId: "x", incarnation, deletedAt: 0, offer: "" } };
 };
 const withdrawal = (origin: string, incarnation: number): Claim => {
   return { origin, body: { kind: "withdrawn", incarnation } };

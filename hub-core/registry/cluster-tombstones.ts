@@ -9,7 +9,7 @@ import { hash32 } from "../common/random.ts";
 import { adviceOn, type Confirmer, type Settled, type TombstoneHolder } from "../common/tombstones.ts";
 import type { ClusterId, HubId, Millis } from "../common/types.ts";
 import type { RegistryConfig } from "../config/hub-config.ts";
-import { type ClusterTombstone, type Rumor, recordKeys } from "../wire/catalog.ts";
+import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import { isEndOfLifetime } from "./lifetime.ts";
 import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "./limits.ts";
@@ -23,6 +23,7 @@ export interface ClusterTombstonesOptions {
   readonly log: OwnLog;
   readonly succession: Succession;
   readonly confirmer: Confirmer;
+  offerOf(record: ClusterRecord): string;
 }
 
 /** Every hub answers a request for confirmation. A hub therefore waits for this many tombstones, or for their TTL. */
@@ -70,7 +71,9 @@ export class ClusterTombstones implements TombstoneHolder {
   publish(clusterId: ClusterId, incarnation: number, ctx: Context): void {
     const directedAt = this.#o.catalog.claims.latestDirection(clusterId);
     const deletedAt = isEndOfLifetime(incarnation) ? Math.max(ctx.now, directedAt) : directedAt;
-    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt }, null, ctx);
+    const record = this.#o.catalog.cluster(clusterId)?.record;
+    const offer = record && !record.declaredIn ? this.#o.offerOf(record) : "";
+    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);
   }
 
   /** Older builds let a tombstone expire unconfirmed. They published it as urgent, which a confirmed one never is. */

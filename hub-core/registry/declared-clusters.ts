@@ -6,9 +6,17 @@ import { canonical } from "../common/canonical-json.ts";
 import type { ClusterView, HubView } from "../common/catalog-view.ts";
 import type { Context } from "../common/outbox.ts";
 import { type Refusal, refused } from "../common/problem.ts";
-import type { ClusterId, DurationMs, HubId, HubIdentity, Json, Millis } from "../common/types.ts";
+import {
+  type ClusterId,
+  DEFAULT_NAMESPACE,
+  type DurationMs,
+  type HubId,
+  type HubIdentity,
+  type Json,
+  type Millis,
+} from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
-import { asCarried, type ClusterRecord } from "../wire/catalog.ts";
+import { asCarried, type ClusterRecord, OFFER_CHARS } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import { placeOf } from "./cluster-place.ts";
 import type { ClusterTombstones } from "./cluster-tombstones.ts";
@@ -68,6 +76,23 @@ export class DeclaredClusters {
   /** The stamp of the newest declaration that this hub knows, or 0. */
   get stamp(): number {
     return this.#stamp;
+  }
+
+  /**
+   * Describes which addresses get the headers of which services, under the present version of the declaration. Empty if
+   * there is none, or if the text is too long. A short hash would let a caller find another address with the same one.
+   */
+  offerOf({ namespace = DEFAULT_NAMESPACE, services, endpoints }: ClusterRegistration | ClusterRecord): string {
+    const stamp = this.#stamps.get(namespace);
+    const lists = [services.map(({ name }) => name).sort(), endpoints.map(({ url }) => url).sort()];
+    const offer = JSON.stringify([namespace, stamp, ...lists]);
+    return stamp && offer.length <= OFFER_CHARS ? offer : "";
+  }
+
+  /** True if the cluster has left, and offered the same at that time. */
+  isReturning(cluster: ClusterRegistration): boolean {
+    const last = this.#o.catalog.claims.winner(cluster.clusterId)?.body;
+    return last?.kind === "tombstone" && last.offer !== "" && last.offer === this.offerOf(cluster);
   }
 
   set(sets: readonly DeclaredSet[], now: Millis): void {

@@ -182,6 +182,7 @@ export class Registry {
       log,
       succession,
       confirmer: this.confirmations,
+      offerOf: (record) => this.declared.offerOf(record),
     });
     this.#tombstones = tombstones;
     this.#opinions = new OpinionExchange({ self, catalog, metrics, nextHop: (to) => this.#assignments.nextHop(to) });

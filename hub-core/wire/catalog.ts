@@ -243,7 +243,15 @@ const clusterRecord = variant(2, {
   expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
 });
 
-const tombstone = variant(3, { clusterId: id, incarnation: uint, deletedAt: uint });
+export const OFFER_CHARS = 512;
+
+const tombstone = variant(3, {
+  clusterId: id,
+  incarnation: uint,
+  deletedAt: uint,
+  /** The cluster's services and addresses (see `DeclaredClusters.offerOf`), or empty. */
+  offer: since(AGENT_TOKENS_SINCE, text(3 * OFFER_CHARS), ""),
+});
 
 /**
  * A hub's membership state, published for hubs outside its group. The writer is the group's coordinator, or the hub

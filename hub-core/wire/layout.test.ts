@@ -32,7 +32,7 @@ const RECORDS: readonly RecordBody[] = [
     declaredIn: 9,
     expiringToken: { fingerprint: 3, expiresAt: 8 },
   }),
-  { kind: "tombstone", clusterId: "c", incarnation: 2, deletedAt: 3 },
+  { kind: "tombstone", clusterId: "c", incarnation: 2, deletedAt: 3, offer: "o" },
   { kind: "hub-state", hubId: "h", incarnation: 2, state: "failed", since: 4 },
   { kind: "links", links: [{ peer: "h", rttMs: 12.5, loss: 0.25, utilisation: 0.5 }], updatedAt: 5 },
   { kind: "latency", from: "IAD", coordinates, to: "c", rttMs: 3.5, observedAt: 6 },

@@ -29,7 +29,7 @@ export function tokenWarnings({ token, namespace, log, stop }: AgentContext, use
       warnedAt = null;
     } else if (warnedAt === null || Math.abs(now - warnedAt) >= REPEAT_AFTER_MS) {
       warnedAt = now;
-      log("token_ends", warningOf(end, use, namespace));
+      log("token_ends", warningOf(current, end, use, namespace));
     }
   };
   const run = async (): Promise<void> => {
@@ -39,11 +39,13 @@ export function tokenWarnings({ token, namespace, log, stop }: AgentContext, use
   return { isReady: true, run };
 }
 
-function warningOf(end: Millis, { isFixed, cluster }: TokenUse, namespace: string | null): string {
+function warningOf(token: string, end: Millis, { isFixed, cluster }: TokenUse, namespace: string | null): string {
   const effect = cluster
     ? "the cluster will lose its traffic soon after"
     : "the agent can then no longer read the catalog";
-  const role = cluster ? `agent --cluster ${cluster}` : "viewer";
+  // The new token must not allow more than the old one.
+  const { services } = claimsOf(token);
+  const role = cluster ? `agent --cluster ${cluster}${services ? ` --service '${services}'` : ""}` : "viewer";
   const command = `npx --no-install mpreg token --role ${role}${namespace ? ` --namespace ${namespace}` : ""} --expires 90d`;
   const advice = isFixed ? "Use a token_file that is renewed, or a long-lived token" : "Write a new one into its file";
   return `the token expires at ${new Date(end).toISOString()}, and ${effect}. ${advice} (${command})`;

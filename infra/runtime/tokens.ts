@@ -21,6 +21,7 @@ export interface TokenRequest {
   readonly verbs?: readonly string[];
   /** Required for the role `agent`. */
   readonly clusters?: readonly string[];
+  readonly services?: readonly string[];
 }
 
 /** A shared HS256 secret, or a private key whose public key the edges have. */
@@ -30,7 +31,7 @@ export type TokenSettings = Pick<SecurityConfig, "issuer" | "audience" | "adminR
 
 /** Signs a user token. `security` provides the configured names of the operator and admin roles. */
 export function issueToken(signer: Signer, security: TokenSettings, request: TokenRequest): Promise<string> {
-  const { role, subject, expiresInMs, namespaces = [], verbs = [], clusters } = request;
+  const { role, subject, expiresInMs, namespaces = [], verbs = [], clusters, services } = request;
   const audience = request.audience ?? security.audience;
   const now = Math.floor(Date.now() / 1_000);
   const claims = {
@@ -38,7 +39,8 @@ export function issueToken(signer: Signer, security: TokenSettings, request: Tok
     ...(audience !== null && { aud: audience }),
     ...(namespaces.length > 0 && { namespaces }),
     ...(verbs.length > 0 && { verbs }),
-    ...(clusters && { clusters }),
+    clusters,
+    services,
   };
   const { key, ...header } =
     typeof signer === "string" ? { key: new TextEncoder().encode(signer), alg: "HS256" } : signer;

@@ -178,7 +178,7 @@ function envOf(world: EdgeWorld, region: string): Env {
 const copied = (reply: Reply): RpcMessage<Reply> => structuredClone(sent(reply));
 
 function tokenOf(role: string): Promise<string> {
-  return new SignJWT({ roles: [role], ...(role === "agent" && { clusters: ["x"] }) })
+  return new SignJWT({ roles: [role], ...(role === "agent" && { clusters: ["x"], services: "web" }) })
     .setProtectedHeader({ alg: "HS256" })
     .setIssuer("mpreg-federation")
     .setExpirationTime("10m")

@@ -97,6 +97,7 @@ test("an agent's token passes only the routes that an agent needs", async () => 
   expect(world.callers.findLast((caller) => caller?.role)).toMatchObject({
     role: "agent",
     clusters: ["x"],
+    services: ["web"],
     namespaces: ["default"],
   });
 });

@@ -61,7 +61,7 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
       hub.departure.refusal(request) ??
       refusalFor(hub, asked, now) ??
       (request.kind === "cluster-register"
-        ? withheldFrom(request.cluster, hub.declarations, hub.registry.catalog, caller)
+        ? withheldFrom(request.cluster, hub.declarations, hub.registry, caller)
         : null) ??
       hub.storage.refusal(request, hub) ??
       (isSynced ? null : refusalWhileStarting(hub.self.hubId, request)) ??

@@ -1,5 +1,5 @@
 /** Authorization checks that need the hub's state, such as token revocations and a cluster's current namespace. */
-import { covers, coversKey, foreignCluster, type Namespaces } from "../../common/namespaces.ts";
+import { covers, coversKey, foreignName, type Namespaces } from "../../common/namespaces.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
 import type { Asked } from "../contract.ts";
@@ -19,7 +19,7 @@ export function refusalFor(
   const revoked = caller ? hub.decisions.revocations.refusal(caller, now) : null;
   if (revoked) return revoked;
   return (
-    (caller?.role === "agent" ? beyondAgent(request, caller.clusters ?? []) : null) ??
+    (caller?.role === "agent" ? beyondAgent(request, caller) : null) ??
     votedOutside(hub, request, caller) ??
     misusedRevocation(hub, request, caller) ??
     outsideNamespaces(hub, request, caller?.namespaces ?? null)
@@ -27,18 +27,21 @@ export function refusalFor(
 }
 
 /** An agent changes its own clusters and looks up services. Every other kind of request is refused (DECIDE-13). */
-function beyondAgent(request: Request, own: readonly string[]): Reply | null {
+function beyondAgent(request: Request, { clusters: own = [], services = ["*"] }: Caller): Reply | null {
   switch (request.kind) {
     case "cluster-register":
-      return foreignCluster(own, request.cluster.clusterId);
+      return request.cluster.services.reduce(
+        (refusal, { name }) => refusal ?? foreignName(services, name, "service"),
+        foreignName(own, request.cluster.clusterId),
+      );
     case "cluster-check":
     case "cluster-heartbeat":
     case "cluster-remove":
     case "cluster-drain":
     case "cluster-undrain":
-      return foreignCluster(own, request.clusterId);
+      return foreignName(own, request.clusterId);
     case "active-report":
-      return foreignCluster(own, request.cluster_id);
+      return foreignName(own, request.cluster_id);
     case "active-list":
     case "cluster-get":
     case "cluster-list":

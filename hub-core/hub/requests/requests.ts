@@ -82,6 +82,8 @@ export interface Caller {
   readonly namespaces?: Namespaces;
   /** The clusters that a caller with the role `agent` may change. */
   readonly clusters?: readonly string[];
+  /** The services that those clusters may offer. Absent if the token names none. */
+  readonly services?: readonly string[];
   readonly requestId: string;
   /** W3C `traceparent`. */
   readonly trace: string | null;

@@ -53,9 +53,10 @@ function codeOf(reply: Reply): string {
   return reply.problem.code;
 }
 
+let world: HubWorld;
 let api: Applier;
 beforeEach(() => {
-  const world = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);
+  world = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);
   api = new Applier(world);
   world.run(5_000);
   api.apply("g", STORED, as("operator"));
@@ -120,8 +121,32 @@ test.each(["declared", "registered"])("SITE-20: a rollback brings no header to a
 
 test("SITE-20: an operator registers no new address for a service with headers and declared clusters", () => {
   expect(["api", "db", "web"].map((name) => register(name, as("operator")))).toEqual(["ok", "ok", "secret_withheld"]);
-  expect(register("web", as("agent", { clusters: ["own"] }))).toBe("ok");
+  const agent = as("agent", { clusters: ["own"] });
+  expect(["db", "web"].map((name) => register(name, agent))).toEqual(["ok", "secret_withheld"]);
+  expect(["db", "web"].map((name) => register(name, { ...agent, services: ["w*"] }))).toEqual(["forbidden", "ok"]);
   expect(register("web", as("operator"))).toBe("ok");
   expect(register("web", as("operator"), "https://moved.test")).toBe("secret_withheld");
   expect(register("web", as("admin"), "https://moved.test")).toBe("ok");
+});
+
+const leave = (): string => codeOf(api.ask("g", { kind: "cluster-remove", clusterId: "own" }, as("operator")));
+
+test.each([NEW, "https://New.test:443", "tunnel://endpoint-1"])(
+  "SITE-20: a cluster that has left may return at %s",
+  (url) => {
+    expect([register("web", as("admin"), url), leave()]).toEqual(["ok", "ok"]);
+    world.restart("g");
+    world.run(60_000);
+    expect(register("web", as("operator"), "https://moved.test")).toBe("secret_withheld");
+    expect(register("web", as("operator"), url)).toBe("ok");
+  },
+);
+
+test("SITE-20: a cluster that has left gets no header that it did not have", () => {
+  const visit = (name: string): string[] => [register(name, as("operator")), leave()];
+  expect([...visit("api"), register("web", as("operator"))]).toEqual(["ok", "ok", "secret_withheld"]);
+  api.apply("g", edited(STORED, "services.0.request_headers", {}));
+  expect(visit("web")).toEqual(["ok", "ok"]);
+  api.apply("g", STORED);
+  expect(register("web", as("operator"))).toBe("secret_withheld");
 });

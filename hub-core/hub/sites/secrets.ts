@@ -2,7 +2,7 @@
 import type { CatalogView } from "../../common/catalog-view.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../common/types.ts";
-import type { ClusterRegistration } from "../../registry/index.ts";
+import type { ClusterRegistration, Registry } from "../../registry/index.ts";
 import { type Declaration, type DeclaredCluster, type DeclaredService, KEPT_SECRET } from "../../sites/declaration.ts";
 import { eachOf, type Key, type Keys, mappingIn, type Values } from "../../sites/key.ts";
 import { TOP_LEVEL } from "../../sites/keys.ts";
@@ -74,12 +74,12 @@ export function withEarlierSecrets(
 
 /**
  * A registered cluster gets the headers of its services. A service without declared clusters exists for such clusters,
- * and the issuer of an agent's token has chosen its cluster.
+ * and the issuer of a token that names services has chosen them.
  */
 export function withheldFrom(
   cluster: ClusterRegistration,
   declarations: Declarations,
-  catalog: CatalogView,
+  { catalog, declared }: Pick<Registry, "catalog" | "declared">,
   caller?: Caller,
 ): Refusal | null {
   const { clusterId, namespace = DEFAULT_NAMESPACE } = cluster;
@@ -87,14 +87,17 @@ export function withheldFrom(
   const services = declarations.of(namespace)?.declaration.services ?? [];
   // The registry refuses the id of a declared cluster, with a better message.
   const isDeclared = services.some(({ clusters }) => clusters.some(({ id }) => id === clusterId));
-  if (isDeclared || mayReadSecrets(caller) || caller?.role === "agent") return null;
+  if (isDeclared || mayReadSecrets(caller) || caller?.services) return null;
+  // An agent removes its cluster when it stops, and must be able to return.
+  if (declared.isReturning(cluster)) return null;
   const moved = services.flatMap(({ name, clusters, request_headers }) => {
     const offers = (one: Pick<DeclaredService, "name">): boolean => one.name === name;
     if (clusters.length === 0 || Object.keys(request_headers).length === 0 || !cluster.services.some(offers)) return [];
     const reached = record?.namespace === namespace && record.services.some(offers) ? [...clusters, record] : clusters;
     return hasNew(urlsOf([cluster]), urlsOf(reached)) ? [`services[${name}].request_headers`] : [];
   });
-  return withheld(moved, `Use the token that mpreg token issue --role agent --cluster ${clusterId} prints`);
+  const flags = `--cluster ${clusterId} --service ${cluster.services.map(({ name }) => name)} --namespace ${namespace}`;
+  return withheld(moved, `Use the token that mpreg token issue --role agent ${flags} prints`);
 }
 
 /** Such a caller can take a backup. A request without a caller comes from a holder of the peer key. */

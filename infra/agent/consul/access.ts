@@ -1,6 +1,6 @@
 /** Decides whose token a request to the agent uses. */
 import { steadyNow } from "../../../client/steady-clock.ts";
-import { covers, coversCluster, type Namespaces } from "../../../hub-core/common/namespaces.ts";
+import { covers, coversName, type Namespaces } from "../../../hub-core/common/namespaces.ts";
 import { isLoopback } from "../../../hub-core/config/index.ts";
 import { ConsulError, idSuffixOf } from "../../../lib/consul/index.ts";
 import type { Upstream } from "./upstream.ts";
@@ -13,6 +13,7 @@ interface Grant {
   readonly role: string;
   readonly namespaces: Namespaces;
   readonly clusters?: readonly string[] | null;
+  readonly services?: readonly string[] | null;
   readonly verifiedAt: number;
 }
 
@@ -45,10 +46,10 @@ export class Tokens {
 
   async require(authorization: string, isWrite: boolean): Promise<void> {
     const { namespace, node } = await this.#upstream.identity();
-    const { role, namespaces, clusters } = await this.#grantOf(authorization);
+    const { role, namespaces, clusters, services } = await this.#grantOf(authorization);
     // This agent publishes with its own token, so an agent's token must cover every service of this node.
-    const mayWrite =
-      role === "agent" ? coversCluster(clusters ?? [], `*${idSuffixOf(node, namespace)}`) : role !== "viewer";
+    const coversNode = coversName(clusters ?? [], `*${idSuffixOf(node, namespace)}`);
+    const mayWrite = role === "agent" ? coversNode && (services?.includes("*") ?? true) : role !== "viewer";
     if (covers(namespaces, namespace) && (mayWrite || !isWrite)) return;
     throw new ConsulError(
       403,

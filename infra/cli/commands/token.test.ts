@@ -55,6 +55,9 @@ test("an agent's token names its clusters, and lasts as long as the file allows"
     namespaces: ["default"],
   });
   expect(exp - iat).toBe(90 * 86_400);
+  const limited = await token(["--config", "node", "--role", "agent", "--cluster", "a", "--service", "web, db"]);
+  expect([claims.services, decodeJwt(limited.stdout.trim()).services]).toEqual([undefined, ["web", "db"]]);
+  expect((await token(["--service", "web"])).stderr).toContain("--service needs --role agent");
   expect((await token(["--role", "agent"])).stderr).toContain("needs --cluster");
   expect((await token(["--cluster", "web-1"])).stderr).toContain("needs --role agent");
 });

@@ -1,7 +1,7 @@
 /** `mpreg token`: issues an API token. The key comes from the local planet or node, a file, or the environment. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
-import { clustersFault } from "../../../hub-core/common/namespaces.ts";
+import { namesFault } from "../../../hub-core/common/namespaces.ts";
 import { signingKey } from "../../../hub-core/common/shared-key.ts";
 import { typedValue } from "../../../hub-core/common/typed-value.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
@@ -33,6 +33,7 @@ interface TokenOptions {
   readonly subject: string;
   readonly namespace: readonly string[];
   readonly cluster?: readonly string[];
+  readonly service?: readonly string[];
   readonly verb: readonly string[];
   readonly audience?: string;
   readonly expires?: string;
@@ -81,6 +82,7 @@ export function tokenCommand(command: Command): Command {
       "with --role agent, a cluster of that agent; may have one * and be repeated",
       separateNames,
     )
+    .option("--service <name>", "with --role agent, a service that it may offer; written like --cluster", separateNames)
     .option("--subject <name>", "whose token it is, for the audit log", process.env.USER ?? "mpreg")
     .option("--namespace <name>", "limit the token to this namespace; may end in * and be repeated", several, [])
     .option("--verb <verb>", "limit the role to read, write or admin; may be repeated", several, [])
@@ -122,6 +124,7 @@ async function issue(options: TokenOptions, command: Command): Promise<void> {
     );
   const limits = {
     ...(clusters && { clusters }),
+    ...(options.service && { services: options.service }),
     namespaces: clusters && options.namespace.length === 0 ? [DEFAULT_NAMESPACE] : namespaces(options.namespace),
     verbs: verbs(
       options.verb.map((verb) => verb.toLowerCase()),
@@ -136,14 +139,15 @@ async function issue(options: TokenOptions, command: Command): Promise<void> {
   print(options.json, { token, role, subject, ...limits, expires_at: expiresAt }, () => token);
 }
 
-function clustersOf({ role, cluster }: TokenOptions): readonly string[] | null {
+function clustersOf({ role, cluster, service }: TokenOptions): readonly string[] | null {
   if (role !== "agent") {
-    if (cluster) throw usageError(`--cluster needs --role agent, because the role ${role} is not limited to clusters`);
-    return null;
+    if (!cluster && !service) return null;
+    throw usageError(`--${cluster ? "cluster" : "service"} needs --role agent. The role ${role} has no such limit`);
   }
   if (!cluster) throw usageError("--role agent needs --cluster ID, with the cluster.id of the agent's file");
-  const expected = clustersFault(cluster);
-  if (expected) throw usageError(`--cluster ${cluster.join()}: expected ${expected}`);
+  const names = cluster.concat(service ?? []);
+  const expected = namesFault(cluster) ?? (service && namesFault(service)) ?? namesFault(names);
+  if (expected) throw usageError(`--cluster${service ? " and --service" : ""} ${names.join()}: expected ${expected}`);
   return cluster;
 }
 

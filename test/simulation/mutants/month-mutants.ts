@@ -41,8 +41,9 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "lets a tombstone expire before every hub has confirmed it",
     file: `${REGISTRY}/cluster-tombstones.ts`,
-    find: 'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt }, null, ctx);',
-    replace: 'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt }, ctx.now + 86_400_000, ctx);',
+    find: 'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);',
+    replace:
+      'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, ctx.now + 86_400_000, ctx);',
     scenario: lasting("long-partition"),
     withinSeeds: 8,
   },

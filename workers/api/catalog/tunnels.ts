@@ -1,7 +1,7 @@
 /** Tells an agent where to open a tunnel. Tunnel objects make the same call, to learn whether its token is still good. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { edgeUrl } from "../../../durable-objects/links/peer-address.ts";
-import { covers, foreignCluster } from "../../../hub-core/common/namespaces.ts";
+import { covers, foreignName } from "../../../hub-core/common/namespaces.ts";
 import type { Problem } from "../../../hub-core/common/problem.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/common/types.ts";
 import { MISSED_PINGS, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
@@ -56,7 +56,7 @@ export const tunnelRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvali
     const detail = `the tunnel is in the namespace ${namespace}; the token is limited to ${caller.namespaces?.join(", ") || "none"}`;
     return sendProblem(c, { status: 403, code: "forbidden", detail });
   }
-  const foreign = caller.clusters && foreignCluster(caller.clusters, clusterId);
+  const foreign = caller.clusters && foreignName(caller.clusters, clusterId);
   if (foreign) return sendProblem(c, foreign.problem);
   // Only a hub knows whether the token is revoked.
   const { reply } = await hubs.ask({ kind: "site-hosts" });

@@ -15,6 +15,7 @@ const sessionSchema = z
       .nullable()
       .openapi({ description: "The namespaces that the token is limited to. Null means all" }),
     clusters: z.array(z.string()).nullable().openapi({ description: "The clusters of an agent's token" }),
+    services: z.array(z.string()).nullable().openapi({ description: "The services that an agent's token names" }),
     federation: z.string(),
     region: z.string().openapi({ description: "The region of the answering edge" }),
     version: z.string(),
@@ -38,13 +39,14 @@ export const sessionRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
   const refusal = await refusalOfRevoked(c);
   if (refusal) return refusal;
   const { caller, deployment } = c.env;
-  const { role, subject, namespaces, clusters } = caller;
+  const { role, subject, namespaces, clusters, services } = caller;
   return c.json(
     {
       subject,
       role: role ?? "viewer",
       namespaces: namespaces ? [...namespaces] : null,
       clusters: clusters ? [...clusters] : null,
+      services: services ? [...services] : null,
       federation: deployment.federation.name,
       region: deployment.region.id,
       version: SOFTWARE_VERSION,

@@ -8,7 +8,8 @@ export function anyone(requestId: string, trace: string): Caller {
 
 export function identified(
   before: Caller,
-  { subject, role, tokenId, issuedAt, expiresAt, namespaces, clusters }: User,
+  { subject, role, tokenId, issuedAt, expiresAt, namespaces, clusters, services }: User,
 ): Caller {
-  return { ...before, subject, role, tokenId, issuedAt, expiresAt, namespaces, ...(clusters && { clusters }) };
+  const limits = { namespaces, ...(clusters && { clusters }), ...(services && { services }) };
+  return { ...before, subject, role, tokenId, issuedAt, expiresAt, ...limits };
 }

@@ -1,6 +1,6 @@
 /** Validates user tokens (JWT, RFC 7519) as RFC 8725 recommends. */
 import type { JWTPayload } from "jose";
-import { clustersFault } from "../../../hub-core/common/namespaces.ts";
+import { namesFault } from "../../../hub-core/common/namespaces.ts";
 import { isForFederation } from "../../../hub-core/common/oidc.ts";
 import { DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../../hub-core/common/types.ts";
 import type { SecurityConfig } from "../../../hub-core/config/index.ts";
@@ -22,6 +22,7 @@ export interface User {
   readonly namespaces: readonly string[] | null;
   /** Present if `role` is `agent`. */
   readonly clusters?: readonly string[];
+  readonly services?: readonly string[];
   readonly tokenId: string | null;
   readonly issuedAt: Millis | null;
   /** Earlier than the claim `exp` if the configuration allows no such lifetime. */
@@ -90,8 +91,9 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
     if (fault !== null) return refused(fault);
     const role = roleOf(signed, rules);
     const clusters = role === "agent" ? listClaim(claims.clusters) : null;
-    const expected = clusters && clustersFault(clusters);
-    if (expected) return refused(`the token's clusters must be ${expected}`);
+    const services = clusters && listClaim(claims.services);
+    const expected = clusters && namesFault(clusters.concat(services ?? []));
+    if (expected) return refused(`the token's clusters and services must be ${expected}`);
     const expiresAt = expiryOf(signed, role, rules, Date.now());
     if (typeof expiresAt === "string") return refused(expiresAt);
     const { sub, jti, iat } = claims;
@@ -103,6 +105,7 @@ async function judge(token: string, keys: TokenKeys, rules: TokenRules): Promise
       verbs: listClaim(claims.verbs) as readonly Verb[] | null,
       namespaces: listClaim(claims.namespaces) ?? (clusters && [DEFAULT_NAMESPACE]),
       ...(clusters && { clusters }),
+      ...(services && { services }),
       tokenId: jti === undefined ? null : String(jti),
       issuedAt: iat === undefined ? null : iat * 1_000,
       expiresAt,
