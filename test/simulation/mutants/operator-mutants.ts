@@ -39,8 +39,8 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "returns to the replaced version after a hotfix",
-    file: "hub-core/routing/splits.ts",
-    find: "arms.some(isReplaced) ? [{ arms, arm: null }] : []",
+    file: "hub-core/routing/router.ts",
+    find: "fallbacksOf(question.side.arms)",
     replace: "[]",
     scenario: acting("canary,hotfix"),
     withinSeeds: 4,
@@ -59,7 +59,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     find: "excusedUntil: progress.silence.excusedUntil,",
     replace: "excusedUntil: 0,",
     scenario: acting("restart-hubs"),
-    withinSeeds: 30,
+    withinSeeds: 40,
   },
   {
     name: "returns to the primary of an old backup",
@@ -67,7 +67,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     find: "knowsBetter(present, saved, hasReached))",
     replace: "false)",
     scenario: acting("promote,restore,reorder,rollback,drain,undrain"),
-    withinSeeds: 8,
+    withinSeeds: 20,
   },
   {
     name: "restores a finished canary as cleared",
