@@ -114,6 +114,14 @@ test("SITE-13: from an isolate's first request on, the proxy adds the headers of
   expect(await seen("/proxy/open/", { "x-key": "forged" })).toBe("hunter2");
   expect(await seen("/proxy/closed/")).toBe("");
   expect(await seen("/proxy/open/", { "x-mpreg-namespace": "other" })).toBe("");
+  // Unlike workerd, Node constructs no request with this method.
+  const trace = (name: string): Promise<Response> => {
+    const request = Object.defineProperty(new Request(`https://edge.test/proxy/${name}/`), "method", {
+      value: "TRACE",
+    });
+    return inVirtualTime(async () => handle(request, env, ctx));
+  };
+  expect([(await trace("open")).status, (await trace("closed")).status]).toEqual([405, 200]);
 });
 
 const FIGURES = { statuses: [0, 3, 0, 0, 0], failovers: 0, latency: { 7: 3 }, origins: { DE: 3 } };

@@ -26,6 +26,11 @@ import { FetchTransport } from "./transport.ts";
 const CLIENT_GONE = 499;
 /** Disables Cloudflare's cache, which would otherwise share responses whose path looks like a static file. */
 const UNCACHED = { cacheTtlByStatus: { "100-599": -1 } };
+const SHOWS_SECRETS: Problem = {
+  status: 405,
+  code: "method_not_allowed",
+  detail: "The response to TRACE would repeat the service's request_headers. Use another method.",
+};
 
 export async function carry(c: Context<EdgeEnv>, service: string): Promise<Response> {
   const request = c.req.raw;
@@ -42,6 +47,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   if (declared.sites === null) await c.env.mirrored();
   const limits = declared.sites?.proxySettings(namespace, service, proxy) ?? proxy;
   const added = declared.sites?.proxyHeaders(namespace, service);
+  if (method === "TRACE" && Object.keys(added ?? {}).length > 0) return sendProblem(c, SHOWS_SECRETS);
   const tunnels = added && c.env.tunnels ? { env: c.env.tunnels, namespace } : null;
   const direct = questionOf({ ...query, limit: CANDIDATES }, network, given);
   const question = tunnels ? { ...direct, tunnels: true } : direct;
