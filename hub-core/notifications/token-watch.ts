@@ -82,7 +82,7 @@ export class TokenWatch {
     const clusters = others === 0 ? record.clusterId : `${record.clusterId} and ${others} more`;
     const summary = `The agent's token for ${clusters} expires at ${isoTime(expiryOf(warning))}.`;
     const effect = record.declaredIn > 0 ? "Its promotions then fail" : "Its clusters then lose their traffic";
-    const impact = `${effect}. Issue a new token with mpreg token --role agent --cluster ID.`;
+    const impact = `${effect}. Issue a new token with mpreg token --role agent --cluster ID --service NAME.`;
     this.#o.announce({ ...warning, ...COMMON, phase: "opened", summary, impact }, ctx);
   }
 

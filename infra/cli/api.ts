@@ -126,7 +126,8 @@ export function isTransient(error: unknown): error is CommandError {
   return error instanceof CommandError && error.exitCode === EXIT.failed && (status === 429 || status >= 500);
 }
 
-export function problemError({ status, body }: Refused): CommandError {
+/** `roleFlags` follows `--role` in the advice for a refused token, instead of the role that the refusal names. */
+export function problemError({ status, body }: Refused, roleFlags?: string): CommandError {
   const problem = (body ?? {}) as Partial<Problem>;
   const code = problem.code === undefined ? "" : ` ${problem.code}`;
   const reason = problem.detail ?? problem.title ?? PLATFORM_STATUSES[status] ?? "no reason was given";
@@ -140,7 +141,7 @@ export function problemError({ status, body }: Refused): CommandError {
   if (status === 401 || problem.code === "forbidden") {
     const [, role = "operator"] = /\bthe role (\w+)/.exec(reason) ?? [];
     lines.push(
-      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${role}${role === "agent" ? " --cluster ID" : ""}`,
+      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${roleFlags ?? (role === "agent" ? "agent --cluster ID" : role)}`,
     );
   }
   return new CommandError(lines.join("\n"), undefined, body);

@@ -138,7 +138,10 @@ export async function runAgent(file: ClusterFile | null, options: AgentCommandOp
     });
     await runParts(parts, stop);
   } catch (error) {
-    if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem });
+    const services = file && !hasMany ? ` --service ${file.services.map(({ name }) => name)}` : "";
+    const role = cluster ? `agent --cluster ${cluster}${services}` : "viewer";
+    const flags = context.namespace ? `${role} --namespace ${context.namespace}` : role;
+    if (error instanceof ProblemError) throw problemError({ status: error.status, body: error.problem }, flags);
     if (error instanceof UnreachableError)
       throw new CommandError(
         `${error.message}: the cluster was not deregistered, so its hub has to detect that it is gone`,

@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
+import { testEdge } from "./edge.test-helper.ts";
 import { clusterFileOf } from "./expose.ts";
+
+const edge = testEdge();
 
 test.each([
   ["3000", "http://localhost:3000"],
@@ -20,4 +23,10 @@ test.each([
   ["3000", { id: `\${HOME}` }, /^--id: /],
 ])("%s with %j is refused by the name of the flag", (typed, flags, message) => {
   expect(() => clusterFileOf(typed, { service: "web", ...flags })).toThrow(message);
+});
+
+test("--host with an agent's token says how to declare the site", async () => {
+  edge.says = () => [403, { code: "forbidden", detail: "this needs the role viewer; the token has agent" }];
+  const { error } = await edge.run("expose", "3000", "--service", "web", "--host", "web.localhost");
+  expect(error?.message).toContain("leave out --host");
 });

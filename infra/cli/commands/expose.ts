@@ -76,9 +76,14 @@ export function clusterFileOf(address: string, options: Omit<ExposeOptions, keyo
 async function declareSite(target: Target, { host, service, namespace }: ExposeOptions): Promise<void> {
   const text = asFile({ namespace, sites: [{ hosts: [host], service }], services: [{ name: service }] });
   const { declaration } = accepted(parseSitesFile(text, {}, () => ({ ok: false, reason: "no page is named" })));
-  const { sites } = await callOk(target, ({ api }) => api.sites.$get({ query: { namespace: declaration.namespace } }));
+  const listed = await call(target, ({ api }) => api.sites.$get({ query: { namespace: declaration.namespace } }));
+  if (listed.status === 403)
+    throw usageError(
+      `--host needs an operator's token for the namespace ${declaration.namespace}. With an agent's token, leave out --host and declare the site with mpreg apply`,
+    );
+  if (!listed.ok) throw problemError(listed);
   const [name = ""] = declaration.sites[0]?.hosts ?? [];
-  if (sites.some((site) => site.service === service && site.hosts.includes(name))) return;
+  if (listed.body.sites.some((site) => site.service === service && site.hosts.includes(name))) return;
   const apply = (dry_run: boolean) => {
     const json = { declaration: declaration as Declaration, dry_run };
     return callOk(target, ({ api }) => api.sites.apply.$post({ header: {}, json }), { timeoutMs: APPLY_WITHIN_MS });
