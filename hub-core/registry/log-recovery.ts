@@ -20,6 +20,8 @@ export interface LogRecoveryOptions {
   readonly withdrawnTtlMs: DurationMs;
   /** How long the hub requests its own log from its peers. */
   readonly recoveryMs: DurationMs;
+  /** Called when that time is over. */
+  ended(now: Millis): void;
 }
 
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
@@ -79,6 +81,7 @@ export class LogRecovery {
     } else if (this.#vouchAt <= now) {
       this.#vouchAt = Number.POSITIVE_INFINITY;
       this.#o.store.vouchForOwn(true);
+      this.#o.ended(now);
     }
     return restored;
   }

@@ -270,7 +270,17 @@ test("REG-101: a compaction voids the records in its range, but only once the lo
   expect(store.hasVoid).toBe(false);
   store.apply(rumor("a", 4, cluster("kept")), "p", NOW);
   store.dropVoid(NOW);
-  expect([catalog.sortedClusterIds(), store.hasVoid]).toEqual([["before", "kept"], false]);
+  expect([catalog.sortedClusterIds(), store.hasVoid]).toEqual([["kept"], false]);
+});
+
+test("REG-101: of the records that a hub lost with its storage, a compaction voids clusters and keeps removals", () => {
+  const { store } = replica();
+  store.apply(rumor("a", 1, cluster("ownerless")), "p", NOW);
+  store.apply(rumor("a", 2, tombstone("removed", 1)), "p", NOW);
+  const body = { kind: "compaction", from: 3, upTo: 2, at: NOW } as const;
+  store.apply({ origin: "a", seq: 3, key: "compaction", priority: "normal", expiresAt: null, body }, "p", NOW);
+  store.dropVoid(NOW);
+  expect([...store.rumorsOf("a")].map(({ body }) => body.kind)).toEqual(["tombstone", "compaction"]);
 });
 
 test("REG-12: a hub never accepts its own records from a peer, and reports unknown ones", () => {

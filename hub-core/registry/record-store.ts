@@ -285,8 +285,10 @@ export class RecordStore implements RumorStore {
       const compaction = this.#compactionOf(origin);
       if (!compaction) continue;
       this.#compacted.delete(origin);
-      for (const { key, seq } of [...this.rumorsOf(origin)]) {
-        if (isCompacted(key) && seq >= compaction.from && seq <= compaction.upTo) this.drop(origin, key, now);
+      for (const { key, seq, body } of [...this.rumorsOf(origin)]) {
+        // Nobody would ever check or remove a cluster that its owner did not get back after losing its storage.
+        const from = body.kind === "cluster" ? 0 : compaction.from;
+        if (isCompacted(key) && seq >= from && seq <= compaction.upTo) this.drop(origin, key, now);
       }
     }
   }

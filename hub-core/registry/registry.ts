@@ -227,7 +227,15 @@ export class Registry {
     });
     this.#upkeep = new Upkeep({ self: self.hubId, config, store, catalog, log });
     const recoveryMs = RECOVERY_ROUNDS * config.gossip.antiEntropyIntervalMs;
-    this.#recovery = new LogRecovery({ ...options, log, store, owned, withdrawnTtlMs: tombstoneTtlMs, recoveryMs });
+    this.#recovery = new LogRecovery({
+      ...options,
+      log,
+      store,
+      owned,
+      withdrawnTtlMs: tombstoneTtlMs,
+      recoveryMs,
+      ended: (now) => this.#compaction.hasten(now),
+    });
     const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining });
     this.declared = declared;
     const writes = new ClusterWrites({ self, config, catalog, owned, declared, tombstones, metrics, draining });

@@ -58,8 +58,8 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   {
     name: "keeps a record whose removal it has missed",
     file: `${REGISTRY}/record-store.ts`,
-    find: "seq >= compaction.from && seq <= compaction.upTo",
-    replace: "seq < compaction.from && seq <= compaction.upTo",
+    find: "seq >= from && seq <= compaction.upTo",
+    replace: "seq < from && seq <= compaction.upTo",
     scenario: lasting("long-freeze,long-partition,drain"),
     withinSeeds: 8,
   },
