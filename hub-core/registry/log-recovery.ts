@@ -75,7 +75,9 @@ export class LogRecovery {
     const { now } = ctx;
     const restored = this.#dueAt <= now;
     if (restored) this.#recover(ctx);
-    if (this.#vouchAt === START_AT_NEXT_TICK) {
+    // After a freeze or a jump of the clock, the peers have not had their time to send the records.
+    const wasInterrupted = now - this.#vouchAt > this.#o.recoveryMs;
+    if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
       this.#vouchAt = now + this.#o.recoveryMs;
       this.#o.store.vouchForOwn(false);
     } else if (this.#vouchAt <= now) {
