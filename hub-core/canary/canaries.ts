@@ -34,6 +34,8 @@ export interface CanariesOptions {
   configured(): Splits;
   isSynced(now: Millis): boolean;
   isSingleActive(name: ServiceName): boolean;
+  /** The version of each cluster that the sites file declares for the service. */
+  declaredVersions(name: ServiceName): readonly (string | null)[];
   /** Stores and gossips a record, and passes it to `changed`. */
   publish(record: CanaryRecord, ctx: Context): void;
   announce(announcement: Announcement, ctx: Context): void;
@@ -228,6 +230,8 @@ export class Canaries {
     const servers = serversUnder(run, catalog);
     const sides = new Set(servers.map(({ canary }) => canary));
     if (sides.size !== 1 || servers.some(({ hold }) => hold !== null)) return;
+    // An apply changes one cluster at a time, so the catalog may lack the old version for a moment.
+    if (this.#o.declaredVersions(run).some((declared) => !servers.some(({ version }) => version === declared))) return;
     // A hub that is away may hold a cluster of the old version, or may have stopped the canary.
     const isConfirmed = [...catalog.hubs()].every(({ hubId, state }) => {
       const copy = entry.copies.get(hubId);

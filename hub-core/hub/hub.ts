@@ -207,6 +207,10 @@ export class Hub {
       catalog,
       configured: () => config.routing.splits,
       isSynced: (at) => this.catchUp.done(at),
+      declaredVersions: ({ namespace, service }) => {
+        const declared = this.declarations.of(namespace)?.declaration.services.find(({ name }) => name === service);
+        return declared?.clusters.map(({ version }) => version ?? null) ?? [];
+      },
       isSingleActive: ({ namespace, service }) => this.active.of(namespace, service) !== undefined,
       publish: (record, ctx) => this.registry.publish(recordKeys.canary(record.slot), record, "urgent", null, ctx),
       announce: (announcement, ctx) => this.notifications.announce(announcement, ctx),

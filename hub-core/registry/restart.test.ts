@@ -248,6 +248,21 @@ test("REG-61: a parent publishes each child as alive once, and again after losin
   expect(words().sort()).toEqual(children);
 });
 
+test("REG-12: a jump of the clock does not end the recovery of a lost log", () => {
+  const world = new World({ hubs: planet(1, 1) });
+  world.run(2_000);
+  const node = world.node("r1");
+  const store = node.registry.storeFor(null);
+  const isAskingAfter = (ms: number): boolean => {
+    node.registry.tick(contextAt(world.now + ms, world.outbox(node)));
+    return !store.vector().has("r1");
+  };
+  // A peer whose copy ends before the first number reveals the loss.
+  store.changesSince("r1", 1, 1_000);
+  expect([0, 3_600_000].map(isAskingAfter)).toEqual([true, true]);
+  expect(Array.from({ length: 120 }, (_, second) => isAskingAfter(3_600_000 + 1_000 * second)).at(-1)).toBe(false);
+});
+
 test("REG-12: a hub still detects its lost log after a further restart", () => {
   const world = new World({ hubs: planet(1, 1) });
   const node = world.node("r1");

@@ -89,6 +89,7 @@ export function rollOut(behaviour: Case, seed: number): Result {
       configured: () => NO_SPLITS,
       isSynced: () => true,
       isSingleActive: () => false,
+      declaredVersions: () => [],
       announce: () => undefined,
       publish: (record) => {
         const deliver = (to: Canaries) => to.changed(self, recordKeys.canary(record.slot), record);

@@ -46,6 +46,14 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
     withinSeeds: 4,
   },
   {
+    name: "clears a canary in the middle of an apply",
+    file: "hub-core/canary/canaries.ts",
+    find: "this.#o.declaredVersions(run)",
+    replace: "[]",
+    scenario: acting("canary,exchange-ids,remove-or-add-cluster"),
+    withinSeeds: 20,
+  },
+  {
     name: "removes a host without a warning",
     file: "hub-core/hub/sites/risks.ts",
     find: "droppedHosts: hostsIn(dropped),",
