@@ -5,7 +5,8 @@
 import type { Metrics } from "../common/metrics.ts";
 import type { Context } from "../common/outbox.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
-import { isUncarried, type Rumor, recordKeys } from "../wire/catalog.ts";
+import { CANARY_STATES } from "../wire/canary-records.ts";
+import { type CanaryRecord, isUncarried, type Rumor, recordKeys } from "../wire/catalog.ts";
 import { isDurable, type OwnLog } from "./own-log.ts";
 import type { OwnedClusters } from "./owned-clusters.ts";
 import type { RecordStore } from "./record-store.ts";
@@ -27,6 +28,8 @@ export interface LogRecoveryOptions {
 /** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
 const MAX_ECHOES = 8_192;
 const GATHER_MS = 500;
+/** Peers may have no record to send, so the wait for the first batch is short. */
+const FIRST_BATCH_WITHIN_MS: DurationMs = 10_000;
 /**
  * A sentinel deadline that makes the next tick start the recovery. The callback that detects the loss does not know the
  * current time.
@@ -39,6 +42,7 @@ export class LogRecovery {
   readonly #echoes = new Map<string, Rumor>();
   #dueAt: Millis = Number.POSITIVE_INFINITY;
   #vouchAt: Millis = Number.POSITIVE_INFINITY;
+  #expectedUntil: Millis = 0;
 
   constructor(options: LogRecoveryOptions) {
     this.#o = options;
@@ -47,6 +51,11 @@ export class LogRecovery {
   /** Starts the recovery, because a peer has records from before this hub lost its storage. */
   remembered(): void {
     if (this.#vouchAt === Number.POSITIVE_INFINITY) this.#vouchAt = START_AT_NEXT_TICK;
+  }
+
+  /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */
+  get expectedUntil(): Millis {
+    return this.#echoes.size > 0 ? this.#dueAt : this.#expectedUntil;
   }
 
   nextDeadline(): Millis {
@@ -79,6 +88,7 @@ export class LogRecovery {
     const wasInterrupted = now - this.#vouchAt > this.#o.recoveryMs;
     if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
       this.#vouchAt = now + this.#o.recoveryMs;
+      this.#expectedUntil = now + FIRST_BATCH_WITHIN_MS;
       this.#o.store.vouchForOwn(false);
     } else if (this.#vouchAt <= now) {
       this.#vouchAt = Number.POSITIVE_INFINITY;
@@ -91,6 +101,7 @@ export class LogRecovery {
   #recover(ctx: Context): void {
     const echoes = [...this.#echoes.values()];
     this.#echoes.clear();
+    if (echoes.length > 0) this.#expectedUntil = 0;
     this.#dueAt = Number.POSITIVE_INFINITY;
     this.#o.metrics.count("registry_log_recoveries_total");
     ctx.log("warn", "own_log_recovered_from_peers", { records: echoes.length });
@@ -103,6 +114,17 @@ export class LogRecovery {
       log.publish({ key, body, priority, expiresAt, durable: true }, ctx);
     }
     for (const rumor of echoes) if (!log.newest(rumor.key)) this.#restore(rumor, ctx);
+  }
+
+  /** The hub may since have stored a later state of the canary, such as its stop, in another slot. */
+  #latestOf(lost: CanaryRecord): CanaryRecord {
+    const { namespace, service, number, state } = lost.run;
+    for (const { body } of this.#o.log.rumors()) {
+      if (body.kind !== "canary" || body.run.namespace !== namespace || body.run.service !== service) continue;
+      const order = body.run.number - number || CANARY_STATES.indexOf(body.run.state) - CANARY_STATES.indexOf(state);
+      if (order > 0) return { ...body, slot: lost.slot };
+    }
+    return lost;
   }
 
   #restore({ key, body, expiresAt }: Rumor, ctx: Context): void {
@@ -124,10 +146,12 @@ export class LogRecovery {
       case "tombstone":
         log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
         return;
+      case "canary":
+        log.publish({ key, body: this.#latestOf(body), priority: "urgent", expiresAt, durable: true }, ctx);
+        return;
       case "incident":
       case "alarms":
       case "notification":
-      case "canary":
       case "hub-state":
       case "standings":
       case "audit":

@@ -469,7 +469,7 @@ export class Registry {
       this.selfRecords.nextDeadline(),
       this.#assignments.nextDeadline(),
       this.#adoption.nextDeadline(),
-      this.declared.nextDeadline(),
+      Math.max(this.declared.nextDeadline(), this.#recovery.expectedUntil),
       this.#handBack.nextDeadline(),
       this.#evacuation.nextDeadline(),
       this.#hubStatePublisher.nextDeadline(),
@@ -486,7 +486,7 @@ export class Registry {
     this.#owned.tick(ctx);
     this.#assignments.tick(ctx);
     this.#adoption.tick(ctx);
-    this.declared.tick(ctx);
+    if (ctx.now >= this.#recovery.expectedUntil) this.declared.tick(ctx);
     this.#handBack.tick(ctx);
     this.#evacuation.tick(ctx);
     this.#hubStatePublisher.tick(ctx);
