@@ -1,6 +1,7 @@
 /** The interface of a fault. Each fault schedules its own recovery. */
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
+import { OLDEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
@@ -17,6 +18,8 @@ export class Theatre {
   /** Whether the loss of a hub's storage is still within what is promised. */
   readonly mayLose: (hub: SimHub) => boolean;
   isInLongFault = false;
+  /** The protocol of a hub that is rolled back. */
+  oldVersion: number = OLDEST_VERSION;
   /**
    * Disks that may not have their records back yet. The other hubs hold those only in memory, so they must not all
    * restart meanwhile (docs/operation/RUNBOOKS.md, "A lost disk").

@@ -2,7 +2,6 @@
  * Faults of a single process: crashes at any point of a step, evictions, freezes, faulty timers and clocks, and old
  * versions.
  */
-import { OLDEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import { failoverBound } from "../bounds.ts";
 import type { CrashPoint, DeathKind, SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";
@@ -144,7 +143,7 @@ export const oldVersion: Fault = {
   strike: (theatre) => {
     const hub = theatre.victim();
     if (!hub || hub.protocolVersion !== null) return false;
-    restartAs(theatre, hub, OLDEST_VERSION);
+    restartAs(theatre, hub, theatre.oldVersion);
     theatre.endAfter(theatre.between(10_000, 5 * MINUTE_MS), () => restartAs(theatre, hub, null));
     return true;
   },

@@ -2,6 +2,7 @@
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
 import { type Declaration, type DeclaredCluster, emptyDeclaration } from "../../../hub-core/sites/declaration.ts";
+import { ACTIVE_SINCE } from "../../../hub-core/wire/versions.ts";
 import type { Theatre } from "../faults/fault.ts";
 import type { World } from "../world.ts";
 import { type Backup, Commands, perform, type Script } from "./commands.ts";
@@ -78,6 +79,8 @@ export class Operator {
   }
 
   begin(theatre: Theatre): void {
+    // Earlier protocols have neither canaries nor active clusters, and hubs refuse both while one is in use.
+    theatre.oldVersion = ACTIVE_SINCE;
     this.#estate.isDisturbed = () => theatre.active > 0;
     perform(this.#work(theatre));
   }
