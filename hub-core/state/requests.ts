@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { plainNumber } from "../common/exact-json.ts";
 import { isJsonValue } from "../common/is-json.ts";
-import type { Json, Millis } from "../common/types.ts";
+import type { Json } from "../common/types.ts";
 import type { ConflictStrategy } from "../config/hub-config.ts";
 import { MAX_FIELD_BYTES } from "../wire/state-records.ts";
 import { MAX_VALUES_PER_WRITE } from "./eventual/limits.ts";
@@ -169,8 +169,4 @@ export interface EventualStatus {
     readonly refused: number;
     readonly last_refused: { readonly hub_id: string; readonly ahead_ms: number; readonly at: string } | null;
   };
-}
-
-export function iso(at: Millis): string {
-  return new Date(at).toISOString();
 }

@@ -1,4 +1,5 @@
 /** Probes the health and load of the local services. */
+import { parseJson } from "../../hub-core/common/parse-json.ts";
 import type { OfferedService } from "../../hub-core/config/index.ts";
 import type { Registration } from "../../hub-core/sites/registrations.ts";
 import { check, connectionProblem } from "./check.ts";
@@ -74,7 +75,7 @@ export function hasChanged(report: Report, told: Report): boolean {
 
 /** Parses `{"in_flight": 12}` or `{"load": 0.4}` and ignores other fields. */
 function loadIn(text: string, capacity: number | null): Pick<Probe, "load" | "inFlight"> {
-  const said = text.length > MAX_ANSWER_CHARS ? null : parsed(text);
+  const said = text.length > MAX_ANSWER_CHARS ? null : (parseJson(text) as Record<string, unknown> | undefined);
   const inFlight = numberOr(said?.in_flight);
   const share = numberOr(said?.load) ?? (inFlight !== null && capacity !== null ? inFlight / capacity : null);
   return {
@@ -85,11 +86,3 @@ function loadIn(text: string, capacity: number | null): Pick<Probe, "load" | "in
 
 const numberOr = (value: unknown): number | null =>
   typeof value === "number" && Number.isFinite(value) && value >= 0 ? value : null;
-
-function parsed(text: string): { readonly in_flight?: unknown; readonly load?: unknown } | null {
-  try {
-    return JSON.parse(text) as object | null;
-  } catch {
-    return null;
-  }
-}

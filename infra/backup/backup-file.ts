@@ -2,6 +2,7 @@
 import { createReadStream } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { z } from "zod";
+import { parseJson } from "../../hub-core/common/parse-json.ts";
 import { splitLines } from "../runtime/lines.ts";
 import { type BackupDocument, Contents, readDocument, type Summary } from "./documents.ts";
 import { Seal, type Secret, sealSchema, sealWith } from "./seal.ts";
@@ -86,7 +87,7 @@ export async function inspect(path: string, secret: Secret | null): Promise<Summ
 }
 
 function sealOf(line: string, secret: Secret | null, path: string): Seal {
-  const header = sealedHeader.safeParse(jsonOf(line));
+  const header = sealedHeader.safeParse(parseJson(line));
   if (!header.success)
     throw new BadBackup(
       `${path}: the header is modified, truncated, or from another version of mpreg. Use the version that wrote it`,
@@ -96,15 +97,6 @@ function sealOf(line: string, secret: Secret | null, path: string): Seal {
   if (fits) return new Seal(seal, secret);
   const option = seal.key.from === "passphrase" ? "--passphrase-env NAME" : "--key-file FILE";
   throw new BadBackup(`the backup is encrypted with a ${seal.key.from}: give it with ${option}`);
-}
-
-/** Returns undefined for invalid JSON. */
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 async function* linesOf(path: string): AsyncGenerator<{ readonly line: string; readonly isLast: boolean }> {

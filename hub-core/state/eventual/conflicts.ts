@@ -2,12 +2,13 @@
  * A bounded history of the concurrent register writes that this hub has observed, and how each conflict was resolved.
  */
 import { parseExactly } from "../../common/exact-json.ts";
+import { isoTime } from "../../common/iso-time.ts";
 import type { Metrics } from "../../common/metrics.ts";
 import type { Millis } from "../../common/types.ts";
 import type { ConflictStrategy, StateConfig } from "../../config/hub-config.ts";
 import { dotKey, hubOf } from "../clocks/dot.ts";
 import { millisOf } from "../clocks/hybrid-logical-clock.ts";
-import { type Conflict, type ConflictVersion, iso } from "../requests.ts";
+import type { Conflict, ConflictVersion } from "../requests.ts";
 import type { Entry, KeyState } from "../types/key-state.ts";
 import { type RegisterSlot, versions } from "../types/register.ts";
 import { MAX_CONFLICT_BYTES, MAX_CONFLICT_VALUE_BYTES, MAX_CONFLICTS } from "./limits.ts";
@@ -119,7 +120,7 @@ function version({ dot, value }: Entry): ConflictVersion {
     value: value.length <= MAX_CONFLICT_VALUE_BYTES ? parseExactly(value) : null,
     value_bytes: value.length,
     hub_id: hubOf(dot.actor),
-    written_at: iso(millisOf(dot.stamp)),
+    written_at: isoTime(millisOf(dot.stamp)),
     clock: dotKey(dot),
   };
 }
@@ -143,7 +144,7 @@ function conflictAnswer({
     strategy,
     versions,
     settled_by: settledBy,
-    noticed_at: iso(noticedAt),
-    resolved_at: resolvedAt === null ? null : iso(resolvedAt),
+    noticed_at: isoTime(noticedAt),
+    resolved_at: resolvedAt === null ? null : isoTime(resolvedAt),
   };
 }

@@ -2,11 +2,12 @@
  * Notices timestamps that are too far in the future. The hub's clock does not follow them, so a wrong clock affects only
  * the keys that were written with it (STATE-16).
  */
+import { isoTime } from "../../common/iso-time.ts";
 import type { Metrics } from "../../common/metrics.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { StateConfig } from "../../config/hub-config.ts";
 import { millisOf, type Stamp } from "../clocks/hybrid-logical-clock.ts";
-import { type EventualStatus, iso } from "../requests.ts";
+import type { EventualStatus } from "../requests.ts";
 
 export class Skew {
   readonly #config: StateConfig;
@@ -49,7 +50,7 @@ export class Skew {
     return {
       max_skew_ms: this.#config.maxClockSkewMs,
       refused: this.#refused,
-      last_refused: last && { hub_id: last.hub, ahead_ms: last.aheadMs, at: iso(last.at) },
+      last_refused: last && { hub_id: last.hub, ahead_ms: last.aheadMs, at: isoTime(last.at) },
     };
   }
 }
