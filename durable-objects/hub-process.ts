@@ -2,13 +2,12 @@
 
 import { connect } from "cloudflare:sockets";
 import type { Counts } from "../hub-core/common/metrics.ts";
-import type { StoredWrite } from "../hub-core/common/outbox.ts";
+import type { Post, StoredWrite } from "../hub-core/common/outbox.ts";
 import { answered, type Reply } from "../hub-core/common/problem.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/common/types.ts";
 import { type HubConfig, hubIdentity } from "../hub-core/config/index.ts";
 import type { AuditFilter, AuditPage } from "../hub-core/hub/audit/index.ts";
 import { answerBytes, Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
-import type { Post } from "../hub-core/notifications/index.ts";
 import type { Unstored } from "../hub-core/traffic/parts.ts";
 import { privateNetworksOf } from "../lib/proxy/private-networks.ts";
 import { type AcceptSocket, acceptAwake, acceptHibernating } from "./accept-socket.ts";

@@ -3,17 +3,9 @@ import { and, count, desc, eq, gt, gte, isNotNull, isNull, lt, lte, max, min, or
 import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
 import type { StoredJournal, StoredWrite } from "../../hub-core/common/outbox.ts";
 import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
+import type { Series, Span, TrafficRow } from "../../hub-core/common/traffic-rows.ts";
 import type { HubId, Millis } from "../../hub-core/common/types.ts";
-import {
-  addFigures,
-  KEPT_MS,
-  type Series,
-  STEP_MS,
-  STEPS,
-  type Step,
-  startOf,
-  type TrafficRow,
-} from "../../hub-core/traffic/figures.ts";
+import { addFigures, KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../hub-core/traffic/figures.ts";
 import {
   MAX_ROWS_READ,
   partOf,
@@ -22,7 +14,6 @@ import {
   type Unstored,
 } from "../../hub-core/traffic/parts.ts";
 import { type Rows, rowIn } from "../../hub-core/traffic/table.ts";
-import type { Span } from "../../hub-core/traffic/uptime.ts";
 import { trafficJournal as journal, traffic, uptime } from "./schema.ts";
 
 /** In a larger database, each new period replaces the oldest ones whatever their age. */

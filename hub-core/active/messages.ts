@@ -1,8 +1,9 @@
 /** The request to a promotion webhook, and the notifications about a change. */
 import { isoTime } from "../common/iso-time.ts";
+import type { Post } from "../common/outbox.ts";
 import { hash32 } from "../common/random.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
-import { type Announcement, type Post, type PostOutcome, UNANSWERED } from "../notifications/index.ts";
+import { type Announcement, type PostOutcome, UNANSWERED } from "../notifications/index.ts";
 import { PROMOTION_TIMEOUT_MS, type Promotion } from "../sites/declaration.ts";
 import type { Changing, Decision } from "./decision.ts";
 import { type ServiceName, serviceKey } from "./lease.ts";

@@ -1,6 +1,7 @@
 /** Cuts the traffic that reaches one hub into periods, and compares the two versions within each (CANARY-3, CANARY-4). */
+import type { Figures } from "../common/traffic-rows.ts";
 import type { DurationMs, Millis, RegionId } from "../common/types.ts";
-import { addFigures, errorsOf, type Figures, noFigures, percentileOf, requestsOf } from "../traffic/figures.ts";
+import { addFigures, errorsOf, noFigures, percentileOf, requestsOf } from "../traffic/figures.ts";
 import type { Compared, Counts, Report } from "../wire/canary-records.ts";
 import { addEvidence, evidenceOf, NO_EVIDENCE } from "./evidence.ts";
 

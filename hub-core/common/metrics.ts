@@ -207,3 +207,9 @@ class SeriesIndex<S extends { readonly name: string; readonly labels: Labels }> 
     this.all.push(series);
   }
 }
+
+export interface MetricsSnapshot {
+  readonly counters: readonly Sample[];
+  readonly gauges: readonly Sample[];
+  readonly histograms: readonly HistogramSample[];
+}

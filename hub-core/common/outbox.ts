@@ -3,8 +3,6 @@
  * sends.
  */
 
-import type { TrafficRow } from "../traffic/figures.ts";
-import type { Span } from "../traffic/uptime.ts";
 import type { AuditRecord } from "../wire/audit-records.ts";
 import type { MemberState, Rumor } from "../wire/catalog.ts";
 import type { Replica } from "../wire/log.ts";
@@ -14,6 +12,7 @@ import type { LevelOf, LogEvent, LogFields } from "./log-events.ts";
 import type { Counts } from "./metrics.ts";
 import type { Reply } from "./problem.ts";
 import type { Removal } from "./removals.ts";
+import type { Span, TrafficRow } from "./traffic-rows.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "./types.ts";
 
 export interface StoredIdentity {
@@ -134,6 +133,16 @@ export interface StoredOutcome {
   readonly at: Millis;
 }
 
+/** A request to a receiver. It contains secrets, and must not be logged. */
+export interface Post {
+  readonly id: string;
+  readonly url: string;
+  readonly body: string;
+  /** If this is set, the runner signs the request as Standard Webhooks specifies. */
+  readonly signingSecret: string | null;
+  readonly timeoutMs: DurationMs;
+}
+
 export type DialFailure = "refused" | "timeout" | "unauthorized" | "unreachable";
 
 export type { CheckOutcome } from "./check-outcome.ts";
@@ -192,4 +201,13 @@ export interface Outbox {
 /** The time and the outbox of one step. A machine must not keep a context beyond that step. */
 export interface Context extends Outbox {
   readonly now: Millis;
+}
+
+/** The context of a part that answers requests in a later step, or posts to receivers. */
+export interface ReplyContext extends Context {
+  readonly trace: string | null;
+  reply(id: string, reply: Reply): void;
+  post(post: Post): void;
+  silent(to: HubId): boolean;
+  versionOf(to: HubId): number | null;
 }

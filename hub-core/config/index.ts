@@ -1,5 +1,3 @@
-export { readCheck } from "./check.ts";
-export { type ClusterFile, type OfferedService, parseClusterFile } from "./cluster-file.ts";
 export { type ConfigError, formatError } from "./config-error.ts";
 export { scriptOf, sharedScriptOf } from "./edge-address.ts";
 export {
@@ -16,7 +14,6 @@ export { optionNamed } from "./from-text.ts";
 export { hotSettings } from "./hot-settings.ts";
 export type * from "./hub-config.ts";
 export { hubConfigOf, hubIdentity } from "./hub-configs.ts";
-export { FILE_KINDS, jsonSchemaOf } from "./json-schema.ts";
 export { type Jwks, PUBLIC_KEY_ALGORITHMS } from "./jwks.ts";
 export {
   type Bill,
@@ -36,13 +33,10 @@ export { largestCitiesOf } from "./places/gazetteer.ts";
 export { findPlace, type Place, suggestPlace } from "./places.ts";
 export { type Meter, PRICES } from "./prices.ts";
 export type { PrivateNetwork } from "./private-networks.ts";
-export { agentKeysIn, readRegistration } from "./registration-file.ts";
 export { resolveRouting } from "./resolve-settings.ts";
 export { isLoopback } from "./section-contradictions.ts";
 export { type Scheme, type Seed, seedParts } from "./seeds.ts";
 export type { CorsConfig, OpenPath, SecurityConfig, Settings } from "./settings.ts";
-export { writeSitesFile } from "./sites-export.ts";
-export { type Page, parseSitesFile, type SitesFile } from "./sites-file.ts";
 export { plannedGroups, survivalBySize, survivalOf } from "./survival.ts";
 export { survivalWarnings } from "./survival-advice.ts";
 export { namedVariables } from "./variables.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { FILE_KINDS, jsonSchemaOf } from "./index.ts";
+import { FILE_KINDS, jsonSchemaOf } from "./json-schema.ts";
 
 /** The paths of mappings that would ignore an unknown key. RFC 7517 requires that of signing keys. */
 function lenientMappings(schema: unknown, path = ""): string[] {

@@ -4,8 +4,7 @@ import { invariant } from "../common/types.ts";
 import { DecodeError } from "../wire/codec.ts";
 import { type Applied, intoSnapshot, type Snapshot } from "../wire/log.ts";
 import type { GroupState } from "./group-state.ts";
-import type { EncodedSnapshot, RaftOptions } from "./raft/index.ts";
-import { Raft } from "./raft/index.ts";
+import { type EncodedSnapshot, Raft, type RaftOptions } from "./raft/index.ts";
 
 /** The log is compacted when it reaches either limit. The byte limit is raised to the size of the last snapshot. */
 const MAX_LOG_ENTRIES = 2_000;

@@ -4,8 +4,7 @@
  * joined.
  */
 
-import type { DurationMs, HubIdentity, Millis } from "../common/types.ts";
-import { upGroupOf } from "../common/types.ts";
+import { type DurationMs, type HubIdentity, type Millis, upGroupOf } from "../common/types.ts";
 import type { ElectionResult } from "../coordination/index.ts";
 import type { Leadership } from "../wire/catalog.ts";
 import { ARRIVAL_MS } from "./catch-up.ts";

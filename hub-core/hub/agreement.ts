@@ -1,5 +1,6 @@
 /** Runs consensus for each of a hub's groups, and passes membership changes and client requests to it. */
 import type { Metrics } from "../common/metrics.ts";
+import type { ReplyContext } from "../common/outbox.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { Random } from "../common/random.ts";
 import {
@@ -41,7 +42,6 @@ import { LARGE_STORE_SINCE, LEAVING_SINCE, OWN_ROOM_SINCE, SITES_SINCE } from ".
 import type { StoredState } from "./contract.ts";
 import { malformed, maxOpen, RESERVED } from "./decisions/keys.ts";
 import { isRevocation } from "./decisions/revocations.ts";
-import type { StepContext } from "./effects.ts";
 import { lineageIn } from "./founding.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";
@@ -114,12 +114,12 @@ export class Agreement {
     return this.#all.find((consensus) => consensus.group === group);
   }
 
-  start(ctx: StepContext): void {
+  start(ctx: ReplyContext): void {
     for (const consensus of this.all()) consensus.start(this.#contextFor(consensus, ctx));
     this.#publishChanges(ctx);
   }
 
-  receive(from: HubId, message: ConsensusMessage, ctx: StepContext): void {
+  receive(from: HubId, message: ConsensusMessage, ctx: ReplyContext): void {
     const consensus = this.of(message.group);
     const { identity, registry } = this.#o;
     if (message.to !== 0 && message.to !== identity.replica) registry.selfRecords.correctReplicaId(ctx.now);
@@ -128,7 +128,7 @@ export class Agreement {
   }
 
   /** Passes a membership change to the group's consensus. */
-  judged(group: GroupId, hubId: HubId, alive: boolean, ctx: StepContext): void {
+  judged(group: GroupId, hubId: HubId, alive: boolean, ctx: ReplyContext): void {
     const consensus = this.of(group);
     if (!consensus) return;
     const groupContext = this.#contextFor(consensus, ctx);
@@ -140,7 +140,7 @@ export class Agreement {
   }
 
   /** A closed link suggests that the peer is down, so a replica that depends on the peer checks on it. */
-  linkChanged(hubId: HubId, open: boolean, ctx: StepContext): void {
+  linkChanged(hubId: HubId, open: boolean, ctx: ReplyContext): void {
     this.relay.forget(hubId);
     for (const consensus of this.all()) {
       const known = consensus.raft.state.leader === hubId || consensus.raft.leadership?.matchOf(hubId) !== undefined;
@@ -149,13 +149,13 @@ export class Agreement {
     this.#publishChanges(ctx);
   }
 
-  catalogChanged(ctx: StepContext): void {
+  catalogChanged(ctx: ReplyContext): void {
     for (const consensus of this.all()) consensus.rosterChanged(this.#contextFor(consensus, ctx));
     this.#publishChanges(ctx);
   }
 
   /** A draining hub transfers its leadership to an up-to-date follower. */
-  setDraining(draining: boolean, ctx: StepContext): void {
+  setDraining(draining: boolean, ctx: ReplyContext): void {
     for (const consensus of this.all()) {
       if (draining) consensus.handOver(this.#contextFor(consensus, ctx));
       else consensus.mayLead();
@@ -164,26 +164,26 @@ export class Agreement {
   }
 
   /** Drains the hub and ends all watches, so that clients resume them at another hub. */
-  leaving(ctx: StepContext): void {
+  leaving(ctx: ReplyContext): void {
     this.setDraining(true, ctx);
     this.catalogChanged(ctx);
     for (const consensus of this.all()) consensus.dismissWatchers(this.#contextFor(consensus, ctx));
   }
 
   /** Returns, for each group, whether it can do without this hub's vote after a shutdown. */
-  voteHandovers(ctx: StepContext): (VoteHandover & { readonly group: GroupId })[] {
+  voteHandovers(ctx: ReplyContext): (VoteHandover & { readonly group: GroupId })[] {
     return this.all().map(({ group, raft, options }) => ({
       group,
       ...voteHandover(raft.state, options.members(), this.#behind(group, LEAVING_SINCE, ctx)),
     }));
   }
 
-  cancelWatch(group: GroupId, watchId: string, ctx: StepContext): void {
+  cancelWatch(group: GroupId, watchId: string, ctx: ReplyContext): void {
     const consensus = this.of(group);
     consensus?.cancelWatch(watchId, this.#contextFor(consensus, ctx));
   }
 
-  tick(ctx: StepContext): void {
+  tick(ctx: ReplyContext): void {
     for (const consensus of this.all()) {
       if (consensus.nextDeadline() <= ctx.now) consensus.tick(this.#contextFor(consensus, ctx));
     }
@@ -195,7 +195,7 @@ export class Agreement {
   }
 
   /** Answers request `id` now or in a later step. Call `requested` after the last request of a step. */
-  request(id: string, request: ConsensusRequest, ctx: StepContext, recheck?: Recheck): void {
+  request(id: string, request: ConsensusRequest, ctx: ReplyContext, recheck?: Recheck): void {
     if (request.kind === "consensus-status") return ctx.reply(id, answered(this.status(ctx.now)));
     const misuse = reservedKey(request) ?? this.#unfounded(request);
     if (misuse) return ctx.reply(id, misuse);
@@ -216,7 +216,7 @@ export class Agreement {
   }
 
   /** Like a linearizable read of the global group, but `answer` also sees the secret keys. */
-  readSecrets(id: string, ctx: StepContext, answer: (keyValues: KeyValues) => Reply): void {
+  readSecrets(id: string, ctx: ReplyContext, answer: (keyValues: KeyValues) => Reply): void {
     const consensus = this.of(GLOBAL_GROUP);
     if (!consensus) return ctx.reply(id, this.elsewhere(GLOBAL_GROUP));
     if (consensus.isStopped) return ctx.reply(id, consensus.stoppedReply(ctx.now));
@@ -225,7 +225,7 @@ export class Agreement {
   }
 
   /** Waits for the update of every hub, because an older one would show the secret keys to any viewer. */
-  writeSecrets(id: string, transaction: GroupRequest, ctx: StepContext): void {
+  writeSecrets(id: string, transaction: GroupRequest, ctx: ReplyContext): void {
     const consensus = this.of(GLOBAL_GROUP);
     if (!consensus) return ctx.reply(id, this.elsewhere(GLOBAL_GROUP));
     const older = [...this.#o.registry.catalog.hubs()].flatMap(({ hubId, state, record }) =>
@@ -238,7 +238,7 @@ export class Agreement {
     this.#asked.add(consensus);
   }
 
-  requested(ctx: StepContext): void {
+  requested(ctx: ReplyContext): void {
     if (this.#asked.size === 0) return;
     for (const consensus of this.#asked) consensus.settle(this.#contextFor(consensus, ctx));
     this.#asked.clear();
@@ -246,13 +246,13 @@ export class Agreement {
   }
 
   /** Starts the reads and writes that the hub itself has submitted to a group. */
-  settle(group: GroupId, ctx: StepContext): void {
+  settle(group: GroupId, ctx: ReplyContext): void {
     const consensus = this.of(group);
     consensus?.settle(this.#contextFor(consensus, ctx));
     this.#publishChanges(ctx);
   }
 
-  setStopped(group: GroupId, isStopped: boolean, ctx: StepContext): void {
+  setStopped(group: GroupId, isStopped: boolean, ctx: ReplyContext): void {
     const consensus = this.of(group);
     if (!consensus || consensus.isStopped === isStopped) return;
     consensus.setStopped(isStopped, this.#contextFor(consensus, ctx));
@@ -260,7 +260,7 @@ export class Agreement {
   }
 
   /** Deletes this hub's log. It joins the log `lineage` in the same step, so that it can neither found nor rejoin another. */
-  replaceLog(id: GroupId, lineage: number, ctx: StepContext): void {
+  replaceLog(id: GroupId, lineage: number, ctx: ReplyContext): void {
     const { coordination, groups, registry } = this.#o;
     const [old, group] = [this.of(id), groups().find((each) => each.id === id)];
     if (!old || !group) return;
@@ -278,7 +278,7 @@ export class Agreement {
     this.#publishChanges(ctx);
   }
 
-  leadAlone(group: GroupId, ctx: StepContext): void {
+  leadAlone(group: GroupId, ctx: ReplyContext): void {
     const consensus = this.of(group);
     consensus?.raft.leadAlone(this.#contextFor(consensus, ctx));
     this.settle(group, ctx);
@@ -345,7 +345,7 @@ export class Agreement {
     });
   }
 
-  #publishChanges(ctx: StepContext): void {
+  #publishChanges(ctx: ReplyContext): void {
     this.#publishLogs(ctx);
     for (const { group, led } of this.all()) {
       const told = this.#led.get(group);
@@ -356,7 +356,7 @@ export class Agreement {
   }
 
   /** Publishes in the hub record which group logs this hub replicates. */
-  #publishLogs(ctx: StepContext): void {
+  #publishLogs(ctx: ReplyContext): void {
     const news = this.all().map((consensus) => consensus.takeLineageChange());
     if (!news.includes(true)) return;
     const logs = this.all().flatMap(({ group, lineage }) => (lineage === 0 ? [] : [{ group, lineage }]));
@@ -398,7 +398,7 @@ export class Agreement {
   }
 
   /** Returns the members that cannot read log entries of the protocol version `needed`. */
-  #behind(group: GroupId, needed: number | undefined, ctx: StepContext): HubId[] {
+  #behind(group: GroupId, needed: number | undefined, ctx: ReplyContext): HubId[] {
     if (needed === undefined) return [];
     const { catalog } = this.#o.registry;
     // Prefer the link's version, because a record relayed by an older hub reports that older version.
@@ -452,7 +452,7 @@ export class Agreement {
     return code === "no_quorum" && !hasKnownLeader ? refused(status, code, detail, { ...extra, synced: false }) : reply;
   }
 
-  #contextFor(consensus: Consensus, ctx: StepContext): ConsensusContext {
+  #contextFor(consensus: Consensus, ctx: ReplyContext): ConsensusContext {
     const { group } = consensus;
     return {
       now: ctx.now,

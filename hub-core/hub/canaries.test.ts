@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { Canary } from "../canary/answers.ts";
+import type { Caller } from "../common/caller.ts";
 import type { Reply } from "../common/problem.ts";
 import type { HubId } from "../common/types.ts";
 import { plainQuestion } from "../routing/testing/question.ts";
@@ -7,7 +8,6 @@ import { TrafficOutbox } from "../traffic/batches.ts";
 import { noFigures } from "../traffic/figures.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
-import type { Caller } from "./requests/requests.ts";
 import { Applier, answerOf, cluster, declaration, service } from "./sites/sites.test-helper.ts";
 
 const TWO: readonly WorldHub[] = [

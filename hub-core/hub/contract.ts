@@ -10,11 +10,13 @@
  * Events reach `step` one at a time. `now` may jump forward, but goes back only across a restart.
  */
 
+import type { Caller } from "../common/caller.ts";
 import type { LogEvent, LogFields, LogLevel } from "../common/log-events.ts";
 import type {
   Check,
   CheckOutcome,
   DialFailure,
+  Post,
   StoredCounts,
   StoredIdentity,
   StoredJournal,
@@ -27,8 +29,8 @@ import type { Reply } from "../common/problem.ts";
 import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { HubConfig } from "../config/hub-config.ts";
 import type { LinkId, Opened, PeerProof } from "../links/index.ts";
-import type { Post, PostOutcome } from "../notifications/index.ts";
-import type { Caller, Request } from "./requests/requests.ts";
+import type { PostOutcome } from "../notifications/index.ts";
+import type { Request } from "./requests/requests.ts";
 
 export type { CheckOutcome, DialFailure, LinkId, PeerProof, StoredLog };
 

@@ -9,8 +9,7 @@
 
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
-import type { ConsensusRequest } from "../consensus/index.ts";
-import { isConsensusRequest, isWrite } from "../consensus/index.ts";
+import { type ConsensusRequest, isConsensusRequest, isWrite } from "../consensus/index.ts";
 import type { ActiveWrite } from "./active/requests.ts";
 import type { HubEvent } from "./contract.ts";
 import { groupsToHandOver, hasHandedOver } from "./draining.ts";

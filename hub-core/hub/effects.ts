@@ -1,19 +1,18 @@
 /** Collects the effects of one step and orders them as contract.ts requires. */
 
+import type { Caller } from "../common/caller.ts";
 import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
 import type { Metrics } from "../common/metrics.ts";
-import type { Check, Context, Notice, StoredWrite } from "../common/outbox.ts";
+import type { Check, Notice, Post, ReplyContext, StoredWrite } from "../common/outbox.ts";
 import type { Reply } from "../common/problem.ts";
 import { traceOf } from "../common/trace.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
 import type { LinkContext, Links } from "../links/index.ts";
-import type { Post } from "../notifications/index.ts";
 import type { Message } from "../wire/messages.ts";
 import type { AuditTrail } from "./audit/trail.ts";
 import type { Effect, LinkId, TimerName } from "./contract.ts";
-import type { Caller } from "./requests/requests.ts";
 
-export class StepContext implements Context, LinkContext {
+export class StepContext implements ReplyContext, LinkContext {
   readonly now: Millis;
   readonly notices: Notice[] = [];
   readonly #persists: Effect[] = [];

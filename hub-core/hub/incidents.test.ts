@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { Caller } from "../common/caller.ts";
 import type { HubId } from "../common/types.ts";
 import type { IncidentAnswer } from "../incidents/index.ts";
 import { MAX_RECORD_BYTES } from "../registry/limits.ts";
@@ -6,7 +7,7 @@ import { readStored } from "../registry/own-log.ts";
 import type { ClusterRegistration } from "../registry/registration.ts";
 import { INCIDENTS_SINCE } from "../wire/versions.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
-import type { Caller, Request } from "./requests/requests.ts";
+import type { Request } from "./requests/requests.ts";
 import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
 
 const TWO: readonly WorldHub[] = [

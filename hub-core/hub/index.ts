@@ -1,3 +1,5 @@
+export type { Caller } from "../common/caller.ts";
+export type { MetricsSnapshot } from "../common/metrics.ts";
 export {
   CONFIG_KEY,
   REGIONS,
@@ -9,18 +11,8 @@ export {
 } from "./decisions/keys.ts";
 export { isRevocation } from "./decisions/revocations.ts";
 export { Hub } from "./hub.ts";
-export type { MetricsSnapshot } from "./reports/metrics.ts";
 export { answerBytes, SMALL_ANSWER_BYTES } from "./requests/answer-bytes.ts";
-export type {
-  AnswerTo,
-  Caller,
-  NotedAction,
-  Question,
-  ReplyTo,
-  Request,
-  RequestKind,
-  RequestOf,
-} from "./requests/requests.ts";
+export type { AnswerTo, NotedAction, Question, ReplyTo, Request, RequestKind, RequestOf } from "./requests/requests.ts";
 export type { AllRules } from "./sites/declarations.ts";
 export type { Plan, PlanRequest, SavedDeclaration } from "./sites/plan.ts";
 export type { Risk } from "./sites/risks.ts";

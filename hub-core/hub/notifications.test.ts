@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
+import type { Post } from "../common/outbox.ts";
 import { Random } from "../common/random.ts";
 import type { HubId } from "../common/types.ts";
-import type { Announcement, Post, PostOutcome } from "../notifications/index.ts";
+import type { Announcement, PostOutcome } from "../notifications/index.ts";
 import type { Receiver } from "../sites/declaration.ts";
 import { MAX_NOTIFICATIONS } from "../wire/notification-records.ts";
 import { EMPTY, HubWorld, type WorldHub } from "./hub-world.test-helper.ts";

@@ -4,8 +4,7 @@ import type { HubId, Millis } from "../common/types.ts";
 import type { Greeted } from "../wire/link-messages.ts";
 import { type Message, type MessageOf, messageSince } from "../wire/messages.ts";
 import { PartAssembly } from "../wire/parts.ts";
-import type { LinkId, PeerProof } from "./link-types.ts";
-import { helloOf, type LinksOptions } from "./link-types.ts";
+import { helloOf, type LinkId, type LinksOptions, type PeerProof } from "./link-types.ts";
 
 export type GoodbyeReason = MessageOf<"goodbye">["reason"];
 

@@ -15,11 +15,11 @@ import { canRead, type GoodbyeReason, type Greeting, type Link, longestIdle, new
 import { sendQueued } from "./link-frames.ts";
 import { asked, isSilent, ReplyTimeout } from "./link-silence.ts";
 import { LinkTimes } from "./link-times.ts";
-import type { LinkId } from "./link-types.ts";
 import {
   helloOf,
   type LinkContext,
   type LinkEvent,
+  type LinkId,
   type LinkOutbox,
   type LinksOptions,
   type Opened,

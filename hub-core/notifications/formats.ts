@@ -1,18 +1,9 @@
 /** Writes a notification in the format of each service, such that its text cannot become markup or a mention. */
 import { isoTime } from "../common/iso-time.ts";
+import type { Post } from "../common/outbox.ts";
 import type { DurationMs } from "../common/types.ts";
 import type { Receiver } from "../sites/declaration.ts";
 import type { Notification } from "../wire/notification-records.ts";
-
-/** A request to a receiver. It contains secrets, and must not be logged. */
-export interface Post {
-  readonly id: string;
-  readonly url: string;
-  readonly body: string;
-  /** If this is set, the runner signs the request as Standard Webhooks specifies. */
-  readonly signingSecret: string | null;
-  readonly timeoutMs: DurationMs;
-}
 
 interface Message extends Notification {
   readonly text: string;

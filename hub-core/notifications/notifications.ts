@@ -2,15 +2,15 @@
 import type { CatalogView } from "../common/catalog-view.ts";
 import type { Metrics } from "../common/metrics.ts";
 import { covers } from "../common/namespaces.ts";
-import type { Context } from "../common/outbox.ts";
+import type { Context, Post } from "../common/outbox.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
-import type { NotificationList, NotificationTest } from "../sites/answers.ts";
 import type { Receiver } from "../sites/declaration.ts";
 import type { Notification } from "../wire/notification-records.ts";
 import { type Announcement, announced, eventsFor } from "./announce.ts";
+import type { NotificationList, NotificationTest } from "./answers.ts";
 import { Copies, type NotificationLog, queueOf } from "./copies.ts";
-import { FORMATS, type Post, postOf } from "./formats.ts";
+import { FORMATS, postOf } from "./formats.ts";
 import { sendersOf, turnOf } from "./queue.ts";
 import { deliveryOf, type NotificationRequest, receiverOf } from "./requests.ts";
 import { afterAttempt, type PostOutcome } from "./responses.ts";

@@ -1,9 +1,9 @@
 /** The requests about notifications, and how their answers are made. */
 import { isoTime } from "../common/iso-time.ts";
 import type { Namespaces } from "../common/namespaces.ts";
-import type { Delivery, ListedReceiver, NotificationList, NotificationTest } from "../sites/answers.ts";
 import type { Receiver } from "../sites/declaration.ts";
 import type { Notification } from "../wire/notification-records.ts";
+import type { Delivery, ListedReceiver, NotificationList, NotificationTest } from "./answers.ts";
 
 export type NotificationRequest =
   | { readonly kind: "notifications-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }

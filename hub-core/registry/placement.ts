@@ -4,10 +4,8 @@
  */
 import type { HubView } from "../common/catalog-view.ts";
 import { fibreRttMs } from "../common/great-circle.ts";
-import type { HubId, HubIdentity, Millis, RegionId } from "../common/types.ts";
-import { type Coordinates, TIERS } from "../common/types.ts";
-import type { ClusterRecord } from "../wire/catalog.ts";
-import { asCarried } from "../wire/catalog.ts";
+import { type Coordinates, type HubId, type HubIdentity, type Millis, type RegionId, TIERS } from "../common/types.ts";
+import { asCarried, type ClusterRecord } from "../wire/catalog.ts";
 import type { Assignments } from "./assignments.ts";
 import type { Catalog } from "./catalog.ts";
 

@@ -1,12 +1,12 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
 import { type Refusal, refused } from "../common/problem.ts";
-import type { HubIdentity } from "../common/types.ts";
 import {
   type ClusterId,
   type Coordinates,
   DEFAULT_NAMESPACE,
   type DurationMs,
   type HubId,
+  type HubIdentity,
   type Json,
   type Millis,
   type RegionId,

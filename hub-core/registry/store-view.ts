@@ -1,8 +1,7 @@
 /** Base class for filtered views of the store. The version vector and digest are passed through unchanged. */
 
 import { rankingMetadata } from "../common/ranking-metadata.ts";
-import type { Millis } from "../common/types.ts";
-import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../common/types.ts";
+import { downGroupOf, type GroupId, type HubId, type HubIdentity, type Millis, upGroupOf } from "../common/types.ts";
 import type { Rumor, RumorStore, VersionVector } from "../wire/catalog.ts";
 import type { Catalog } from "./catalog.ts";
 import type { RecordStore } from "./record-store.ts";

@@ -1,7 +1,6 @@
 /** Single-source shortest paths (Dijkstra 1959) with a binary heap. Nodes and edges can be excluded. */
 import FlatQueue from "flatqueue";
-import type { Graph, NodePath } from "./graph.ts";
-import { pathMs } from "./graph.ts";
+import { type Graph, type NodePath, pathMs } from "./graph.ts";
 
 export interface PathTree {
   readonly source: number;

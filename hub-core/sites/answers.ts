@@ -1,11 +1,10 @@
-/** The answers of the routes under /api/sites and /api/notifications. None of them contains a secret. */
+/** The answers of the routes under /api/sites. None of them contains a secret. */
 
 import type { ActiveService } from "../active/answers.ts";
 import type { ClusterId, RegionId } from "../common/types.ts";
 import type { Consequences } from "../what-if/index.ts";
 import type { ClusterState } from "../wire/catalog.ts";
-import type { Notification } from "../wire/notification-records.ts";
-import type { Declaration, Receiver, ServiceRules, Site } from "./declaration.ts";
+import type { Declaration, Revived, ServiceRules, Site, SiteVersion } from "./declaration.ts";
 
 export interface Change {
   readonly action: "add" | "change" | "remove";
@@ -21,18 +20,6 @@ export interface Unserved {
   readonly service: string;
   readonly hosts: readonly string[];
   readonly reasons: readonly string[];
-}
-
-export const HOLDS = ["standby", "stopped", "replaced", "trial", "drained"] as const;
-
-/** A cluster that a decision keeps from clients, and that could get requests after the change. */
-export interface Revived {
-  readonly cluster_id: ClusterId;
-  readonly service: string;
-  readonly hold: (typeof HOLDS)[number];
-  readonly reason: string;
-  /** True if the operator has asked for it. Otherwise the change is refused. */
-  readonly allowed: boolean;
 }
 
 /** A new or changed cluster whose check failed when the edge tried it. */
@@ -65,17 +52,6 @@ export interface Exported {
   readonly declaration: Declaration;
 }
 
-export interface SiteVersion {
-  readonly version: number;
-  readonly applied_at: string;
-  readonly applied_by: string;
-  /** The version to which a rollback returned. */
-  readonly restores: number | null;
-  readonly sites: number;
-  readonly services: number;
-  readonly clusters: number;
-}
-
 export interface SiteVersions {
   readonly namespace: string;
   /** The newest comes first. */
@@ -106,30 +82,4 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
 export interface SiteList {
   readonly sites: readonly (Omit<Site, "when_down"> & { readonly namespace: string; readonly state: SiteState })[];
   readonly services: readonly ListedService[];
-}
-
-/** The state of one notification for one receiver. */
-export interface Delivery
-  extends Pick<Notification, "id" | "namespace" | "receiver" | "phase" | "summary" | "state" | "attempts" | "detail"> {
-  readonly event_id: string;
-  readonly at: string;
-  readonly updated_at: string;
-}
-
-export interface ListedReceiver extends Pick<Receiver, "name" | "type"> {
-  readonly namespace: string;
-  readonly state: "ok" | "failing" | "unused";
-  readonly waiting: number;
-  readonly last_error: string | null;
-}
-
-export interface NotificationList {
-  readonly receivers: readonly ListedReceiver[];
-  /** The newest comes first. */
-  readonly deliveries: readonly Delivery[];
-}
-
-export interface NotificationTest {
-  readonly event_id: string;
-  readonly deliveries: readonly Delivery[];
 }

@@ -1,5 +1,5 @@
 /** The sites and services of one namespace, in the form that is sent to the API, stored and exported. */
-import type { DurationMs } from "../common/types.ts";
+import type { ClusterId, DurationMs } from "../common/types.ts";
 // Only types, because the site Worker must not contain the schemas.
 import type { AtEdges, Stored } from "./key.ts";
 import type { CHECK, CLUSTER, RECEIVER, SERVICE, SITE, TOP_LEVEL } from "./keys.ts";
@@ -36,4 +36,27 @@ export function emptyDeclaration(namespace: string): Declaration {
 
 export function singleActiveIn({ services }: Pick<Declaration, "services">): DeclaredService[] {
   return services.filter(({ failover }) => failover === "single_active");
+}
+
+export interface SiteVersion {
+  readonly version: number;
+  readonly applied_at: string;
+  readonly applied_by: string;
+  /** The version to which a rollback returned. */
+  readonly restores: number | null;
+  readonly sites: number;
+  readonly services: number;
+  readonly clusters: number;
+}
+
+export const HOLDS = ["standby", "stopped", "replaced", "trial", "drained"] as const;
+
+/** A cluster that a decision keeps from clients, and that could get requests after the change. */
+export interface Revived {
+  readonly cluster_id: ClusterId;
+  readonly service: string;
+  readonly hold: (typeof HOLDS)[number];
+  readonly reason: string;
+  /** True if the operator has asked for it. Otherwise the change is refused. */
+  readonly allowed: boolean;
 }

@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { formatError, parseSitesFile, writeSitesFile } from "../config/index.ts";
+import { formatError } from "../config/index.ts";
+import { writeSitesFile } from "../config/sites-export.ts";
+import { parseSitesFile } from "../config/sites-file.ts";
 import { KEPT_SECRET } from "./declaration.ts";
 
 const SECRET = "hush".repeat(8);

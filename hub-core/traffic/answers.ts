@@ -1,7 +1,8 @@
 /** The answer of `GET /api/traffic`, made from the parts of all hubs. */
 import { isoTime } from "../common/iso-time.ts";
+import type { Figures } from "../common/traffic-rows.ts";
 import type { ClusterId, DurationMs, HubId, RegionId } from "../common/types.ts";
-import { type Figures, percentileOf, requestsOf, type STATUS_CLASSES, type Step, sumOf } from "./figures.ts";
+import { percentileOf, requestsOf, type STATUS_CLASSES, type Step, sumOf } from "./figures.ts";
 import { grouped, offerKey, type SeriesPart, type TrafficPart, type TrafficQuery } from "./parts.ts";
 import { type Uptime, watchedMs } from "./uptime.ts";
 

@@ -2,8 +2,9 @@
  * Carries figures from a site Worker to an edge, and from an edge to a hub. A sender repeats a batch unchanged until it
  * is acknowledged, and a receiver counts it once (TRAFFIC-2).
  */
+import type { Series, TrafficRow } from "../common/traffic-rows.ts";
 import type { ClusterId, DurationMs, Millis } from "../common/types.ts";
-import { addResponse, addRetries, type Series, startOf, type TrafficRow } from "./figures.ts";
+import { addResponse, addRetries, startOf } from "./figures.ts";
 import { rowIn, TrafficTable } from "./table.ts";
 
 export interface TrafficBatch {

@@ -1,40 +1,6 @@
 /** The figures of a set of requests. They are all counts, so those of any isolates, hubs and periods can be added. */
-import type { ClusterId, DurationMs, Millis } from "../common/types.ts";
-
-/** Every name comes from a declaration or from the catalog, and never from a request (TRAFFIC-3). */
-export interface Series {
-  readonly namespace: string;
-  readonly service: string;
-  /** The site's first host. It is empty for `/proxy`. */
-  readonly site: string;
-  /** It is empty if no cluster was tried. */
-  readonly cluster: ClusterId;
-  /** The callers have influenced the choice of the cluster. Only canaries need this, so hubs do not store it. */
-  readonly isSteered?: boolean | undefined;
-}
-
-export interface Figures {
-  /** Responses by the class of their status, from 1xx to 5xx. */
-  readonly statuses: number[];
-  /** Attempts after which another cluster was tried. */
-  failovers: number;
-  /** Attempts that followed one at another cluster, and those of them that failed too. Absent if there were none. */
-  retries?: Retries | undefined;
-  /** Responses by the result of `bucketOf`. */
-  readonly latency: Record<string, number>;
-  /** Requests by the visitor's country, or else by the region that received them. */
-  readonly origins: Record<string, number>;
-}
-
-interface Retries {
-  readonly attempts: number;
-  readonly failed: number;
-}
-
-export interface TrafficRow extends Series, Figures {
-  /** The start of the period. */
-  readonly at: Millis;
-}
+import type { Figures, Retries, TrafficRow } from "../common/traffic-rows.ts";
+import type { DurationMs, Millis } from "../common/types.ts";
 
 export const STATUS_CLASSES = ["1xx", "2xx", "3xx", "4xx", "5xx"] as const;
 

@@ -1,18 +1,10 @@
 /** The question about traffic, and the part of the answer that one hub has. Parts are combined by concatenation. */
 import { covers, type Namespaces } from "../common/namespaces.ts";
+import type { Figures, Offer, Series, Span, TrafficRow } from "../common/traffic-rows.ts";
 import type { ClusterId, HubId, Millis } from "../common/types.ts";
-import {
-  errorsOf,
-  type Figures,
-  requestsOf,
-  type Series,
-  type Step,
-  startOf,
-  sumOf,
-  type TrafficRow,
-} from "./figures.ts";
+import { errorsOf, requestsOf, type Step, startOf, sumOf } from "./figures.ts";
 import { keyOf } from "./table.ts";
-import { type Offer, type Span, type Uptime, uptimeOf } from "./uptime.ts";
+import { type Uptime, uptimeOf } from "./uptime.ts";
 
 export interface TrafficQuery {
   /** Both are the start of a step, and `until` is excluded. */

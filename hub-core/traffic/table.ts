@@ -1,6 +1,7 @@
 /** Tables of figures by period and series, and their bound. */
+import type { Series, TrafficRow } from "../common/traffic-rows.ts";
 import type { Millis } from "../common/types.ts";
-import { addFigures, noFigures, type Series, type TrafficRow } from "./figures.ts";
+import { addFigures, noFigures } from "./figures.ts";
 
 export const MAX_SERIES = 2_000;
 

@@ -1,11 +1,11 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import type { Span, TrafficRow } from "../common/traffic-rows.ts";
 import { trafficOf } from "./answers.ts";
 import { MAX_BATCH_BYTES, type Served, TrafficInbox, TrafficOutbox } from "./batches.ts";
-import { countryOf, requestsOf, sumOf, type TrafficRow } from "./figures.ts";
+import { countryOf, requestsOf, sumOf } from "./figures.ts";
 import { combined, partOf } from "./parts.ts";
 import { MAX_SERIES } from "./table.ts";
-import type { Span } from "./uptime.ts";
 
 const QUERY = { since: 0, until: 3_600_000, step: "minute" } as const;
 const WEB = { namespace: "default", service: "web" };

@@ -1,22 +1,7 @@
 /** A cluster's uptime is a list of spans. A hub writes only when a state changes, so an idle hub writes nothing. */
 import { isoTime } from "../common/iso-time.ts";
+import type { Span, UptimeState } from "../common/traffic-rows.ts";
 import type { DurationMs, Millis } from "../common/types.ts";
-import type { Series } from "./figures.ts";
-
-/** `planned` is a drain or a maintenance window. Time in which nobody watched the cluster belongs to no span. */
-export const UPTIME_STATES = ["up", "down", "planned"] as const;
-export type UptimeState = (typeof UPTIME_STATES)[number];
-
-/** One service of one cluster. */
-export type Offer = Omit<Series, "site">;
-
-export interface Span extends Offer {
-  readonly state: UptimeState;
-  readonly reason: string;
-  readonly since: Millis;
-  /** Null while the state lasts. */
-  readonly until: Millis | null;
-}
 
 export interface Uptime {
   /** Planned time counts neither for the cluster nor against it. Null if there was no other time. */

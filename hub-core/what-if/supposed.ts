@@ -5,11 +5,9 @@ import type { ClusterView } from "../common/catalog-view.ts";
 import { greatCircleKm } from "../common/great-circle.ts";
 import { answered, type Reply, refused } from "../common/problem.ts";
 import { clustersServing } from "../common/service-health.ts";
-import type { ClusterId, Coordinates, HubId, Json } from "../common/types.ts";
-import { DEFAULT_NAMESPACE } from "../common/types.ts";
+import { type ClusterId, type Coordinates, DEFAULT_NAMESPACE, type HubId, type Json } from "../common/types.ts";
 import type { Splits } from "../config/index.ts";
-import type { ClusterRecord, ClusterState } from "../wire/catalog.ts";
-import { CLUSTER_DEFAULTS } from "../wire/catalog.ts";
+import { CLUSTER_DEFAULTS, type ClusterRecord, type ClusterState } from "../wire/catalog.ts";
 import type { CatalogCopy } from "./copy.ts";
 import { type Active, type Policy, policyOf } from "./policy.ts";
 

@@ -4,8 +4,9 @@
  */
 import type { CatalogView, ClusterView } from "../common/catalog-view.ts";
 import { hash32 } from "../common/random.ts";
+import type { TrafficRow } from "../common/traffic-rows.ts";
 import type { ClusterId, DurationMs, HubId, Millis } from "../common/types.ts";
-import { busyMsOf, isCurrent, type TrafficRow } from "../traffic/figures.ts";
+import { busyMsOf, isCurrent } from "../traffic/figures.ts";
 import { MAX_SERIES } from "../traffic/table.ts";
 import { isGone } from "../wire/catalog.ts";
 import { MAX_USAGES, type Usage } from "../wire/what-if-records.ts";

@@ -1,7 +1,5 @@
-import type { HubIdentity } from "../common/types.ts";
-import { TIERS } from "../common/types.ts";
-import type { Leadership } from "./catalog.ts";
-import { coordinates, id, leadership } from "./catalog.ts";
+import { type HubIdentity, TIERS } from "../common/types.ts";
+import { coordinates, id, type Leadership, leadership } from "./catalog.ts";
 import { bytes, nullable, oneOf, struct, text, uint, variant } from "./codec.ts";
 
 /**

@@ -9,7 +9,7 @@ import { type Problem, ProblemError, problemOf, reasonOf, UnreachableError } fro
 import { proxyPageHint } from "../../client/forward-proxy.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/common/backoff.ts";
-import type { ClusterFile } from "../../hub-core/config/index.ts";
+import type { ClusterFile } from "../../hub-core/config/cluster-file.ts";
 import { type Answer, type Closing, HubSocket, SocketClosed } from "./hub-socket.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 import { hasChanged, inFlightOf, type Probe, probeService, type Report, reportOf, withHealth } from "./probe.ts";

@@ -1,6 +1,6 @@
 /** Probes the health and load of the local services. */
 import { parseJson } from "../../hub-core/common/parse-json.ts";
-import type { OfferedService } from "../../hub-core/config/index.ts";
+import type { OfferedService } from "../../hub-core/config/cluster-file.ts";
 import type { Registration } from "../../hub-core/sites/registrations.ts";
 import { check, connectionProblem } from "./check.ts";
 

@@ -8,7 +8,7 @@ import { ProblemError, problemOf, reasonOf } from "../../client/errors.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
 import type { ActiveChange, ActiveList, ActiveService, PromotionResult } from "../../hub-core/active/answers.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.ts";
-import type { ClusterFile } from "../../hub-core/config/index.ts";
+import type { ClusterFile } from "../../hub-core/config/cluster-file.ts";
 import { Job } from "../cli/lock/job.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 

@@ -9,7 +9,11 @@ import { parseExactly } from "../../hub-core/common/exact-json.ts";
 import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
 import { fetchFault } from "../agent/fetch-fault.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
-import type { Target } from "./target.ts";
+
+export interface Target {
+  readonly url: string;
+  readonly token: string | null;
+}
 
 interface Refused {
   readonly status: number;

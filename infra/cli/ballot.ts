@@ -1,10 +1,9 @@
 /** A decision about the federation itself, which the hubs of the global group vote on. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Proposal } from "../../client/answers.ts";
-import { callOk, segment } from "./api.ts";
+import { callOk, segment, type Target } from "./api.ts";
 import { CommandError, EXIT } from "./errors.ts";
 import { mpregLine } from "./shell.ts";
-import type { Target } from "./target.ts";
 
 interface Ballot {
   readonly key: string;

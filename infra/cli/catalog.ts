@@ -2,11 +2,10 @@
 
 import type { Cluster, ServicePage } from "../../client/answers.ts";
 import type { BodyOf, EdgeApi } from "../../client/typed.ts";
-import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment } from "./api.ts";
+import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment, type Target } from "./api.ts";
 import { CommandError, EXIT, usageError } from "./errors.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
-import type { Target } from "./target.ts";
 
 export type Noun = "cluster" | "service" | "hub" | "region";
 

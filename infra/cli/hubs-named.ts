@@ -1,11 +1,10 @@
 /** Resolves the name of a hub or a region to hubs. */
 
 import type { ListedHub } from "../../client/answers.ts";
-import { callOk } from "./api.ts";
+import { callOk, type Target } from "./api.ts";
 import { usageError } from "./errors.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
-import type { Target } from "./target.ts";
 
 export type NamedHub = Pick<ListedHub, "hub_id" | "region" | "tier" | "state">;
 

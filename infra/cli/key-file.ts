@@ -6,7 +6,7 @@ import { parseJson } from "../../hub-core/common/parse-json.ts";
 import { readText } from "../runtime/files.ts";
 import type { Signer } from "../runtime/tokens.ts";
 import { usageError } from "./errors.ts";
-import { quoted } from "./shell.ts";
+import { quoted } from "./quoted.ts";
 
 export interface KeyFile {
   readonly signer: Exclude<Signer, string>;

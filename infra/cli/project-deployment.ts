@@ -4,11 +4,12 @@ import type { Deployable } from "../deploy/deployable.ts";
 import { hubsOf } from "../deploy/plan.ts";
 import { buildsOf } from "../rollout/region-health.ts";
 import { issueToken, type Role } from "../runtime/tokens.ts";
+import type { Target } from "./api.ts";
 import { topologyToDeploy } from "./commands/plan.ts";
 import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";
 import { FEDERATION_FILE } from "./project.ts";
-import type { Target, TargetOptions } from "./target.ts";
+import type { TargetOptions } from "./target.ts";
 
 /** Null if the users' key is not in the environment. */
 export async function deploymentToken({ federation, userKey }: Deployable, role: Role): Promise<string | null> {

@@ -1,5 +1,6 @@
 /** Command lines for people to paste. */
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
+import { quoted } from "./quoted.ts";
 
 /**
  * A command for the planet whose state is in `stateDir`, as the user named it. A clone has no `mpreg` on the PATH, so it needs npx.
@@ -7,8 +8,4 @@ import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
  */
 export function mpregLine(args: string, stateDir: string): string {
   return `npx --no-install mpreg ${args}${stateDir === DEFAULT_STATE_DIR ? "" : ` --state-dir ${quoted(stateDir)}`}`;
-}
-
-export function quoted(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

@@ -6,6 +6,7 @@ import { planetToken } from "../local/planet-token.ts";
 import { localNode, nodeToken } from "../node/node-access.ts";
 import type { Access } from "../rollout/hub-duties.ts";
 import type { Role } from "../runtime/tokens.ts";
+import type { Target } from "./api.ts";
 import { CommandError, usageError } from "./errors.ts";
 import { regionNamed } from "./parse-name.ts";
 import { projectFederation } from "./project.ts";
@@ -18,11 +19,6 @@ export interface TargetOptions {
   readonly token?: string;
   readonly stateDir: string;
   readonly json?: boolean;
-}
-
-export interface Target {
-  readonly url: string;
-  readonly token: string | null;
 }
 
 export function stateDirOption(): Option {

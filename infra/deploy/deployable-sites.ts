@@ -1,6 +1,7 @@
 /** Reads sites files for a deployment: their hosts, and what would not work on Cloudflare. */
 import { overlap } from "../../hub-core/common/network-addresses.ts";
-import { type Federation, parseSitesFile, scriptOf, sharedScriptOf } from "../../hub-core/config/index.ts";
+import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/config/index.ts";
+import { parseSitesFile } from "../../hub-core/config/sites-file.ts";
 import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration.ts";
 import { HostTable, hostName } from "../../hub-core/sites/hosts.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { findPlace, parseSitesFile } from "../../hub-core/config/index.ts";
+import { findPlace } from "../../hub-core/config/index.ts";
+import { parseSitesFile } from "../../hub-core/config/sites-file.ts";
 import { survivesOfFederation } from "../cli/commands/survives.ts";
 import { deployable } from "./deployable.ts";
 import { type Answers, federationText, sitesText } from "./first-files.ts";

@@ -3,8 +3,7 @@
  * count.
  */
 import { renewMsFor, timingOf } from "../../hub-core/active/timing.ts";
-import type { Federation, Usage } from "../../hub-core/config/index.ts";
-import { hubUsage, summedUsage } from "../../hub-core/config/index.ts";
+import { type Federation, hubUsage, summedUsage, type Usage } from "../../hub-core/config/index.ts";
 import { MONTH_MS } from "../../hub-core/config/prices.ts";
 import { profileValues } from "../../hub-core/config/profiles.ts";
 import type { BilledProfile } from "./idle-work.ts";

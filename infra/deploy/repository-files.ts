@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join, relative } from "node:path";
 import { parse, TomlError } from "smol-toml";
-import { quoted } from "../cli/shell.ts";
+import { quoted } from "../cli/quoted.ts";
 import { InvalidTopology } from "../local/topology.ts";
 import { IS_BUILT, programFile, ROOT } from "../package/layout.ts";
 import { readText, UnusablePath } from "../runtime/files.ts";

@@ -1,7 +1,8 @@
 /** Connects a planet to its site processes, which belong to no region. */
 import { join } from "node:path";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import { type Federation, parseSitesFile } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/config/index.ts";
+import { parseSitesFile } from "../../hub-core/config/sites-file.ts";
 import { loadSecrets } from "../runtime/secrets.ts";
 import { Sites, type SitesOptions } from "../runtime/sites.ts";
 import { DEMO_HOST, DEMO_SITES_FILE } from "./demo-site.ts";

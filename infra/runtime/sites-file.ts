@@ -3,7 +3,7 @@ import { readFileSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import { decodeText } from "../../hub-core/common/decode-text.ts";
 import type { Parsed } from "../../hub-core/config/config-error.ts";
-import { type Page, parseSitesFile, type SitesFile } from "../../hub-core/config/index.ts";
+import { type Page, parseSitesFile, type SitesFile } from "../../hub-core/config/sites-file.ts";
 import type { Environment } from "../../hub-core/config/variables.ts";
 import { LIMITS } from "../../hub-core/sites/declaration.ts";
 import { readText, unreadable } from "./files.ts";

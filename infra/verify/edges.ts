@@ -1,8 +1,7 @@
 /** Finds the given edges that work, so that one broken edge does not prevent the other checks. */
 import type { ListedHub } from "../../client/answers.ts";
-import { callOk, problemIn } from "../cli/api.ts";
+import { callOk, problemIn, type Target } from "../cli/api.ts";
 import { CommandError, EXIT, usageError } from "../cli/errors.ts";
-import type { Target } from "../cli/target.ts";
 import { type Check, failed, messageOf, ok } from "./check.ts";
 
 const TOKEN_ADVICE =

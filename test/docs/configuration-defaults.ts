@@ -1,11 +1,7 @@
 /** The defaults that `defaultOf` cannot find. They are read from the results of parsing files that set nothing optional. */
+import { parseClusterFile } from "../../hub-core/config/cluster-file.ts";
 import type { Parsed } from "../../hub-core/config/config-error.ts";
-import {
-  parseClusterFile,
-  parseFederationFile,
-  parseNodeFile,
-  resolveObservability,
-} from "../../hub-core/config/index.ts";
+import { parseFederationFile, parseNodeFile, resolveObservability } from "../../hub-core/config/index.ts";
 import { type RegistrationContext, recordOf } from "../../hub-core/registry/registration.ts";
 import { registrationOf, registrationSchema } from "../../hub-core/registry/registration-schemas.ts";
 

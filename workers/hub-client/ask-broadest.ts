@@ -1,6 +1,6 @@
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { HubContext } from "../pipeline/edge-env.ts";
 import { answeredBy } from "./ask.ts";
+import type { HubContext } from "./context.ts";
 import { broadestFirst } from "./members.ts";
 
 /** Prefers the hubs of the global group, because they are the first to know of an apply. */

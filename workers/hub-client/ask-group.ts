@@ -1,9 +1,9 @@
 import type { GroupId, HubId } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
-import type { HubContext } from "../pipeline/edge-env.ts";
 import { answeredBy } from "./ask.ts";
 import { askInTurn, type TurnOptions } from "./ask-in-turn.ts";
+import type { HubContext } from "./context.ts";
 import type { Asked } from "./hubs.ts";
 import { groupUnknown, membersOf } from "./members.ts";
 import { agreementWithin } from "./patience.ts";

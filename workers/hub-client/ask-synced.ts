@@ -1,9 +1,9 @@
 import { type Backoff, delayOf } from "../../hub-core/common/backoff.ts";
 import type { DurationMs } from "../../hub-core/common/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { HubContext } from "../pipeline/edge-env.ts";
 import { sleep } from "../pipeline/timers.ts";
 import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
+import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import type { Elsewhere } from "./other-regions.ts";
 

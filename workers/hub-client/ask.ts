@@ -1,7 +1,7 @@
 import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
 import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { HubContext } from "../pipeline/edge-env.ts";
+import type { HubContext } from "./context.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 import type { Asked } from "./hubs.ts";
 import { ownerFirst, rememberOwner } from "./known-owners.ts";

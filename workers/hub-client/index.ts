@@ -18,6 +18,7 @@ export { askGroup, writeKey } from "./ask-group.ts";
 export { askInTurn, type TurnOptions } from "./ask-in-turn.ts";
 export { askFullest, askSynced } from "./ask-synced.ts";
 export { Calls } from "./calls.ts";
+export type { ApiRequest, ContextWith, HubAccess, HubContext, SessionAccess } from "./context.ts";
 export { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";
 export { FROM_CLIENT, type Handover, Handovers } from "./handover.ts";
 export { namespaceStubs, onBehalfOf, type StubOf } from "./hub-stub.ts";

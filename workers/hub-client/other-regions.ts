@@ -1,8 +1,8 @@
 import type { Reply } from "../../hub-core/common/problem.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
 import type { RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { HubContext } from "../pipeline/edge-env.ts";
 import { type AskOptions, askHub, askNearest } from "./ask.ts";
+import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";
 import { membersElsewhere } from "./members.ts";
 

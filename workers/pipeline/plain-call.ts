@@ -1,6 +1,7 @@
 /** A call without Hono's context and without the runtime's `Request`, which cost more than a small operation. */
 import type { RequestHead } from "../../lib/http/request-head.ts";
-import type { ApiRequest, Call, EdgeBindings } from "./edge-env.ts";
+import type { ApiRequest } from "../hub-client/index.ts";
+import type { Call, EdgeBindings } from "./edge-env.ts";
 
 const UTF8 = new TextEncoder();
 

@@ -14,13 +14,14 @@ import { announcementsOf, errorOf, promotionPost } from "../../active/messages.t
 import { nextStep, type Situation } from "../../active/next-step.ts";
 import { Silence } from "../../active/silence.ts";
 import { LeaseWait, timingOf } from "../../active/timing.ts";
+import type { ReplyContext } from "../../common/outbox.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
-import type { PostOutcome } from "../../notifications/index.ts";
+import type { Notifications, PostOutcome } from "../../notifications/index.ts";
 import { type DeclaredService, PROMOTION_TIMEOUT_MS, singleActiveIn } from "../../sites/declaration.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { isGone } from "../../wire/catalog.ts";
 import { READINESS_SINCE } from "../../wire/versions.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
+import type { Declarations } from "../sites/declarations.ts";
 import { DecisionStore, type Stored } from "./decision-store.ts";
 import { HubLeases } from "./hub-leases.ts";
 
@@ -42,7 +43,10 @@ interface Progress {
   writeAt: Millis;
 }
 
-type Parts = Pick<Hub, "agreement" | "catchUp" | "config" | "declarations" | "notifications" | "registry">;
+type Parts = Pick<HubParts, "agreement" | "catchUp" | "config" | "registry"> & {
+  readonly declarations: Declarations;
+  readonly notifications: Notifications;
+};
 
 /** The decisions of removed services are kept up to this number, so that a rollback finds the active cluster again. */
 const MAX_DECISIONS = 500;
@@ -130,7 +134,7 @@ export class ActiveClusters {
   }
 
   /** Runs in every step, and costs a few comparisons while no service has a single active cluster. */
-  review(ctx: StepContext): void {
+  review(ctx: ReplyContext): void {
     if (!this.store.isMember) return;
     do {
       this.leases.review(ctx);
@@ -138,7 +142,7 @@ export class ActiveClusters {
     } while (this.store.settle(ctx));
   }
 
-  #reviewAll(ctx: StepContext): void {
+  #reviewAll(ctx: ReplyContext): void {
     const { services, store } = this;
     if (services.size + this.#progress.size === 0) return;
     const { catchUp, registry } = this.#hub;
@@ -181,7 +185,7 @@ export class ActiveClusters {
   }
 
   /** Returns when to look again. */
-  #decide(governed: Governed, candidates: readonly Candidate[], progress: Progress, ctx: StepContext): Millis {
+  #decide(governed: Governed, candidates: readonly Candidate[], progress: Progress, ctx: ReplyContext): Millis {
     const { now } = ctx;
     const decision = this.decisionOf(governed, now);
     this.#publish(governed, decision, progress, ctx);
@@ -208,7 +212,7 @@ export class ActiveClusters {
     return NEVER;
   }
 
-  #publish(governed: Governed, decision: Decision, progress: Progress, ctx: StepContext): void {
+  #publish(governed: Governed, decision: Decision, progress: Progress, ctx: ReplyContext): void {
     const { promotion } = governed.declared;
     const isPromoting = isChanging(decision) && decision.change.phase === "promoting";
     if (isPromoting && promotion?.type === "webhook" && progress.postId === null) {

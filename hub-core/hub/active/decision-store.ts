@@ -1,13 +1,13 @@
 /** Reads and writes the decisions in the global group's log. A local hub reads the copies in the log of its region. */
 import { ACTIVE_PREFIX, type Decision, UNDECIDED } from "../../active/decision.ts";
 import { type ServiceName, serviceKey } from "../../active/lease.ts";
+import type { ReplyContext } from "../../common/outbox.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
 import type { Consensus } from "../../consensus/index.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
 import { type Decided, DecidedKeys } from "../decisions/decided-keys.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
 
 export interface Stored {
   readonly decision: Decision;
@@ -16,17 +16,17 @@ export interface Stored {
 }
 
 /** Runs in the step in which the group has answered. */
-export type Continuation = (reply: Reply, ctx: StepContext) => void;
+export type Continuation = (reply: Reply, ctx: ReplyContext) => void;
 
 export class DecisionStore {
-  readonly #hub: Pick<Hub, "agreement" | "config">;
+  readonly #hub: Pick<HubParts, "agreement" | "config">;
   readonly #keys = new DecidedKeys();
   #read: { readonly keys: readonly Decided[]; readonly all: ReadonlyMap<string, Stored> } | null = null;
   #isAsking = false;
   /** Consensus answers in the middle of its own step, when it cannot take another request. */
-  readonly #answers: ((ctx: StepContext) => void)[] = [];
+  readonly #answers: ((ctx: ReplyContext) => void)[] = [];
 
-  constructor(hub: Pick<Hub, "agreement" | "config">) {
+  constructor(hub: Pick<HubParts, "agreement" | "config">) {
     this.#hub = hub;
   }
 
@@ -82,7 +82,7 @@ export class DecisionStore {
   }
 
   /** Sends the requests, and runs the continuations of those that have ended. Returns false if there was neither. */
-  settle(ctx: StepContext): boolean {
+  settle(ctx: ReplyContext): boolean {
     const isAsking = this.#isAsking;
     this.#isAsking = false;
     if (isAsking) this.#hub.agreement.settle(GLOBAL_GROUP, ctx);
@@ -101,7 +101,7 @@ export class DecisionStore {
   }
 }
 
-function log({ namespace, service }: ServiceName, { cluster_id, epoch, reason, change }: Decision, ctx: StepContext) {
+function log({ namespace, service }: ServiceName, { cluster_id, epoch, reason, change }: Decision, ctx: ReplyContext) {
   const about = { namespace, service, epoch, cluster_id: change?.to ?? cluster_id, reason: change?.reason ?? reason };
   if (change?.phase === "retrying") ctx.log("warn", "promotion_failed", { ...about, detail: change.error });
   else ctx.log("info", "active_cluster_decided", { ...about, phase: change?.phase ?? "active" });

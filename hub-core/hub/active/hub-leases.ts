@@ -5,15 +5,15 @@
 import { type Lease, LeaseHolder, type Leases, type ServiceName, type Ticket } from "../../active/lease.ts";
 import { renewMsFor, timingOf } from "../../active/timing.ts";
 import { Beat } from "../../common/beat.ts";
+import type { ReplyContext } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
 import type { DecisionStore } from "./decision-store.ts";
 
 export class HubLeases {
-  readonly #hub: Pick<Hub, "config">;
+  readonly #hub: Pick<HubParts, "config">;
   readonly #store: DecisionStore;
   readonly #services: () => ReadonlyMap<string, ServiceName>;
   readonly #holder = new LeaseHolder();
@@ -31,7 +31,7 @@ export class HubLeases {
   /** When this hub last reached a quorum after a gap that an election does not explain. */
   resumedAt: Millis = 0;
 
-  constructor(hub: Pick<Hub, "config">, store: DecisionStore, services: () => ReadonlyMap<string, ServiceName>) {
+  constructor(hub: Pick<HubParts, "config">, store: DecisionStore, services: () => ReadonlyMap<string, ServiceName>) {
     this.#hub = hub;
     this.#store = store;
     this.#services = services;
@@ -52,7 +52,7 @@ export class HubLeases {
     return this.#renewAt;
   }
 
-  review({ now }: StepContext): void {
+  review({ now }: ReplyContext): void {
     const services = this.#services();
     if (services.size === 0) {
       this.#renewAt = Number.POSITIVE_INFINITY;

@@ -13,14 +13,15 @@ import {
 } from "../../active/decision.ts";
 import { type Leases, RETRY_MS, type ServiceName, serviceKey } from "../../active/lease.ts";
 import { timingOf } from "../../active/timing.ts";
+import type { Caller } from "../../common/caller.ts";
 import { covers, type Namespaces } from "../../common/namespaces.ts";
+import type { ReplyContext } from "../../common/outbox.ts";
 import { answered, type Reply, refused } from "../../common/problem.ts";
 import type { ClusterId, Millis } from "../../common/types.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
-import type { Caller } from "../requests/requests.ts";
-import type { Governed } from "./active-clusters.ts";
+import type { Declarations } from "../sites/declarations.ts";
+import type { ActiveClusters, Governed } from "./active-clusters.ts";
 
 interface Promote extends ServiceName {
   readonly kind: "active-promote";
@@ -49,7 +50,10 @@ export interface ActiveAnswers {
   "active-restore": null;
 }
 
-type Parts = Pick<Hub, "active" | "agreement" | "config" | "decisions" | "declarations">;
+type Parts = Pick<HubParts, "agreement" | "config" | "decisions"> & {
+  readonly active: ActiveClusters;
+  readonly declarations: Declarations;
+};
 
 export function isActiveWrite(request: { readonly kind: string }): request is ActiveWrite {
   return request.kind === "active-promote" || request.kind === "active-report" || request.kind === "active-restore";
@@ -76,13 +80,13 @@ export function writeActive(
   id: string,
   request: ActiveWrite,
   caller: Caller | undefined,
-  ctx: StepContext,
+  ctx: ReplyContext,
 ): void {
   const { active, agreement, config, decisions } = hub;
   const { store } = active;
   const refusal = store.isMember ? decisions.exclusion() : agreement.elsewhere(GLOBAL_GROUP);
   if (refusal) return ctx.reply(id, refusal);
-  const finish = (later: StepContext): void => {
+  const finish = (later: ReplyContext): void => {
     const service = request.kind === "active-restore" ? null : active.of(request.namespace, request.service);
     later.reply(id, answered(service ?? null));
   };

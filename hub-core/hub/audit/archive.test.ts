@@ -1,11 +1,12 @@
 import { beforeEach, expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import type { StoredWrite } from "../../common/outbox.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
 import { MAX_AUDITED } from "../../wire/audit-records.ts";
 import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { AuditFilter, Caller, Request } from "../requests/requests.ts";
-import type { AuditPage } from "./listing.ts";
+import type { AuditFilter, AuditPage } from "../requests/audit-query.ts";
+import type { Request } from "../requests/requests.ts";
 import { RECORDS_PER_WINDOW } from "./ring.ts";
 
 const ada: Caller = { subject: "ada", role: "admin", tokenId: null, issuedAt: null, requestId: "r-1", trace: null };

@@ -1,3 +1,3 @@
-export type { AuditFilter } from "../requests/requests.ts";
-export { type AuditPage, isActionOf } from "./listing.ts";
-export { type AuditPart, entryOf, type Place, pageOf, placeIn, withPart } from "./page.ts";
+export type { AuditFilter, AuditPage, AuditPart } from "../requests/audit-query.ts";
+export { isActionOf } from "./listing.ts";
+export { entryOf, type Place, pageOf, placeIn, withPart } from "./page.ts";

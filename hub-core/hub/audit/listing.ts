@@ -8,19 +8,12 @@ import type { HubId, Millis } from "../../common/types.ts";
 import type { AuditRecord } from "../../wire/audit-records.ts";
 import { isGone, type MemberState } from "../../wire/catalog.ts";
 import type { Hub } from "../hub.ts";
-import type { AuditFilter } from "../requests/requests.ts";
+import type { AuditFilter, AuditPage } from "../requests/audit-query.ts";
 import { categoryOf } from "./archive.ts";
-import { type AuditPart, entryOf, newestFirst, pageOf, placeIn } from "./page.ts";
+import { entryOf, newestFirst, pageOf, placeIn } from "./page.ts";
 import { overwrittenBefore } from "./ring.ts";
 
 type ListingParts = Pick<Hub, "audit" | "config" | "registry" | "self">;
-
-export interface AuditPage extends AuditPart {
-  /** Ordinary changes before this time may be missing. Null if none are. */
-  readonly ordinary_since: string | null;
-  /** The other hubs that can probably close their gaps. Those gaps are `unreachable` until the edge has asked them. */
-  readonly archives: readonly HubId[];
-}
 
 export function listAudited(hub: ListingParts, filter: AuditFilter, ctx: Context): Reply<AuditPage> {
   const after = filter.cursor === undefined ? undefined : placeIn(filter.cursor);

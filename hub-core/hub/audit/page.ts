@@ -1,36 +1,11 @@
 /** Pages of audit entries, newest first. Hubs, runners and edges each add a part to a page. */
-import type { AuditGap } from "../../common/audit-reach.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { pageSize } from "../../common/page-size.ts";
 import { reasonFor } from "../../common/removals.ts";
 import type { HubId, Millis } from "../../common/types.ts";
 import type { AuditRecord } from "../../wire/audit-records.ts";
-import type { Caller } from "../requests/requests.ts";
+import type { AuditEntry, AuditPart } from "../requests/audit-query.ts";
 import { categoryOf } from "./archive.ts";
-
-export interface AuditEntry {
-  readonly audit_id: string;
-  readonly at: string;
-  readonly last_at: string;
-  readonly hub_id: HubId;
-  readonly subject: string | null;
-  readonly role: Caller["role"];
-  readonly action: string;
-  readonly target: string;
-  readonly administrative: boolean;
-  /** Set if MPREG made the change by itself. */
-  readonly reason: string | null;
-  readonly count: number;
-  readonly unsettled: number;
-  readonly request_id: string | null;
-  readonly token_id: string | null;
-}
-
-export interface AuditPart {
-  readonly entries: readonly AuditEntry[];
-  readonly next_cursor: string | null;
-  readonly gaps: readonly AuditGap[];
-}
 
 /** Sort key of an entry. The other fields break ties in time. */
 export interface Place {

@@ -1,12 +1,13 @@
 import { beforeEach, expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
 import { MAX_DECIDED_BYTES } from "../../consensus/limits.ts";
 import { MAX_REVOCATIONS } from "../decisions/revocations.ts";
 import type { Hub } from "../hub.ts";
 import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { Caller, Request } from "../requests/requests.ts";
-import type { AuditPage } from "./listing.ts";
+import type { AuditPage } from "../requests/audit-query.ts";
+import type { Request } from "../requests/requests.ts";
 
 const ada: Caller = { subject: "ada", role: "admin", tokenId: null, issuedAt: null, requestId: "r-1", trace: null };
 let world: HubWorld;

@@ -1,4 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import { contextAt } from "../../common/context.test-helper.ts";
 import type { Outbox } from "../../common/outbox.ts";
 import { type Reply, refused } from "../../common/problem.ts";
@@ -6,9 +7,8 @@ import type { HubId } from "../../common/types.ts";
 import { MAX_AUDITED } from "../../wire/audit-records.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { AuditFilter, Caller, Request } from "../requests/requests.ts";
-import type { AuditPage } from "./listing.ts";
-import type { AuditEntry } from "./page.ts";
+import type { AuditEntry, AuditFilter, AuditPage } from "../requests/audit-query.ts";
+import type { Request } from "../requests/requests.ts";
 import { RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
 import { type AuditStore, AuditTrail } from "./trail.ts";
 

@@ -4,6 +4,7 @@
  * record. The ring of the latest records spreads by gossip and aggregates repeated changes. The archive has one row per
  * administrative change, and the log has one line per change.
  */
+import type { Caller } from "../../common/caller.ts";
 import { cutToBytes } from "../../common/cut-to-bytes.ts";
 import type { LogFields } from "../../common/log-events.ts";
 import type { Context, Outbox } from "../../common/outbox.ts";
@@ -12,7 +13,6 @@ import { type Removal, reasonFor } from "../../common/removals.ts";
 import type { DurationMs, HubId, Millis } from "../../common/types.ts";
 import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../wire/audit-records.ts";
 import type { Asked, StoredState } from "../contract.ts";
-import type { Caller } from "../requests/requests.ts";
 import { ArchiveWriter, categoryOf, type Draft, isVoid } from "./archive.ts";
 import { type Change, changeOf, deletionsIn } from "./changes.ts";
 import { RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";

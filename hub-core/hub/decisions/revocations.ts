@@ -1,8 +1,8 @@
 /** Revoked tokens, identified either by token id or by subject and issue time. */
+import type { Caller } from "../../common/caller.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { hash32 } from "../../common/random.ts";
 import type { Millis } from "../../common/types.ts";
-import type { Caller } from "../requests/requests.ts";
 import type { Decided } from "./decided-keys.ts";
 import { REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation, revocation } from "./keys.ts";
 

@@ -1,7 +1,7 @@
 /** Collects the counters, gauges and histograms for `GET /metrics`. */
 
 import type { Labelled, MetricName } from "../../common/metric-catalog/index.ts";
-import type { HistogramSample, Sample } from "../../common/metrics.ts";
+import type { MetricsSnapshot, Sample } from "../../common/metrics.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Millis } from "../../common/types.ts";
 import type { Consensus } from "../../consensus/index.ts";
@@ -9,8 +9,7 @@ import { MEMBER_STATES } from "../../wire/catalog.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 import { trafficMetrics } from "../traffic/metrics.ts";
-import type { HealthParts } from "./health.ts";
-import { type CheckStatus, healthOf } from "./health.ts";
+import { type CheckStatus, type HealthParts, healthOf } from "./health.ts";
 import { limitsOf, memoryOf } from "./limits.ts";
 import { costOf } from "./status.ts";
 
@@ -19,12 +18,6 @@ export type MetricsParts = HealthParts &
     Hub,
     "config" | "eventual" | "incarnation" | "metrics" | "pacer" | "router" | "traffic" | "uptime" | "writeRate"
   >;
-
-export interface MetricsSnapshot {
-  readonly counters: readonly Sample[];
-  readonly gauges: readonly Sample[];
-  readonly histograms: readonly HistogramSample[];
-}
 
 const HEALTH: Readonly<Record<CheckStatus, number>> = { healthy: 0, degraded: 1, unhealthy: 2 };
 

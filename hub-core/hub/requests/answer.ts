@@ -1,5 +1,6 @@
 /** Dispatches client requests to the state machines, and handles those that involve several of them. */
 
+import type { Caller } from "../../common/caller.ts";
 import type { LogFields } from "../../common/log-events.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Context } from "../../common/outbox.ts";
@@ -38,7 +39,7 @@ import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } f
 import { withheldFrom } from "../sites/secrets.ts";
 import { refusalFor } from "./authority.ts";
 import { type CatalogParts, catalogUpdate, syncEdge } from "./edge-sync.ts";
-import type { AnswerTo, Caller, HubLocation, ReplyTo, Request } from "./requests.ts";
+import type { AnswerTo, HubLocation, ReplyTo, Request } from "./requests.ts";
 import { unsafeRemoval, withSafeDrain } from "./restored-clusters.ts";
 import { asFarAsKnown, refusalWhileStarting } from "./starting.ts";
 

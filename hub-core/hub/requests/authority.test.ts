@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import type { HubId, Json } from "../../common/types.ts";
 import { MAX_REVOCATIONS } from "../decisions/revocations.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
-import type { Caller } from "./requests.ts";
 
 let world: HubWorld;
 let asked = 0;

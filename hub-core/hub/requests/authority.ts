@@ -1,4 +1,5 @@
 /** Authorization checks that need the hub's state, such as token revocations and a cluster's current namespace. */
+import type { Caller } from "../../common/caller.ts";
 import { covers, coversKey, foreignName, type Namespaces } from "../../common/namespaces.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
@@ -6,7 +7,7 @@ import type { Asked } from "../contract.ts";
 import { RESERVED, revocation, schemaError } from "../decisions/keys.ts";
 import { isRevocation, MAX_REVOCATIONS } from "../decisions/revocations.ts";
 import type { Hub } from "../hub.ts";
-import type { Caller, Request } from "./requests.ts";
+import type { Request } from "./requests.ts";
 
 /** Returns null if the caller may make the request. */
 export function refusalFor(

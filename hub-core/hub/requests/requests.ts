@@ -1,10 +1,12 @@
 /** Requests from an edge to a hub. Each state machine defines its own requests and answers. */
 
 import type { CanaryAnswers, CanaryRequest } from "../../canary/index.ts";
+import type { Caller } from "../../common/caller.ts";
 import type { LogPage, LogQuery } from "../../common/log-events.ts";
+import type { MetricsSnapshot } from "../../common/metrics.ts";
 import type { Namespaces } from "../../common/namespaces.ts";
 import type { Reply } from "../../common/problem.ts";
-import type { DurationMs, GroupId, HubId, Millis, RegionId } from "../../common/types.ts";
+import type { DurationMs, GroupId, HubId, RegionId } from "../../common/types.ts";
 import type { ConsensusAnswers, ConsensusRequest } from "../../consensus/index.ts";
 import type { GossipAnswers, GossipRequest } from "../../gossip/index.ts";
 import type { IncidentAnswers, IncidentRequest } from "../../incidents/index.ts";
@@ -16,7 +18,6 @@ import type { RoutingAnswers, RoutingRequest } from "../../routing/index.ts";
 import type { StateAnswers, StateRequest } from "../../state/index.ts";
 import type { TrafficPart, TrafficQuery } from "../../traffic/parts.ts";
 import type { ActiveAnswers, ActiveRequest } from "../active/requests.ts";
-import type { AuditPage } from "../audit/listing.ts";
 import type { Departed, Departing } from "../departure.ts";
 import type { DrainAnswer } from "../draining.ts";
 import type { LogRepairAnswers, LogRepairRequest } from "../log-repair.ts";
@@ -24,9 +25,9 @@ import type { Circumstances } from "../loss-watch.ts";
 import type { ConfigAnswer } from "../reports/config-view.ts";
 import type { GroupList } from "../reports/group-list.ts";
 import type { Health } from "../reports/health.ts";
-import type { MetricsSnapshot } from "../reports/metrics.ts";
 import type { HubStatus } from "../reports/status.ts";
 import type { SitesAnswers, SitesRequest } from "../sites/requests.ts";
+import type { AuditFilter, AuditPage } from "./audit-query.ts";
 import type { CatalogUpdate, SyncAnswer, SyncRequest } from "./edge-sync.ts";
 
 export type Request =
@@ -68,26 +69,6 @@ export type ReplyTo<Kind extends RequestKind> = Reply<AnswerTo<Kind>>;
  * reject unknown fields.
  */
 export type RequestOf<Kind extends RequestKind> = Request & { readonly kind: Kind };
-
-/** The caller as authenticated by the edge. */
-export interface Caller {
-  /** Empty for an anonymous caller. */
-  readonly subject: string;
-  readonly role: "agent" | "viewer" | "operator" | "admin" | null;
-  /** The token's `jti` and `iat` claims, if present. */
-  readonly tokenId: string | null;
-  readonly issuedAt: Millis | null;
-  readonly expiresAt?: Millis;
-  /** Namespaces whose clusters and keys the caller may access. Edges of older builds omit it. */
-  readonly namespaces?: Namespaces;
-  /** The clusters that a caller with the role `agent` may change. */
-  readonly clusters?: readonly string[];
-  /** The services that those clusters may offer. Absent if the token names none. */
-  readonly services?: readonly string[];
-  readonly requestId: string;
-  /** W3C `traceparent`. */
-  readonly trace: string | null;
-}
 
 /** A request as the edge sends it. Edges of older builds omit the caller. */
 export type Question = Request & { readonly caller?: Caller };
@@ -157,18 +138,6 @@ interface HubAnswers {
 }
 
 export type NotedAction = "backup" | "restore" | "introduce" | "refused";
-
-export interface AuditFilter {
-  readonly subject?: string | undefined;
-  /** An action such as `cluster.drain`, or a prefix such as `cluster`. */
-  readonly action?: string | undefined;
-  readonly target?: string | undefined;
-  readonly hub?: HubId | undefined;
-  readonly since?: Millis | undefined;
-  readonly administrative?: boolean | undefined;
-  readonly cursor?: string | undefined;
-  readonly limit?: number | undefined;
-}
 
 export interface HubLocation {
   readonly hub_id: HubId;

@@ -1,10 +1,11 @@
 /** Limits each caller's write rate, so that a runaway client cannot starve the others. */
+import type { Caller } from "../../common/caller.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { type Reply, refused } from "../../common/problem.ts";
 import { RateLimit } from "../../common/rate-limit.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
 import type { LimitsConfig } from "../../config/hub-config.ts";
-import type { Caller, Request } from "./requests.ts";
+import type { Request } from "./requests.ts";
 
 /**
  * A caller may use the write allowance of this period in one burst, for example to register all its clusters at once.

@@ -1,5 +1,6 @@
 /** The declarations that a hub knows from the logs of its groups. A coordinator also copies them into its region's log. */
 
+import type { ReplyContext } from "../../common/outbox.ts";
 import { hash32 } from "../../common/random.ts";
 import type { DurationMs, GroupId, Millis } from "../../common/types.ts";
 import type { Consensus } from "../../consensus/index.ts";
@@ -7,13 +8,12 @@ import type { Audience } from "../../notifications/index.ts";
 import { type ClusterRegistration, registrationOf } from "../../registry/index.ts";
 import type { Declaration } from "../../sites/declaration.ts";
 import type { SiteRules } from "../../sites/feed.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { atEdges } from "../../sites/key.ts";
 import { SERVICE, SITE, TOP_LEVEL } from "../../sites/keys.ts";
 import { registrationsOf } from "../../sites/registrations.ts";
 import type { SecretKeys } from "../../wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
 import { type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
 
 export interface Declared {
@@ -36,7 +36,7 @@ interface Replica {
 const COPY_WITHIN_MS: DurationMs = 10_000;
 
 export class Declarations {
-  readonly #hub: Pick<Hub, "agreement" | "catchUp" | "registry">;
+  readonly #hub: Pick<HubParts, "agreement" | "catchUp" | "registry">;
   readonly #replicas = new Map<GroupId, Replica>();
   readonly #declared = new Map<string, Declared>();
   #rules: AllRules = rulesOf([]);
@@ -46,7 +46,7 @@ export class Declarations {
   /** The earliest time for the next copy, or Infinity while the region has everything. */
   #copyAt: Millis = Number.POSITIVE_INFINITY;
 
-  constructor(hub: Pick<Hub, "agreement" | "catchUp" | "registry">) {
+  constructor(hub: Pick<HubParts, "agreement" | "catchUp" | "registry">) {
     this.#hub = hub;
   }
 
@@ -68,7 +68,7 @@ export class Declarations {
   }
 
   /** Runs in every step, and costs a few comparisons while nothing changes. */
-  review(ctx: StepContext): void {
+  review(ctx: ReplyContext): void {
     const { agreement, catchUp, registry } = this.#hub;
     this.read(ctx.now);
     if (catchUp.done(ctx.now)) registry.declared.synced(ctx.now);

@@ -3,7 +3,7 @@
  * are stored under names, which an edit can change. A server is therefore recognised by its endpoints.
  */
 import { addressOf, isTunnel } from "../../common/endpoint-address.ts";
-import type { Revived } from "../../sites/answers.ts";
+import type { Revived } from "../../sites/declaration.ts";
 import type { Server } from "../../sites/serving.ts";
 import type { ClusterRecord } from "../../wire/catalog.ts";
 import type { Flow, Outlook } from "./outlook.ts";

@@ -2,22 +2,24 @@
 
 import { ACTIVE_PREFIX } from "../../active/decision.ts";
 import { serviceKey } from "../../active/lease.ts";
+import type { Canaries } from "../../canary/index.ts";
+import type { Caller } from "../../common/caller.ts";
 import type { CatalogView } from "../../common/catalog-view.ts";
 import { isoTime } from "../../common/iso-time.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import { hash32 } from "../../common/random.ts";
 import type { ClusterId, Millis } from "../../common/types.ts";
 import { definitionOf } from "../../registry/index.ts";
-import type { Change, Revived, Unserved } from "../../sites/answers.ts";
-import { type Declaration, emptyDeclaration, singleActiveIn } from "../../sites/declaration.ts";
+import type { Change, Unserved } from "../../sites/answers.ts";
+import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../../sites/declaration.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import type { Active, Supposition } from "../../what-if/index.ts";
 import type { ClusterRecord } from "../../wire/catalog.ts";
 import type { KeyValues } from "../../wire/key-values.ts";
 import type { TransactionWrite } from "../../wire/log.ts";
-import type { Hub } from "../hub.ts";
-import type { Caller } from "../requests/requests.ts";
+import type { ActiveClusters } from "../active/active-clusters.ts";
 import { excess, hostConflict, idConflict, shortage, tooNew } from "./conflicts.ts";
-import { clustersOf } from "./declarations.ts";
+import { clustersOf, type Declarations } from "./declarations.ts";
 import { differenceOf } from "./difference.ts";
 import { isUntried } from "./outlook.ts";
 import { type Judgement, judge, type Risk } from "./risks.ts";
@@ -80,7 +82,11 @@ const KEY_REUSED = refused(
   "This Idempotency-Key was already used for a different change. Use a new key for a new change.",
 );
 
-type PlanParts = Pick<Hub, "active" | "canaries" | "declarations" | "known" | "links" | "registry" | "self">;
+export type PlanParts = Pick<HubParts, "known" | "links" | "registry" | "self"> & {
+  readonly active: ActiveClusters;
+  readonly canaries: Canaries;
+  readonly declarations: Declarations;
+};
 
 /** `keyValues` is this hub's replica of the global group, which must be confirmed as current. */
 export function planOf(

@@ -1,20 +1,20 @@
 /** The requests about sites, and their answers. */
 import { ACTIVE_PREFIX } from "../../active/decision.ts";
+import type { Caller } from "../../common/caller.ts";
 import { covers, type Namespaces } from "../../common/namespaces.ts";
+import type { ReplyContext } from "../../common/outbox.ts";
 import { answered, type Reply } from "../../common/problem.ts";
 import type { SiteHosts } from "../../common/site-hosts.ts";
 import { type ClusterId, unreachable } from "../../common/types.ts";
 import type { Exported, SiteList, SiteVersions } from "../../sites/answers.ts";
 import { emptyDeclaration } from "../../sites/declaration.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { type GroupRevision, SECRET_PREFIX } from "../../wire/key-values.ts";
 import { GLOBAL_GROUP } from "../../wire/log.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
-import type { Caller } from "../requests/requests.ts";
 import { hostsOf } from "./conflicts.ts";
 import { listSites } from "./listing.ts";
 import { originsOf } from "./origins.ts";
-import { type Plan, type PlanRequest, planOf, type SavedDeclaration, type SitesWrite } from "./plan.ts";
+import { type Plan, type PlanParts, type PlanRequest, planOf, type SavedDeclaration, type SitesWrite } from "./plan.ts";
 import { withoutSecrets } from "./secrets.ts";
 
 /** Any hub answers these from what it knows, also without a quorum. */
@@ -48,10 +48,7 @@ export interface SitesAnswers {
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
 
-type SitesParts = Pick<
-  Hub,
-  "active" | "agreement" | "canaries" | "catchUp" | "declarations" | "known" | "links" | "now" | "registry" | "self"
->;
+type SitesParts = PlanParts & Pick<HubParts, "agreement" | "catchUp" | "now">;
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
   return request.kind === "sites-plan" || request.kind === "sites-write" || request.kind === "sites-backup";
@@ -63,7 +60,7 @@ export function askGlobalGroup(
   id: string,
   request: GlobalRequest,
   caller: Caller | undefined,
-  ctx: StepContext,
+  ctx: ReplyContext,
 ): void {
   if (request.kind === "sites-write") {
     const { revision: since, writes, idempotencyKey } = request;

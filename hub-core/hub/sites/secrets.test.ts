@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { Declaration } from "../../sites/declaration.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
-import type { Caller } from "../requests/requests.ts";
 import { withoutSecrets } from "./secrets.ts";
 import { Applier, cluster, declaration, service } from "./sites.test-helper.ts";
 

@@ -1,4 +1,5 @@
 /** Hides the secrets of a declaration, and fills them in again where the caller may send them. */
+import type { Caller } from "../../common/caller.ts";
 import type { CatalogView } from "../../common/catalog-view.ts";
 import { answered, type Refusal, type Reply, refused } from "../../common/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../common/types.ts";
@@ -7,7 +8,6 @@ import { type Declaration, type DeclaredCluster, type DeclaredService, KEPT_SECR
 import { eachOf, type Key, type Keys, mappingIn, type Values } from "../../sites/key.ts";
 import { TOP_LEVEL } from "../../sites/keys.ts";
 import { healthCheckOf } from "../../sites/registrations.ts";
-import type { Caller } from "../requests/requests.ts";
 import type { Declarations } from "./declarations.ts";
 
 interface Secret {

@@ -1,9 +1,10 @@
 /** Declarations for tests, and the steps of an apply as an edge takes them. */
+import type { Caller } from "../../common/caller.ts";
 import type { Reply } from "../../common/problem.ts";
 import type { HubId } from "../../common/types.ts";
 import type { Declaration, DeclaredCluster, DeclaredService } from "../../sites/declaration.ts";
 import type { HubWorld } from "../hub-world.test-helper.ts";
-import type { Caller, Question, ReplyTo, RequestKind, RequestOf } from "../requests/requests.ts";
+import type { Question, ReplyTo, RequestKind, RequestOf } from "../requests/requests.ts";
 import type { Plan, PlanRequest } from "./plan.ts";
 
 export function cluster(id: string, region: string, more: Partial<DeclaredCluster> = {}): DeclaredCluster {

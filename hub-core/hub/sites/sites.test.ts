@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import type { Reply } from "../../common/problem.ts";
 import { Random } from "../../common/random.ts";
 import type { HubId } from "../../common/types.ts";
@@ -6,7 +7,6 @@ import { type Declaration, KEPT_SECRET } from "../../sites/declaration.ts";
 import { NEWEST_VERSION } from "../../wire/versions.ts";
 import type { Hub } from "../hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS, type WorldHub } from "../hub-world.test-helper.ts";
-import type { Caller } from "../requests/requests.ts";
 import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
 import { MAX_VERSIONS } from "./stored-form.ts";
 

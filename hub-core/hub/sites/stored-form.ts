@@ -3,8 +3,7 @@
  * compressed and cut into parts that fit into a key. One transaction writes a version together with the head.
  */
 import { deflateSync, inflateSync, strFromU8, strToU8 } from "fflate";
-import type { Revived, SiteVersion } from "../../sites/answers.ts";
-import type { Declaration } from "../../sites/declaration.ts";
+import type { Declaration, Revived, SiteVersion } from "../../sites/declaration.ts";
 import { SECRET_PREFIX, type SecretKeys } from "../../wire/key-values.ts";
 import type { TransactionWrite } from "../../wire/log.ts";
 

@@ -3,13 +3,15 @@
  * traffic, so it costs an idle hub nothing (TRAFFIC-5).
  */
 import type { Context, StoredJournal } from "../../common/outbox.ts";
+import type { TrafficRow } from "../../common/traffic-rows.ts";
 import type { DurationMs, Millis } from "../../common/types.ts";
+import type { Declaration } from "../../sites/declaration.ts";
 import { HostTable } from "../../sites/hosts.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { type TrafficBatch, TrafficInbox } from "../../traffic/batches.ts";
-import { startOf, type TrafficRow } from "../../traffic/figures.ts";
+import { startOf } from "../../traffic/figures.ts";
 import { isOfferOf, type TrafficQuery, type Unstored } from "../../traffic/parts.ts";
 import { TrafficTable } from "../../traffic/table.ts";
-import type { Hub } from "../hub.ts";
 
 /** Most figures of a minute have arrived this long after its end, so that its rows are written once. */
 const GRACE_MS: DurationMs = 5_000;
@@ -18,7 +20,9 @@ const JOURNAL_EVERY_MS: DurationMs = 2_000;
 /** Bounds the duration of a step, and keeps the journal below the platform's limit for one row. */
 const ROWS_AT_ONCE = 100;
 
-type LedgerParts = Pick<Hub, "config" | "declarations" | "departure" | "registry" | "storage">;
+type LedgerParts = Pick<HubParts, "config" | "departure" | "registry" | "storage"> & {
+  readonly declarations: { readonly rules: { readonly rules: readonly Pick<Declaration, "sites">[] } };
+};
 
 export class Ledger {
   /** Everything since the hub's start, for metrics. */

@@ -1,15 +1,16 @@
 /** The metrics of sites, services and clusters. They are derived when scraped, and take no room from the hub's own. */
 import { LATENCY_BOUNDS } from "../../common/metric-catalog/index.ts";
-import type { HistogramSample, Sample } from "../../common/metrics.ts";
+import type { HistogramSample, MetricsSnapshot, Sample } from "../../common/metrics.ts";
 import { covers, type Namespaces } from "../../common/namespaces.ts";
-import { requestsOf, STATUS_CLASSES, sumOf, type TrafficRow } from "../../traffic/figures.ts";
+import type { TrafficRow } from "../../common/traffic-rows.ts";
+import { requestsOf, STATUS_CLASSES, sumOf } from "../../traffic/figures.ts";
 import { grouped, offerKey } from "../../traffic/parts.ts";
 import { MAX_SERIES } from "../../traffic/table.ts";
-import type { Hub } from "../hub.ts";
-import type { MetricsSnapshot } from "../reports/metrics.ts";
+import type { Ledger } from "./ledger.ts";
+import type { UptimeWatch } from "./uptime-watch.ts";
 
 export function trafficMetrics(
-  { traffic, uptime }: Pick<Hub, "traffic" | "uptime">,
+  { traffic, uptime }: { readonly traffic: Ledger; readonly uptime: UptimeWatch },
   within: Namespaces,
 ): MetricsSnapshot {
   const rows = traffic.totals.all().filter(({ namespace }) => covers(within, namespace));

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
+import type { Caller } from "../../common/caller.ts";
 import type { StoredWrite } from "../../common/outbox.ts";
 import { type Served, TrafficOutbox } from "../../traffic/batches.ts";
 import { requestsOf, sumOf } from "../../traffic/figures.ts";
 import type { TrafficQuery, Unstored } from "../../traffic/parts.ts";
 import { HubWorld, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { Caller } from "../requests/requests.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../sites/sites.test-helper.ts";
 
 const ALWAYS: TrafficQuery = { since: 0, until: Number.MAX_SAFE_INTEGER, step: "minute" };

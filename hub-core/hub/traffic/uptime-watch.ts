@@ -5,17 +5,17 @@
 import type { ClusterView } from "../../common/catalog-view.ts";
 import type { Context } from "../../common/outbox.ts";
 import { isHealthy } from "../../common/service-health.ts";
+import type { Span, UptimeState } from "../../common/traffic-rows.ts";
 import type { ClusterId, Millis } from "../../common/types.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
 import { offerKey } from "../../traffic/parts.ts";
-import type { Span, UptimeState } from "../../traffic/uptime.ts";
-import type { Hub } from "../hub.ts";
 
 /** The number of services of clusters that a hub watches. */
 const MAX_WATCHED = 10_000;
 /** Bounds the duration of a step. After a start, all clusters are new. */
 const CLUSTERS_AT_ONCE = 100;
 
-type WatchParts = Pick<Hub, "catchUp" | "registry" | "self" | "storage">;
+type WatchParts = Pick<HubParts, "catchUp" | "registry" | "self" | "storage">;
 
 export class UptimeWatch {
   readonly #hub: WatchParts;

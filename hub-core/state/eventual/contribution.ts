@@ -1,7 +1,6 @@
 /** Converts a key's CRDT state to and from its wire form. The form is canonical, so equal states have equal bytes. */
 import { hash32 } from "../../common/random.ts";
-import type { StateRecord } from "../../wire/catalog.ts";
-import { recordBody } from "../../wire/catalog.ts";
+import { recordBody, type StateRecord } from "../../wire/catalog.ts";
 import { encode } from "../../wire/codec.ts";
 import type { Contribution } from "../../wire/state-records.ts";
 import { NEWEST_VERSION } from "../../wire/versions.ts";

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
 import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../../hub-core/common/input-schemas.ts";
 import { LAST_TIER } from "../../../hub-core/common/ranking-metadata.ts";
-import { readCheck } from "../../../hub-core/config/index.ts";
+import { readCheck } from "../../../hub-core/config/check.ts";
 import type { DeclaredCheck } from "../../../hub-core/sites/declaration.ts";
 import type { Port, Service } from "./objects.ts";
 

@@ -2,10 +2,9 @@
 import type { ActiveService } from "../../../hub-core/active/answers.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
 import { activeText } from "../../../hub-core/sites/active-text.ts";
-import { call, isTransient } from "../api.ts";
+import { call, isTransient, type Target } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
-import type { Target } from "../target.ts";
 import { visibleLine } from "../visible.ts";
 
 const TIMEOUT_MS = 5_000;

@@ -3,12 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import type { AuditPage } from "../../../client/answers.ts";
 import { describeReach } from "../../../hub-core/common/audit-reach.ts";
-import { callOk } from "../api.ts";
+import { callOk, type Target } from "../api.ts";
 import { hubAt } from "../hubs-named.ts";
 import { print, printLine, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { table, wrapped } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 
 type AuditEntry = AuditPage["entries"][number];
 

@@ -12,10 +12,10 @@ import {
 } from "../../backup/documents.ts";
 import type { Secret } from "../../backup/seal.ts";
 import { readText, refuseUnwritable, unreadable } from "../../runtime/files.ts";
-import { callOk, type InputOf, nullOn, problemIn } from "../api.ts";
+import { callOk, type InputOf, nullOn, problemIn, type Target } from "../api.ts";
 import { CommandError, usageError } from "../errors.ts";
 import { endSteps, print, progress, step } from "../output.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { deviationsOf, gapsOf, restoredText, summaryText } from "./backup-text.ts";
 
 export interface SecretOptions {

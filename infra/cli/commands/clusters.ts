@@ -3,12 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
 import type { Cluster } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { callOk, type InputOf, segment } from "../api.ts";
+import { callOk, type InputOf, segment, type Target } from "../api.ts";
 import { allClusters, nameOf, recordOf } from "../catalog.ts";
 import { EXIT, usageError } from "../errors.ts";
 import { print } from "../output.ts";
 import { durationMs, FURTHEST_MS, futureTime } from "../parse-time.ts";
-import { resolveTarget, type Target, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
 import { clusterDetails, clusterSummary, clusterTable, type Window } from "./cluster-text.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";
 

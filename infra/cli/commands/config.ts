@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import type { Supposition } from "../../../client/what-if.ts";
-import { callOk, nullOn, problemIn } from "../api.ts";
+import { callOk, nullOn, problemIn, type Target } from "../api.ts";
 import { passBallot } from "../ballot.ts";
 import { nameOf } from "../catalog.ts";
 import { CommandError } from "../errors.ts";
@@ -18,7 +18,7 @@ import {
   withSetting,
 } from "../settings.ts";
 import { table } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";
 import { shortValue } from "./values.ts";
 

@@ -32,6 +32,7 @@ import { type Workspace, writeWorkspace } from "../../deploy/workspace.ts";
 import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
 import { type RegionAddress, RegionUnhealthy } from "../../rollout/region-health.ts";
 import { useStateDirectory } from "../../runtime/files.ts";
+import type { Target } from "../api.ts";
 import { confirm } from "../confirm.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
@@ -41,7 +42,6 @@ import { counted } from "../plural.ts";
 import { FEDERATION_FILE, projectFederation, projectSites, SITES_FILE } from "../project.ts";
 import { deploymentToken } from "../project-deployment.ts";
 import { type Column, table, wrapped } from "../table.ts";
-import type { Target } from "../target.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../target.ts";
 import { applyDeclaration, declarationIn } from "./apply.ts";
 import {

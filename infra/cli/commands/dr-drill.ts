@@ -12,6 +12,7 @@ import type { Secret } from "../../backup/seal.ts";
 import type { FederationState } from "../../local/federation-state.ts";
 import { portIsFree } from "../../local/ports.ts";
 import { programFile } from "../../package/layout.ts";
+import type { Target } from "../api.ts";
 import { CommandError, EXIT } from "../errors.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
@@ -19,7 +20,7 @@ import { counted } from "../plural.ts";
 import { mpregLine } from "../shell.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { table } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { backupTo, checked, restoreFrom, type SecretOptions, secretOf, withSecret } from "./backup.ts";
 
 interface DrillOptions extends TargetOptions, SecretOptions {

@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import type { Supposition } from "../../../client/what-if.ts";
 import { byTier, type Drain, hasHandedOver, regionDrained, undrain } from "../../rollout/hub-duties.ts";
+import type { Target } from "../api.ts";
 import { namesOf } from "../catalog.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { hubsNamed, type NamedHub } from "../hubs-named.ts";
@@ -10,7 +11,7 @@ import { knownName } from "../parse-name.ts";
 import { durationMs } from "../parse-time.ts";
 import { mpregLine } from "../shell.ts";
 import { table } from "../table.ts";
-import { accessOf, resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { accessOf, resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";
 import { NOTHING_CHANGED, type PreviewOptions, simulated, warnIfUnsafe, withDryRun } from "./preview.ts";
 

@@ -4,14 +4,15 @@ import type { Command } from "commander";
 import type { Declaration } from "../../../client/sites.ts";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
+import { type ClusterFile, parseClusterFile } from "../../../hub-core/config/cluster-file.ts";
 import type { ConfigError, Parsed } from "../../../hub-core/config/config-error.ts";
-import { type ClusterFile, parseClusterFile, parseSitesFile } from "../../../hub-core/config/index.ts";
+import { parseSitesFile } from "../../../hub-core/config/sites-file.ts";
 import { HIGHEST_PORT } from "../../local/ports.ts";
-import { call, callOk, problemError } from "../api.ts";
+import { call, callOk, problemError, type Target } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { webAddress } from "../web-address.ts";
 import { runAgent } from "./agent.ts";
 

@@ -1,12 +1,12 @@
 /** `mpreg hubs`: the hubs as the catalog lists them, and what one of them reports about itself. */
 import type { Command } from "commander";
 import type { HubStatus, ListedHub } from "../../../client/answers.ts";
-import { callOk, isTransient } from "../api.ts";
+import { callOk, isTransient, type Target } from "../api.ts";
 import { nameOf } from "../catalog.ts";
 import { EXIT } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { percent, properties, table, wrapped } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";
 import { hubTable } from "./hub-table.ts";
 
 const LIMITS_SHOWN = 3;

@@ -5,12 +5,12 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Command } from "commander";
 import type { GroupLog } from "../../../client/answers.ts";
 import { refuseUnwritable } from "../../runtime/files.ts";
-import { allPages, callOk, segment } from "../api.ts";
+import { allPages, callOk, segment, type Target } from "../api.ts";
 import { CommandError, usageError } from "../errors.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { counted } from "../plural.ts";
 import { type Column, table } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { type GroupCalls, keepLog, replicasOf, type SavedLog } from "./keep-log-steps.ts";
 
 interface KeepLogOptions extends TargetOptions {

@@ -2,12 +2,12 @@
 import type { Command } from "commander";
 import type { Lease } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { allPages, callOk, type InputOf, nullOn, segment } from "../api.ts";
+import { allPages, callOk, type InputOf, nullOn, segment, type Target } from "../api.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { durationMs, spoken } from "../parse-time.ts";
 import { properties, table } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { readScopes, regionalScopes, scopeOption, unavailableLine } from "./scopes.ts";
 import { scopeOf } from "./values.ts";
 

@@ -1,7 +1,7 @@
 /** `mpreg lock`: runs a command on one machine at a time. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
-import { isTransient } from "../api.ts";
+import { isTransient, type Target } from "../api.ts";
 import { CommandError, EXIT, usageError } from "../errors.ts";
 import { Job } from "../lock/job.ts";
 import { type Grant, type Holder, Lock } from "../lock/lock.ts";
@@ -9,7 +9,7 @@ import { GRACE_MS, Renewal } from "../lock/renewal.ts";
 import { progress } from "../output.ts";
 import { durationMs } from "../parse-time.ts";
 import { onStopSignal } from "../stop-signals.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleJson } from "../visible.ts";
 import { scopeOption } from "./scopes.ts";
 import { scopeOf, shortValue } from "./values.ts";

@@ -1,7 +1,7 @@
 /** `mpreg notifications`: shows which messages arrived, and sends a test message. */
 import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
-import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/sites/answers.ts";
+import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/notifications/answers.ts";
 import { callOk } from "../api.ts";
 import { EXIT } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";

@@ -1,8 +1,7 @@
 /** Adds open incidents to overviews of health, because a cluster can pass its check while visitors get errors. */
-import { call, isTransient } from "../api.ts";
+import { call, isTransient, type Target } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
-import type { Target } from "../target.ts";
 import { visibleLine } from "../visible.ts";
 
 const MOST_SHOWN = 5;

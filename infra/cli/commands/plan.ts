@@ -16,7 +16,7 @@ import { decimal, wholeNumber } from "../parse-number.ts";
 import { durationMs } from "../parse-time.ts";
 import { counted } from "../plural.ts";
 import { FEDERATION_FILE, projectFederation, projectSites } from "../project.ts";
-import { quoted } from "../shell.ts";
+import { quoted } from "../quoted.ts";
 import { table, wrapped } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { billTable, siteBillLines } from "./bill-table.ts";

@@ -2,9 +2,9 @@
 import type { Command } from "commander";
 import type { Consequences } from "../../../client/answers.ts";
 import type { Supposition } from "../../../client/what-if.ts";
-import { type CallOptions, callOk, problemIn } from "../api.ts";
+import { type CallOptions, callOk, problemIn, type Target } from "../api.ts";
 import { print, progress } from "../output.ts";
-import type { Target, TargetOptions } from "../target.ts";
+import type { TargetOptions } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";
 
 export interface PreviewOptions extends TargetOptions {

@@ -4,10 +4,10 @@ import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
 import type { ActiveService } from "../../../hub-core/active/answers.ts";
 import type { DurationMs } from "../../../hub-core/common/types.ts";
-import { callOk } from "../api.ts";
+import { callOk, type Target } from "../api.ts";
 import { EXIT } from "../errors.ts";
 import { print } from "../output.ts";
-import { resolveTarget, type Target, withTarget } from "../target.ts";
+import { resolveTarget, withTarget } from "../target.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";
 import { namespaceOption } from "./sites.ts";
 

@@ -1,12 +1,12 @@
 /** `mpreg simulate`: predicts the effect of a failure, a drain or a new cluster. */
 import type { Command } from "commander";
-import { call, callOk, problemError, problemIn } from "../api.ts";
+import { call, callOk, problemError, problemIn, type Target } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { print } from "../output.ts";
 import { knownName, separateNames, suggestion } from "../parse-name.ts";
 import { decimal } from "../parse-number.ts";
 import { offeredService, SERVICE_FORM } from "../parse-service.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { consequencesText } from "./consequences-text.ts";
 
 interface SimulateOptions extends TargetOptions {

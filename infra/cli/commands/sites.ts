@@ -1,7 +1,7 @@
 /** `mpreg sites` and `mpreg export`: show what is applied. */
 import { type Command, Option } from "commander";
 import { idSchema } from "../../../hub-core/common/input-schemas.ts";
-import { writeSitesFile } from "../../../hub-core/config/index.ts";
+import { writeSitesFile } from "../../../hub-core/config/sites-export.ts";
 import type { ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/answers.ts";
 import { callOk } from "../api.ts";
 import { usageError } from "../errors.ts";

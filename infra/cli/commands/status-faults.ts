@@ -2,10 +2,10 @@
 
 import type { Health } from "../../../client/answers.ts";
 import { askNode, runningNodes } from "../../node/node-access.ts";
-import { call } from "../api.ts";
+import { call, type Target } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
-import type { Target, TargetOptions } from "../target.ts";
+import type { TargetOptions } from "../target.ts";
 
 /** A 503 of `GET /health` carries either the health or a problem, so every field may be missing. */
 export type ReportedHealth = Partial<Health>;

@@ -1,10 +1,9 @@
 /** The table of Raft groups in `mpreg status`. */
 import type { HubStatus } from "../../../client/answers.ts";
-import { callOk } from "../api.ts";
+import { callOk, type Target } from "../api.ts";
 import type { NamedHub } from "../hubs-named.ts";
 import { terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
-import type { Target } from "../target.ts";
 
 type GroupStatus = HubStatus["consensus"][string];
 

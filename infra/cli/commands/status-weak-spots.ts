@@ -1,10 +1,9 @@
 /** The services that would not survive a loss, as `mpreg status` shows them. */
 import type { WeakSpots } from "../../../client/answers.ts";
-import { callOk } from "../api.ts";
+import { callOk, type Target } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { counted } from "../plural.ts";
 import { wrapped } from "../table.ts";
-import type { Target } from "../target.ts";
 
 const MOST_SHOWN = 5;
 const TIMEOUT_MS = 5_000;

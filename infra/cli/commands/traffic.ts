@@ -3,11 +3,11 @@ import { type Command, Option } from "commander";
 import type { EdgeApi } from "../../../client/typed.ts";
 import type { Traffic, TrafficFigures } from "../../../hub-core/traffic/answers.ts";
 import { STEPS, type Step } from "../../../hub-core/traffic/figures.ts";
-import { call, callOk, type InputOf } from "../api.ts";
+import { call, callOk, type InputOf, type Target } from "../api.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { type Column, table, wrapped } from "../table.ts";
-import { resolveTarget, type Target, type TargetOptions, withTarget } from "../target.ts";
+import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { namespaceOption } from "./sites.ts";
 
 interface TrafficOptions extends TargetOptions {

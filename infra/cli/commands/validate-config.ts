@@ -1,17 +1,16 @@
 /** `mpreg validate-config`: checks configuration files and explains each error. */
 import { type Command, Option } from "commander";
+import { parseClusterFile } from "../../../hub-core/config/cluster-file.ts";
 import {
   type ConfigError,
-  FILE_KINDS,
   type FileKind,
   fileKind,
   formatError,
-  jsonSchemaOf,
-  parseClusterFile,
   parseFederationFile,
   parseNodeFile,
-  parseSitesFile,
 } from "../../../hub-core/config/index.ts";
+import { FILE_KINDS, jsonSchemaOf } from "../../../hub-core/config/json-schema.ts";
+import { parseSitesFile } from "../../../hub-core/config/sites-file.ts";
 import { paidPlanLines, paidPlanReasons } from "../../deploy/paid-plan.ts";
 import { readCertificates } from "../../node/certificates.ts";
 import { readText, UnusablePath } from "../../runtime/files.ts";

@@ -1,8 +1,8 @@
 /** Shared helpers for command arguments: keys, scopes, queries and secrets. */
 import type { Secret } from "../../deploy/secrets.ts";
+import type { Target } from "../api.ts";
 import { usageError } from "../errors.ts";
 import { regionAt } from "../hubs-named.ts";
-import type { Target } from "../target.ts";
 import { visibleJson } from "../visible.ts";
 
 /** Accepts `global`, a region id or `region:{id}`, and returns the API's form. */

@@ -2,9 +2,18 @@
 import { hostname } from "node:os";
 import type { Key } from "../../../client/answers.ts";
 import type { BodyOf, EdgeApi } from "../../../client/typed.ts";
-import { type ApiCall, type CallOptions, callOk, type InputOf, keyParam, nullOn, problemIn, segment } from "../api.ts";
+import {
+  type ApiCall,
+  type CallOptions,
+  callOk,
+  type InputOf,
+  keyParam,
+  nullOn,
+  problemIn,
+  segment,
+  type Target,
+} from "../api.ts";
 import { CommandError } from "../errors.ts";
-import type { Target } from "../target.ts";
 
 export interface LockOptions {
   /** Called for each request, because a job may outlive a token of the local planet. */

@@ -3,7 +3,8 @@
  * finally it stops a server.
  */
 import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { type Federation, parseSitesFile, type Usage } from "../../../hub-core/config/index.ts";
+import type { Federation, Usage } from "../../../hub-core/config/index.ts";
+import { parseSitesFile } from "../../../hub-core/config/sites-file.ts";
 import type { Traffic } from "../../../hub-core/traffic/answers.ts";
 import { deployable } from "../../../infra/deploy/deployable.ts";
 import { type Answers, federationText, sitesText } from "../../../infra/deploy/first-files.ts";

@@ -2,9 +2,10 @@
 import { LeaseHolder, type Leases } from "../../../hub-core/active/lease.ts";
 import type { Random } from "../../../hub-core/common/random.ts";
 import { clustersServing, isHealthy } from "../../../hub-core/common/service-health.ts";
+import type { TrafficRow } from "../../../hub-core/common/traffic-rows.ts";
 import type { ClusterId, Millis } from "../../../hub-core/common/types.ts";
 import { armsOf } from "../../../hub-core/routing/index.ts";
-import { noFigures, type TrafficRow } from "../../../hub-core/traffic/figures.ts";
+import { noFigures } from "../../../hub-core/traffic/figures.ts";
 import { SiteCatalog } from "../../../workers/site/catalog.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { completed, isBehind } from "../../../workers/site/snapshot.ts";

@@ -3,11 +3,12 @@
  * is unreliable. Every request of its edges is checked against all earlier requests and promotions.
  */
 import type { Lease } from "../../../hub-core/active/lease.ts";
+import type { Post } from "../../../hub-core/common/outbox.ts";
 import type { Random } from "../../../hub-core/common/random.ts";
 import type { ClusterId, DurationMs } from "../../../hub-core/common/types.ts";
 import type { Plan, Request } from "../../../hub-core/hub/index.ts";
 import { cluster, declaration, service } from "../../../hub-core/hub/sites/sites.test-helper.ts";
-import type { Post, PostOutcome } from "../../../hub-core/notifications/index.ts";
+import type { PostOutcome } from "../../../hub-core/notifications/index.ts";
 import type { Declaration } from "../../../hub-core/sites/declaration.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";

@@ -4,9 +4,9 @@ import type { Reply } from "../../../hub-core/common/problem.ts";
 import type { Json } from "../../../hub-core/common/types.ts";
 import { REVOKED, REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation } from "../../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
-import { askGroup, writeKey } from "../../hub-client/index.ts";
+import { askGroup, type HubContext, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv, HubContext } from "../../pipeline/edge-env.ts";
+import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
   body,
   cursorSchema,

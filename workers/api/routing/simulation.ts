@@ -19,8 +19,7 @@ import {
   whatIf,
 } from "../../../hub-core/what-if/index.ts";
 import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
-import { askBroadest } from "../../hub-client/index.ts";
-import type { HubContext } from "../../pipeline/edge-env.ts";
+import { askBroadest, type HubContext } from "../../hub-client/index.ts";
 import { sleep } from "../../pipeline/timers.ts";
 import { Turns } from "../../pipeline/turns.ts";
 import { gatherParts } from "../traffic/index.ts";

@@ -13,9 +13,9 @@ import {
   namespaceStubs,
   OtherRegions,
   type Pace,
+  type SessionAccess,
   type StubOf,
 } from "../../hub-client/index.ts";
-import type { SessionAccess } from "../../pipeline/edge-env.ts";
 import { type Isolate, isolateOf } from "../../pipeline/isolate.ts";
 import type { RequestScope } from "../../pipeline/request-scope.ts";
 import { type Telemetry, telemetryOf } from "../../pipeline/telemetry/index.ts";

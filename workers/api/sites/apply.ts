@@ -3,13 +3,15 @@
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { ClusterId, DurationMs, HubId } from "../../../hub-core/common/types.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/hub/index.ts";
-import type { Applied, Revived, Unserved } from "../../../hub-core/sites/answers.ts";
+import type { Applied, Unserved } from "../../../hub-core/sites/answers.ts";
+import type { Revived } from "../../../hub-core/sites/declaration.ts";
 import { startOf } from "../../../hub-core/traffic/figures.ts";
 import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
 import {
   agreementWithin,
   askInTurn,
   groupUnknown,
+  type HubContext,
   handOn,
   hostedMembers,
   membersElsewhere,
@@ -17,7 +19,6 @@ import {
   replyOf,
   writeKey,
 } from "../../hub-client/index.ts";
-import type { HubContext } from "../../pipeline/edge-env.ts";
 import { sleep } from "../../pipeline/timers.ts";
 import { simulate } from "../routing/simulation.ts";
 import { gatherParts } from "../traffic/index.ts";

@@ -5,8 +5,7 @@ import type { DurationMs, HubId, RegionId } from "../../../hub-core/common/types
 import { type Traffic, trafficOf } from "../../../hub-core/traffic/answers.ts";
 import { combined, grouped, type TrafficPart, type TrafficQuery } from "../../../hub-core/traffic/parts.ts";
 import { isGone } from "../../../hub-core/wire/catalog.ts";
-import { handOn, reading, replyOf } from "../../hub-client/index.ts";
-import type { HubContext } from "../../pipeline/edge-env.ts";
+import { type HubContext, handOn, reading, replyOf } from "../../hub-client/index.ts";
 
 export const PART_PATH = "/api/traffic/part";
 

@@ -1,8 +1,8 @@
 /** One client's watch on strong keys. It finds a member of the group, and fails over to the others. */
 import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { GroupId, HubId } from "../../../hub-core/common/types.ts";
-import { groupUnknown, handOn, hostedMembers, membersOf, redirectOf } from "../../hub-client/index.ts";
-import type { Call, HubContext } from "../../pipeline/edge-env.ts";
+import { groupUnknown, type HubContext, handOn, hostedMembers, membersOf, redirectOf } from "../../hub-client/index.ts";
+import type { Call } from "../../pipeline/edge-env.ts";
 import { isHubAway, MARGIN_MS, Poller } from "./shared-polls.ts";
 import type { Source } from "./source.ts";
 

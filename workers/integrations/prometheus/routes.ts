@@ -4,9 +4,9 @@ import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
 import { answered, type Reply } from "../../../hub-core/common/problem.ts";
 import type { RegionId } from "../../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { ask } from "../../hub-client/index.ts";
+import { ask, type HubContext } from "../../hub-client/index.ts";
 import { refusalOfRevoked, requires } from "../../pipeline/auth/index.ts";
-import type { EdgeEnv, HubContext } from "../../pipeline/edge-env.ts";
+import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { choice, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 import { TARGET_KINDS, type TargetGroup, targetAt } from "./targets.ts";
 

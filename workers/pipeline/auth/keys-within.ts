@@ -1,6 +1,6 @@
 import { coversKey, coversKeysUnder, type Namespaces } from "../../../hub-core/common/namespaces.ts";
 import type { Problem } from "../../../hub-core/common/problem.ts";
-import type { ContextWith, HubAccess } from "../edge-env.ts";
+import type { ContextWith, HubAccess } from "../../hub-client/index.ts";
 
 /** Returns a 403 problem if any key is outside the caller's namespaces, otherwise null. */
 export function keysOutside(c: ContextWith<Pick<HubAccess, "caller">>, ...keys: readonly string[]): Problem | null {

@@ -1,7 +1,8 @@
 /** Checks for a revoked token on routes that would not otherwise contact a hub. Only hubs store revocations. */
 import type { Context } from "hono";
 import type { Refusal } from "../../../hub-core/common/problem.ts";
-import type { EdgeBindings, EdgeEnv, HubContext } from "../edge-env.ts";
+import type { HubContext } from "../../hub-client/index.ts";
+import type { EdgeBindings, EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";
 
 /** Returns the error if the caller's token is revoked. Null if it is valid or no hub is reachable. */

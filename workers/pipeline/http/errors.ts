@@ -2,7 +2,8 @@
 import type { Context } from "hono";
 import { HTTPException } from "hono/http-exception";
 import type { Problem } from "../../../hub-core/common/problem.ts";
-import type { ApiRequest, EdgeEnv } from "../edge-env.ts";
+import type { ApiRequest } from "../../hub-client/index.ts";
+import type { EdgeEnv } from "../edge-env.ts";
 import type { Telemetry } from "../telemetry/index.ts";
 import { NOT_JSON } from "./json-body.ts";
 import { type HttpProblem, sendProblem } from "./problem.ts";

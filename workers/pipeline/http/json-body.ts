@@ -8,7 +8,8 @@ import { jsonFacts, parseExactly } from "../../../hub-core/common/exact-json.ts"
 import { type JsonMistake, jsonMistake, repeatedName } from "../../../hub-core/common/json-mistake.ts";
 import { answered, type Problem, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
 import type { Json } from "../../../hub-core/common/types.ts";
-import type { ApiRequest, EdgeEnv } from "../edge-env.ts";
+import type { ApiRequest } from "../../hub-client/index.ts";
+import type { EdgeEnv } from "../edge-env.ts";
 
 export const NOT_JSON = refused(415, "unsupported_media_type", "send application/json");
 

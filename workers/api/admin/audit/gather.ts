@@ -5,8 +5,7 @@ import { isoTime } from "../../../../hub-core/common/iso-time.ts";
 import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { DurationMs, HubId } from "../../../../hub-core/common/types.ts";
 import { type AuditFilter, type AuditPage, withPart } from "../../../../hub-core/hub/audit/index.ts";
-import { answeredBy, askHub, askNearest, reading } from "../../../hub-client/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import { answeredBy, askHub, askNearest, type HubContext, reading } from "../../../hub-client/index.ts";
 
 /** The platform lets six calls wait for their headers. This also bounds the pages in memory. */
 const AT_ONCE = 6;

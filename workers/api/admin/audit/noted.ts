@@ -1,6 +1,6 @@
 import type { Reply } from "../../../../hub-core/common/problem.ts";
 import type { NotedAction } from "../../../../hub-core/hub/index.ts";
-import type { ContextWith, HubAccess } from "../../../pipeline/edge-env.ts";
+import type { ContextWith, HubAccess } from "../../../hub-client/index.ts";
 
 export async function noted(
   c: ContextWith<Pick<HubAccess, "hubs">>,

@@ -2,7 +2,7 @@
 import { savedRunSchema } from "../../../../hub-core/canary/restore.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { writeHere } from "./reach.ts";
 import { writeAll } from "./retries.ts";
 

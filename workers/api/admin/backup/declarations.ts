@@ -6,7 +6,7 @@ import type { SavedDeclaration } from "../../../../hub-core/hub/index.ts";
 import { type Declaration, emptyDeclaration } from "../../../../hub-core/sites/declaration.ts";
 import { declarationSchema } from "../../../../hub-core/sites/declaration-schema.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { applyHere } from "../../sites/index.ts";
 import { notEmpty } from "./not-empty.ts";
 import { askHere } from "./reach.ts";

@@ -1,6 +1,6 @@
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import type { GroupId, HubId } from "../../../../hub-core/common/types.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { askComplete } from "./sections.ts";
 
 /**

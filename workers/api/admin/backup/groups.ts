@@ -1,7 +1,7 @@
 import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { GroupId } from "../../../../hub-core/common/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { askComplete } from "./sections.ts";
 
 /** The groups that a complete backup has. */

@@ -2,8 +2,7 @@
 import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { DurationMs, GroupId, Json } from "../../../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import { agreementWithin, askHub } from "../../../hub-client/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import { agreementWithin, askHub, type HubContext } from "../../../hub-client/index.ts";
 import { askHere, instead, writeHere } from "./reach.ts";
 import { withRetries, writeAll } from "./retries.ts";
 import type { ProposalBackup, RestoredProposals, RestoreOptions } from "./schemas.ts";

@@ -7,6 +7,7 @@ import {
   agreementWithin,
   askInTurn,
   groupUnknown,
+  type HubContext,
   handOn,
   hostedMembers,
   type Instead,
@@ -15,7 +16,6 @@ import {
   replyOf,
   type TurnOptions,
 } from "../../../hub-client/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
 import { noted } from "../audit/index.ts";
 import { withRetries } from "./retries.ts";
 

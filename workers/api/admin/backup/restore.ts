@@ -1,7 +1,7 @@
 /** Restores a backup at an edge that has a hub of the global group. Other regions' edges restore their own groups. */
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { restoreCanaries } from "./canaries.ts";
 import { holdDeclared } from "./clusters.ts";
 import { restoreDeclarations } from "./declarations.ts";

@@ -5,8 +5,7 @@
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import { isIncomplete } from "../../../hub-client/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import { type HubContext, isIncomplete } from "../../../hub-client/index.ts";
 import { jsonBytes } from "../../../pipeline/http/index.ts";
 import { notEmpty } from "./not-empty.ts";
 import { askHere } from "./reach.ts";

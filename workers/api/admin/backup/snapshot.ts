@@ -2,7 +2,7 @@ import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
 import type { GroupId } from "../../../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../../../hub-core/hub/index.ts";
 import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { askHere } from "./reach.ts";
 
 /** A deleted key has only its name. */

@@ -6,7 +6,7 @@ import type { GroupId, Json } from "../../../../hub-core/common/types.ts";
 import { CONFIG_KEY, isRevocation, RESERVED } from "../../../../hub-core/hub/index.ts";
 import { mayUseReserve } from "../../../../hub-core/state/strong/index.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { decide } from "../configuration/index.ts";
 import { notEmpty } from "./not-empty.ts";
 import { askHere, writeHere } from "./reach.ts";

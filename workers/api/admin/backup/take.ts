@@ -3,7 +3,7 @@ import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
 import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
 import type { GroupId } from "../../../../hub-core/common/types.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import type { HubContext } from "../../../hub-client/index.ts";
 import { jsonBytes } from "../../../pipeline/http/index.ts";
 import { declarationsOf } from "./declarations.ts";
 import { failedHubs, unreachable } from "./failed-hubs.ts";

@@ -4,8 +4,8 @@ import { type Refusal, type Reply, refused } from "../../../../hub-core/common/p
 import type { DurationMs, Json } from "../../../../hub-core/common/types.ts";
 import { type AnswerTo, CONFIG_KEY } from "../../../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import { ask, askGroup, reading, writeKey } from "../../../hub-client/index.ts";
-import type { EdgeEnv, HubContext } from "../../../pipeline/edge-env.ts";
+import { ask, askGroup, type HubContext, reading, writeKey } from "../../../hub-client/index.ts";
+import type { EdgeEnv } from "../../../pipeline/edge-env.ts";
 import { refuseInvalid, sendProblem } from "../../../pipeline/http/index.ts";
 import { sleep } from "../../../pipeline/timers.ts";
 import { getConfig, putConfig } from "./descriptions.ts";

@@ -6,11 +6,11 @@ import {
   askHub,
   askInTurn,
   broadestFirst,
+  type HubContext,
   reading,
   remoteParentHubs,
 } from "../../../hub-client/index.ts";
 import { keysOutside } from "../../../pipeline/auth/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
 
 const UNKNOWN = "proposal_unknown";
 const STARTING = "hub_starting";

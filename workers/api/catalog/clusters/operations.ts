@@ -2,8 +2,7 @@
 import type { Json } from "../../../../hub-core/common/types.ts";
 import { registrationOf, reportOf } from "../../../../hub-core/registry/index.ts";
 import { METADATA_BYTES } from "../../../../hub-core/wire/catalog.ts";
-import { askFullest, askSynced, writeKey, writeOptions } from "../../../hub-client/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import { askFullest, askSynced, type HubContext, writeKey, writeOptions } from "../../../hub-client/index.ts";
 import { invalid, jsonFault } from "../../../pipeline/http/index.ts";
 import { operation, refusal, routesOf } from "../../../pipeline/operation.ts";
 import * as described from "./descriptions.ts";

@@ -1,8 +1,7 @@
 import type { HubId } from "../../../../hub-core/common/types.ts";
 import type { ReplyTo } from "../../../../hub-core/hub/index.ts";
 import type { EventualOp } from "../../../../hub-core/state/index.ts";
-import { askInTurn, askSynced, membersElsewhere, writeKey } from "../../../hub-client/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
+import { askInTurn, askSynced, type HubContext, membersElsewhere, writeKey } from "../../../hub-client/index.ts";
 
 const WITHIN_MS = 6_000;
 

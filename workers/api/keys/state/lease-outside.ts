@@ -2,9 +2,8 @@ import type { Problem } from "../../../../hub-core/common/problem.ts";
 import type { GroupId } from "../../../../hub-core/common/types.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
-import { askGroup, reading } from "../../../hub-client/index.ts";
+import { askGroup, type HubContext, reading } from "../../../hub-client/index.ts";
 import { keysOutside } from "../../../pipeline/auth/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
 
 /** Returns null if the caller may use the lease. */
 export async function leaseOutside(c: HubContext, group: GroupId, lease: string): Promise<Problem | null> {

@@ -10,9 +10,8 @@ import {
   type TransactionWrite,
   VALUE_BYTES,
 } from "../../../../hub-core/wire/log.ts";
-import { askGroup, writeKey } from "../../../hub-client/index.ts";
+import { askGroup, type HubContext, writeKey } from "../../../hub-client/index.ts";
 import { keysOutside, prefixOutside, requires } from "../../../pipeline/auth/index.ts";
-import type { HubContext } from "../../../pipeline/edge-env.ts";
 import {
   anyJson,
   body,

@@ -1,6 +1,5 @@
 /** Aggregates all links between two regions into one line on the map. */
-import type { Planet } from "../../planet.ts";
-import { linksOf, quickestMs } from "../../planet.ts";
+import { linksOf, type Planet, quickestMs } from "../../planet.ts";
 import type { Tone } from "../badge.tsx";
 
 export interface RegionLink {

@@ -1,0 +1,22 @@
+import type { Namespaces } from "./namespaces.ts";
+import type { Millis } from "./types.ts";
+
+/** The caller as authenticated by the edge. */
+export interface Caller {
+  /** Empty for an anonymous caller. */
+  readonly subject: string;
+  readonly role: "agent" | "viewer" | "operator" | "admin" | null;
+  /** The token's `jti` and `iat` claims, if present. */
+  readonly tokenId: string | null;
+  readonly issuedAt: Millis | null;
+  readonly expiresAt?: Millis;
+  /** Namespaces whose clusters and keys the caller may access. Edges of older builds omit it. */
+  readonly namespaces?: Namespaces;
+  /** The clusters that a caller with the role `agent` may change. */
+  readonly clusters?: readonly string[];
+  /** The services that those clusters may offer. Absent if the token names none. */
+  readonly services?: readonly string[];
+  readonly requestId: string;
+  /** W3C `traceparent`. */
+  readonly trace: string | null;
+}
