@@ -2,7 +2,7 @@
 import type { InferRequestType } from "hono/client";
 import type { BodyOf, EdgeApi } from "./typed.ts";
 
-export type { ChangeAnswer as KeyEvent } from "../hub-core/wire/key-values.ts";
+export type { ChangeAnswer as KeyEvent } from "../hub-core/base/wire/key-values.ts";
 export type { CatalogEvent } from "../lib/catalog-events.ts";
 
 type AnswerOf<Call extends (...input: never[]) => unknown> = BodyOf<Awaited<ReturnType<Call>>>;

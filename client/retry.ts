@@ -1,6 +1,6 @@
 /** Retry policy: which requests may be retried, and after what delay. */
 
-import { type Backoff, delayOf } from "../hub-core/common/backoff.ts";
+import { type Backoff, delayOf } from "../hub-core/base/time/backoff.ts";
 import { parseRetryAfter } from "../lib/http/retry-after.ts";
 import type { Problem } from "./errors.ts";
 import { ProxyError } from "./proxy-socket.ts";

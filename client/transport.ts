@@ -3,7 +3,7 @@
  * that a session does not answer is repeated over HTTP.
  */
 
-import { type Backoff, delayOf, withJitter } from "../hub-core/common/backoff.ts";
+import { type Backoff, delayOf, withJitter } from "../hub-core/base/time/backoff.ts";
 import {
   MAX_FRAME_LENGTH,
   MAX_TIMEOUT_MS,

@@ -2,7 +2,7 @@
  * Limits the large answers that a hub builds at a time. Without it, requests that arrive together are answered in one
  * step, and all their answers are in memory before the first is sent.
  */
-import { type Reply, refused } from "../hub-core/common/problem.ts";
+import { type Reply, refused } from "../hub-core/base/problem.ts";
 import type { Asked } from "../hub-core/hub/contract.ts";
 import { SMALL_ANSWER_BYTES } from "../hub-core/hub/index.ts";
 import { checkHeap } from "./heap-check.ts";

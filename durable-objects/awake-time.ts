@@ -3,7 +3,7 @@
  * request in flight or an outgoing socket. CPU time (about a millisecond per event) is not included, because the
  * Workers clock does not advance during execution.
  */
-import type { DurationMs, Millis } from "../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../hub-core/base/types.ts";
 
 export class AwakeTime {
   readonly #now: () => Millis;

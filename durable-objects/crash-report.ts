@@ -1,6 +1,6 @@
 /** Passes a crash report to the restarted hub through isolate memory, because storage may have caused the crash. */
-import type { StoredCounts } from "../hub-core/common/outbox.ts";
-import type { HubId } from "../hub-core/common/types.ts";
+import type { StoredCounts } from "../hub-core/base/machine/outbox.ts";
+import type { HubId } from "../hub-core/base/types.ts";
 import type { Crash } from "../hub-core/hub/contract.ts";
 
 export interface CrashReport {

@@ -5,7 +5,7 @@
  * generation, and not when it moves objects there. Large answers are all moved, so hundreds of megabytes of them would
  * stay uncollected. A new property name is allocated directly, and a long one always needs a new page.
  */
-import type { DurationMs, Millis } from "../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../hub-core/base/types.ts";
 
 const LARGE_OBJECT_LENGTH = 256 * 1_024;
 /** Each check leaves garbage of its own. */

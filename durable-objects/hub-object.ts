@@ -1,10 +1,10 @@
 /** The Durable Object that hosts one hub. It only forwards platform events to its `HubProcess`. */
 
 import { DurableObject } from "cloudflare:workers";
-import type { LogLevel } from "../hub-core/common/log-events.ts";
-import type { Counts } from "../hub-core/common/metrics.ts";
-import { type Reply, refused } from "../hub-core/common/problem.ts";
-import type { HubIdentity, Millis, Tier } from "../hub-core/common/types.ts";
+import { type Reply, refused } from "../hub-core/base/problem.ts";
+import type { LogLevel } from "../hub-core/base/telemetry/log-events.ts";
+import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
+import type { HubIdentity, Millis, Tier } from "../hub-core/base/types.ts";
 import type { Question } from "../hub-core/hub/index.ts";
 import { type Env, hubObject, readDeployment } from "./deployment/index.ts";
 import { dataCentreOf, isDiagnostic, ScratchObject } from "./diagnostics/index.ts";

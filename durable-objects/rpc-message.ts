@@ -2,7 +2,7 @@
  * RPC between an edge and a hub uses structured clone, which cannot copy `JSON.rawJSON` values. A message that contains
  * such an exact number is sent as JSON text instead.
  */
-import { hasExactNumber, parseExactly } from "../hub-core/common/exact-json.ts";
+import { hasExactNumber, parseExactly } from "../hub-core/base/json/exact-json.ts";
 
 export type RpcMessage<T> = T | { readonly json: string };
 

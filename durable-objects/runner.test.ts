@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { answered } from "../hub-core/common/problem.ts";
+import { answered } from "../hub-core/base/problem.ts";
 import type { Effect, HubEvent } from "../hub-core/hub/contract.ts";
 import { Runner, type World } from "./runner.ts";
 

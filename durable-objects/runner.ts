@@ -3,9 +3,9 @@
  * then externally visible effects, then timers.
  */
 
-import type { Check, Post, StoredWrite } from "../hub-core/common/outbox.ts";
-import type { Reply } from "../hub-core/common/problem.ts";
-import { type DurationMs, type HubIdentity, type Millis, unreachable } from "../hub-core/common/types.ts";
+import type { Check, Post, StoredWrite } from "../hub-core/base/machine/outbox.ts";
+import type { Reply } from "../hub-core/base/problem.ts";
+import { type DurationMs, type HubIdentity, type Millis, unreachable } from "../hub-core/base/types.ts";
 import type { Effect, HubEvent, LinkId } from "../hub-core/hub/contract.ts";
 import type { Log } from "./logs/index.ts";
 

@@ -1,5 +1,5 @@
 /** Lets each browser ticket be used once, also across a restart of the hub. */
-import type { Millis } from "../hub-core/common/types.ts";
+import type { Millis } from "../hub-core/base/types.ts";
 import { ReplayGuard } from "./links/index.ts";
 
 export type Redemption = "accepted" | "expired" | "used" | "full";

@@ -1,8 +1,8 @@
 /** The payloads of hub and cluster watch events. Load is omitted, because it changes constantly. */
-import type { ClusterView, HubView } from "../hub-core/common/catalog-view.ts";
-import { isoTime } from "../hub-core/common/iso-time.ts";
-import { covers, type Namespaces } from "../hub-core/common/namespaces.ts";
-import type { Coordinates, Millis } from "../hub-core/common/types.ts";
+import type { ClusterView, HubView } from "../hub-core/base/machine/catalog-view.ts";
+import { covers, type Namespaces } from "../hub-core/base/namespaces.ts";
+import { isoTime } from "../hub-core/base/time/iso-time.ts";
+import type { Coordinates, Millis } from "../hub-core/base/types.ts";
 
 export type CatalogEntry =
   /** `since` is the time at which the hub entered its current state. */

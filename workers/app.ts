@@ -1,4 +1,4 @@
-/** Assembles the routes of the HTTP API and their OpenAPI document. `pipeline/edge.ts` has the phases around them. */
+/** Assembles the routes of the HTTP API and their OpenAPI document. `edge/edge.ts` has the phases around them. */
 
 import { OpenAPIHono } from "@hono/zod-openapi";
 import type { Hono } from "hono";

@@ -2,9 +2,9 @@
 import type { Env } from "../durable-objects/deployment/index.ts";
 import { HubObject as Hub } from "../durable-objects/index.ts";
 import { sessionApi } from "./api/sessions/api.ts";
+import { handle } from "./edge/edge.ts";
 import { wakeHubs, wakeOnce } from "./hub-client/wake.ts";
-import { handle } from "./pipeline/edge.ts";
-import { openRequests } from "./pipeline/open-requests.ts";
+import { openRequests } from "./isolate/open-requests.ts";
 
 export { RedirectReader } from "../lib/proxy/redirect-reader.ts";
 export type { Api } from "./app.ts";

@@ -1,11 +1,11 @@
 /** The caller's slice of the catalog, and the decisions that follow from it. It does no I/O. */
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import { covers } from "../../hub-core/common/namespaces.ts";
-import type { Problem } from "../../hub-core/common/problem.ts";
-import { Random } from "../../hub-core/common/random.ts";
-import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/common/types.ts";
-import { SliceCopy } from "../../hub-core/mirror/index.ts";
-import { onItsSide, type Position, partOf, type RouteAnswer, Router } from "../../hub-core/routing/index.ts";
+import { covers } from "../../hub-core/base/namespaces.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
+import { Random } from "../../hub-core/base/random.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../hub-core/base/types.ts";
+import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
+import { onItsSide, type Position, partOf, type RouteAnswer, Router } from "../../hub-core/catalog/routing/index.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
 import { ProblemError } from "../errors.ts";
 import type { Decision } from "../typed.ts";

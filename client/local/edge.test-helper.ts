@@ -1,15 +1,15 @@
 /** Test fixture: a real edge behind `fetch`, whose hub serves a catalog that the test edits. */
 import { onTestFinished, vi } from "vitest";
 import type { Env } from "../../durable-objects/deployment/index.ts";
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
-import { Random } from "../../hub-core/common/random.ts";
-import type { Splits } from "../../hub-core/config/index.ts";
+import type { Splits } from "../../hub-core/base/config/index.ts";
+import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
+import { Random } from "../../hub-core/base/random.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import { MirrorSource } from "../../hub-core/catalog/mirror/index.ts";
+import { Router } from "../../hub-core/catalog/routing/index.ts";
+import { hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import type { AllRules, Request as HubRequest } from "../../hub-core/hub/index.ts";
-import { MirrorSource } from "../../hub-core/mirror/index.ts";
-import { Router } from "../../hub-core/routing/index.ts";
-import { hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
-import { handle } from "../../workers/pipeline/edge.ts";
+import { handle } from "../../workers/edge/edge.ts";
 
 const HUB = hubView({ hubId: "hub", at: { latitude: 39.04, longitude: -77.49 } });
 const FEDERATION = `

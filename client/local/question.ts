@@ -2,15 +2,15 @@
  * Reads a route query without the edge's schema library, which is larger and slower than the router. A query that is not plainly valid
  * is left to the edge, which also words the error.
  */
-import { versionRange } from "../../hub-core/common/version-range.ts";
-import { coordinatesLabel, writtenCoordinates } from "../../hub-core/common/written-coordinates.ts";
+import { versionRange } from "../../hub-core/base/input/version-range.ts";
+import { coordinatesLabel, writtenCoordinates } from "../../hub-core/base/input/written-coordinates.ts";
 import {
   MAX_EXCLUDED,
   MAX_LIMIT,
   type Position,
   type RouteQuestion,
   STRATEGIES,
-} from "../../hub-core/routing/index.ts";
+} from "../../hub-core/catalog/routing/index.ts";
 import type { RouteQuery } from "../local-routing.ts";
 
 export interface Question {

@@ -1,9 +1,9 @@
 import { build } from "esbuild";
 import fc from "fast-check";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
+import { clusterView } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { REVOKED_SUBJECTS } from "../../hub-core/hub/index.ts";
-import { MAX_SLICE_NAMES } from "../../hub-core/mirror/index.ts";
-import { clusterView } from "../../hub-core/routing/testing/memory-catalog.ts";
 import * as randomIds from "../../lib/http/random-ids.ts";
 import { signed } from "../../test/api/edge-in-process.ts";
 import { questionOf, routeQuerySchema } from "../../workers/api/routing/route/index.ts";
@@ -234,5 +234,5 @@ test("the client loads the router only on demand", async () => {
   for (const file of loaded)
     for (const { path, kind } of metafile.inputs[file]?.imports ?? []) if (kind !== "dynamic-import") loaded.add(path);
   expect(loaded).toContain("client/local-routing.ts");
-  expect([...loaded].filter((path) => /^(client\/local|hub-core\/(routing|mirror))\//.test(path))).toEqual([]);
+  expect([...loaded].filter((path) => /^(client\/local|hub-core\/catalog)\//.test(path))).toEqual([]);
 });

@@ -1,8 +1,8 @@
 /** Keeps a slice of the catalog up to date, and chooses for each query whether the slice or an edge decides. */
 
-import type { DurationMs } from "../../hub-core/common/types.ts";
-import { MAX_SLICE_NAMES } from "../../hub-core/mirror/index.ts";
-import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
 import type { Slice, SliceRequest } from "../answers.ts";
 import { Edges, type EdgesOptions } from "../edges.ts";
 import { ProblemError, problemOf, UnreachableError } from "../errors.ts";

@@ -1,6 +1,6 @@
 /** A bounded set of the services or places that a caller uses. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
-import { MAX_SLICE_NAMES } from "../../hub-core/mirror/index.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { MAX_SLICE_NAMES } from "../../hub-core/catalog/mirror/index.ts";
 
 /** Only idle names are replaced. Otherwise a caller with too many names would fetch a slice for every decision. */
 const IDLE_MS: DurationMs = 60_000;

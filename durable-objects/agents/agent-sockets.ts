@@ -2,11 +2,16 @@
  * WebSockets of cluster agents. They hibernate, and the platform answers their pings, so an idle agent costs nothing.
  * The agent protocol itself is implemented by `AgentSessions`.
  */
-import type { Metrics } from "../../hub-core/common/metrics.ts";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
+import {
+  type AgentAct,
+  type AgentId,
+  type AgentSession,
+  AgentSessions,
+} from "../../hub-core/catalog/registry/index.ts";
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
-import { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "../../hub-core/registry/index.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import { closeQuietly } from "../links/index.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
+import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
 import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
 import { CheckQueue, MAX_CHECKS_WAITING } from "./check-queue.ts";
 

@@ -3,7 +3,7 @@
  * cluster is removed during its check. Excess checks are queued, and a newer check replaces a queued one for the same
  * cluster.
  */
-import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
+import { type Check, MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
 import type { CheckOutcome } from "../../hub-core/hub/contract.ts";
 
 /** Maximum number of queued health checks. When the queue is full, a new check is reported as timed out. */

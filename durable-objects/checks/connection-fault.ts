@@ -3,8 +3,8 @@
  * non-HTTP response, and reports bad certificates and unknown hosts as "internal error". To distinguish them, we open
  * another connection, send a TLS ClientHello and inspect the reply.
  */
-import type { CheckFault } from "../../hub-core/common/check-outcome.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { CheckFault } from "../../hub-core/base/checks/outcome.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { withDeadline } from "../deadline.ts";
 
 /** `connect` from `cloudflare:sockets`, which has the same address restrictions as `fetch`. */

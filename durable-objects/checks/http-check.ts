@@ -1,5 +1,5 @@
 /** Runs one HTTP health check. Redirects are not followed, because that would check a different endpoint. */
-import type { CheckOutcome, HttpCheck } from "../../hub-core/common/check-outcome.ts";
+import type { CheckOutcome, HttpCheck } from "../../hub-core/base/checks/outcome.ts";
 import { type CheckRequest, requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, isTimeout, readResponse } from "../../lib/checks/response.ts";
 import { withDeadline } from "../deadline.ts";

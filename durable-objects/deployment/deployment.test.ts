@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/wire/versions.ts";
+import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { DeploymentError, readDeployment } from "./deployment.ts";
 import type { Env } from "./env.ts";
 

@@ -2,7 +2,6 @@
  * Reads the federation, the locally hosted hubs and the regions' URLs from the environment. Used by the edge and the
  * hubs.
  */
-import type { HubId, RegionId } from "../../hub-core/common/types.ts";
 import {
   type Federation,
   type FederationRegion,
@@ -11,8 +10,9 @@ import {
   hubConfigOf,
   isLoopback,
   parseFederationFile,
-} from "../../hub-core/config/index.ts";
-import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/wire/versions.ts";
+} from "../../hub-core/base/config/index.ts";
+import type { HubId, RegionId } from "../../hub-core/base/types.ts";
+import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { type Env, variables } from "./env.ts";
 import bundled from "./federation.json" with { type: "json" };
 

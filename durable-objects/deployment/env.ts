@@ -1,6 +1,6 @@
 /** Bindings, variables and secrets of a deployment. */
-import { bareKey } from "../../hub-core/common/shared-key.ts";
-import type { HostsByNamespace } from "../../hub-core/common/site-hosts.ts";
+import { bareKey } from "../../hub-core/base/input/shared-key.ts";
+import type { HostsByNamespace } from "../../hub-core/base/network/site-hosts.ts";
 import type { HubObject } from "../hub-object.ts";
 
 export interface Env {

@@ -1,6 +1,6 @@
 /** Looks up the Durable Object of a hub in this region. */
-import type { HubId } from "../../hub-core/common/types.ts";
-import type { FederationRegion } from "../../hub-core/config/index.ts";
+import type { FederationRegion } from "../../hub-core/base/config/index.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 import type { Env } from "./env.ts";
 
 export type HubStub = ReturnType<Env["HUB"]["get"]>;

@@ -1,5 +1,5 @@
 /** The calls between edges and objects with which `mpreg verify` tests the platform. */
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 import type { Deployment } from "../deployment/index.ts";
 import { PeerTokens } from "../links/index.ts";
 

@@ -4,7 +4,7 @@
  *
  * To release it, each end sends `END` after its last batch. If the socket closes without that, batches may be lost.
  */
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { type Batch, packBatch, unpackBatch } from "./batch.ts";
 import { closeQuietly } from "./socket-table.ts";
 

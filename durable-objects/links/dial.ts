@@ -1,6 +1,6 @@
 /** Opens an outgoing link to a peer, with mutual authentication. */
-import type { PeerRefusal } from "../../hub-core/common/peer-refusal.ts";
-import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
+import type { PeerRefusal } from "../../hub-core/base/telemetry/peer-refusal.ts";
+import type { DurationMs, HubId } from "../../hub-core/base/types.ts";
 import type { DialFailure, PeerProof } from "../../hub-core/hub/contract.ts";
 import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
 import type { PostedBatch } from "./batch.ts";

@@ -1,5 +1,5 @@
 /** Derives URLs from a hub's advertised address. */
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 
 /**
  * Normalizes an address to a base URL without trailing slash, credentials, query or fragment. Maps ws(s) to http(s),

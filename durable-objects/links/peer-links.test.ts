@@ -1,7 +1,7 @@
 import { decodeJwt } from "jose";
 import { expect, test } from "vitest";
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 import type { HubEvent } from "../../hub-core/hub/contract.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { AwakeTime } from "../awake-time.ts";

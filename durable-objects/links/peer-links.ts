@@ -2,9 +2,9 @@
  * The transports of a hub's peer links: accepted WebSockets (which can hibernate), dialled WebSockets (which do not), and
  * links over HTTP POST for hubs that are configured to hibernate.
  */
-import type { Metrics } from "../../hub-core/common/metrics.ts";
-import { type PeerRefusal, refusePeer } from "../../hub-core/common/peer-refusal.ts";
-import type { DurationMs, HubId, HubIdentity } from "../../hub-core/common/types.ts";
+import type { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import { type PeerRefusal, refusePeer } from "../../hub-core/base/telemetry/peer-refusal.ts";
+import type { DurationMs, HubId, HubIdentity } from "../../hub-core/base/types.ts";
 import type { HubEvent, LinkId, PeerProof } from "../../hub-core/hub/contract.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import type { AcceptSocket } from "../accept-socket.ts";

@@ -1,6 +1,6 @@
 import { SignJWT } from "jose";
 import { describe, expect, test } from "vitest";
-import type { PeerRefusal } from "../../hub-core/common/peer-refusal.ts";
+import type { PeerRefusal } from "../../hub-core/base/telemetry/peer-refusal.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { PeerTokens, type Verified } from "./peer-token.ts";
 

@@ -4,8 +4,8 @@
  * token, so neither can be reused for another dial.
  */
 import { errors, type JWTPayload, SignJWT } from "jose";
-import type { PeerRefusal } from "../../hub-core/common/peer-refusal.ts";
-import { type HubId, type Millis, type RegionId, TIERS, type Tier } from "../../hub-core/common/types.ts";
+import type { PeerRefusal } from "../../hub-core/base/telemetry/peer-refusal.ts";
+import { type HubId, type Millis, type RegionId, TIERS, type Tier } from "../../hub-core/base/types.ts";
 import type { PeerProof } from "../../hub-core/hub/contract.ts";
 import { FederationKeys } from "./federation-keys.ts";
 

@@ -1,5 +1,5 @@
 /** Remembers used peer tokens until they expire, so that each token is accepted only once. */
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 
 export const MAX_REMEMBERED_TOKENS = 4_096;
 

@@ -1,6 +1,6 @@
 /** Assigns link ids to sockets and ensures that each link is closed only once. */
 
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 import type { LinkId } from "../../hub-core/hub/contract.ts";
 
 /** The subset of `WebSocket` that the table uses. */

@@ -1,3 +1,3 @@
-export type { Log } from "../../hub-core/common/log-events.ts";
+export type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 export { consoleLog, logLevelOf } from "./log.ts";
 export { recentLinesOf } from "./recent-lines.ts";

@@ -5,7 +5,7 @@ import {
   type LogEvent,
   type LogFields,
   type LogLevel,
-} from "../../hub-core/common/log-events.ts";
+} from "../../hub-core/base/telemetry/log-events.ts";
 import type { RecentLines } from "./recent-lines.ts";
 import { mayHaveSecret, redacted } from "./redacted.ts";
 import { Throttle } from "./throttle.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { LogLevel, LogPage } from "../../hub-core/common/log-events.ts";
+import type { LogLevel, LogPage } from "../../hub-core/base/telemetry/log-events.ts";
 import { CHARACTERS_PER_LEVEL, RecentLines } from "./recent-lines.ts";
 
 function logged(recent: RecentLines, ...levels: LogLevel[]): RecentLines {

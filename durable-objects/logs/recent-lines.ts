@@ -5,8 +5,8 @@ import {
   type LogLine,
   type LogPage,
   type LogQuery,
-} from "../../hub-core/common/log-events.ts";
-import type { HubId } from "../../hub-core/common/types.ts";
+} from "../../hub-core/base/telemetry/log-events.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 
 /** Each level has its own budget, so that a burst of ordinary lines does not evict the last error. */
 export const CHARACTERS_PER_LEVEL = 64 * 1_024;

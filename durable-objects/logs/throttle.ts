@@ -1,5 +1,5 @@
 /** Maximum lines per event and time span. The first line of the next span reports how many were suppressed. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 export const LINES_PER_SPAN = 100;
 export const SPAN_MS: DurationMs = 10_000;

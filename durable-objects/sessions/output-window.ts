@@ -3,7 +3,7 @@
  * answer is built only when its session and the hub have room for it.
  */
 
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { ACK_AFTER_LENGTH, WINDOW_LENGTH } from "../../lib/session-protocol.ts";
 
 /** Output that all sessions of a hub may have in addition to the length that each need not acknowledge yet. */

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { answered } from "../../hub-core/common/problem.ts";
+import { answered } from "../../hub-core/base/problem.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 import { RequestBatcher, type Submit } from "./request-batcher.ts";
 

@@ -2,8 +2,8 @@
  * Passes the requests of all sessions to the hub in batches. The hub handles a batch in one step, so its writes share a
  * log entry, a transaction and a frame per follower.
  */
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
 
 /** Calls `replied` once for each request, with its index. */

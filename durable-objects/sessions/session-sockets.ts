@@ -1,9 +1,9 @@
 /** WebSockets of client sessions. Like those of agents, they stay open while the hub hibernates. */
-import type { Metrics } from "../../hub-core/common/metrics.ts";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import type { DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
+import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import type { Position } from "../../hub-core/routing/index.ts";
 import type { HeaderMap } from "../../lib/session-protocol.ts";
 import type { AcceptSocket } from "../accept-socket.ts";
 import type { Env } from "../deployment/index.ts";

@@ -1,6 +1,6 @@
 /** The hub's end of one client session: open requests, their timeouts, and flow control. */
-import type { Problem } from "../../hub-core/common/problem.ts";
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import { SMALL_ANSWER_BYTES } from "../../hub-core/hub/index.ts";
 import type { TextSource } from "../../lib/http/text-stream.ts";
 import {

@@ -3,7 +3,7 @@
  * refuse to open a database with an unknown migration.
  */
 import { integer, sqliteTable, text } from "drizzle-orm/sqlite-core";
-import type { Counts } from "../../hub-core/common/metrics.ts";
+import type { Counts } from "../../hub-core/base/telemetry/metrics.ts";
 
 export const CREATE_COUNTS =
   "CREATE TABLE IF NOT EXISTS counts (id integer PRIMARY KEY NOT NULL, at integer NOT NULL, counts text NOT NULL)";

@@ -6,7 +6,7 @@
  * reserve file (`infra/runtime/disk-reserve.ts`). An empty reserve file means that the disk is full and that the hubs are
  * using the space it released.
  */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { withDeadline } from "../deadline.ts";
 
 /** Storage limit per Durable Object (developers.cloudflare.com/durable-objects/platform/limits). */

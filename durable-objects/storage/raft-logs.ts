@@ -1,8 +1,8 @@
 /** Stores each group's Raft state: the vote, the log entries and the latest snapshot. */
 import { and, asc, type Column, eq, gte, lte, type SQL, sql } from "drizzle-orm";
 import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
-import type { StoredVote, StoredWrite } from "../../hub-core/common/outbox.ts";
-import { type GroupId, unreachable } from "../../hub-core/common/types.ts";
+import type { StoredVote, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import { type GroupId, unreachable } from "../../hub-core/base/types.ts";
 import type { StoredLog } from "../../hub-core/hub/contract.ts";
 import { raftEntries, raftSnapshots, raftVotes } from "./schema.ts";
 

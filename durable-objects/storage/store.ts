@@ -1,10 +1,10 @@
 /** The hub's storage. Except for the archives, it is read completely at startup. It is written in one transaction per step. */
 import { eq, gt, lte, sql } from "drizzle-orm";
 import { type DrizzleSqliteDODatabase, drizzle } from "drizzle-orm/durable-sqlite";
-import type { StoredIdentity, StoredWrite } from "../../hub-core/common/outbox.ts";
-import { unreachable } from "../../hub-core/common/types.ts";
+import type { StoredIdentity, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import { unreachable } from "../../hub-core/base/types.ts";
+import { isAuditKey } from "../../hub-core/base/wire/catalog.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
-import { isAuditKey } from "../../hub-core/wire/catalog.ts";
 import { AuditArchive } from "./audit-archive.ts";
 import { CountedRows } from "./counted-rows.ts";
 import { CREATE_COUNTS, counts } from "./counts.ts";

@@ -1,19 +1,19 @@
 /** The stored traffic and uptime of a hub. The core only writes to them, and queries read them from the database. */
 import { and, count, desc, eq, gt, gte, isNotNull, isNull, lt, lte, max, min, or, type SQL, sql } from "drizzle-orm";
 import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
-import type { StoredJournal, StoredWrite } from "../../hub-core/common/outbox.ts";
-import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
-import type { Series, Span, TrafficRow } from "../../hub-core/common/traffic-rows.ts";
-import type { HubId, Millis } from "../../hub-core/common/types.ts";
-import { addFigures, KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../hub-core/traffic/figures.ts";
+import type { StoredJournal, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import type { Series, Span, TrafficRow } from "../../hub-core/base/machine/traffic-rows.ts";
+import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
+import type { HubId, Millis } from "../../hub-core/base/types.ts";
+import { addFigures, KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../hub-core/sites/traffic/figures.ts";
 import {
   MAX_ROWS_READ,
   partOf,
   type TrafficPart,
   type TrafficQuery,
   type Unstored,
-} from "../../hub-core/traffic/parts.ts";
-import { type Rows, rowIn } from "../../hub-core/traffic/table.ts";
+} from "../../hub-core/sites/traffic/parts.ts";
+import { type Rows, rowIn } from "../../hub-core/sites/traffic/table.ts";
 import { trafficJournal as journal, traffic, uptime } from "./schema.ts";
 
 /** In a larger database, each new period replaces the oldest ones whatever their age. */

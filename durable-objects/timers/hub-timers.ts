@@ -1,5 +1,5 @@
 /** Implements a hub's timers with `setTimeout` and the Durable Object alarm. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { type DueTimer, TimerTable } from "./timer-table.ts";
 import { planWake } from "./wake-plan.ts";
 

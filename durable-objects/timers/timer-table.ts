@@ -1,5 +1,5 @@
 /** Named timers. Setting a timer again replaces its deadline. */
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 
 export interface DueTimer {
   readonly timer: string;

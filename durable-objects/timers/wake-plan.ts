@@ -5,8 +5,8 @@
  * An object that stays awake uses in-memory timers, with the alarm as a fallback. An object that may hibernate uses the
  * alarm, unless the wait is so short that staying awake is cheaper.
  */
-import { Beat } from "../../hub-core/common/beat.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import { Beat } from "../../hub-core/base/time/beat.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 /** Delay of the fallback alarm, which restarts an always-awake object after an eviction. */
 export const SAFETY_NET_MS: DurationMs = 60_000;

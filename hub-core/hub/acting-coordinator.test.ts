@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { HubId } from "../common/types.ts";
-import { plainQuestion } from "../routing/testing/question.ts";
+import type { HubId } from "../base/types.ts";
+import { plainQuestion } from "../catalog/routing/testing/question.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 

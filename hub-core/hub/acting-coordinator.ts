@@ -4,9 +4,9 @@
  * joined.
  */
 
-import { type DurationMs, type HubIdentity, type Millis, upGroupOf } from "../common/types.ts";
-import type { ElectionResult } from "../coordination/index.ts";
-import type { Leadership } from "../wire/catalog.ts";
+import { type DurationMs, type HubIdentity, type Millis, upGroupOf } from "../base/types.ts";
+import type { Leadership } from "../base/wire/catalog.ts";
+import type { ElectionResult } from "../protocols/coordination/index.ts";
 import { ARRIVAL_MS } from "./catch-up.ts";
 import type { StepContext } from "./effects.ts";
 import { type Group, type GroupParts, openGroup } from "./group.ts";

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Reply } from "../common/problem.ts";
-import { FIRST_MAX_LEASES } from "../state/strong/limits.ts";
-import { briefly, inside } from "../state/strong/operations.test-helper.ts";
-import type { HubRecord, Rumor } from "../wire/catalog.ts";
+import type { Reply } from "../base/problem.ts";
+import type { HubRecord, Rumor } from "../base/wire/catalog.ts";
+import { FIRST_MAX_LEASES } from "../protocols/state/strong/limits.ts";
+import { briefly, inside } from "../protocols/state/strong/operations.test-helper.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, type WorldHub } from "./hub-world.test-helper.ts";
 import type { Request } from "./requests/requests.ts";

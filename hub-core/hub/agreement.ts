@@ -1,8 +1,9 @@
 /** Runs consensus for each of a hub's groups, and passes membership changes and client requests to it. */
-import type { Metrics } from "../common/metrics.ts";
-import type { ReplyContext } from "../common/outbox.ts";
-import { answered, type Reply, refused } from "../common/problem.ts";
-import type { Random } from "../common/random.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
+import type { ReplyContext } from "../base/machine/outbox.ts";
+import { answered, type Reply, refused } from "../base/problem.ts";
+import type { Random } from "../base/random.ts";
+import type { Metrics } from "../base/telemetry/metrics.ts";
 import {
   type DurationMs,
   downGroupOf,
@@ -12,8 +13,12 @@ import {
   type Millis,
   type RegionId,
   unreachable,
-} from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
+} from "../base/types.ts";
+import { isGone } from "../base/wire/catalog.ts";
+import type { KeyValues } from "../base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../base/wire/log.ts";
+import { LARGE_STORE_SINCE, LEAVING_SINCE, OWN_ROOM_SINCE, SITES_SINCE } from "../base/wire/versions.ts";
+import type { Registry } from "../catalog/registry/index.ts";
 import {
   Consensus,
   type ConsensusAnswers,
@@ -30,18 +35,13 @@ import {
   type RosterMember,
   type VoteHandover,
   voteHandover,
-} from "../consensus/index.ts";
-import type { Coordination, Led } from "../coordination/index.ts";
-import { Relay } from "../links/index.ts";
-import type { Registry } from "../registry/index.ts";
-import { FULLEST_BYTES, StrongKeyValues } from "../state/strong/index.ts";
-import { isGone } from "../wire/catalog.ts";
-import type { KeyValues } from "../wire/key-values.ts";
-import { GLOBAL_GROUP } from "../wire/log.ts";
-import { LARGE_STORE_SINCE, LEAVING_SINCE, OWN_ROOM_SINCE, SITES_SINCE } from "../wire/versions.ts";
+} from "../protocols/consensus/index.ts";
+import type { Coordination, Led } from "../protocols/coordination/index.ts";
+import { Relay } from "../protocols/links/index.ts";
+import { malformed, maxOpen, RESERVED } from "../protocols/reserved-keys/keys.ts";
+import { isRevocation } from "../protocols/reserved-keys/revocations.ts";
+import { FULLEST_BYTES, StrongKeyValues } from "../protocols/state/strong/index.ts";
 import type { StoredState } from "./contract.ts";
-import { malformed, maxOpen, RESERVED } from "./decisions/keys.ts";
-import { isRevocation } from "./decisions/revocations.ts";
 import { lineageIn } from "./founding.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { plainQuestion } from "../routing/testing/question.ts";
+import { plainQuestion } from "../catalog/routing/testing/question.ts";
 import { FIRST_RUN_PATIENCE_MS, PATIENCE_MS } from "./catch-up.ts";
 import type { StoredState } from "./contract.ts";
 import { Hub } from "./hub.ts";

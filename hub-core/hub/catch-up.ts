@@ -5,9 +5,9 @@
  * An unreachable hub delays this by at most `PATIENCE_MS`. The wait is shorter on a hub's very first start, because a
  * federation is often deployed region by region and the other hubs may not exist yet.
  */
-import { type Backoff, delayOf } from "../common/backoff.ts";
-import type { DurationMs, HubId, Millis } from "../common/types.ts";
-import { isGone } from "../wire/catalog.ts";
+import { type Backoff, delayOf } from "../base/time/backoff.ts";
+import type { DurationMs, HubId, Millis } from "../base/types.ts";
+import { isGone } from "../base/wire/catalog.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LATENCY_PROBE_INTERVAL_MS } from "../routing/index.ts";
+import { LATENCY_PROBE_INTERVAL_MS } from "../catalog/routing/index.ts";
 import { HubWorld } from "./hub-world.test-helper.ts";
 
 test("ROUTE-48: a hub probes another hub's cluster and publishes the latency, while the owner's checks continue", () => {

@@ -1,6 +1,6 @@
 /** Dispatches the result of an HTTP check to the registry (health checks) or to the latency probes. */
-import type { Context } from "../common/outbox.ts";
-import { REPORT_FRESH_MS } from "../routing/index.ts";
+import type { Context } from "../base/machine/outbox.ts";
+import { REPORT_FRESH_MS } from "../catalog/routing/index.ts";
 import type { HubEvent } from "./contract.ts";
 import type { Hub } from "./hub.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { StoredOutcome } from "../common/outbox.ts";
+import type { StoredOutcome } from "../base/machine/outbox.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld } from "./hub-world.test-helper.ts";
 

@@ -2,7 +2,7 @@
  * Purges expired entries from memory and storage every `cleanup_interval`. It runs within steps that happen anyway and
  * never wakes the hub. The catalog expires its own records.
  */
-import type { Millis } from "../common/types.ts";
+import type { Millis } from "../base/types.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Reply } from "../common/problem.ts";
+import type { Reply } from "../base/problem.ts";
 import { HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import type { Question } from "./requests/requests.ts";
 

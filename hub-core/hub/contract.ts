@@ -10,8 +10,8 @@
  * Events reach `step` one at a time. `now` may jump forward, but goes back only across a restart.
  */
 
-import type { Caller } from "../common/caller.ts";
-import type { LogEvent, LogFields, LogLevel } from "../common/log-events.ts";
+import type { Caller } from "../base/caller.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
 import type {
   Check,
   CheckOutcome,
@@ -24,12 +24,12 @@ import type {
   StoredOutcome,
   StoredRecord,
   StoredWrite,
-} from "../common/outbox.ts";
-import type { Reply } from "../common/problem.ts";
-import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
-import type { LinkId, Opened, PeerProof } from "../links/index.ts";
-import type { PostOutcome } from "../notifications/index.ts";
+} from "../base/machine/outbox.ts";
+import type { Reply } from "../base/problem.ts";
+import type { LogEvent, LogFields, LogLevel } from "../base/telemetry/log-events.ts";
+import type { ClusterId, DurationMs, GroupId, HubId, HubIdentity, Millis } from "../base/types.ts";
+import type { LinkId, Opened, PeerProof } from "../protocols/links/index.ts";
+import type { PostOutcome } from "../sites/notifications/index.ts";
 import type { Request } from "./requests/requests.ts";
 
 export type { CheckOutcome, DialFailure, LinkId, PeerProof, StoredLog };

@@ -1,6 +1,6 @@
 /** Detects that this hub is cut off from the global group, which makes its data about other regions stale. */
-import type { DurationMs, Millis } from "../common/types.ts";
-import type { MembershipConfig } from "../config/hub-config.ts";
+import type { MembershipConfig } from "../base/config/hub-config.ts";
+import type { DurationMs, Millis } from "../base/types.ts";
 import type { Group } from "./group.ts";
 
 /** Messages normally arrive in every probe interval, so this many silent intervals indicate a partition. */

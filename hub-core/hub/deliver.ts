@@ -1,12 +1,12 @@
 /** Dispatches everything that arrives on a link to the state machines that it concerns. */
-import type { Notice } from "../common/outbox.ts";
-import { type HubId, unreachable } from "../common/types.ts";
-import type { ConsensusMessage } from "../consensus/index.ts";
-import type { LinkEvent } from "../links/index.ts";
-import type { gossipMessages, loadMessages, receiptMessages } from "../wire/gossip-messages.ts";
-import type { membershipMessages } from "../wire/membership-messages.ts";
-import type { Message, MessageOf } from "../wire/messages.ts";
-import type { opinionMessages, registryMessages } from "../wire/registry-messages.ts";
+import type { Notice } from "../base/machine/outbox.ts";
+import { type HubId, unreachable } from "../base/types.ts";
+import type { gossipMessages, loadMessages, receiptMessages } from "../base/wire/gossip-messages.ts";
+import type { membershipMessages } from "../base/wire/membership-messages.ts";
+import type { Message, MessageOf } from "../base/wire/messages.ts";
+import type { opinionMessages, registryMessages } from "../base/wire/registry-messages.ts";
+import type { ConsensusMessage } from "../protocols/consensus/index.ts";
+import type { LinkEvent } from "../protocols/links/index.ts";
 import { clearPeerRejection, notePeerRejection } from "./decisions/enforce.ts";
 import type { StepContext } from "./effects.ts";
 import type { Group } from "./group.ts";

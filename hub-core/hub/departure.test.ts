@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import { decodeFrame } from "../wire/frame.ts";
+import { decodeFrame } from "../base/wire/frame.ts";
 import type { Departed, Departing } from "./departure.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS, type WorldHub } from "./hub-world.test-helper.ts";

@@ -7,17 +7,17 @@
  * the next start accepts work.
  */
 
-import { answered, type Reply, refused } from "../common/problem.ts";
-import type { DurationMs, GroupId, HubId, Millis } from "../common/types.ts";
-import { type ConsensusRequest, isConsensusRequest, isWrite } from "../consensus/index.ts";
-import type { ActiveWrite } from "./active/requests.ts";
+import { answered, type Reply, refused } from "../base/problem.ts";
+import type { DurationMs, GroupId, HubId, Millis } from "../base/types.ts";
+import { type ConsensusRequest, isConsensusRequest, isWrite } from "../protocols/consensus/index.ts";
+import type { ActiveWrite } from "../sites/active/requests.ts";
+import { type GlobalRequest, needsGlobalGroup } from "../sites/apply/requests.ts";
 import type { HubEvent } from "./contract.ts";
 import { groupsToHandOver, hasHandedOver } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 import { isLogRepair, type LogRepairRequest } from "./log-repair.ts";
 import type { Request } from "./requests/requests.ts";
-import { type GlobalRequest, needsGlobalGroup } from "./sites/requests.ts";
 
 type DepartureParts = Pick<Hub, "agreement" | "groups" | "incarnation" | "links" | "registry" | "self" | "waits">;
 

@@ -1,5 +1,5 @@
-import type { HubId, HubIdentity } from "../common/types.ts";
-import { MAX_HUBS } from "../config/hub-config.ts";
+import { MAX_HUBS } from "../base/config/hub-config.ts";
+import type { HubId, HubIdentity } from "../base/types.ts";
 
 /**
  * Addresses of known hubs, from the configuration, introductions, handshakes and storage. Ignores new hubs beyond

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from "vitest";
-import type { HubId } from "../common/types.ts";
+import type { HubId } from "../base/types.ts";
 import type { DrainAnswer } from "./draining.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS, type WorldHub } from "./hub-world.test-helper.ts";

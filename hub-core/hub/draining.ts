@@ -2,8 +2,8 @@
  * A draining hub gives up its leadership and its clusters, but keeps answering requests. The state is stored in the hub
  * record and lasts until the hub is undrained or shut down.
  */
-import { answered, type Reply } from "../common/problem.ts";
-import type { GroupId, HubId } from "../common/types.ts";
+import { answered, type Reply } from "../base/problem.ts";
+import type { GroupId, HubId } from "../base/types.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 

@@ -1,14 +1,14 @@
 /** Collects the effects of one step and orders them as contract.ts requires. */
 
-import type { Caller } from "../common/caller.ts";
-import type { LevelOf, LogEvent, LogFields } from "../common/log-events.ts";
-import type { Metrics } from "../common/metrics.ts";
-import type { Check, Notice, Post, ReplyContext, StoredWrite } from "../common/outbox.ts";
-import type { Reply } from "../common/problem.ts";
-import { traceOf } from "../common/trace.ts";
-import type { DurationMs, HubId, HubIdentity, Millis } from "../common/types.ts";
-import type { LinkContext, Links } from "../links/index.ts";
-import type { Message } from "../wire/messages.ts";
+import type { Caller } from "../base/caller.ts";
+import type { Check, Notice, Post, ReplyContext, StoredWrite } from "../base/machine/outbox.ts";
+import type { Reply } from "../base/problem.ts";
+import type { LevelOf, LogEvent, LogFields } from "../base/telemetry/log-events.ts";
+import type { Metrics } from "../base/telemetry/metrics.ts";
+import { traceOf } from "../base/telemetry/trace.ts";
+import type { DurationMs, HubId, HubIdentity, Millis } from "../base/types.ts";
+import type { Message } from "../base/wire/messages.ts";
+import type { LinkContext, Links } from "../protocols/links/index.ts";
 import type { AuditTrail } from "./audit/trail.ts";
 import type { Effect, LinkId, TimerName } from "./contract.ts";
 

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Reply } from "../common/problem.ts";
-import type { EventualValue } from "../state/index.ts";
+import type { Reply } from "../base/problem.ts";
+import type { EventualValue } from "../protocols/state/index.ts";
 import type { Hub } from "./hub.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 import { statusOf } from "./reports/status.ts";

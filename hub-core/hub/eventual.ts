@@ -1,7 +1,7 @@
 /** Connects eventual keys to the hub's origin log and idempotency table. */
-import type { Context } from "../common/outbox.ts";
-import type { Reply } from "../common/problem.ts";
-import { EventualState, type StateRequest } from "../state/index.ts";
+import type { Context } from "../base/machine/outbox.ts";
+import type { Reply } from "../base/problem.ts";
+import { EventualState, type StateRequest } from "../protocols/state/index.ts";
 import type { Hub } from "./hub.ts";
 
 export type { EventualState };

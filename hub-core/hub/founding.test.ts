@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Random } from "../common/random.ts";
-import { newLineage, oldestFirst } from "../consensus/lineage.ts";
+import { Random } from "../base/random.ts";
+import { newLineage, oldestFirst } from "../protocols/consensus/lineage.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
 

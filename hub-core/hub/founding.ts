@@ -1,6 +1,6 @@
 /** Finds out who could hold a group's log. A parent without a log must ask them all before it founds one (RAFT-36). */
-import type { GroupId, HubId, HubIdentity, Millis } from "../common/types.ts";
-import { type HubRecord, isGone, type MemberState } from "../wire/catalog.ts";
+import type { GroupId, HubId, HubIdentity, Millis } from "../base/types.ts";
+import { type HubRecord, isGone, type MemberState } from "../base/wire/catalog.ts";
 import { ARRIVAL_MS } from "./catch-up.ts";
 import type { Hub } from "./hub.ts";
 

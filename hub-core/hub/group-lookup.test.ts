@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { CatalogView, Coordinator } from "../common/catalog-view.ts";
-import type { HubId, HubIdentity, Tier } from "../common/types.ts";
-import type { Leadership, MemberState } from "../wire/catalog.ts";
+import type { CatalogView, Coordinator } from "../base/machine/catalog-view.ts";
+import type { HubId, HubIdentity, Tier } from "../base/types.ts";
+import type { Leadership, MemberState } from "../base/wire/catalog.ts";
 import { Directory } from "./directory.ts";
 import type { Group } from "./group.ts";
 import { GroupLookup } from "./group-lookup.ts";

@@ -2,9 +2,9 @@
  * Finds another hub's identity and the group that we share with it. Two hubs share at most one group: their configured
  * one, or else the one that either has joined as an acting coordinator.
  */
-import type { CatalogView } from "../common/catalog-view.ts";
-import type { HubId, HubIdentity } from "../common/types.ts";
-import type { Leadership } from "../wire/catalog.ts";
+import type { CatalogView } from "../base/machine/catalog-view.ts";
+import type { HubId, HubIdentity } from "../base/types.ts";
+import type { Leadership } from "../base/wire/catalog.ts";
 import type { Directory } from "./directory.ts";
 import type { Group } from "./group.ts";
 

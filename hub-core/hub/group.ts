@@ -1,12 +1,12 @@
 /** The membership and gossip state machines for one of this hub's groups. */
-import { Beat } from "../common/beat.ts";
-import type { Metrics } from "../common/metrics.ts";
-import type { Random } from "../common/random.ts";
-import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
-import { Gossip } from "../gossip/index.ts";
-import { Membership } from "../membership/index.ts";
-import type { Leadership, RumorStore } from "../wire/catalog.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
+import type { Random } from "../base/random.ts";
+import type { Metrics } from "../base/telemetry/metrics.ts";
+import { Beat } from "../base/time/beat.ts";
+import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../base/types.ts";
+import type { Leadership, RumorStore } from "../base/wire/catalog.ts";
+import { Gossip } from "../protocols/gossip/index.ts";
+import { Membership } from "../protocols/membership/index.ts";
 
 export interface Group {
   readonly id: GroupId;

@@ -1,10 +1,10 @@
 /** Runs a few hubs with reliable links on virtual time, for unit tests. */
 
 import { Storage } from "../../test/simulation/storage.ts";
-import type { Post } from "../common/outbox.ts";
-import type { HubId, HubIdentity, Millis, Tier } from "../common/types.ts";
-import { type Federation, hubConfigOf, parseFederationFile } from "../config/index.ts";
-import type { PostOutcome } from "../notifications/index.ts";
+import { type Federation, hubConfigOf, parseFederationFile } from "../base/config/index.ts";
+import type { Post } from "../base/machine/outbox.ts";
+import type { HubId, HubIdentity, Millis, Tier } from "../base/types.ts";
+import type { PostOutcome } from "../sites/notifications/index.ts";
 import type { CheckOutcome, Effect, HubEvent, HubOptions, LinkId, StoredState } from "./contract.ts";
 import { passOn } from "./deliver.ts";
 import { StepContext } from "./effects.ts";

@@ -3,29 +3,33 @@
  * runner's duties and README.md for an overview.
  */
 
-import { Canaries } from "../canary/index.ts";
-import { Beat } from "../common/beat.ts";
-import { Metrics } from "../common/metrics.ts";
-import type { Notice } from "../common/outbox.ts";
-import { Random } from "../common/random.ts";
-import { type HubId, type HubIdentity, invariant, type Millis, unreachable } from "../common/types.ts";
-import { ownConfig } from "../config/hot-settings.ts";
-import type { HubConfig } from "../config/hub-config.ts";
-import { Coordination } from "../coordination/index.ts";
-import { TestMessages } from "../gossip/index.ts";
-import type { Incidents } from "../incidents/index.ts";
-import type { LinkEvent, Links } from "../links/index.ts";
-import { MirrorSource, MirrorWaits, Pacer } from "../mirror/index.ts";
-import { Notifications } from "../notifications/index.ts";
-import { Registry } from "../registry/index.ts";
-import { DecisionLog } from "../replay/index.ts";
-import { LatencyProber, Router } from "../routing/index.ts";
-import type { LossWatch } from "../what-if/index.ts";
-import { recordKeys } from "../wire/catalog.ts";
-import { NEWEST_VERSION } from "../wire/versions.ts";
+import { ownConfig } from "../base/config/hot-settings.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
+import type { Notice } from "../base/machine/outbox.ts";
+import { Random } from "../base/random.ts";
+import { Metrics } from "../base/telemetry/metrics.ts";
+import { Beat } from "../base/time/beat.ts";
+import { type HubId, type HubIdentity, invariant, type Millis, unreachable } from "../base/types.ts";
+import { recordKeys } from "../base/wire/catalog.ts";
+import { NEWEST_VERSION } from "../base/wire/versions.ts";
+import { MirrorSource, MirrorWaits, Pacer } from "../catalog/mirror/index.ts";
+import { Registry } from "../catalog/registry/index.ts";
+import { DecisionLog } from "../catalog/replay/index.ts";
+import { LatencyProber, Router } from "../catalog/routing/index.ts";
+import { Coordination } from "../protocols/coordination/index.ts";
+import { TestMessages } from "../protocols/gossip/index.ts";
+import type { LinkEvent, Links } from "../protocols/links/index.ts";
+import { ActiveClusters } from "../sites/active/active-clusters.ts";
+import { Canaries } from "../sites/canary/index.ts";
+import type { Incidents } from "../sites/incidents/index.ts";
+import { Notifications } from "../sites/notifications/index.ts";
+import { Declarations } from "../sites/store/declarations.ts";
+import { Ledger } from "../sites/traffic/ledger.ts";
+import { UptimeWatch } from "../sites/traffic/uptime-watch.ts";
+import type { LossWatch } from "../sites/what-if/index.ts";
 import { ActingCoordinator } from "./acting-coordinator.ts";
-import { ActiveClusters } from "./active/active-clusters.ts";
 import { Agreement } from "./agreement.ts";
+import { answer, answerNow } from "./answer.ts";
 import { AuditTrail } from "./audit/trail.ts";
 import { CatchUp, PATIENCE_MS } from "./catch-up.ts";
 import { checked } from "./checked.ts";
@@ -48,13 +52,9 @@ import { KeptCounts } from "./kept-counts.ts";
 import { LinkMonitor } from "./link-monitor.ts";
 import { openLinks } from "./link-setup.ts";
 import { openLossWatch } from "./loss-watch.ts";
-import { answer, answerNow } from "./requests/answer.ts";
 import { WriteRate } from "./requests/write-rate.ts";
-import { Declarations } from "./sites/declarations.ts";
 import { SplitGroups } from "./split-groups.ts";
 import { StorageStatus } from "./storage-status.ts";
-import { Ledger } from "./traffic/ledger.ts";
-import { UptimeWatch } from "./traffic/uptime-watch.ts";
 import { Wake } from "./wake.ts";
 
 /** Handling a notice can raise more notices. Exceeding this number indicates an infinite loop. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Random } from "../common/random.ts";
+import { Random } from "../base/random.ts";
 import { Identity } from "./identity.ts";
 
 const STORED = { incarnation: 4, seqCeiling: 64, firstStartedAt: 7, replica: 0 };

@@ -1,6 +1,6 @@
-import type { Outbox, StoredIdentity } from "../common/outbox.ts";
-import type { Random } from "../common/random.ts";
-import type { Millis } from "../common/types.ts";
+import type { Outbox, StoredIdentity } from "../base/machine/outbox.ts";
+import type { Random } from "../base/random.ts";
+import type { Millis } from "../base/types.ts";
 
 /**
  * The hub's persistent counters: its incarnation, which increases on every start (SWIM §4.2), and its sequence number

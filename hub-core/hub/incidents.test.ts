@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import type { Caller } from "../common/caller.ts";
-import type { HubId } from "../common/types.ts";
-import type { IncidentAnswer } from "../incidents/index.ts";
-import { MAX_RECORD_BYTES } from "../registry/limits.ts";
-import { readStored } from "../registry/own-log.ts";
-import type { ClusterRegistration } from "../registry/registration.ts";
-import { INCIDENTS_SINCE } from "../wire/versions.ts";
+import type { Caller } from "../base/caller.ts";
+import type { HubId } from "../base/types.ts";
+import { INCIDENTS_SINCE } from "../base/wire/versions.ts";
+import { MAX_RECORD_BYTES } from "../catalog/registry/limits.ts";
+import type { ClusterRegistration } from "../catalog/registry/owned/registration.ts";
+import { readStored } from "../catalog/registry/records/own-log.ts";
+import { Applier, answerOf, declaration, service } from "../sites/apply/sites.test-helper.ts";
+import type { IncidentAnswer } from "../sites/incidents/index.ts";
 import { EMPTY, HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
 import type { Request } from "./requests/requests.ts";
-import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
 
 const TWO: readonly WorldHub[] = [
   { id: "east", region: "east", tier: "global", parent: null },

@@ -1,8 +1,8 @@
 /** Connects the state machine of incidents to the parts of the hub from which it reads. */
-import type { TrafficRow } from "../common/traffic-rows.ts";
-import type { Millis } from "../common/types.ts";
-import { type Counted, Incidents } from "../incidents/index.ts";
-import { errorsOf, isCurrent, requestsOf } from "../traffic/figures.ts";
+import type { TrafficRow } from "../base/machine/traffic-rows.ts";
+import type { Millis } from "../base/types.ts";
+import { type Counted, Incidents } from "../sites/incidents/index.ts";
+import { errorsOf, isCurrent, requestsOf } from "../sites/traffic/figures.ts";
 import type { Hub } from "./hub.ts";
 
 type IncidentParts = Pick<

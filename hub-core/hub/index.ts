@@ -1,5 +1,5 @@
-export type { Caller } from "../common/caller.ts";
-export type { MetricsSnapshot } from "../common/metrics.ts";
+export type { Caller } from "../base/caller.ts";
+export type { MetricsSnapshot } from "../base/telemetry/metrics.ts";
 export {
   CONFIG_KEY,
   REGIONS,
@@ -8,13 +8,13 @@ export {
   REVOKED_SUBJECTS,
   REVOKED_TOKENS,
   type Revocation,
-} from "./decisions/keys.ts";
-export { isRevocation } from "./decisions/revocations.ts";
+} from "../protocols/reserved-keys/keys.ts";
+export { isRevocation } from "../protocols/reserved-keys/revocations.ts";
+export type { Plan, PlanRequest, SavedDeclaration } from "../sites/apply/plan.ts";
+export type { Risk } from "../sites/apply/risks.ts";
+export type { AllRules } from "../sites/store/declarations.ts";
+export { MAX_DECLARATION_BYTES } from "../sites/store/stored-form.ts";
 export { Hub } from "./hub.ts";
 export { answerBytes, SMALL_ANSWER_BYTES } from "./requests/answer-bytes.ts";
 export type { AnswerTo, NotedAction, Question, ReplyTo, Request, RequestKind, RequestOf } from "./requests/requests.ts";
-export type { AllRules } from "./sites/declarations.ts";
-export type { Plan, PlanRequest, SavedDeclaration } from "./sites/plan.ts";
-export type { Risk } from "./sites/risks.ts";
-export { MAX_DECLARATION_BYTES } from "./sites/stored-form.ts";
 export { needsRoom } from "./storage-status.ts";

@@ -1,5 +1,5 @@
 /** Adds hubs whose addresses come from an external source, such as an operator. */
-import type { HubIdentity } from "../common/types.ts";
+import type { HubIdentity } from "../base/types.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
 

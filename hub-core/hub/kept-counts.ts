@@ -2,9 +2,9 @@
  * Persists metric counters across restarts. They are stored on every scrape, because monitoring would treat a lower
  * value as a counter reset and count everything again. They are also stored periodically.
  */
-import type { Metrics } from "../common/metrics.ts";
-import { type Context, KEEP_COUNTS_EVERY_MS, type StoredCounts } from "../common/outbox.ts";
-import type { Millis } from "../common/types.ts";
+import { type Context, KEEP_COUNTS_EVERY_MS, type StoredCounts } from "../base/machine/outbox.ts";
+import type { Metrics } from "../base/telemetry/metrics.ts";
+import type { Millis } from "../base/types.ts";
 
 export class KeptCounts {
   readonly #metrics: Metrics;

@@ -1,14 +1,14 @@
 /** Reads the storage of stopped hubs, to find what a changed configuration would make unreachable. */
-import type { StoredLog } from "../common/outbox.ts";
-import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../common/types.ts";
-import { applyRest, GroupState, newestLog } from "../consensus/index.ts";
-import { readStored } from "../registry/index.ts";
-import { StrongKeyValues } from "../state/strong/index.ts";
-import { type Rumor, readStateKey } from "../wire/catalog.ts";
-import { DecodeError } from "../wire/codec.ts";
-import { GLOBAL_GROUP } from "../wire/log.ts";
-import { reservedKeysIn } from "./decisions/decided-keys.ts";
-import { REGIONS, regionDecision } from "./decisions/keys.ts";
+import type { StoredLog } from "../base/machine/outbox.ts";
+import { downGroupOf, type GroupId, type HubId, type HubIdentity, upGroupOf } from "../base/types.ts";
+import { type Rumor, readStateKey } from "../base/wire/catalog.ts";
+import { DecodeError } from "../base/wire/codec.ts";
+import { GLOBAL_GROUP } from "../base/wire/log.ts";
+import { readStored } from "../catalog/registry/index.ts";
+import { applyRest, GroupState, newestLog } from "../protocols/consensus/index.ts";
+import { reservedKeysIn } from "../protocols/reserved-keys/decided-keys.ts";
+import { REGIONS, regionDecision } from "../protocols/reserved-keys/keys.ts";
+import { StrongKeyValues } from "../protocols/state/strong/index.ts";
 
 export type Place = Pick<HubIdentity, "tier" | "region">;
 export type StoredSelf = Place & Pick<HubIdentity, "hubId" | "address">;

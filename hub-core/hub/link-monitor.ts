@@ -1,7 +1,7 @@
 /** Periodically measures the round-trip time and utilisation of all links, and checks whether the hub is cut off. */
-import { Beat } from "../common/beat.ts";
-import type { Millis } from "../common/types.ts";
-import { LinkLoad, measureEvery } from "../links/index.ts";
+import { Beat } from "../base/time/beat.ts";
+import type { Millis } from "../base/types.ts";
+import { LinkLoad, measureEvery } from "../protocols/links/index.ts";
 import { cutOffSince } from "./cut-off.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";

@@ -1,9 +1,9 @@
-import type { Metrics } from "../common/metrics.ts";
-import type { Random } from "../common/random.ts";
-import type { DurationMs } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
-import { Links } from "../links/index.ts";
-import { OLDEST_VERSION } from "../wire/versions.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
+import type { Random } from "../base/random.ts";
+import type { Metrics } from "../base/telemetry/metrics.ts";
+import type { DurationMs } from "../base/types.ts";
+import { OLDEST_VERSION } from "../base/wire/versions.ts";
+import { Links } from "../protocols/links/index.ts";
 import type { ActingCoordinator } from "./acting-coordinator.ts";
 import type { GroupLookup } from "./group-lookup.ts";
 import type { Identity } from "./identity.ts";

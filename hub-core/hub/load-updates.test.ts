@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { decodeFrame } from "../wire/frame.ts";
-import type { Message } from "../wire/messages.ts";
-import { LOAD_UPDATES_SINCE } from "../wire/versions.ts";
+import { decodeFrame } from "../base/wire/frame.ts";
+import type { Message } from "../base/wire/messages.ts";
+import { LOAD_UPDATES_SINCE } from "../base/wire/versions.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 
 const OWNER = "l-east-1";

@@ -1,16 +1,16 @@
 /** The steps with which `mpreg keep-log` leaves a group with one working log (RAFT-80, RAFT-81). */
-import { ACTIVE_PREFIX, type Decision } from "../active/decision.ts";
-import { answered, type Reply, refused } from "../common/problem.ts";
-import { DEFAULT_NAMESPACE, type GroupId, type HubId, type Json, unreachable } from "../common/types.ts";
-import { applyRest, type Consensus, GroupState, type VoterLoss } from "../consensus/index.ts";
-import { StrongKeyValues } from "../state/strong/index.ts";
-import type { KeyAnswer, KeyValues } from "../wire/key-values.ts";
-import { GLOBAL_GROUP } from "../wire/log.ts";
-import { reservedKeysIn } from "./decisions/decided-keys.ts";
+import { answered, type Reply, refused } from "../base/problem.ts";
+import { DEFAULT_NAMESPACE, type GroupId, type HubId, type Json, unreachable } from "../base/types.ts";
+import type { KeyAnswer, KeyValues } from "../base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../base/wire/log.ts";
+import { applyRest, type Consensus, GroupState, type VoterLoss } from "../protocols/consensus/index.ts";
+import { reservedKeysIn } from "../protocols/reserved-keys/decided-keys.ts";
+import { StrongKeyValues } from "../protocols/state/strong/index.ts";
+import { ACTIVE_PREFIX, type Decision } from "../sites/active/decision.ts";
+import { headKey, headsIn, partsIn, unpack, writesOf } from "../sites/store/stored-form.ts";
 import type { StepContext } from "./effects.ts";
 import { peersIn } from "./founding.ts";
 import type { Hub } from "./hub.ts";
-import { headKey, headsIn, partsIn, unpack, writesOf } from "./sites/stored-form.ts";
 
 export const REPAIR_STEPS = ["stop", "replace", "resume", "lead", "republish"] as const;
 

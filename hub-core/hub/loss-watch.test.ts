@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { Applier, answerOf, cluster, declaration, service } from "../sites/apply/sites.test-helper.ts";
 import { HubWorld } from "./hub-world.test-helper.ts";
-import { Applier, answerOf, cluster, declaration, service } from "./sites/sites.test-helper.ts";
 
 test("WHATIF-9: hubs send a weak spot once without a quorum, and not again after a restart", () => {
   const world = new HubWorld([

@@ -1,5 +1,5 @@
 /** Connects simulations to the parts of the hub from which they read. */
-import { type Active, type HubUsage, LossWatch, policyOf } from "../what-if/index.ts";
+import { type Active, type HubUsage, LossWatch, policyOf } from "../sites/what-if/index.ts";
 import type { Hub } from "./hub.ts";
 
 /** The facts besides the catalog that a simulation at an edge needs. */

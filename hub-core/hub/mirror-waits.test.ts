@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { Reply } from "../common/problem.ts";
-import type { MirrorAnswer } from "../mirror/index.ts";
-import { NEWEST_VERSION } from "../wire/versions.ts";
+import type { Reply } from "../base/problem.ts";
+import { NEWEST_VERSION } from "../base/wire/versions.ts";
+import type { MirrorAnswer } from "../catalog/mirror/index.ts";
 import { HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 
 const HUB = "l-east-1";

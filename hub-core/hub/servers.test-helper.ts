@@ -1,8 +1,8 @@
 /** Hubs that are configured as nodes: each knows only itself, and at most the addresses of its seeds. */
-import type { HubId } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
+import type { HubId } from "../base/types.ts";
+import { Applier, answerOf } from "../sites/apply/sites.test-helper.ts";
 import { HubWorld, storedAfter, type WorldHub } from "./hub-world.test-helper.ts";
-import { Applier, answerOf } from "./sites/sites.test-helper.ts";
 
 export const THREE_SERVERS: readonly WorldHub[] = [
   { id: "a", region: "east", tier: "global", parent: null },

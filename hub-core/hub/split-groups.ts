@@ -1,8 +1,8 @@
 /** Notices that a group has two logs, stops the newer one, and announces the split and its end (RAFT-78, RAFT-79). */
-import type { GroupId } from "../common/types.ts";
-import { type Consensus, type HeldLog, oldestFirst } from "../consensus/index.ts";
-import type { Announcement } from "../notifications/index.ts";
-import { isGone } from "../wire/catalog.ts";
+import type { GroupId } from "../base/types.ts";
+import { isGone } from "../base/wire/catalog.ts";
+import { type Consensus, type HeldLog, oldestFirst } from "../protocols/consensus/index.ts";
+import type { Announcement } from "../sites/notifications/index.ts";
 import type { StepContext } from "./effects.ts";
 import { type Peer, peersIn } from "./founding.ts";
 import type { Hub } from "./hub.ts";

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import { Applier, answerOf, declaration, service } from "../sites/apply/sites.test-helper.ts";
 import type { Hub } from "./hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
 import { healthOf } from "./reports/health.ts";
 import type { Request } from "./requests/requests.ts";
-import { Applier, answerOf, declaration, service } from "./sites/sites.test-helper.ts";
 
 const SETTLED_MS = 15_000;
 /** A global, a regional and a local hub. */

@@ -1,6 +1,6 @@
 /** The state of the hub's storage, as reported by its runner. */
-import { type Reply, refused } from "../common/problem.ts";
-import { DEFAULT_NAMESPACE } from "../common/types.ts";
+import { type Reply, refused } from "../base/problem.ts";
+import { DEFAULT_NAMESPACE } from "../base/types.ts";
 import type { Hub } from "./hub.ts";
 import type { Request } from "./requests/requests.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Metrics } from "../common/metrics.ts";
-import type { Links } from "../links/links.ts";
+import { Metrics } from "../base/telemetry/metrics.ts";
+import type { Links } from "../protocols/links/links.ts";
 import { StepContext } from "./effects.ts";
 import { Wake } from "./wake.ts";
 

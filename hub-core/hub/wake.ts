@@ -1,4 +1,4 @@
-import type { DurationMs, Millis } from "../common/types.ts";
+import type { DurationMs, Millis } from "../base/types.ts";
 import type { StepContext } from "./effects.ts";
 
 /**

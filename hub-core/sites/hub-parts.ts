@@ -1,11 +1,11 @@
-import type { ReplyContext } from "../common/outbox.ts";
-import type { Reply } from "../common/problem.ts";
-import type { GroupId, HubIdentity, Millis } from "../common/types.ts";
-import type { HubConfig } from "../config/hub-config.ts";
-import type { Consensus, GroupRequest } from "../consensus/index.ts";
-import type { Links } from "../links/index.ts";
-import type { Registry } from "../registry/index.ts";
-import type { KeyValues } from "../wire/key-values.ts";
+import type { HubConfig } from "../base/config/hub-config.ts";
+import type { ReplyContext } from "../base/machine/outbox.ts";
+import type { Reply } from "../base/problem.ts";
+import type { GroupId, HubIdentity, Millis } from "../base/types.ts";
+import type { KeyValues } from "../base/wire/key-values.ts";
+import type { Registry } from "../catalog/registry/index.ts";
+import type { Consensus, GroupRequest } from "../protocols/consensus/index.ts";
+import type { Links } from "../protocols/links/index.ts";
 
 /** Everything that this layer needs from the hub that runs it. Each user picks its part. */
 export interface HubParts {

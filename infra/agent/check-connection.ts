@@ -4,7 +4,7 @@ import { validateHeaderName, validateHeaderValue } from "node:http";
 import { connect, isIP, type Socket } from "node:net";
 import { ReadableStream } from "node:stream/web";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
-import { addressOf } from "../../hub-core/common/endpoint-address.ts";
+import { addressOf } from "../../hub-core/base/network/endpoint-address.ts";
 import { type RawRequest, readRawResponse, requestBytes } from "../../lib/checks/raw-http.ts";
 import type { CheckResponse } from "../../lib/checks/response.ts";
 

@@ -6,14 +6,14 @@ import type { ConnectionOptions } from "node:tls";
 import { constants, createBrotliDecompress } from "node:zlib";
 import { steadyNow } from "../../client/steady-clock.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { checkOptionsOf, type WrittenCheckOptions } from "../../hub-core/common/check-options.ts";
-import { checkProblem, type HttpCheck, judge } from "../../hub-core/common/check-outcome.ts";
-import { addressOf, isHttp } from "../../hub-core/common/endpoint-address.ts";
+import { checkOptionsOf, type WrittenCheckOptions } from "../../hub-core/base/checks/options.ts";
+import { checkProblem, type HttpCheck, judge } from "../../hub-core/base/checks/outcome.ts";
+import { addressOf, isHttp } from "../../hub-core/base/network/endpoint-address.ts";
 import { HttpFault } from "../../lib/checks/raw-http.ts";
 import { requestOf } from "../../lib/checks/request.ts";
 import { type CheckResponse, type Reading, readResponse } from "../../lib/checks/response.ts";
+import { socketFault } from "../base/fetch-fault.ts";
 import { requestOn, withConnection } from "./check-connection.ts";
-import { socketFault } from "./fetch-fault.ts";
 import { grpcHealthProblem } from "./grpc-health.ts";
 
 export interface CheckResult {

@@ -1,5 +1,5 @@
 /** The contract between `mpreg agent` and the parts that its flags enable. */
-import type { Coordinates } from "../../hub-core/common/types.ts";
+import type { Coordinates } from "../../hub-core/base/types.ts";
 
 export interface AgentContext {
   /** Base URLs, the preferred first. `new Edges(context)` fails over between them. */

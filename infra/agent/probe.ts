@@ -1,7 +1,7 @@
 /** Probes the health and load of the local services. */
-import { parseJson } from "../../hub-core/common/parse-json.ts";
-import type { OfferedService } from "../../hub-core/config/cluster-file.ts";
-import type { Registration } from "../../hub-core/sites/registrations.ts";
+import { parseJson } from "../../hub-core/base/json/parse-json.ts";
+import type { Registration } from "../../hub-core/sites/declaration/registrations.ts";
+import type { OfferedService } from "../../hub-core/sites/files/cluster-file.ts";
 import { check, connectionProblem } from "./check.ts";
 
 export interface Probe {

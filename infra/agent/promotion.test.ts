@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseClusterFile } from "../../hub-core/config/cluster-file.ts";
+import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 import { failureOf } from "./promotion.ts";
 
 const NEVER = new AbortController().signal;

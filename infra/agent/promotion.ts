@@ -6,10 +6,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Edges } from "../../client/edges.ts";
 import { ProblemError, problemOf, reasonOf } from "../../client/errors.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
-import type { ActiveChange, ActiveList, ActiveService, PromotionResult } from "../../hub-core/active/answers.ts";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.ts";
-import type { ClusterFile } from "../../hub-core/config/cluster-file.ts";
-import { Job } from "../cli/lock/job.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/base/types.ts";
+import type { ActiveChange, ActiveList, ActiveService, PromotionResult } from "../../hub-core/sites/active/answers.ts";
+import type { ClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
+import { Job } from "../base/job.ts";
 import type { AgentContext, AgentPart } from "./part.ts";
 
 /** A silent edge must not use up the time that the promotion has. */

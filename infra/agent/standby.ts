@@ -3,8 +3,8 @@
 import type { Cluster } from "../../client/answers.ts";
 import { Edges } from "../../client/edges.ts";
 import { steadyNow } from "../../client/steady-clock.ts";
-import { NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../../hub-core/common/agent-silence.ts";
-import type { ClusterId, DurationMs } from "../../hub-core/common/types.ts";
+import { NO_HEARTBEAT, RECONNECTED_WITHIN_MS } from "../../hub-core/base/time/agent-silence.ts";
+import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
 import { pause } from "../runtime/pause.ts";
 import { HubSocket } from "./hub-socket.ts";
 import type { AgentContext } from "./part.ts";

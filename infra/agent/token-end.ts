@@ -1,7 +1,7 @@
 /** Warns about a token that is about to expire, because the agent could then no longer report. */
 import { decodeJwt, type JWTPayload } from "jose";
-import { expiringFrom, LONGEST_WARNING_MS } from "../../hub-core/common/token-expiry.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import { expiringFrom, LONGEST_WARNING_MS } from "../../hub-core/base/time/token-expiry.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { type AgentContext, type AgentPart, stopped } from "./part.ts";
 
 const CHECK_EVERY_MS: DurationMs = 30_000;

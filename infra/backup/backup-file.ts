@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { z } from "zod";
-import { parseJson } from "../../hub-core/common/parse-json.ts";
+import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import { splitLines } from "../runtime/lines.ts";
 import { type BackupDocument, Contents, readDocument, type Summary } from "./documents.ts";
 import { Seal, type Secret, sealSchema, sealWith } from "./seal.ts";

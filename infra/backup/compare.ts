@@ -1,7 +1,7 @@
 /** Compares a backup with one that was taken after restoring it. */
 
-import { canonical } from "../../hub-core/common/canonical-json.ts";
-import type { Json } from "../../hub-core/common/types.ts";
+import { canonical } from "../../hub-core/base/json/canonical-json.ts";
+import type { Json } from "../../hub-core/base/types.ts";
 import type { BackupDocument, SectionName } from "./documents.ts";
 import { withoutWebhooks } from "./drill-planet.ts";
 

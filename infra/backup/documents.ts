@@ -1,7 +1,7 @@
 /** Validates backup documents and checks that a set of them is complete. */
 import { createHash } from "node:crypto";
 import { z } from "zod";
-import { parseExactly } from "../../hub-core/common/exact-json.ts";
+import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 
 export const SECTION_NAMES = ["clusters", "eventual_keys"] as const;
 export type SectionName = (typeof SECTION_NAMES)[number];

@@ -1,8 +1,8 @@
 /** A decision about the federation itself, which the hubs of the global group vote on. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Proposal } from "../../client/answers.ts";
-import { callOk, segment, type Target } from "./api.ts";
-import { CommandError, EXIT } from "./errors.ts";
+import { callOk, segment, type Target } from "../base/api.ts";
+import { CommandError, EXIT } from "../base/errors.ts";
 import { mpregLine } from "./shell.ts";
 
 interface Ballot {

@@ -2,8 +2,8 @@
 
 import type { Cluster, ServicePage } from "../../client/answers.ts";
 import type { BodyOf, EdgeApi } from "../../client/typed.ts";
-import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment, type Target } from "./api.ts";
-import { CommandError, EXIT, usageError } from "./errors.ts";
+import { type ApiCall, allPages, call, callOk, type InputOf, problemError, segment, type Target } from "../base/api.ts";
+import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
 

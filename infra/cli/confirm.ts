@@ -1,6 +1,6 @@
 /** Asks before a deployment changes something. */
 import { createInterface } from "node:readline/promises";
-import { CommandError, usageError } from "./errors.ts";
+import { CommandError, usageError } from "../base/errors.ts";
 
 /** Throws unless the user agrees. `flag` names what answers the question without a terminal. */
 export async function confirm(question: string, flag: string, refused = "nothing was deployed"): Promise<void> {

@@ -2,8 +2,8 @@
 import type { Edges } from "../../client/edges.ts";
 import { ProblemError, reasonOf, UnreachableError } from "../../client/errors.ts";
 import { follow, type Told } from "../../client/event-stream.ts";
-import { edgesOf, problemError } from "./api.ts";
-import { CommandError } from "./errors.ts";
+import { edgesOf, problemError } from "../base/api.ts";
+import { CommandError } from "../base/errors.ts";
 import { progress } from "./output.ts";
 import { resolveTarget, type TargetOptions } from "./target.ts";
 

@@ -1,5 +1,6 @@
 /** The targets of `mpreg rolling-update`: the local planet, or a federation on Cloudflare. */
 import { join, resolve } from "node:path";
+import { usageError } from "../base/errors.ts";
 import { buildConsole } from "../console/build.ts";
 import {
   deployedNow,
@@ -11,6 +12,7 @@ import {
 import { hubsOf } from "../deploy/plan.ts";
 import { writeWorkspace } from "../deploy/workspace.ts";
 import { AT_ONCE, DEPLOY, liveVersion, wrangler } from "../deploy/wrangler.ts";
+import { control } from "../local/control-client.ts";
 import type { FederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
 import { loadTopology } from "../local/topology.ts";
@@ -20,10 +22,8 @@ import { bundleWorker } from "../runtime/bundle.ts";
 import { useStateDirectory } from "../runtime/files.ts";
 import { hiddenOf } from "./commands/deploy-account.ts";
 import { topologyToDeploy } from "./commands/plan.ts";
-import { usageError } from "./errors.ts";
 import { progress } from "./output.ts";
 import { mpregLine } from "./shell.ts";
-import { control } from "./supervisor.ts";
 import { localPlanet } from "./target.ts";
 
 export interface Fleet {

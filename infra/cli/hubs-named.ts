@@ -1,8 +1,8 @@
 /** Resolves the name of a hub or a region to hubs. */
 
 import type { ListedHub } from "../../client/answers.ts";
-import { callOk, type Target } from "./api.ts";
-import { usageError } from "./errors.ts";
+import { callOk, type Target } from "../base/api.ts";
+import { usageError } from "../base/errors.ts";
 import { knownName, suggestion } from "./parse-name.ts";
 import { mpregLine } from "./shell.ts";
 

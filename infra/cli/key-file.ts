@@ -2,11 +2,11 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { existsSync } from "node:fs";
 import { calculateJwkThumbprint, exportJWK, type JWK } from "jose";
-import { parseJson } from "../../hub-core/common/parse-json.ts";
+import { parseJson } from "../../hub-core/base/json/parse-json.ts";
+import { usageError } from "../base/errors.ts";
+import { quoted } from "../base/quoted.ts";
 import { readText } from "../runtime/files.ts";
 import type { Signer } from "../runtime/tokens.ts";
-import { usageError } from "./errors.ts";
-import { quoted } from "./quoted.ts";
 
 export interface KeyFile {
   readonly signer: Exclude<Signer, string>;

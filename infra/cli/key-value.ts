@@ -1,9 +1,9 @@
 /** Decides whether the value of a key, which was typed or is in a file, is JSON or text. */
 import type { Command } from "commander";
-import { parseExactly } from "../../hub-core/common/exact-json.ts";
-import { type JsonMistake, jsonMistake, repeatedName } from "../../hub-core/common/json-mistake.ts";
+import { type JsonMistake, jsonMistake, repeatedName } from "../../hub-core/base/input/json-mistake.ts";
+import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
+import { usageError } from "../base/errors.ts";
 import { readText } from "../runtime/files.ts";
-import { usageError } from "./errors.ts";
 import { visibleJson } from "./visible.ts";
 
 export interface ValueOptions {

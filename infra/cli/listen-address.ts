@@ -1,8 +1,8 @@
 /** The value of a flag that opens a listener, such as `--dns`. */
 import { isIP } from "node:net";
 import type { ListenAddress } from "../agent/part.ts";
+import { CommandError, usageError } from "../base/errors.ts";
 import { HIGHEST_PORT } from "../local/ports.ts";
-import { CommandError, usageError } from "./errors.ts";
 import { wholeNumber } from "./parse-number.ts";
 
 const LISTEN_FAULTS: Readonly<Record<string, string>> = {

@@ -1,8 +1,8 @@
 /** Command output. Results go to stdout as text or JSON. Progress and errors go to stderr. */
 
+import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { HubRefused } from "../rollout/hub-duties.ts";
 import { UnusablePath } from "../runtime/files.ts";
-import { CommandError, EXIT, usageError } from "./errors.ts";
 import { visibleJson, visibleLine, visibleText } from "./visible.ts";
 
 const DEFAULT_WIDTH = 80;

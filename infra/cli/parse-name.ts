@@ -1,7 +1,7 @@
 /** Parses names leniently: any letter case, any word separator, and comma-separated lists. */
 import type { Option } from "commander";
-import { nearestOf } from "../../hub-core/config/edit-distance.ts";
-import { usageError } from "./errors.ts";
+import { nearestOf } from "../../hub-core/base/config/edit-distance.ts";
+import { usageError } from "../base/errors.ts";
 
 /** `EU-West`, `eu_west` and `eu west` are one name. */
 function folded(name: string): string {

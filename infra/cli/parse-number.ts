@@ -1,5 +1,5 @@
 /** Parses numeric flag values. Every error message starts with the flag and the input. */
-import { usageError } from "./errors.ts";
+import { usageError } from "../base/errors.ts";
 
 interface Bounds {
   readonly least?: number;

@@ -1,5 +1,5 @@
 /** Durations and points in time as people type them after a flag. */
-import { usageError } from "./errors.ts";
+import { usageError } from "../base/errors.ts";
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;

@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
-import { ROOT } from "../package/layout.ts";
-import { usageError } from "./errors.ts";
+import { usageError } from "../base/errors.ts";
+import { ROOT } from "../base/layout.ts";
 import { helpFooter, pathOf } from "./help.ts";
 import { takeAnyCase } from "./parse-name.ts";
 import { usageAdvice } from "./usage-advice.ts";

@@ -1,10 +1,10 @@
 /** Finds the edges that were deployed from a project, and signs tokens for them. */
-import { signingKey } from "../../hub-core/common/shared-key.ts";
+import { signingKey } from "../../hub-core/base/input/shared-key.ts";
+import type { Target } from "../base/api.ts";
 import type { Deployable } from "../deploy/deployable.ts";
 import { hubsOf } from "../deploy/plan.ts";
 import { buildsOf } from "../rollout/region-health.ts";
 import { issueToken, type Role } from "../runtime/tokens.ts";
-import type { Target } from "./api.ts";
 import { topologyToDeploy } from "./commands/plan.ts";
 import { progress } from "./output.ts";
 import { regionNamed } from "./parse-name.ts";

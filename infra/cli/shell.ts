@@ -1,6 +1,6 @@
 /** Command lines for people to paste. */
+import { quoted } from "../base/quoted.ts";
 import { DEFAULT_STATE_DIR } from "../local/federation-state.ts";
-import { quoted } from "./quoted.ts";
 
 /**
  * A command for the planet whose state is in `stateDir`, as the user named it. A clone has no `mpreg` on the PATH, so it needs npx.

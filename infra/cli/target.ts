@@ -1,13 +1,13 @@
 /** Resolves a command's edge URL and token from flags, then the environment, then the local planet or node, then the project. */
 import { type Command, Option } from "commander";
-import { typedValue } from "../../hub-core/common/typed-value.ts";
+import { typedValue } from "../../hub-core/base/input/typed-value.ts";
+import type { Target } from "../base/api.ts";
+import { CommandError, usageError } from "../base/errors.ts";
 import { DEFAULT_STATE_DIR, type FederationState, readFederationState } from "../local/federation-state.ts";
 import { planetToken } from "../local/planet-token.ts";
 import { localNode, nodeToken } from "../node/node-access.ts";
 import type { Access } from "../rollout/hub-duties.ts";
 import type { Role } from "../runtime/tokens.ts";
-import type { Target } from "./api.ts";
-import { CommandError, usageError } from "./errors.ts";
 import { regionNamed } from "./parse-name.ts";
 import { projectFederation } from "./project.ts";
 import { mpregLine } from "./shell.ts";

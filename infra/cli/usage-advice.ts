@@ -1,6 +1,6 @@
 /** Adds a hint about the likely typing mistake to errors of the option parser. */
 import type { Command } from "commander";
-import { characterName } from "../../hub-core/common/typed-value.ts";
+import { characterName } from "../../hub-core/base/input/typed-value.ts";
 import { suggestion } from "./parse-name.ts";
 
 /** Returns a hint line for the user's `args`, or an empty string. */

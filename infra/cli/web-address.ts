@@ -1,6 +1,6 @@
 /** Parses URLs leniently. `name` is the flag or variable to mention in error messages. */
-import { typedValue } from "../../hub-core/common/typed-value.ts";
-import { usageError } from "./errors.ts";
+import { typedValue } from "../../hub-core/base/input/typed-value.ts";
+import { usageError } from "../base/errors.ts";
 
 /** Addresses accepted without a scheme. A single word needs a port, because it is otherwise probably a mistake. */
 const BARE_ADDRESS = /^(localhost|[a-z\d-]+(\.[a-z\d-]+)+|(\[[\da-f:.]+\]|[a-z\d.-]*[a-z\d]):\d+)([/?#]|$)/i;

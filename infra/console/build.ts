@@ -2,7 +2,7 @@
 import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
-import { BUILT, IS_BUILT, ROOT } from "../package/layout.ts";
+import { BUILT, IS_BUILT, ROOT } from "../base/layout.ts";
 
 const SOURCES = join(ROOT, "workers/console");
 export const CONSOLE_FILES = IS_BUILT ? BUILT.console : join(SOURCES, "dist");

@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { sharedScriptOf } from "../../hub-core/config/index.ts";
+import { sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { deployable } from "./deployable.ts";
 import { type DeployableSites, readDeployableSites } from "./deployable-sites.ts";
 

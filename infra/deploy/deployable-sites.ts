@@ -1,9 +1,9 @@
 /** Reads sites files for a deployment: their hosts, and what would not work on Cloudflare. */
-import { overlap } from "../../hub-core/common/network-addresses.ts";
-import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/config/index.ts";
-import { parseSitesFile } from "../../hub-core/config/sites-file.ts";
-import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration.ts";
-import { HostTable, hostName } from "../../hub-core/sites/hosts.ts";
+import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
+import { overlap } from "../../hub-core/base/network/network-addresses.ts";
+import { type Declaration, singleActiveIn } from "../../hub-core/sites/declaration/declaration.ts";
+import { HostTable, hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { InvalidTopology } from "../local/topology.ts";
 import { readText } from "../runtime/files.ts";

@@ -1,6 +1,6 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: that is the notation of variables in files.
 import { expect, test } from "vitest";
-import { parseFederationFile } from "../../hub-core/config/index.ts";
+import { parseFederationFile } from "../../hub-core/base/config/index.ts";
 import { deployable } from "./deployable.ts";
 
 const TWO = `

@@ -8,7 +8,7 @@ import {
   scriptOf,
   sharedScriptOf,
   writtenFederation,
-} from "../../hub-core/config/index.ts";
+} from "../../hub-core/base/config/index.ts";
 import { InvalidTopology } from "../local/topology.ts";
 import { readText } from "../runtime/files.ts";
 

@@ -1,8 +1,8 @@
 /** Remembers the hosts that were deployed from a state directory, so that `mpreg apply` can name the others. */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import type { Federation } from "../../hub-core/config/index.ts";
-import { HostTable } from "../../hub-core/sites/hosts.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import { HostTable } from "../../hub-core/sites/declaration/hosts.ts";
 import { readDisposableJson, writeJson } from "../runtime/files.ts";
 
 interface DeployedHosts {

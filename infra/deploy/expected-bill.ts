@@ -9,8 +9,8 @@ import {
   resolveObservability,
   summedUsage,
   type Usage,
-} from "../../hub-core/config/index.ts";
-import { profileValues } from "../../hub-core/config/profiles.ts";
+} from "../../hub-core/base/config/index.ts";
+import { profileValues } from "../../hub-core/base/config/profiles.ts";
 import { OBJECTS } from "../../lib/tunnel/limits.ts";
 import { type ClientTraffic, hubCalls } from "./hub-calls.ts";
 import { type BilledProfile, idleWork } from "./idle-work.ts";

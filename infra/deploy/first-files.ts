@@ -1,7 +1,7 @@
 /** Renders the federation file and the sites file of `mpreg init`. */
 import { Document, isSeq } from "yaml";
-import type { Coordinates } from "../../hub-core/common/types.ts";
-import { areasNear } from "../../hub-core/config/index.ts";
+import { areasNear } from "../../hub-core/base/config/index.ts";
+import type { Coordinates } from "../../hub-core/base/types.ts";
 import { HARMLESS_PATHS } from "./open-paths.ts";
 
 export interface Copy {

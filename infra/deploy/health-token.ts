@@ -1,4 +1,4 @@
-import { signingKey } from "../../hub-core/common/shared-key.ts";
+import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import type { RegionAddress } from "../rollout/region-health.ts";
 import { issueToken } from "../runtime/tokens.ts";
 import type { Deployable } from "./deployable.ts";

@@ -1,12 +1,12 @@
 /** Models the calls per second that edges make to each hub. Traffic is assumed to be equal in all regions. */
+import type { Federation } from "../../hub-core/base/config/index.ts";
 import {
   CROWDED_WAIT_MS,
   MAX_SYNC_WAIT_MS,
   MIN_SYNC_INTERVAL_MS,
   SYNCS_PER_SECOND,
-} from "../../hub-core/common/edge-pace.ts";
-import type { Tier } from "../../hub-core/common/types.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
+} from "../../hub-core/base/time/edge-pace.ts";
+import type { Tier } from "../../hub-core/base/types.ts";
 import { siteWork } from "./site-calls.ts";
 
 export interface ClientTraffic {

@@ -2,11 +2,11 @@
  * Models the billable work of an idle hub per hour, from its profile, group sizes, latencies and health checks. `npm
  * run bench -- hub-hours` compares the model with counts from the real runtime.
  */
-import { KEEP_COUNTS_EVERY_MS, MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
-import type { Federation, HubWork } from "../../hub-core/config/index.ts";
-import { profileValues } from "../../hub-core/config/profiles.ts";
-import { roundTripMs } from "../../hub-core/config/round-trips.ts";
+import type { Federation, HubWork } from "../../hub-core/base/config/index.ts";
+import { profileValues } from "../../hub-core/base/config/profiles.ts";
+import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
+import { KEEP_COUNTS_EVERY_MS, MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 
 export type BilledProfile = "responsive" | "economy";
 type FederationHub = Federation["hubs"][number];

@@ -2,10 +2,10 @@
  * Models the usage that a `single_active` service adds. `npm run bench -- bill --single-active` compares the model with a
  * count.
  */
-import { renewMsFor, timingOf } from "../../hub-core/active/timing.ts";
-import { type Federation, hubUsage, summedUsage, type Usage } from "../../hub-core/config/index.ts";
-import { MONTH_MS } from "../../hub-core/config/prices.ts";
-import { profileValues } from "../../hub-core/config/profiles.ts";
+import { type Federation, hubUsage, summedUsage, type Usage } from "../../hub-core/base/config/index.ts";
+import { MONTH_MS } from "../../hub-core/base/config/prices.ts";
+import { profileValues } from "../../hub-core/base/config/profiles.ts";
+import { renewMsFor, timingOf } from "../../hub-core/sites/active/timing.ts";
 import type { BilledProfile } from "./idle-work.ts";
 import measured from "./measured.json" with { type: "json" };
 import { leaseCalls } from "./site-calls.ts";

@@ -1,5 +1,5 @@
 /** Warns about the paths of the API that lead around a site's host, where its firewall rules and its sign-in apply. */
-import { OPEN_PATHS, type OpenPath, type SecurityConfig } from "../../hub-core/config/settings.ts";
+import { OPEN_PATHS, type OpenPath, type SecurityConfig } from "../../hub-core/base/config/settings.ts";
 
 const EXPOSES: Readonly<Record<OpenPath, string | null>> = {
   "/health": null,

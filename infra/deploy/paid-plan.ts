@@ -1,5 +1,5 @@
 /** Finds the limits of Cloudflare's free plan that a federation exceeds. */
-import { type Federation, type Meter, PRICES, resolveObservability } from "../../hub-core/config/index.ts";
+import { type Federation, type Meter, PRICES, resolveObservability } from "../../hub-core/base/config/index.ts";
 import { expectedUsage, type Traffic } from "./expected-bill.ts";
 
 const FREE_CRON_TRIGGERS = 5;

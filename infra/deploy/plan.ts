@@ -5,7 +5,7 @@ import {
   type PrivateNetwork,
   scriptOf,
   sharedScriptOf,
-} from "../../hub-core/config/index.ts";
+} from "../../hub-core/base/config/index.ts";
 import type { Deployable } from "./deployable.ts";
 import { type DeployableSites, isWildcardHost } from "./deployable-sites.ts";
 import { expectedBill, type Traffic } from "./expected-bill.ts";

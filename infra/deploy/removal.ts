@@ -1,5 +1,5 @@
 /** Lists the steps that remove a deployment. They follow from what exists, so a failed removal can be repeated. */
-import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/config/index.ts";
+import { type Federation, scriptOf, sharedScriptOf } from "../../hub-core/base/config/index.ts";
 import { type Account, siteCopyOf, zoneOf } from "./account.ts";
 import { type DnsRecord, domainsOf, type Replaced, recordsNamed, recordText, routesOf } from "./claims.ts";
 import { ABSENT, FORBIDDEN, unless } from "./cloudflare-api.ts";

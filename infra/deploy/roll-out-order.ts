@@ -1,5 +1,5 @@
 /** The order in which regions are deployed. */
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
 import type { RegionStep } from "./survey.ts";
 
 /**

@@ -1,6 +1,6 @@
 /** Reads deployment secrets from the environment. Reports contain only their names. */
-import { bareKey } from "../../hub-core/common/shared-key.ts";
-import { LEAST_KEY_LENGTH } from "../../hub-core/config/hub-config.ts";
+import { LEAST_KEY_LENGTH } from "../../hub-core/base/config/hub-config.ts";
+import { bareKey } from "../../hub-core/base/input/shared-key.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -2,7 +2,7 @@
  * Models the calls that the site script makes to regions, by the rules of workers/site/pace.ts. Requests arrive at random
  * and equally in all data centres. `npm run bench -- bill` compares the model with a count.
  */
-import { renewMsFor } from "../../hub-core/active/timing.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
 import {
   BILLED_FRESHNESS_MS,
   MIN_FEED_INTERVAL_MS,
@@ -10,9 +10,9 @@ import {
   REQUESTS_PER_REPORT,
   reportDelayMs,
   SHARED_REFRESH_AFTER,
-} from "../../hub-core/common/edge-pace.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
+} from "../../hub-core/base/time/edge-pace.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
+import { renewMsFor } from "../../hub-core/sites/active/timing.ts";
 
 /** Assumptions, because Cloudflare does not say how it runs isolates. */
 export const SITE_DATA_CENTRES = 100;

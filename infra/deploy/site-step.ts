@@ -1,9 +1,9 @@
 /** Decides what a deployment changes in the site script, and uploads it if visitors would be served. */
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import { bareKey } from "../../hub-core/common/shared-key.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
-import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/feed.ts";
-import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import { bareKey } from "../../hub-core/base/input/shared-key.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { PEER_KEY } from "./deployable.ts";
 import { secretValues } from "./secrets.ts";

@@ -1,5 +1,5 @@
 /** Inspects the deployed regions and returns the deployment steps in order. */
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
 import { type RegionAddress, troubles, type Wanted } from "../rollout/region-health.ts";
 import { hubsOf } from "./plan.ts";
 import { inOrder } from "./roll-out-order.ts";

@@ -1,5 +1,5 @@
 /** Estimates the volume of logs and traces. The sizes are assumptions, because only Cloudflare can measure them. */
-import type { Observability, Usage } from "../../hub-core/config/index.ts";
+import type { Observability, Usage } from "../../hub-core/base/config/index.ts";
 
 /**
  * Assumed size of one log line or span. A line of MPREG has 200 to 400 bytes, and Cloudflare adds the invocation's

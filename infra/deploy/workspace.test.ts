@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ROOT } from "../package/layout.ts";
+import { ROOT } from "../base/layout.ts";
 import { readDeployable } from "./deployable.ts";
 import { writeWorkspace } from "./workspace.ts";
 

@@ -1,7 +1,6 @@
 /** Renders wrangler.toml for a federation: one environment per region, each with its own script, hubs and blast radius. */
 
 import { relative } from "node:path";
-import { bindingOf, networkVariables } from "../../hub-core/common/network-addresses.ts";
 import {
   type Observability,
   type PrivateNetwork,
@@ -9,9 +8,10 @@ import {
   type Signal,
   scriptOf,
   sharedScriptOf,
-} from "../../hub-core/config/index.ts";
+} from "../../hub-core/base/config/index.ts";
+import { bindingOf, networkVariables } from "../../hub-core/base/network/network-addresses.ts";
+import { DEVELOPMENT_ENTRY, IS_BUILT, WORKER_ENTRY } from "../base/layout.ts";
 import { CONSOLE_FILES } from "../console/build.ts";
-import { DEVELOPMENT_ENTRY, IS_BUILT, WORKER_ENTRY } from "../package/layout.ts";
 import type { BundledFederation, Deployable } from "./deployable.ts";
 
 export interface Placed {

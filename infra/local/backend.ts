@@ -1,10 +1,10 @@
 /** The process that emulates a region's clusters. It serves each under its own path and keeps it registered. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { FederationCluster } from "../../hub-core/config/index.ts";
+import type { FederationCluster } from "../../hub-core/base/config/index.ts";
+import { runAsChild } from "../runtime/child-process.ts";
+import { listen } from "../runtime/listen.ts";
 import { ownToken, type Signing } from "../runtime/tokens.ts";
-import { runAsChild } from "./child-process.ts";
 import { clusterServer } from "./cluster-server.ts";
-import { listen } from "./listen.ts";
 import { arrivalMs, awaitCatalog, keepRegistered } from "./registration.ts";
 
 export interface BackendConfig {

@@ -5,8 +5,8 @@
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import type { HubId } from "../../hub-core/common/types.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 import { groupsLeft, lossesOf, type Place } from "../../hub-core/hub/left-behind.ts";
 import { UnusablePath, writeWhole } from "../runtime/files.ts";
 import { storageKeyOf } from "../runtime/hub-databases.ts";

@@ -1,6 +1,6 @@
 /** An HTTP server that emulates several clusters, each under `/c/{cluster_id}/`. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
-import type { FederationCluster } from "../../hub-core/config/index.ts";
+import type { FederationCluster } from "../../hub-core/base/config/index.ts";
 import { demoPage, isDemo } from "./demo-site.ts";
 
 export interface ClusterServer {

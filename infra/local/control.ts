@@ -4,9 +4,9 @@
  */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { json } from "node:stream/consumers";
+import { listen } from "../runtime/listen.ts";
 import { CONTROL_HEADER } from "../wan/control-header.ts";
 import type { FederationState, RegionState } from "./federation-state.ts";
-import { listen } from "./listen.ts";
 
 export interface Controls {
   state(): FederationState | null;

@@ -1,5 +1,5 @@
 /** The site of the default planet. It has a namespace of its own, so that a user's `mpreg apply` neither meets nor removes it. */
-import type { FederationCluster } from "../../hub-core/config/index.ts";
+import type { FederationCluster } from "../../hub-core/base/config/index.ts";
 
 const NAMESPACE = "mpreg-demo";
 export const DEMO_HOST = "demo.localhost";

@@ -1,9 +1,9 @@
 /** The front door process. It gives the planet one address and sends each request to its site, or else to the first healthy region. */
 
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import { allHosts } from "../../hub-core/common/site-hosts.ts";
+import { allHosts } from "../../hub-core/base/network/site-hosts.ts";
+import { runAsChild } from "../runtime/child-process.ts";
 import type { SiteLink } from "../runtime/workerd-config.ts";
-import { runAsChild } from "./child-process.ts";
 import { Edge } from "./proxy/edge.ts";
 import { HttpProxy } from "./proxy/http-proxy.ts";
 import { SiteRoute } from "./proxy/site-route.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { encodeEntry } from "../../hub-core/wire/log.ts";
+import { encodeEntry } from "../../hub-core/base/wire/log.ts";
 import { databaseOf, type HubStorage } from "../runtime/hub-databases.ts";
 import { readLogs } from "../runtime/stored-logs.ts";
 import { recoverGroups } from "./group-recovery.ts";

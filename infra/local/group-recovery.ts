@@ -1,7 +1,7 @@
 /** Recovers from damaged databases before hubs start, which is the only time when a group's logs can be compared. */
 import { existsSync } from "node:fs";
-import { type Federation, plannedGroups } from "../../hub-core/config/index.ts";
-import { recoveryOf } from "../../hub-core/consensus/recovery.ts";
+import { type Federation, plannedGroups } from "../../hub-core/base/config/index.ts";
+import { recoveryOf } from "../../hub-core/protocols/consensus/recovery.ts";
 import { databaseOf, type HubStorage, openReadOnly, replaceDamaged } from "../runtime/hub-databases.ts";
 import { readLogs, type StoredLogs, writeLogs } from "../runtime/stored-logs.ts";
 

@@ -1,7 +1,7 @@
 import { createServer, type Server } from "node:http";
 import { afterEach, expect, test } from "vitest";
+import { listen } from "../runtime/listen.ts";
 import { awaitGroups, groupsOf } from "./groups.ts";
-import { listen } from "./listen.ts";
 import { loadTopology } from "./topology.ts";
 
 const servers: Server[] = [];

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import { type Backoff, delayOf } from "../../hub-core/common/backoff.ts";
-import { type Federation, plannedGroups } from "../../hub-core/config/index.ts";
+import { type Federation, plannedGroups } from "../../hub-core/base/config/index.ts";
+import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 
 export interface AskedGroup {
   readonly id: string;

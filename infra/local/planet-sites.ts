@@ -1,8 +1,8 @@
 /** Connects a planet to its site processes, which belong to no region. */
 import { join } from "node:path";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
-import { parseSitesFile } from "../../hub-core/config/sites-file.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import { parseSitesFile } from "../../hub-core/sites/files/sites-file.ts";
 import { loadSecrets } from "../runtime/secrets.ts";
 import { Sites, type SitesOptions } from "../runtime/sites.ts";
 import { DEMO_HOST, DEMO_SITES_FILE } from "./demo-site.ts";

@@ -3,12 +3,13 @@
 import { randomBytes } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import type { Federation } from "../../hub-core/config/index.ts";
-import { counted } from "../cli/plural.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import { counted } from "../base/plural.ts";
 import { buildConsole, makeConsoleDirectory } from "../console/build.ts";
 import { all } from "../rollout/all.ts";
 import { byTier, regionDeparted } from "../rollout/hub-duties.ts";
 import { type Bundle, bundleWorker } from "../runtime/bundle.ts";
+import { type Child, startChild } from "../runtime/child-process.ts";
 import { DiskReserve } from "../runtime/disk-reserve.ts";
 import { makeDirectory, readDisposableJson, useStateDirectory, writeJson } from "../runtime/files.ts";
 import { Gateway } from "../runtime/gateway.ts";
@@ -20,7 +21,6 @@ import { AUTHENTICATION_OFF, ownToken, type Signing } from "../runtime/tokens.ts
 import type { TunnelLink } from "../runtime/workerd-config.ts";
 import type { WanConfig, WanReady } from "../wan/main.ts";
 import { checkChanges } from "./changed-federation.ts";
-import { type Child, startChild } from "./child-process.ts";
 import { type Controls, controlServer } from "./control.ts";
 import { shortageOf, thisMachine } from "./demand.ts";
 import { isDemo } from "./demo-site.ts";

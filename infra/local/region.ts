@@ -1,11 +1,12 @@
 /** One region of a local planet: its workerd process, and the process that emulates its clusters. */
 import { join, relative } from "node:path";
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
 import { CONSOLE_FILES } from "../console/build.ts";
 import { type Deferred, type Deployed, type Enforced, enforceLimits } from "../platform/enforce.ts";
 import type { LimitMode } from "../platform/limits.ts";
 import { answered } from "../rollout/open-requests.ts";
 import type { Bundle } from "../runtime/bundle.ts";
+import { type Child, startChild } from "../runtime/child-process.ts";
 import { diskDirectory } from "../runtime/disk-reserve.ts";
 import { makeDirectory, writeWhole } from "../runtime/files.ts";
 import { type HubStorage, replaceDamaged, storageKeyOf, takeInventory } from "../runtime/hub-databases.ts";
@@ -17,7 +18,6 @@ import { ownToken, type Signing } from "../runtime/tokens.ts";
 import { type TunnelLink, workerdConfig } from "../runtime/workerd-config.ts";
 import { listening, startWorkerd, type WorkerdProcess } from "../runtime/workerd-process.ts";
 import type { BackendConfig, BackendReady } from "./backend.ts";
-import { type Child, startChild } from "./child-process.ts";
 import type { RegionState } from "./federation-state.ts";
 import { recoverGroups } from "./group-recovery.ts";
 import { wakeHubs } from "./wake.ts";

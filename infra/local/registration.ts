@@ -4,8 +4,8 @@ import { type IncomingMessage, type RequestOptions, request } from "node:http";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { type Backoff, delayOf, withJitter } from "../../hub-core/common/backoff.ts";
-import type { FederationCluster } from "../../hub-core/config/index.ts";
+import type { FederationCluster } from "../../hub-core/base/config/index.ts";
+import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 
 export interface ClusterAgent {
   readonly cluster: FederationCluster;

@@ -1,5 +1,5 @@
 /** Divides a planet's regions into batches that start together. */
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
 
 /**
  * Limits concurrent starts. When about 200 hubs opened their links at once on two cores, handshakes kept timing out and

@@ -1,15 +1,15 @@
 /** The federation file of a local planet, and the distances between its regions. */
 import { join } from "node:path";
-import { idSchema, tagSchema, versionSchema } from "../../hub-core/common/input-schemas.ts";
 import {
   type ConfigError,
   type Federation,
   type FederationCluster,
   formatError,
   parseFederationFile,
-} from "../../hub-core/config/index.ts";
-import { roundTripMs } from "../../hub-core/config/round-trips.ts";
-import { ROOT } from "../package/layout.ts";
+} from "../../hub-core/base/config/index.ts";
+import { roundTripMs } from "../../hub-core/base/config/round-trips.ts";
+import { idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
+import { ROOT } from "../base/layout.ts";
 import { readText, UnusablePath } from "../runtime/files.ts";
 
 export const DEFAULT_TOPOLOGY = join(ROOT, "infra/topologies/planet.yaml");

@@ -3,7 +3,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { dirname, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { TlsFiles } from "../../hub-core/config/index.ts";
+import type { TlsFiles } from "../../hub-core/base/config/index.ts";
 import { readText, UnusablePath } from "../runtime/files.ts";
 import { pause } from "../runtime/pause.ts";
 import type { TopicLog } from "./node-log.ts";

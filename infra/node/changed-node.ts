@@ -1,5 +1,5 @@
 /** Stops a node from starting without data that its state directory holds, after its id, tier or region was changed. */
-import { downGroupOf, type HubIdentity } from "../../hub-core/common/types.ts";
+import { downGroupOf, type HubIdentity } from "../../hub-core/base/types.ts";
 import { groupsLeft, lossesOf, type Place } from "../../hub-core/hub/left-behind.ts";
 import {
   type FoundHub,

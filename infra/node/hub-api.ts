@@ -4,8 +4,8 @@ import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
 import { createSecureContext, rootCertificates } from "node:tls";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { checkProblem } from "../../hub-core/common/check-outcome.ts";
-import { fetchFault } from "../agent/fetch-fault.ts";
+import { checkProblem } from "../../hub-core/base/checks/outcome.ts";
+import { fetchFault } from "../base/fetch-fault.ts";
 import type { Role } from "../runtime/tokens.ts";
 
 /** A GET, or a POST if there is a body. The message of an error is written for operators. */

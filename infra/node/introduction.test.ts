@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
-import { listen } from "../local/listen.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
+import { listen } from "../runtime/listen.ts";
 import { hubApi } from "./hub-api.ts";
 import { Introducer } from "./introduction.ts";
 

@@ -1,8 +1,8 @@
 /** Introduces other hubs to a node's hub: nodes that share its state directory, and seeds. */
 
 import type { Health, RegistryStatus } from "../../client/answers.ts";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
-import type { Seed } from "../../hub-core/config/index.ts";
+import type { Seed } from "../../hub-core/base/config/index.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 import { pause } from "../runtime/pause.ts";
 import type { HubApi } from "./hub-api.ts";
 import { type IntroducedHub, neighbours } from "./neighbours.ts";

@@ -1,7 +1,7 @@
 /** Logs why a node has not joined its federation, and what to change. */
 
 import type { HubStatus } from "../../client/answers.ts";
-import { isLoopback, type NodeFile } from "../../hub-core/config/index.ts";
+import { isLoopback, type NodeFile } from "../../hub-core/base/config/index.ts";
 import { pause } from "../runtime/pause.ts";
 import type { TopicLog } from "./node-log.ts";
 

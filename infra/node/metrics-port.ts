@@ -5,7 +5,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { reasonOf } from "../../client/errors.ts";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { isLoopback } from "../../hub-core/config/index.ts";
+import { isLoopback } from "../../hub-core/base/config/index.ts";
 
 export interface MetricsPort {
   readonly host: string;

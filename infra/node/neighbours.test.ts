@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 import { writeJson } from "../runtime/files.ts";
 import { announce, introduced, neighbours, nodeOf, withdraw } from "./neighbours.ts";
 

@@ -1,7 +1,7 @@
 /** Discovery between nodes on one machine. Each writes its identity to a shared directory and reads the others'. */
 import { readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 import { readDisposableJson, writeJson } from "../runtime/files.ts";
 import { isAlive, isStillThere } from "../runtime/processes.ts";
 

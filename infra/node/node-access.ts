@@ -2,7 +2,7 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Health, HubStatus } from "../../client/answers.ts";
-import { signingKey } from "../../hub-core/common/shared-key.ts";
+import { signingKey } from "../../hub-core/base/input/shared-key.ts";
 import { readDisposableJson, writeJson } from "../runtime/files.ts";
 import { loadSecrets } from "../runtime/secrets.ts";
 import { ownToken, type Role, type Signing } from "../runtime/tokens.ts";

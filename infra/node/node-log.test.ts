@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 import { NodeLog, readableLine } from "./node-log.ts";
 
 const HUB: HubIdentity = {

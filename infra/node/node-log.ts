@@ -1,6 +1,6 @@
 /** The log of a node: the hub's lines and the supervisor's own, in one stream and one format. */
-import { LOG_LEVELS, type LogLevel } from "../../hub-core/common/log-events.ts";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
+import { LOG_LEVELS, type LogLevel } from "../../hub-core/base/telemetry/log-events.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 
 export const LOG_FORMATS = ["text", "json"] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];

@@ -1,6 +1,6 @@
 import { createHmac } from "node:crypto";
 import { expect, test } from "vitest";
-import { parseNodeFile } from "../../hub-core/config/index.ts";
+import { parseNodeFile } from "../../hub-core/base/config/index.ts";
 import { nodeSecrets } from "./node-secrets.ts";
 
 const NODE = "node: { id: n, region: r, hub_tier: global, coordinates: { latitude: 0, longitude: 0 } }";

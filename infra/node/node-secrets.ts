@@ -1,7 +1,7 @@
 /** A node's keys. They are either configured, or generated once per state directory. */
 import { createHmac } from "node:crypto";
-import { bareKey, signingKey } from "../../hub-core/common/shared-key.ts";
-import type { NodeFile } from "../../hub-core/config/index.ts";
+import type { NodeFile } from "../../hub-core/base/config/index.ts";
+import { bareKey, signingKey } from "../../hub-core/base/input/shared-key.ts";
 import { loadSecrets, type Secrets } from "../runtime/secrets.ts";
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -2,8 +2,8 @@
 
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import type { SiteRegion } from "../../hub-core/common/site-hosts.ts";
-import { hostAndPort, type NodeFile } from "../../hub-core/config/index.ts";
+import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
+import type { SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
 import { Gateway } from "../runtime/gateway.ts";
 import type { Secrets } from "../runtime/secrets.ts";
 import { Sites } from "../runtime/sites.ts";

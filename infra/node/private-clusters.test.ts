@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseNodeFile } from "../../hub-core/config/index.ts";
+import { parseNodeFile } from "../../hub-core/base/config/index.ts";
 import { mayAskPrivately } from "./private-clusters.ts";
 
 const NODE = "node: { id: h, region: r, hub_tier: global, coordinates: { latitude: 0, longitude: 0 } }";

@@ -1,5 +1,5 @@
 /** Decides whether a node's proxy may connect to clusters with private addresses. */
-import { isLoopback, type NodeFile } from "../../hub-core/config/index.ts";
+import { isLoopback, type NodeFile } from "../../hub-core/base/config/index.ts";
 
 /**
  * Whether the proxy may connect to private addresses. Defaults to true only if the node both listens on and advertises

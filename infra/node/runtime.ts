@@ -2,7 +2,7 @@
 
 import { rm } from "node:fs/promises";
 import { join, relative } from "node:path";
-import { type Federation, hostAndPort, isWildcard, type NodeFile } from "../../hub-core/config/index.ts";
+import { type Federation, hostAndPort, isWildcard, type NodeFile } from "../../hub-core/base/config/index.ts";
 import { type Access, departed, unfinishedText } from "../rollout/hub-duties.ts";
 import { answered } from "../rollout/open-requests.ts";
 import { DiskReserve, diskDirectory } from "../runtime/disk-reserve.ts";

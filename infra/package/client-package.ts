@@ -1,7 +1,7 @@
 /** The package `mpreg-client`: the client and the agent, for services that must not install a runtime. */
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { DIST, ROOT } from "./layout.ts";
+import { DIST, ROOT } from "../base/layout.ts";
 
 interface Manifest {
   readonly version: string;

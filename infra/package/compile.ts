@@ -3,7 +3,6 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
-import { compileWorker } from "../runtime/bundle.ts";
 import {
   BUILT,
   DEVELOPMENT_ENTRY,
@@ -16,7 +15,8 @@ import {
   SITE_ENTRY,
   SUPERVISED_SITE_ENTRY,
   WORKER_ENTRY,
-} from "./layout.ts";
+} from "../base/layout.ts";
+import { compileWorker } from "../runtime/bundle.ts";
 
 /** The entry `program:FILE` runs FILE after the polyfills. The imports are dynamic because esbuild reorders static ones across chunks. */
 const programEntries: Plugin = {
@@ -70,7 +70,7 @@ export async function compileAgent(): Promise<void> {
   await build({
     ...FOR_NODE,
     plugins: [programEntries, withoutProjects],
-    entryPoints: ["program:infra/agent/main.ts"],
+    entryPoints: ["program:infra/cli/agent-main.ts"],
     outfile: join(DIST, "agent.js"),
     banner: { js: `#!/usr/bin/env node\n${REQUIRE}` },
   });

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { DIST, ROOT } from "./layout.ts";
+import { DIST, ROOT } from "../base/layout.ts";
 
 const SOURCES = ["client/index.ts", "infra/testing/index.ts", "durable-objects/text-modules.d.ts"];
 

@@ -4,7 +4,7 @@ import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
 import { text } from "node:stream/consumers";
 import { USER_AGENT } from "../../client/user-agent.ts";
-import { parseNodeFile } from "../../hub-core/config/index.ts";
+import { parseNodeFile } from "../../hub-core/base/config/index.ts";
 import { readText } from "../runtime/files.ts";
 
 async function askHealth(file: string): Promise<IncomingMessage> {

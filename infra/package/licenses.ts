@@ -1,7 +1,7 @@
 /** The licences of bundled libraries require that their text accompanies the code. */
 import { glob, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { DIST, ROOT } from "./layout.ts";
+import { DIST, ROOT } from "../base/layout.ts";
 
 /** esbuild writes the path of each module above its code. */
 const LIBRARY = /(?<=^\/\/ )\S*node_modules\/(?:@[^/]+\/)?[^/]+/gm;

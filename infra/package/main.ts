@@ -1,9 +1,9 @@
 /** `npm run build:package`: writes everything that other projects install to `dist/`. */
 import { rm } from "node:fs/promises";
+import { DIST } from "../base/layout.ts";
 import { writeClientPackage } from "./client-package.ts";
 import { compileAgent, compileClient, compileConsole, compilePrograms, compileWorkers } from "./compile.ts";
 import { writeDeclarations } from "./declarations.ts";
-import { DIST } from "./layout.ts";
 import { writeLicenses } from "./licenses.ts";
 
 await rm(DIST, { recursive: true, force: true });

@@ -1,5 +1,5 @@
 /** Maps airports to the cities that they serve. */
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Airport, City } from "./sources.ts";
 
 /**

@@ -1,7 +1,7 @@
 /** Builds the list of country, state and province names that can qualify a city. */
 
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { nameKey } from "../../hub-core/config/places/name-key.ts";
+import { nameKey } from "../../hub-core/base/config/places/name-key.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import { type Airport, type City, readCountries, readRegions } from "./sources.ts";
 
 /** Countries in which a city is commonly qualified by its state or province. */

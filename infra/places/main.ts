@@ -1,14 +1,14 @@
-/** Writes `hub-core/config/places/world.ts`: the cities, airports, countries and provinces that `findPlace` knows. */
+/** Writes `hub-core/base/config/places/world.ts`: the cities, airports, countries and provinces that `findPlace` knows. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { CLOUD_REGIONS } from "../../hub-core/config/places/cloud-regions.ts";
-import { nameKey } from "../../hub-core/config/places/name-key.ts";
+import { CLOUD_REGIONS } from "../../hub-core/base/config/places/cloud-regions.ts";
+import { nameKey } from "../../hub-core/base/config/places/name-key.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import { citiesOfAirports, largest } from "./airports.ts";
 import { areaLines, isoAreas } from "./areas.ts";
 import { type City, readAirports, readCities } from "./sources.ts";
 
-const FILE = join(import.meta.dirname, "../../hub-core/config/places/world.ts");
+const FILE = join(import.meta.dirname, "../../hub-core/base/config/places/world.ts");
 
 /** Minimum population. Capitals and cities with an airport or a cloud region are exempt. */
 const LEAST_PEOPLE = 20_000;

@@ -1,7 +1,7 @@
 /** Prepares the modules and the variable with which a local runtime enforces the platform's limits. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { BUILT, IS_BUILT, PLATFORM_WRAPPER_ENTRY } from "../package/layout.ts";
+import { BUILT, IS_BUILT, PLATFORM_WRAPPER_ENTRY } from "../base/layout.ts";
 import { compileWorker } from "../runtime/bundle.ts";
 import { writeWhole } from "../runtime/files.ts";
 import type { Enforcement, LimitMode } from "./limits.ts";

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Health as HubHealth } from "../../client/answers.ts";
 import { fetchAsMpreg } from "../../client/user-agent.ts";
-import { parseJson } from "../../hub-core/common/parse-json.ts";
+import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import type { Access } from "./hub-duties.ts";
 
 export interface RegionAddress {

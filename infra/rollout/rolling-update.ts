@@ -3,7 +3,7 @@
  * stops. Earlier regions stay updated, because both builds can run side by side.
  */
 import { setTimeout as sleep } from "node:timers/promises";
-import { counted } from "../cli/plural.ts";
+import { counted } from "../base/plural.ts";
 import { type Access, type Drain, hasHandedOver, regionDrained, undrain } from "./hub-duties.ts";
 import { awaitRegion, buildsOf, type RegionAddress } from "./region-health.ts";
 import { clustersAt, isNeeded, probe } from "./region-probe.ts";

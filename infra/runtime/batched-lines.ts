@@ -4,7 +4,7 @@
  */
 import { getDefaultHighWaterMark, type Readable, setDefaultHighWaterMark } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { splitLines } from "./lines.ts";
 
 const PAUSE_MS: DurationMs = 20;

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { BuildOptions } from "esbuild";
-import { BUILT, GATEWAY_ENTRY, IS_BUILT, ROOT, SUPERVISED_SITE_ENTRY, WORKER_ENTRY } from "../package/layout.ts";
+import { BUILT, GATEWAY_ENTRY, IS_BUILT, ROOT, SUPERVISED_SITE_ENTRY, WORKER_ENTRY } from "../base/layout.ts";
 import { type Build, cachedBuild } from "./build-cache.ts";
 import { makeDirectory, UnusablePath, writeWhole } from "./files.ts";
 

@@ -2,7 +2,7 @@
  * Inside a Durable Object, `Date.now()` never goes back. After the machine's clock is set back, it stands still and no
  * timer fires until the clock has caught up. A hub cannot notice that, so its supervisor does.
  */
-import { ClockWatch } from "../../hub-core/common/clock-watch.ts";
+import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
 
 const POLL_MS = 250;
 

@@ -3,7 +3,7 @@ import { createReadStream } from "node:fs";
 import { access, chmod, constants, mkdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 import type { Readable } from "node:stream";
-import { decodeText } from "../../hub-core/common/decode-text.ts";
+import { decodeText } from "../../hub-core/base/input/decode-text.ts";
 
 /** An error that the user can fix. It is printed without a stack trace. */
 export class UnusablePath extends Error {}

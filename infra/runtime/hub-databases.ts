@@ -8,7 +8,7 @@ import { open, readdir, rename, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { pathToFileURL } from "node:url";
-import { checkLog } from "../../hub-core/consensus/recovery.ts";
+import { checkLog } from "../../hub-core/protocols/consensus/recovery.ts";
 import { makeDirectory, readDisposableJson, writeJson } from "./files.ts";
 import { readLogs } from "./stored-logs.ts";
 

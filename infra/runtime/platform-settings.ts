@@ -1,7 +1,7 @@
 /** Reads the compatibility settings from wrangler.toml, so that local and deployed runtimes behave alike. */
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ROOT } from "../package/layout.ts";
+import { ROOT } from "../base/layout.ts";
 
 export interface PlatformSettings {
   readonly compatibilityDate: string;

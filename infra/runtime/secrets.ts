@@ -2,7 +2,7 @@
 import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { link, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
-import type { NodeFile } from "../../hub-core/config/index.ts";
+import type { NodeFile } from "../../hub-core/base/config/index.ts";
 import { readJson, writeJson } from "./files.ts";
 
 export interface Secrets {

@@ -1,8 +1,8 @@
 /** The workerd processes that run the site script with one configuration. They accept from the same sockets. */
 
 import { join } from "node:path";
-import type { SiteRegion } from "../../hub-core/common/site-hosts.ts";
-import type { PrivateNetwork } from "../../hub-core/config/index.ts";
+import type { PrivateNetwork } from "../../hub-core/base/config/index.ts";
+import type { SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
 import { all } from "../rollout/all.ts";
 import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";

@@ -1,11 +1,11 @@
 /** Reads a sites file from disk, with the pages that it names. */
 import { readFileSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
-import { decodeText } from "../../hub-core/common/decode-text.ts";
-import type { Parsed } from "../../hub-core/config/config-error.ts";
-import { type Page, parseSitesFile, type SitesFile } from "../../hub-core/config/sites-file.ts";
-import type { Environment } from "../../hub-core/config/variables.ts";
-import { LIMITS } from "../../hub-core/sites/declaration.ts";
+import type { Parsed } from "../../hub-core/base/config/config-error.ts";
+import type { Environment } from "../../hub-core/base/config/variables.ts";
+import { decodeText } from "../../hub-core/base/input/decode-text.ts";
+import { LIMITS } from "../../hub-core/sites/declaration/declaration.ts";
+import { type Page, parseSitesFile, type SitesFile } from "../../hub-core/sites/files/sites-file.ts";
 import { readText, unreadable } from "./files.ts";
 
 export async function readSitesFile(file: string, env: Environment = process.env): Promise<Parsed<SitesFile>> {

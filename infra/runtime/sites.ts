@@ -11,7 +11,7 @@ import {
   SITE_HOSTS_PATH,
   type SiteHosts,
   type SiteRegion,
-} from "../../hub-core/common/site-hosts.ts";
+} from "../../hub-core/base/network/site-hosts.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { readDisposableJson, writeJson } from "./files.ts";
 import { localCall } from "./local-call.ts";

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { DatabaseSync } from "node:sqlite";
 import { type Loss, type Place, type StoredHub, type StoredSelf, storedSelf } from "../../hub-core/hub/left-behind.ts";
-import { counted } from "../cli/plural.ts";
+import { counted } from "../base/plural.ts";
 import { openReadOnly } from "./hub-databases.ts";
 import { readLogs } from "./stored-logs.ts";
 

@@ -1,7 +1,7 @@
 /** Reads and repairs the Raft logs in a hub's database while the runtime is stopped. */
 import { DatabaseSync, type SQLInputValue } from "node:sqlite";
-import type { StoredLog, StoredWrite } from "../../hub-core/common/outbox.ts";
-import type { GroupId } from "../../hub-core/common/types.ts";
+import type { StoredLog, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import type { GroupId } from "../../hub-core/base/types.ts";
 
 export interface StoredLogs {
   /** The hub's replica id, or 0 if it has never started. */

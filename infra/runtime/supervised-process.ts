@@ -1,5 +1,5 @@
 /** Supervises a process and restarts it when it exits unexpectedly. */
-import { type Backoff, delayOf } from "../../hub-core/common/backoff.ts";
+import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
 
 export interface SupervisedProcessOptions<P> {
   /** The process's name in log messages. */

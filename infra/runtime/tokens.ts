@@ -1,7 +1,7 @@
 /** Issues user tokens. */
 import { type KeyObject, randomUUID } from "node:crypto";
 import { SignJWT } from "jose";
-import type { SecurityConfig } from "../../hub-core/config/index.ts";
+import type { SecurityConfig } from "../../hub-core/base/config/index.ts";
 
 export const ROLES = ["viewer", "operator", "admin"] as const;
 export type Role = (typeof ROLES)[number];

@@ -1,7 +1,7 @@
 /** The runtime's configuration, in Cap'n Proto text (workerd.capnp), for a process with an edge and its hubs, a site process and a gateway. */
-import { bindingOf, networkVariables, overlap, rangeOf } from "../../hub-core/common/network-addresses.ts";
-import { CF_HEADER, type HostsByNamespace, SCHEME_HEADER } from "../../hub-core/common/site-hosts.ts";
-import type { PrivateNetwork } from "../../hub-core/config/index.ts";
+import type { PrivateNetwork } from "../../hub-core/base/config/index.ts";
+import { bindingOf, networkVariables, overlap, rangeOf } from "../../hub-core/base/network/network-addresses.ts";
+import { CF_HEADER, type HostsByNamespace, SCHEME_HEADER } from "../../hub-core/base/network/site-hosts.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 
 export interface SiteLink {

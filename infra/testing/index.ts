@@ -3,10 +3,10 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { control } from "../cli/supervisor.ts";
-import { startChild } from "../local/child-process.ts";
+import { ROOT } from "../base/layout.ts";
+import { control } from "../local/control-client.ts";
 import type { FederationState } from "../local/federation-state.ts";
-import { ROOT } from "../package/layout.ts";
+import { startChild } from "../runtime/child-process.ts";
 import type { SupervisorConfig } from "./supervisor.ts";
 
 export interface FederationOptions {

@@ -1,9 +1,9 @@
 /** Runs the planet of a test. It is a process of its own, so that the test's fake timers and mocks do not affect it. */
 import { randomInt } from "node:crypto";
 import { rmSync } from "node:fs";
-import { runAsChild } from "../local/child-process.ts";
 import type { FederationState } from "../local/federation-state.ts";
 import { type PlanetOptions, startPlanet } from "../local/planet.ts";
+import { runAsChild } from "../runtime/child-process.ts";
 
 export type SupervisorConfig = Pick<PlanetOptions, "topologyFile" | "stateDir">;
 

@@ -1,5 +1,5 @@
 /** Checks that register a temporary cluster. Its service has a unique name, so it gets no traffic from real clients. */
-import { callOk, edgesOf, nullOn, type Target } from "../cli/api.ts";
+import { callOk, edgesOf, nullOn, type Target } from "../base/api.ts";
 import { type Check, type Finding, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 

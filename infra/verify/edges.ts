@@ -1,7 +1,7 @@
 /** Finds the given edges that work, so that one broken edge does not prevent the other checks. */
 import type { ListedHub } from "../../client/answers.ts";
-import { callOk, problemIn, type Target } from "../cli/api.ts";
-import { CommandError, EXIT, usageError } from "../cli/errors.ts";
+import { callOk, problemIn, type Target } from "../base/api.ts";
+import { CommandError, EXIT, usageError } from "../base/errors.ts";
 import { type Check, failed, messageOf, ok } from "./check.ts";
 
 const TOKEN_ADVICE =

@@ -1,6 +1,6 @@
 /** Checks of the calls that hubs make to each other. */
 import type { HubStatus } from "../../client/answers.ts";
-import { counted } from "../cli/plural.ts";
+import { counted } from "../base/plural.ts";
 import { type Check, type Finding, failed, failureAt, ok, summarised } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 

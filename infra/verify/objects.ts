@@ -1,7 +1,7 @@
 /** Checks of where and when the platform runs Durable Objects. */
 import type { ListedHub } from "../../client/answers.ts";
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { findPlace, substituteFor } from "../../hub-core/config/index.ts";
+import { findPlace, substituteFor } from "../../hub-core/base/config/index.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 

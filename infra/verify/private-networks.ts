@@ -1,7 +1,7 @@
 /** Checks the bindings through which Workers reach networks behind cloudflared. */
-import { isHttp } from "../../hub-core/common/endpoint-address.ts";
-import { overlap } from "../../hub-core/common/network-addresses.ts";
-import { nullOn } from "../cli/api.ts";
+import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
+import { overlap } from "../../hub-core/base/network/network-addresses.ts";
+import { nullOn } from "../base/api.ts";
 import { type Check, type Finding, failed, failureAt, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import pLimit from "p-limit";
 import type { ListedHub } from "../../client/answers.ts";
 import type { BodyOf } from "../../client/typed.ts";
-import { type ApiCall, type CallOptions, callOk, type Target } from "../cli/api.ts";
+import { type ApiCall, type CallOptions, callOk, type Target } from "../base/api.ts";
 import { type Finding, failed, messageOf, summarised } from "./check.ts";
 
 const CONCURRENT_CALLS = 10;

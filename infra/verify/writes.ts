@@ -1,6 +1,6 @@
 /** Checks consensus in every group, with keys that a lease removes even if this process is killed. */
-import { downGroupOf } from "../../hub-core/common/types.ts";
-import { callOk, nullOn } from "../cli/api.ts";
+import { downGroupOf } from "../../hub-core/base/types.ts";
+import { callOk, nullOn } from "../base/api.ts";
 import { type Check, type Finding, failed, failureAt, messageOf, ok } from "./check.ts";
 import { mapConcurrently, type Session } from "./session.ts";
 

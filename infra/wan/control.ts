@@ -1,7 +1,7 @@
 /** The WAN emulator's control API, GET and POST /pairs. It listens on loopback and requires the control key. */
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import { z } from "zod";
-import { parseJson } from "../../hub-core/common/parse-json.ts";
+import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import { CONTROL_HEADER } from "./control-header.ts";
 import type { PairAction } from "./pair.ts";
 import type { PairProxy } from "./proxy.ts";

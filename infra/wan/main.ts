@@ -1,6 +1,6 @@
 /** Entry point of the WAN emulator process. */
-import { runAsChild } from "../local/child-process.ts";
-import { listen } from "../local/listen.ts";
+import { runAsChild } from "../runtime/child-process.ts";
+import { listen } from "../runtime/listen.ts";
 import { wanControl } from "./control.ts";
 import { PairProxy } from "./proxy.ts";
 

@@ -1,6 +1,6 @@
 /** A TCP proxy that emulates the network from one region to another. */
 import { type AddressInfo, createServer, type Server } from "node:net";
-import { listen } from "../local/listen.ts";
+import { listen } from "../runtime/listen.ts";
 import { changed, oneWayDelay, type Pair, type PairAction } from "./pair.ts";
 import { Tunnel } from "./tunnel.ts";
 

@@ -1,4 +1,4 @@
-import type { HttpCheck } from "../../hub-core/common/check-outcome.ts";
+import type { HttpCheck } from "../../hub-core/base/checks/outcome.ts";
 
 export interface CheckRequest {
   readonly method: string;

@@ -5,8 +5,8 @@ import {
   type HttpCheck,
   MAX_CHECK_BYTES,
   statusPasses,
-} from "../../hub-core/common/check-outcome.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+} from "../../hub-core/base/checks/outcome.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { joined } from "../bytes.ts";
 import { containsText } from "./contains-text.ts";
 

@@ -1,7 +1,7 @@
 /** The definition of a check in a request body. Each field takes effect, is refused, or is marked as having no meaning. */
 import { z } from "zod";
-import { endpointUrlSchema } from "../../hub-core/common/input-schemas.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import { endpointUrlSchema } from "../../hub-core/base/input/schemas.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { ConsulError, notSupported } from "./http.ts";
 import { duration, isBlank, knownFields } from "./input.ts";
 import { type Check, type Probe, STATUSES } from "./service.ts";

@@ -3,12 +3,12 @@
  * cluster share its endpoints. The fields that a cluster lacks are stored in its `metadata.consul`.
  */
 import { z } from "zod";
-import { addressOf, isTunnelled, urlOf } from "../../hub-core/common/endpoint-address.ts";
-import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../hub-core/common/input-schemas.ts";
-import { jsonBytes } from "../../hub-core/common/json-value.ts";
-import { hash32 } from "../../hub-core/common/random.ts";
-import { type ClusterId, type Coordinates, DEFAULT_NAMESPACE, type Json } from "../../hub-core/common/types.ts";
-import { type ClusterState, METADATA_BYTES } from "../../hub-core/wire/catalog.ts";
+import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
+import { jsonBytes } from "../../hub-core/base/json/json-value.ts";
+import { addressOf, isTunnelled, urlOf } from "../../hub-core/base/network/endpoint-address.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
+import { type ClusterId, type Coordinates, DEFAULT_NAMESPACE, type Json } from "../../hub-core/base/types.ts";
+import { type ClusterState, METADATA_BYTES } from "../../hub-core/base/wire/catalog.ts";
 import { ConsulError } from "./http.ts";
 import {
   type Check,

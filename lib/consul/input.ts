@@ -1,7 +1,7 @@
 /** Reads parameters and bodies as leniently as Consul does. */
 import { z } from "zod";
-import { decodeText } from "../../hub-core/common/decode-text.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import { decodeText } from "../../hub-core/base/input/decode-text.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { ConsulError } from "./http.ts";
 
 export const NANOSECONDS_PER_MS = 1e6;

@@ -1,6 +1,6 @@
 /** The bodies that register a service or a check. Each field takes effect, is refused, or is marked as having no meaning. */
 import { z } from "zod";
-import { idSchema } from "../../hub-core/common/input-schemas.ts";
+import { idSchema } from "../../hub-core/base/input/schemas.ts";
 import { checkOf, checkSchema, isEmpty, scopeFields } from "./check-definition.ts";
 import { ConsulError, notSupported } from "./http.ts";
 import { isBlank, knownFields, parseBody } from "./input.ts";

@@ -1,5 +1,5 @@
 /** Nodes, services and checks. */
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 
 export const STATUSES = ["passing", "warning", "critical"] as const;
 export type Status = (typeof STATUSES)[number];

@@ -1,5 +1,5 @@
 /** Nodes, services and checks in the JSON of Consul 1.7. */
-import { hash32 } from "../../hub-core/common/random.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
 import type { Check, ConsulNode, Service } from "./service.ts";
 
 type View = Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 import { decode, encode, type Packet } from "@dnsquery/dns-packet";
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Random } from "../../hub-core/common/random.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import {
   type DnsEndpoint,
   failure,

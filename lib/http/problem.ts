@@ -1,5 +1,5 @@
 /** Error responses in the `application/problem+json` format (RFC 9457). */
-import type { Problem } from "../../hub-core/common/problem.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
 
 export const PROBLEM_TYPE = "application/problem+json";
 

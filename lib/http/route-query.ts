@@ -1,9 +1,9 @@
 /** The parameters of a routing question, which `GET /api/route` takes from the query and the proxies from headers. */
 import { z } from "@hono/zod-openapi";
-import { idSchema, tagSchema } from "../../hub-core/common/input-schemas.ts";
-import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
-import { versionRange } from "../../hub-core/common/version-range.ts";
-import { MAX_EXCLUDED, MAX_LIMIT, STRATEGIES } from "../../hub-core/routing/index.ts";
+import { idSchema, tagSchema } from "../../hub-core/base/input/schemas.ts";
+import { versionRange } from "../../hub-core/base/input/version-range.ts";
+import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
+import { MAX_EXCLUDED, MAX_LIMIT, STRATEGIES } from "../../hub-core/catalog/routing/index.ts";
 import { choice } from "./choice.ts";
 
 /** A decimal number in a query, such as `0.10000000000000001` or `1e-7`. An empty value is an error, not zero. */

@@ -1,5 +1,5 @@
 /** One attempt to send a proxied request to one cluster. */
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { Target } from "./candidates.ts";
 import { type Ending, endingOfStatus } from "./ending.ts";
 import { type Answer, Unsent } from "./transport.ts";

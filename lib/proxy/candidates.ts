@@ -2,8 +2,8 @@
  * The clusters to try, in order. When they run out, a new routing decision excludes them. This keeps the first decision
  * cheap and still gets past a failed region with many clusters.
  */
-import type { ClusterId, Millis } from "../../hub-core/common/types.ts";
-import type { RouteTarget } from "../../hub-core/routing/index.ts";
+import type { ClusterId, Millis } from "../../hub-core/base/types.ts";
+import type { RouteTarget } from "../../hub-core/catalog/routing/index.ts";
 import type { ServiceStats } from "./service-stats.ts";
 
 export interface Target extends Pick<RouteTarget, "cluster_id" | "hub_id"> {

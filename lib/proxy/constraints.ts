@@ -1,6 +1,6 @@
 /** Reads a call of `/proxy`. Its `x-mpreg-*` routing headers mirror the parameters of `GET /api/route`. */
 import type { z } from "@hono/zod-openapi";
-import type { Problem } from "../../hub-core/common/problem.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
 import { invalid } from "../http/problem.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 import { routeQuerySchema } from "../http/route-query.ts";

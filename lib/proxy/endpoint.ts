@@ -1,10 +1,10 @@
 /** Parses and classifies a cluster's endpoint URL, and caches the result. */
 
 import ipaddr from "ipaddr.js";
-import { isHttp, isTunnel, tunnelIndex, tunnelOrigin } from "../../hub-core/common/endpoint-address.ts";
-import { isPublicHost } from "../../hub-core/common/public-host.ts";
 // The index of this folder would bring the file reader and the list of cities into the site Worker.
-import { isLoopback } from "../../hub-core/config/section-contradictions.ts";
+import { isLoopback } from "../../hub-core/base/config/section-contradictions.ts";
+import { isHttp, isTunnel, tunnelIndex, tunnelOrigin } from "../../hub-core/base/network/endpoint-address.ts";
+import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
 import type { PrivateNetworks } from "./private-networks.ts";
 
 export interface Endpoint {

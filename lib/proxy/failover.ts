@@ -2,8 +2,8 @@
  * Tries clusters in order until one responds, and hedges slow reads. All attempts share one deadline and are cancelled
  * when the client disconnects.
  */
-import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
-import type { Settings } from "../../hub-core/config/index.ts";
+import type { Settings } from "../../hub-core/base/config/index.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { Attempt, type Ended, type Send } from "./attempt.ts";
 import { Candidates, type Ranking, type Target } from "./candidates.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";

@@ -1,5 +1,5 @@
 /** Sends the attempts of a `single_active` service, and ends them when their lease ends. */
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Fence } from "../single-active/fence.ts";
 import type { Send } from "./attempt.ts";
 import { isSafe } from "./decisions.ts";

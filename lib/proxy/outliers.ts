@@ -5,8 +5,8 @@
  * An ejected cluster is tried last, for exponentially growing periods, until a trial request succeeds. At most half of
  * the candidates are moved back, so that a general outage does not concentrate traffic on a few.
  */
-import { type Backoff, delayOf } from "../../hub-core/common/backoff.ts";
-import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
+import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { ClusterEnding } from "./ending.ts";
 import { Tally } from "./tally.ts";
 

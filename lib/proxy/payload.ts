@@ -1,5 +1,5 @@
 /** The body of a proxied request. A small body is buffered for failover. A large one is streamed and sent only once. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 
 export type Payload = { readonly kind: "none" } | { readonly kind: "kept"; readonly bytes: ArrayBuffer } | Streamed;

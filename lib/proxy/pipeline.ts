@@ -1,5 +1,5 @@
 /** The one way to forward a request: choose, send, judge, answer, count. */
-import type { ClusterId, DurationMs } from "../../hub-core/common/types.ts";
+import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
 import { Fence } from "../single-active/fence.ts";
 import type { LeaseKeeper, LeaseSource } from "../single-active/lease-keeper.ts";
 import type { Send } from "./attempt.ts";

@@ -1,5 +1,5 @@
 /** Finds the `vpc_networks` binding through which a Worker reaches an address. Checks and requests both use it. */
-import { addressesByBinding, overlap } from "../../hub-core/common/network-addresses.ts";
+import { addressesByBinding, overlap } from "../../hub-core/base/network/network-addresses.ts";
 
 const MAX_KNOWN = 8_192;
 

@@ -1,7 +1,7 @@
 /** The errors of the proxy, at an edge and in the agent. */
-import { isHttp } from "../../hub-core/common/endpoint-address.ts";
-import type { Problem } from "../../hub-core/common/problem.ts";
-import { noActiveCluster, type RouteAnswer, type RouteTarget } from "../../hub-core/routing/index.ts";
+import { isHttp } from "../../hub-core/base/network/endpoint-address.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
+import { noActiveCluster, type RouteAnswer, type RouteTarget } from "../../hub-core/catalog/routing/index.ts";
 import { bodyTooLarge } from "../http/problem.ts";
 import { mayRepeat } from "./decisions.ts";
 import type { Outcome } from "./failover.ts";

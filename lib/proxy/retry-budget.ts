@@ -1,4 +1,4 @@
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 
 /** The reserve also refills over time, so that it recovers on an edge with little traffic. */
 const REFILLED_AFTER_MS = 60_000;

@@ -1,7 +1,7 @@
 /** Per-service proxy statistics of this isolate: outlier detection and response times. */
 
-import { ClockWatch } from "../../hub-core/common/clock-watch.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { Outliers } from "./outliers.ts";
 
 export interface ServiceStats {

@@ -1,5 +1,5 @@
 /** Request and failure counts with exponential decay. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 const HALF_LIFE_MS: DurationMs = 10_000;
 /** Minimum sample size for comparing failure rates. */

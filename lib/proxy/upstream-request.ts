@@ -1,7 +1,7 @@
 /** Builds the URL and headers of the request that the proxy sends to a cluster. */
 import { decodeJwt } from "jose";
-import { isForFederation, isIssuer, type OidcConfig } from "../../hub-core/common/oidc.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import { isForFederation, isIssuer, type OidcConfig } from "../../hub-core/base/network/oidc.ts";
 import { bearerToken } from "../http/bearer-token.ts";
 import { HeaderCopy, type HeaderReader } from "../http/request-head.ts";
 import { REQUEST_ID_HEADER } from "../http/request-id.ts";

@@ -1,4 +1,6 @@
 /** Holds the leases of one isolate. A Worker has no timer of its own, so the requests that need a lease renew it. */
+import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import {
   type Lease,
   LeaseHolder,
@@ -6,9 +8,7 @@ import {
   RETRY_MS,
   type ServiceName,
   serviceKey,
-} from "../../hub-core/active/lease.ts";
-import { type Backoff, delayOf } from "../../hub-core/common/backoff.ts";
-import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
+} from "../../hub-core/sites/active/lease.ts";
 
 export type ValidLease = Lease & { readonly cluster_id: ClusterId };
 

@@ -1,5 +1,5 @@
 /** The texts and headers that an agent and a tunnel object exchange. `frames.ts` has the binary format. */
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 
 /** The agent dials `DIAL_PATH?object=N` at a gateway, with its token and `GRANT_HEADER`. */
 export const DIAL_PATH = "/tunnel";

@@ -2,9 +2,9 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
-import type { HubConfig } from "../../hub-core/config/index.ts";
+import type { HubConfig } from "../../hub-core/base/config/index.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { handle } from "../../workers/pipeline/edge.ts";
+import { handle } from "../../workers/edge/edge.ts";
 import { isolateOf } from "../../workers/pipeline/isolate.ts";
 import { signed } from "./edge-in-process.ts";
 import { LoneHub } from "./lone-hub.ts";

@@ -2,23 +2,23 @@
 
 import { type JWTHeaderParameters, SignJWT } from "jose";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import { invariant } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import { invariant } from "../../hub-core/base/types.ts";
 import type { Hub, Question } from "../../hub-core/hub/index.ts";
 import { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
-import { CatalogFeeds } from "../../workers/api/watch/catalog/feeds.ts";
-import { SharedPolls } from "../../workers/api/watch/shared-polls.ts";
+import { findWorldPlace, withFederation } from "../../workers/base/position/index.ts";
+import { continued } from "../../workers/base/telemetry/index.ts";
+import { quiet } from "../../workers/base/telemetry/quiet.test-helper.ts";
+import { app } from "../../workers/edge/edge.ts";
 import { EdgeLeases, FROM_CLIENT, Handovers, Hubs, OtherRegions, onBehalfOf } from "../../workers/hub-client/index.ts";
 import { HeldSites } from "../../workers/hub-client/sync/held-sites.ts";
 import { HubSync } from "../../workers/hub-client/sync/index.ts";
+import { CatalogFeeds } from "../../workers/isolate/watch/feeds.ts";
+import { SharedPolls } from "../../workers/isolate/watch/shared-polls.ts";
 import { anyone, tokenKeysOf } from "../../workers/pipeline/auth/index.ts";
-import { app } from "../../workers/pipeline/edge.ts";
 import type { EdgeBindings } from "../../workers/pipeline/edge-env.ts";
 import { requestIdOf } from "../../workers/pipeline/http/index.ts";
-import { findWorldPlace, withFederation } from "../../workers/pipeline/position/index.ts";
-import { continued } from "../../workers/pipeline/telemetry/index.ts";
-import { quiet } from "../../workers/pipeline/telemetry/quiet.test-helper.ts";
 import { LoneHub } from "./lone-hub.ts";
 
 const KEY = "the key that signs the tokens of this test's users";

@@ -1,10 +1,10 @@
 /** One real hub on a virtual clock that advances with every request. All its dials fail, and it stores nothing. */
 import { received, sent } from "../../durable-objects/rpc-message.ts";
-import { answered, type Reply } from "../../hub-core/common/problem.ts";
-import { invariant } from "../../hub-core/common/types.ts";
-import type { HubConfig } from "../../hub-core/config/index.ts";
+import type { HubConfig } from "../../hub-core/base/config/index.ts";
+import { answered, type Reply } from "../../hub-core/base/problem.ts";
+import { invariant } from "../../hub-core/base/types.ts";
 import { Hub, type Question } from "../../hub-core/hub/index.ts";
-import { partOf, type Unstored } from "../../hub-core/traffic/parts.ts";
+import { partOf, type Unstored } from "../../hub-core/sites/traffic/parts.ts";
 
 type HubEvent = Parameters<Hub["step"]>[0];
 

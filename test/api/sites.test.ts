@@ -1,7 +1,7 @@
 /** The routes under /api/sites, and declarations in backups. */
 import { beforeEach, expect, test } from "vitest";
-import { cluster, declaration, service } from "../../hub-core/hub/sites/sites.test-helper.ts";
-import type { Declaration } from "../../hub-core/sites/declaration.ts";
+import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
 import { type Backup, checksumOf } from "../../workers/api/admin/backup/schemas.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 

@@ -3,9 +3,9 @@
  * `npm run bench -- bill [--rps=1,100,10000 --data-centres=100 --isolates=3 --freshness=15s --single-active --quick --json]`
  */
 import { parseArgs } from "node:util";
-import { Random } from "../../hub-core/common/random.ts";
-import { monthlyBill } from "../../hub-core/config/index.ts";
-import { MONTH_MS } from "../../hub-core/config/prices.ts";
+import { monthlyBill } from "../../hub-core/base/config/index.ts";
+import { MONTH_MS } from "../../hub-core/base/config/prices.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import { expectedUsage } from "../../infra/deploy/expected-bill.ts";
 import measured from "../../infra/deploy/measured.json" with { type: "json" };
 import { SITE_DATA_CENTRES } from "../../infra/deploy/site-calls.ts";

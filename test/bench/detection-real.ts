@@ -9,7 +9,7 @@ import { loadavg, tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { type Federation, parseFederationFile } from "../../hub-core/config/index.ts";
+import { type Federation, parseFederationFile } from "../../hub-core/base/config/index.ts";
 import { portIsFree } from "../../infra/local/ports.ts";
 import { type Bundle, bundleWorker } from "../../infra/runtime/bundle.ts";
 import { loadPlatformSettings, type PlatformSettings } from "../../infra/runtime/platform-settings.ts";

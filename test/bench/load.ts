@@ -3,9 +3,9 @@
  * the prediction of `POST /api/simulate` with the outcome.
  *   npm run bench -- load [--quick] [--json]
  */
-import { Mirror, type MirrorAnswer } from "../../hub-core/mirror/index.ts";
-import { policyOf, streamsOf, whatIf } from "../../hub-core/what-if/index.ts";
-import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { Mirror, type MirrorAnswer } from "../../hub-core/catalog/mirror/index.ts";
+import { policyOf, streamsOf, whatIf } from "../../hub-core/sites/what-if/index.ts";
 import { openScene, type Scene } from "../simulation/demand/scene.ts";
 import { CAPACITY, SERVICE } from "../simulation/demand/server.ts";
 import { toggle } from "../simulation/demand/toggling.ts";

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { request } from "undici";
 import { connect } from "../../client/index.ts";
-import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
-import { ROOT } from "../../infra/package/layout.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { ROOT } from "../../infra/base/layout.ts";
 import { startFederation } from "../../infra/testing/index.ts";
 import { median, p99, printReport, span, thisMachine } from "./table.ts";
 
@@ -25,7 +25,7 @@ const federation = await startFederation({ topology: join(ROOT, "examples/testin
 const { token } = federation;
 const edge = federation.regions["us-east"] as string;
 const flags = ["--routing", String(AGENT_PORT), "--url", edge, "--token", token];
-const agent = spawn(process.execPath, [join(ROOT, "infra/agent/main.ts"), ...flags], {
+const agent = spawn(process.execPath, [join(ROOT, "infra/cli/agent-main.ts"), ...flags], {
   stdio: ["ignore", "pipe", "inherit"],
 });
 const stop = new AbortController();

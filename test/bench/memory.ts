@@ -5,9 +5,9 @@
 import { randomBytes } from "node:crypto";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
+import { recordKeys } from "../../hub-core/base/wire/catalog.ts";
+import { clusterRecord } from "../../hub-core/catalog/registry/records/records.test-helper.ts";
 import { Hub } from "../../hub-core/hub/index.ts";
-import { clusterRecord } from "../../hub-core/registry/records.test-helper.ts";
-import { recordKeys } from "../../hub-core/wire/catalog.ts";
 import { federation } from "../simulation/topology.ts";
 import { EPOCH } from "../simulation/world.ts";
 import { printReport, thisMachine } from "./table.ts";

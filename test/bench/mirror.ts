@@ -4,15 +4,15 @@
  */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import { Random } from "../../hub-core/common/random.ts";
-import { invariant } from "../../hub-core/common/types.ts";
-import { Follower, Mirror, type MirrorAnswer, MirrorSource } from "../../hub-core/mirror/index.ts";
-import { Router } from "../../hub-core/routing/index.ts";
-import { clusterView, hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
-import { plainQuestion } from "../../hub-core/routing/testing/question.ts";
-import type { OfferedService } from "../../hub-core/wire/catalog.ts";
-import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import { Random } from "../../hub-core/base/random.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import { invariant } from "../../hub-core/base/types.ts";
+import type { OfferedService } from "../../hub-core/base/wire/catalog.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { Follower, Mirror, type MirrorAnswer, MirrorSource } from "../../hub-core/catalog/mirror/index.ts";
+import { Router } from "../../hub-core/catalog/routing/index.ts";
+import { clusterView, hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import { printReport, quantile, span, thisMachine } from "./table.ts";
 
 const SIZES = process.argv.includes("--quick") ? [1_000, 10_000] : [1_000, 10_000, 100_000];

@@ -8,11 +8,11 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { Random } from "../../hub-core/common/random.ts";
-import { LatencyModel } from "../../hub-core/routing/latency-model.ts";
-import { worthMeasuring } from "../../hub-core/routing/measurement-plan.ts";
-import { hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import { Random } from "../../hub-core/base/random.ts";
+import { LatencyModel } from "../../hub-core/catalog/routing/latency-model.ts";
+import { worthMeasuring } from "../../hub-core/catalog/routing/measurement-plan.ts";
+import { hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
 import { AZURE_REGIONS } from "./azure-regions.ts";
 import { median, printReport, thisMachine } from "./table.ts";
 

@@ -3,18 +3,18 @@
  *   npm run bench -- routing [--quick] [--json]
  */
 
-import type { ClusterView } from "../../hub-core/common/catalog-view.ts";
-import { fibreRttMs } from "../../hub-core/common/great-circle.ts";
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import { Random } from "../../hub-core/common/random.ts";
-import type { Coordinates } from "../../hub-core/common/types.ts";
-import { breadthOf, rank } from "../../hub-core/routing/decide.ts";
-import type { RouteQuestion } from "../../hub-core/routing/question.ts";
-import { Router } from "../../hub-core/routing/router.ts";
-import { RoutingTables } from "../../hub-core/routing/routing-tables.ts";
-import { evaluateRules } from "../../hub-core/routing/rules.ts";
-import { clusterView, hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
-import { plainQuestion } from "../../hub-core/routing/testing/question.ts";
+import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
+import { fibreRttMs } from "../../hub-core/base/network/great-circle.ts";
+import { Random } from "../../hub-core/base/random.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import type { Coordinates } from "../../hub-core/base/types.ts";
+import { breadthOf, rank } from "../../hub-core/catalog/routing/decide.ts";
+import type { RouteQuestion } from "../../hub-core/catalog/routing/question.ts";
+import { Router } from "../../hub-core/catalog/routing/router.ts";
+import { RoutingTables } from "../../hub-core/catalog/routing/routing-tables.ts";
+import { evaluateRules } from "../../hub-core/catalog/routing/rules.ts";
+import { clusterView, hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
 import { median, medianAndRange, p99, printReport, thisMachine } from "./table.ts";
 
 const SIZES = process.argv.includes("--quick") ? [1_000] : [1_000, 10_000, 100_000];

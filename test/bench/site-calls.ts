@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { cluster, declaration, service } from "../../hub-core/hub/sites/sites.test-helper.ts";
+import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import measured from "../../infra/deploy/measured.json" with { type: "json" };
 import { call, eventually, Planet } from "../hubs/region.ts";
 import { cpuMsOf } from "./edge/runtime.ts";

@@ -5,7 +5,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { Random } from "../../hub-core/common/random.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import { LocalPlanet, until } from "../planet/local-planet.ts";
 import { Agents } from "./soak/agents.ts";
 import { Clients } from "./soak/clients.ts";

@@ -7,7 +7,7 @@ import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { requestsOf, sumOf } from "../../hub-core/traffic/figures.ts";
+import { requestsOf, sumOf } from "../../hub-core/sites/traffic/figures.ts";
 import { HERE, PEER_KEY } from "../../workers/site/region.test-helper.ts";
 import { feedOf, listen } from "../planet/site-lab.ts";
 import { alternate, describe, ROUNDS_TEXT, ratioRow, type Subject } from "./edge/rounds.ts";

@@ -1,7 +1,7 @@
 /** `npm run screenshots -- DIR` captures the console of the running local planet. */
 import { parseArgs } from "node:util";
-import { control } from "../../infra/cli/supervisor.ts";
 import { regionOf } from "../../infra/cli/target.ts";
+import { control } from "../../infra/local/control-client.ts";
 import { DEFAULT_STATE_DIR, readFederationState } from "../../infra/local/federation-state.ts";
 import { planetToken } from "../../infra/local/planet-token.ts";
 import { startBrowser } from "./browser.ts";

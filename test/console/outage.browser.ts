@@ -1,7 +1,7 @@
 /** An operator opens the console after an outage has begun. The tests run in order, and the outage grows. */
 import type { Browser, Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import type { GroupStatus } from "../../hub-core/consensus/index.ts";
+import type { GroupStatus } from "../../hub-core/protocols/consensus/index.ts";
 import { LocalPlanet, until } from "../planet/local-planet.ts";
 import { startBrowser } from "./browser.ts";
 import { viewsOf } from "./screenshots.ts";

@@ -1,16 +1,18 @@
 import { expect, test } from "vitest";
-import { LOG_EVENTS } from "../../hub-core/common/log-events.ts";
-import { METRICS } from "../../hub-core/common/metric-catalog/index.ts";
+import { LOG_EVENTS } from "../../hub-core/base/telemetry/log-events.ts";
+import { METRICS } from "../../hub-core/base/telemetry/metric-catalog/index.ts";
 import { isTest, projectFiles, readText, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
 const CODE = ["hub-core", "lib", "durable-objects", "workers"].flatMap(sourceFiles).filter(({ path }) => !isTest(path));
 
 /** Every name appears in its catalog, so these files do not count as uses. */
-const CATALOGS = ["hub-core/common/metric-catalog/*.ts", "hub-core/common/log-events.ts"].flatMap(projectFiles);
+const CATALOGS = ["hub-core/base/telemetry/metric-catalog/*.ts", "hub-core/base/telemetry/log-events.ts"].flatMap(
+  projectFiles,
+);
 
 function unused(names: readonly string[]): string[] {
   const text = CODE.flatMap(({ path, text }) => (CATALOGS.includes(path) ? [] : [text])).join("\n");
-  const gossipCounters = readText("hub-core/gossip/counters.ts");
+  const gossipCounters = readText("hub-core/protocols/gossip/counters.ts");
   return names.filter((name) => {
     const counter = /^gossip_(\w+)_total$/.exec(name)?.[1];
     return !text.includes(`"${name}"`) && !(counter && gossipCounters.includes(`  "${counter}",`));

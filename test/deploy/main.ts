@@ -7,11 +7,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
+import { ROOT } from "../../infra/base/layout.ts";
 import { deployable } from "../../infra/deploy/deployable.ts";
 import { DEPLOY, wrangler } from "../../infra/deploy/wrangler.ts";
 import { renderWranglerToml } from "../../infra/deploy/wrangler-toml.ts";
 import { DEFAULT_TOPOLOGY } from "../../infra/local/topology.ts";
-import { ROOT } from "../../infra/package/layout.ts";
 import { OFFLINE } from "./offline.ts";
 
 const DRY_RUN = ["wrangler", "deploy", "--dry-run"];

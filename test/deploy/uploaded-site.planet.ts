@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { convertV4MiniflareOptions, fetch as forward, Miniflare, Response } from "miniflare";
 import { expect, onTestFinished, test } from "vitest";
-import { ROOT } from "../../infra/package/layout.ts";
+import { ROOT } from "../../infra/base/layout.ts";
 import { loadPlatformSettings } from "../../infra/runtime/platform-settings.ts";
 import { loadSecrets } from "../../infra/runtime/secrets.ts";
 import { startFederation } from "../../infra/testing/index.ts";

@@ -1,9 +1,9 @@
 /** The defaults that `defaultOf` cannot find. They are read from the results of parsing files that set nothing optional. */
-import { parseClusterFile } from "../../hub-core/config/cluster-file.ts";
-import type { Parsed } from "../../hub-core/config/config-error.ts";
-import { parseFederationFile, parseNodeFile, resolveObservability } from "../../hub-core/config/index.ts";
-import { type RegistrationContext, recordOf } from "../../hub-core/registry/registration.ts";
-import { registrationOf, registrationSchema } from "../../hub-core/registry/registration-schemas.ts";
+import type { Parsed } from "../../hub-core/base/config/config-error.ts";
+import { parseFederationFile, parseNodeFile, resolveObservability } from "../../hub-core/base/config/index.ts";
+import { type RegistrationContext, recordOf } from "../../hub-core/catalog/registry/owned/registration.ts";
+import { registrationOf, registrationSchema } from "../../hub-core/catalog/registry/requests/registration-schemas.ts";
+import { parseClusterFile } from "../../hub-core/sites/files/cluster-file.ts";
 
 const PLACE = "coordinates: { latitude: 0, longitude: 0 }";
 

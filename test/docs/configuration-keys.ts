@@ -1,10 +1,10 @@
 /** Reads the keys of the configuration files from their schemas, and the defaults from the code that applies them. */
 import { z } from "zod";
-import { resolveSettings } from "../../hub-core/config/resolve-settings.ts";
-import { bareSchema } from "../../hub-core/config/schema-walk.ts";
-import type { Sections } from "../../hub-core/config/sections.ts";
-import type { Profile } from "../../hub-core/config/settings.ts";
-import { unitOf } from "../../hub-core/config/units.ts";
+import { resolveSettings } from "../../hub-core/base/config/resolve-settings.ts";
+import { bareSchema } from "../../hub-core/base/config/schema-walk.ts";
+import type { Sections } from "../../hub-core/base/config/sections.ts";
+import type { Profile } from "../../hub-core/base/config/settings.ts";
+import { unitOf } from "../../hub-core/base/config/units.ts";
 
 export interface Key {
   /** For example `gossip.fanout` or `hubs[].id`. */

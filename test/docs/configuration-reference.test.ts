@@ -30,7 +30,7 @@ test("no description states a default value, which could differ from the code's"
     expect(statesValue(sample), sample).toBe(true);
 });
 
-test("hub-core/config/resolve-settings.ts reads every shared setting", () => {
+test("hub-core/base/config/resolve-settings.ts reads every shared setting", () => {
   // node-file.ts and ineffective-keys.ts read these.
   const readElsewhere =
     /^network\.(\w+_host|\w+_port|site_processes|trusted_proxies|advertise_url|tunnel_url|seeds|tcp_\w+|connection_pooling)$|^security\.\w+_file$/;

@@ -1,13 +1,13 @@
 /** The generated tables of docs/reference/CONFIGURATION.md. */
 import { z } from "zod";
-import { clusterFileSchema } from "../../hub-core/config/cluster-file.ts";
-import { federationFileSchema } from "../../hub-core/config/federation-file.ts";
-import { hotSettings } from "../../hub-core/config/hot-settings.ts";
-import { nodeFileSchema } from "../../hub-core/config/node-file.ts";
-import { bareSchema, knownKeys, schemaAt } from "../../hub-core/config/schema-walk.ts";
-import { sections } from "../../hub-core/config/sections.ts";
-import { PROFILES } from "../../hub-core/config/settings.ts";
-import { type Unit, unitOf } from "../../hub-core/config/units.ts";
+import { federationFileSchema } from "../../hub-core/base/config/federation-file.ts";
+import { hotSettings } from "../../hub-core/base/config/hot-settings.ts";
+import { nodeFileSchema } from "../../hub-core/base/config/node-file.ts";
+import { bareSchema, knownKeys, schemaAt } from "../../hub-core/base/config/schema-walk.ts";
+import { sections } from "../../hub-core/base/config/sections.ts";
+import { PROFILES } from "../../hub-core/base/config/settings.ts";
+import { type Unit, unitOf } from "../../hub-core/base/config/units.ts";
+import { clusterFileSchema } from "../../hub-core/sites/files/cluster-file.ts";
 import { FILE_DEFAULTS } from "./configuration-defaults.ts";
 import { defaultOf, type Key, keysOf, standsAlone } from "./configuration-keys.ts";
 import { MEANINGS } from "./configuration-meanings.ts";

@@ -1,7 +1,7 @@
 /** A worker that makes one health check for each request, and answers with its outcome. */
 import { connect } from "cloudflare:sockets";
 import { httpCheck } from "../../durable-objects/checks/index.ts";
-import type { HttpCheck } from "../../hub-core/common/check-outcome.ts";
+import type { HttpCheck } from "../../hub-core/base/checks/outcome.ts";
 
 export default {
   async fetch(request: Request): Promise<Response> {

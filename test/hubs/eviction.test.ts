@@ -1,7 +1,7 @@
 /** Hubs that are evicted mid-operation keep all acknowledged writes and never reuse a sequence number. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { readStoredLog } from "../../hub-core/registry/own-log.ts";
-import type { Rumor } from "../../hub-core/wire/catalog.ts";
+import type { Rumor } from "../../hub-core/base/wire/catalog.ts";
+import { readStoredLog } from "../../hub-core/catalog/registry/records/own-log.ts";
 import { allReceipts, everyoneAlive, hubsSeenFrom, registration, startTestMessage } from "./answers.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";
 import { ALL_HUBS, startTwoRegions } from "./two-regions.ts";

@@ -1,10 +1,10 @@
 /** A scripted peer that authenticates, opens a link and sends whatever a test specifies. */
 import { PeerTokens } from "../../durable-objects/links/index.ts";
-import type { HubIdentity } from "../../hub-core/common/types.ts";
-import { DecodeError } from "../../hub-core/wire/codec.ts";
-import { decodeFrame, encodeFrames } from "../../hub-core/wire/frame.ts";
-import type { Message, MessageOf } from "../../hub-core/wire/messages.ts";
-import { OLDEST_VERSION } from "../../hub-core/wire/versions.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
+import { DecodeError } from "../../hub-core/base/wire/codec.ts";
+import { decodeFrame, encodeFrames } from "../../hub-core/base/wire/frame.ts";
+import type { Message, MessageOf } from "../../hub-core/base/wire/messages.ts";
+import { OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { eventually, PEER_KEY, type Region } from "./region.ts";
 
 const MAX_FRAME_BYTES = 65_536;

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type JWTPayload, SignJWT } from "jose";
 import { convertV4MiniflareOptions, Miniflare } from "miniflare";
-import { WORKER_ENTRY } from "../../infra/package/layout.ts";
+import { WORKER_ENTRY } from "../../infra/base/layout.ts";
 import { type Deployed, enforceLimits } from "../../infra/platform/enforce.ts";
 import { LIMIT_MODES, type LimitMode } from "../../infra/platform/limits.ts";
 import { compileWorker } from "../../infra/runtime/bundle.ts";

@@ -1,9 +1,9 @@
 /** Tests two protocol versions in one federation, and a peer with an unknown newer version. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { encode } from "../../hub-core/wire/codec.ts";
-import { type Message, message } from "../../hub-core/wire/messages.ts";
-import { partsOf } from "../../hub-core/wire/parts.ts";
-import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/wire/versions.ts";
+import { encode } from "../../hub-core/base/wire/codec.ts";
+import { type Message, message } from "../../hub-core/base/wire/messages.ts";
+import { partsOf } from "../../hub-core/base/wire/parts.ts";
+import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { everyoneAlive, registration, sendTestMessage } from "./answers.ts";
 import { PeerSocket } from "./peer-socket.ts";
 import { call, eventually, type Planet, type Region } from "./region.ts";

@@ -4,7 +4,7 @@
  */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { quoted } from "../../infra/cli/quoted.ts";
+import { quoted } from "../../infra/base/quoted.ts";
 import { workerdBinary } from "../../infra/runtime/workerd-process.ts";
 import { Project } from "./project.ts";
 

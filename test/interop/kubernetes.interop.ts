@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { ROOT } from "../../infra/package/layout.ts";
+import { ROOT } from "../../infra/base/layout.ts";
 import { startFederation, type TestFederation } from "../../infra/testing/index.ts";
 import { documented } from "./documented.ts";
 import { type KubernetesCluster, startKubernetes } from "./kubernetes-cluster.ts";
@@ -79,7 +79,7 @@ describeInPrivateNetwork(["kube-apiserver", "etcd", "kubectl", "unshare"], "Kube
       "-o=jsonpath={..containers[0].args}",
     );
     const args = JSON.parse(written.replace(/\$\((\w+)\)/g, (_, name) => values[name] ?? "")) as string[];
-    const program = [process.execPath, join(ROOT, "infra/agent/main.ts"), ...args];
+    const program = [process.execPath, join(ROOT, "infra/cli/agent-main.ts"), ...args];
     agent = sandbox.start(
       "unshare",
       ["--mount", "sh", "-c", 'mount -n --bind run /var/run && exec "$@"', "sh", ...program],

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { ROOT } from "../../infra/package/layout.ts";
+import { ROOT } from "../../infra/base/layout.ts";
 import { startBrowser } from "../console/browser.ts";
 import { CertificateAuthority } from "../hubs/certificates.ts";
 import { pageOf } from "../planet/visitors.ts";
@@ -66,7 +66,11 @@ describeInPrivateNetwork(["gitea", "git", "curl", "nft", "nsenter"], "Gitea behi
       machines.set(copy, machine);
       gitea.start(copy, 3000, machine);
       await vi.waitFor(() => succeeds(...machine.command(...healthOf(machine))), EVENTUALLY);
-      const agent = [join(ROOT, "infra/agent/main.ts"), "--config", sandbox.write(`${copy}.yaml`, clusterFile(copy))];
+      const agent = [
+        join(ROOT, "infra/cli/agent-main.ts"),
+        "--config",
+        sandbox.write(`${copy}.yaml`, clusterFile(copy)),
+      ];
       const [program, ...args] = machine.command(process.execPath, ...agent);
       sandbox.start(program, args, access);
     }

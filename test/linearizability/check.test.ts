@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { Random } from "../../hub-core/common/random.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import { explained } from "./brute-force.test-helper.ts";
 import { check, findingOf } from "./check.ts";
 import { doubledCas, lostWrite, nudged, staleRead, vanished } from "./corrupt.test-helper.ts";

@@ -2,7 +2,7 @@
  * Corrupts valid histories so that they are not linearizable. Each function returns null if it finds no suitable
  * operation.
  */
-import type { Random } from "../../hub-core/common/random.ts";
+import type { Random } from "../../hub-core/base/random.ts";
 import { type Execution, execute, type Plan } from "./generate.ts";
 import type { Operation } from "./operation.ts";
 

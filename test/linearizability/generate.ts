@@ -3,7 +3,7 @@
  * one map. Some answers are lost, and some effects come long after their clients gave up. A fault makes the store wrong on purpose.
  */
 import FlatQueue from "flatqueue";
-import { Random } from "../../hub-core/common/random.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import type { Operation } from "./operation.ts";
 
 export interface Plan {

@@ -6,7 +6,7 @@
  * - An unanswered write whose unique value was read took effect before that read returned, at the version read.
  * - Unanswered writes whose values were never read are equivalent.
  */
-import { type Json, type Millis, unreachable } from "../../hub-core/common/types.ts";
+import { type Json, type Millis, unreachable } from "../../hub-core/base/types.ts";
 import type { KeyOp } from "./key-value-model.ts";
 import type { Call } from "./model.ts";
 import { type Operation, settledAt } from "./operation.ts";

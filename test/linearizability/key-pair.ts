@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
-import type { Json } from "../../hub-core/common/types.ts";
+import type { Json } from "../../hub-core/base/types.ts";
 import { type HttpAnswer, outcomeOf } from "./http-outcome.ts";
 import type { Action, Operation } from "./operation.ts";
 

@@ -1,5 +1,5 @@
 /** The sequential specification of one strong key. `key-call.ts` produces its operations. */
-import { unreachable } from "../../hub-core/common/types.ts";
+import { unreachable } from "../../hub-core/base/types.ts";
 import type { Model } from "./model.ts";
 import type { Expectation } from "./operation.ts";
 

@@ -3,7 +3,7 @@
  * did not (`refused`), or has an `unknown` outcome.
  */
 import { z } from "zod";
-import type { Json, Millis } from "../../hub-core/common/types.ts";
+import type { Json, Millis } from "../../hub-core/base/types.ts";
 
 const json: z.ZodType<Json> = z.json();
 const version = z.int().positive();

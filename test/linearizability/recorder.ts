@@ -7,7 +7,7 @@
  * const read = recorder.start("client-1", { kind: "read", key: "a", consistency: "linearizable" });
  * read.finish({ kind: "found", value: 7, version: 3 });
  */
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { Action, Operation, OutcomeOf } from "./operation.ts";
 
 export interface Started<Kind extends Operation["kind"]> {

@@ -1,5 +1,5 @@
 /** Formats a verdict, with the violated guarantee and the operations involved. */
-import { unreachable } from "../../hub-core/common/types.ts";
+import { unreachable } from "../../hub-core/base/types.ts";
 import { findingOf, type Unordered, type Verdict } from "./check.ts";
 import { canonical } from "./key-call.ts";
 import type { Expectation, Operation } from "./operation.ts";

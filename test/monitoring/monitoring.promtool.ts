@@ -2,7 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { METRICS } from "../../hub-core/common/metric-catalog/index.ts";
+import { METRICS } from "../../hub-core/base/telemetry/metric-catalog/index.ts";
 import { QUERIES } from "../../infra/monitoring/files.test-helper.ts";
 import { read } from "../../infra/monitoring/promql.test-helper.ts";
 import { call, eventually } from "../hubs/region.ts";

@@ -1,7 +1,7 @@
 /** Applies declarations on the real runtime, where an edge tries new clusters and forwards to other regions. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { cluster, declaration, service } from "../../hub-core/hub/sites/sites.test-helper.ts";
-import type { Declaration } from "../../hub-core/sites/declaration.ts";
+import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
 import { call, eventually, type Region } from "../hubs/region.ts";
 import { crashAll, Service } from "../hubs/service.ts";
 import { ALL_HUBS, startTwoRegions, type TwoRegions } from "../hubs/two-regions.ts";

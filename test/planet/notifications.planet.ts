@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import { connect } from "../../client/index.ts";
-import { RECEIVER_TYPES } from "../../hub-core/sites/declaration.ts";
+import { RECEIVER_TYPES } from "../../hub-core/sites/declaration/declaration.ts";
 import { Service } from "../hubs/service.ts";
 import { LocalPlanet, until } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";

@@ -5,7 +5,7 @@ import type { AddressInfo } from "node:net";
 import { text as textOf } from "node:stream/consumers";
 import { Webhook } from "standardwebhooks";
 import { z } from "zod";
-import { RECEIVER_TYPES, type Receiver } from "../../hub-core/sites/declaration.ts";
+import { RECEIVER_TYPES, type Receiver } from "../../hub-core/sites/declaration/declaration.ts";
 
 type Type = Receiver["type"];
 type Answer = readonly [status: number, body: string, headers?: Record<string, string>];

@@ -1,6 +1,6 @@
 /** A client of strong keys that performs random operations and records its history. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { Random } from "../../hub-core/common/random.ts";
+import { Random } from "../../hub-core/base/random.ts";
 import { isPair } from "../linearizability/key-pair.ts";
 import type { Action, Expectation, Operation, OutcomeOf } from "../linearizability/operation.ts";
 import type { Recorder } from "../linearizability/recorder.ts";

@@ -4,7 +4,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Traffic } from "../../hub-core/traffic/answers.ts";
+import type { Traffic } from "../../hub-core/sites/traffic/answers.ts";
 import { LocalPlanet } from "./local-planet.ts";
 import { PATIENCE_MS } from "./questions.ts";
 import { listen } from "./site-lab.ts";

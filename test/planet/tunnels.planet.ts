@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import WebSocket from "ws";
-import { tunnelUrl } from "../../hub-core/common/endpoint-address.ts";
+import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { Tunnel } from "../../infra/agent/tunnel/tunnel.ts";
 import { CONNECTIONS_PER_OBJECT, MAX_MESSAGE_BYTES, MAX_STREAMS, OBJECTS } from "../../lib/tunnel/limits.ts";
 import { accessPath, DIAL_PATH, GRANT_HEADER, type TunnelAccess } from "../../lib/tunnel/protocol.ts";

@@ -2,10 +2,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { SOFTWARE_VERSION } from "../../durable-objects/version.ts";
-import { LOG_EVENTS } from "../../hub-core/common/log-events.ts";
-import { METRICS } from "../../hub-core/common/metric-catalog/index.ts";
-import { FILE_KINDS, jsonSchemaOf } from "../../hub-core/config/json-schema.ts";
-import { nodeOverrides } from "../../hub-core/config/overrides.ts";
+import { nodeOverrides } from "../../hub-core/base/config/overrides.ts";
+import { LOG_EVENTS } from "../../hub-core/base/telemetry/log-events.ts";
+import { METRICS } from "../../hub-core/base/telemetry/metric-catalog/index.ts";
+import { FILE_KINDS, jsonSchemaOf } from "../../hub-core/sites/files/json-schema.ts";
 import { PART_NAMES, programFor } from "../../infra/cli/program.ts";
 import { apiDocument } from "../../workers/app.ts";
 import { readText } from "../conventions/source-files.ts";

@@ -1,11 +1,11 @@
 /** The time limits that the invariants enforce, derived from the configuration. */
-import type { DurationMs } from "../../hub-core/common/types.ts";
-import type { HubConfig } from "../../hub-core/config/hub-config.ts";
-import { LONGEST_WAIT } from "../../hub-core/consensus/leadership-return.ts";
+import type { HubConfig } from "../../hub-core/base/config/hub-config.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { timingOf } from "../../hub-core/hub/agreement.ts";
 import { dialTimeout } from "../../hub-core/hub/link-setup.ts";
-import { longestReplyTimeout, silenceAfter } from "../../hub-core/links/link-silence.ts";
-import { DETOUR_MS } from "../../hub-core/links/relay.ts";
+import { LONGEST_WAIT } from "../../hub-core/protocols/consensus/leadership-return.ts";
+import { longestReplyTimeout, silenceAfter } from "../../hub-core/protocols/links/link-silence.ts";
+import { DETOUR_MS } from "../../hub-core/protocols/links/relay.ts";
 
 /** The most that a message takes to cross a group over its links, relays and repairs included. */
 const SPREAD_MS = 2_000;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MAX_CHECKS_AT_ONCE } from "../../hub-core/common/outbox.ts";
+import { MAX_CHECKS_AT_ONCE } from "../../hub-core/base/machine/outbox.ts";
 import { realHubs } from "./hub-kind.ts";
 import { flatGroup } from "./topology.ts";
 import { World } from "./world.ts";

@@ -1,6 +1,6 @@
 /** The command line of the simulator. */
 import { parseArgs } from "node:util";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { parseFaults } from "./faults/plan.ts";
 import { PROFILES, type Profile } from "./hub-settings.ts";
 import { ALL_ACTIONS } from "./operator/operator.ts";

@@ -1,6 +1,6 @@
 /** Checks whether all hubs agree on membership and on every record. */
-import { type DurationMs, downGroupOf, type HubId, type Millis, upGroupOf } from "../../hub-core/common/types.ts";
-import { isCompacted, type Rumor } from "../../hub-core/wire/catalog.ts";
+import { type DurationMs, downGroupOf, type HubId, type Millis, upGroupOf } from "../../hub-core/base/types.ts";
+import { isCompacted, type Rumor } from "../../hub-core/base/wire/catalog.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { World } from "./world.ts";
 

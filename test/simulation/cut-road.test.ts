@@ -1,6 +1,6 @@
 /** When the path between two hubs silently drops all traffic, writes continue through other hubs. */
 import { expect, test } from "vitest";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { cutRoadBound } from "./bounds.ts";
 import { realHubs } from "./hub-kind.ts";
 import type { SimHub } from "./sim-hub.ts";

@@ -2,7 +2,7 @@
  * How long a hub's writes take. The runtime holds back what leaves a hub until all writes before it are durable
  * (the output gate of Durable Objects), so a slow disk delays messages and replies, and keeps their order.
  */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 export class Disk {
   writeMs: DurationMs = 0;

@@ -1,5 +1,5 @@
 /** A hub of a few lines for tests of the world itself: dials its seeds, sends a count over each link at every beat, stores it first. */
-import type { HubId, Millis } from "../../hub-core/common/types.ts";
+import type { HubId, Millis } from "../../hub-core/base/types.ts";
 import type { Effect, HubEvent, LinkId } from "../../hub-core/hub/contract.ts";
 import type { Machine, MachineKind, MachineOptions } from "./machine.ts";
 

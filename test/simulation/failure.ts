@@ -1,5 +1,5 @@
 /** Describes a failed run: the violated invariant, the time and the preceding trace. */
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { TraceEntry } from "./trace.ts";
 
 /** Thrown where an invariant breaks; the world turns it into a `Failure`. */

@@ -1,10 +1,10 @@
 /** The real thing: `Hub` machines in the simulated world, and what the invariants may see of them. */
 
-import type { GroupId } from "../../hub-core/common/types.ts";
+import type { GroupId } from "../../hub-core/base/types.ts";
+import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { SliceSource } from "../../hub-core/catalog/mirror/index.ts";
 import { Hub, type ReplyTo } from "../../hub-core/hub/index.ts";
-import { SliceSource } from "../../hub-core/mirror/index.ts";
-import type { FeedAnswer } from "../../hub-core/sites/feed.ts";
-import { NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import type { FeedAnswer } from "../../hub-core/sites/store/feed.ts";
 import type { GroupView, Insight, MachineKind, ReplicaView } from "./machine.ts";
 
 export const realHubs: MachineKind<Hub> = {

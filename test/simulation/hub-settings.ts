@@ -1,10 +1,10 @@
 /** The configurations of simulated hubs: what the product makes of a federation file that names these hubs and a profile. */
-import type { HubIdentity } from "../../hub-core/common/types.ts";
-import type { Federation } from "../../hub-core/config/federation-file.ts";
-import type { HubConfig } from "../../hub-core/config/hub-config.ts";
-import { hubConfigs } from "../../hub-core/config/hub-configs.ts";
-import { resolveSettings } from "../../hub-core/config/resolve-settings.ts";
-import type { Sections } from "../../hub-core/config/sections.ts";
+import type { Federation } from "../../hub-core/base/config/federation-file.ts";
+import type { HubConfig } from "../../hub-core/base/config/hub-config.ts";
+import { hubConfigs } from "../../hub-core/base/config/hub-configs.ts";
+import { resolveSettings } from "../../hub-core/base/config/resolve-settings.ts";
+import type { Sections } from "../../hub-core/base/config/sections.ts";
+import type { HubIdentity } from "../../hub-core/base/types.ts";
 
 export type Profile = "responsive" | "economy";
 export const PROFILES = ["responsive", "economy"] as const satisfies readonly Profile[];

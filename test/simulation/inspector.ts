@@ -1,5 +1,5 @@
 /** Checks the invariants after every step, and periodically for conditions that time alone can violate. */
-import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
+import type { DurationMs, HubId } from "../../hub-core/base/types.ts";
 import type { Invariant } from "./invariants/index.ts";
 import type { Insight, Versions } from "./machine.ts";
 import type { SimHub } from "./sim-hub.ts";

@@ -1,14 +1,14 @@
 /** The simulator's interface to a hub: `step`, and read access for the invariants. */
-import type { CatalogView } from "../../hub-core/common/catalog-view.ts";
-import type { DurationMs, GroupId, HubId, Millis } from "../../hub-core/common/types.ts";
-import type { HubConfig, Splits } from "../../hub-core/config/hub-config.ts";
+import type { HubConfig, Splits } from "../../hub-core/base/config/hub-config.ts";
+import type { CatalogView } from "../../hub-core/base/machine/catalog-view.ts";
+import type { DurationMs, GroupId, HubId, Millis } from "../../hub-core/base/types.ts";
+import type { MemberState, RumorStore } from "../../hub-core/base/wire/catalog.ts";
+import type { Configuration, Replica } from "../../hub-core/base/wire/log.ts";
 import type { Effect, HubEvent, StoredState } from "../../hub-core/hub/contract.ts";
-import type { IncidentAnswer } from "../../hub-core/incidents/index.ts";
-import type { Exported } from "../../hub-core/sites/answers.ts";
-import type { FeedAnswer } from "../../hub-core/sites/feed.ts";
-import type { EventualValue } from "../../hub-core/state/index.ts";
-import type { MemberState, RumorStore } from "../../hub-core/wire/catalog.ts";
-import type { Configuration, Replica } from "../../hub-core/wire/log.ts";
+import type { EventualValue } from "../../hub-core/protocols/state/index.ts";
+import type { Exported } from "../../hub-core/sites/apply/answers.ts";
+import type { IncidentAnswer } from "../../hub-core/sites/incidents/index.ts";
+import type { FeedAnswer } from "../../hub-core/sites/store/feed.ts";
 
 export interface Machine {
   step(event: HubEvent, now: Millis): Effect[];

@@ -1,5 +1,5 @@
 /** Runs hubs as `mpreg start-node` does: no file names the other hubs, and a supervisor introduces the seeds. */
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Theatre } from "./faults/fault.ts";
 import type { SimHub } from "./sim-hub.ts";
 import type { Topology } from "./topology.ts";

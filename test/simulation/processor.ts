@@ -1,5 +1,5 @@
 /** The processor that all hubs of a world share. While the machine is busy, events wait in one queue. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 /** Where each message waits longer, an election and a read do not fit into the time of a request. */
 const LONGEST_QUEUE_MS: DurationMs = 400;

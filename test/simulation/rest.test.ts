@@ -1,6 +1,6 @@
 /** Hubs of the economy profile, which rest between their duties. */
 import { expect, test } from "vitest";
-import { resolveSettings } from "../../hub-core/config/resolve-settings.ts";
+import { resolveSettings } from "../../hub-core/base/config/resolve-settings.ts";
 import { realHubs } from "./hub-kind.ts";
 import type { SimHub } from "./sim-hub.ts";
 import { federation, flatGroup, type Topology } from "./topology.ts";

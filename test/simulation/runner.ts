@@ -2,8 +2,8 @@
  * Feeds one event to a hub and carries out what it answers, in the contract's order: all writes become durable together, then
  * frames, replies, dials, closings and checks leave, then timers are armed. A process may die between any two of these.
  */
-import type { StoredWrite } from "../../hub-core/common/outbox.ts";
-import { type Millis, unreachable } from "../../hub-core/common/types.ts";
+import type { StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import { type Millis, unreachable } from "../../hub-core/base/types.ts";
 import type { Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import { Violation } from "./failure.ts";
 import type { Marks } from "./marks.ts";

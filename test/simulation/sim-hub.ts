@@ -1,9 +1,9 @@
 /** One hub of the simulated world: its process (or the lack of one), its storage, its clock and its troubles. */
 
 import type { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
-import { ClockWatch } from "../../hub-core/common/clock-watch.ts";
-import type { HubIdentity, Millis } from "../../hub-core/common/types.ts";
-import type { HubConfig } from "../../hub-core/config/hub-config.ts";
+import type { HubConfig } from "../../hub-core/base/config/hub-config.ts";
+import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
+import type { HubIdentity, Millis } from "../../hub-core/base/types.ts";
 import type { HubEvent, LinkId, TimerName } from "../../hub-core/hub/contract.ts";
 import { Disk } from "./disk.ts";
 import type { Machine } from "./machine.ts";

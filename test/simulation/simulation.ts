@@ -1,5 +1,5 @@
 /** Runs one seed: start, settle, inject faults while checking invariants, heal and converge. */
-import { type DurationMs, invariant } from "../../hub-core/common/types.ts";
+import { type DurationMs, invariant } from "../../hub-core/base/types.ts";
 import { convergenceBound, returnBound } from "./bounds.ts";
 import { Groups } from "./consensus/groups.ts";
 import { Agreement, leftovers } from "./convergence.ts";

@@ -7,8 +7,8 @@ import type {
   StoredRecord,
   StoredVote,
   StoredWrite,
-} from "../../hub-core/common/outbox.ts";
-import { type GroupId, type HubId, type HubIdentity, unreachable } from "../../hub-core/common/types.ts";
+} from "../../hub-core/base/machine/outbox.ts";
+import { type GroupId, type HubId, type HubIdentity, unreachable } from "../../hub-core/base/types.ts";
 import type { StoredLog, StoredState } from "../../hub-core/hub/contract.ts";
 
 interface Log {

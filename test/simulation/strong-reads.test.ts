@@ -1,7 +1,7 @@
 /** Tests strong keys while the global group's preferred leader fails, returns and pauses repeatedly. */
 import { expect, test } from "vitest";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { ConsensusRequest } from "../../hub-core/consensus/index.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { ConsensusRequest } from "../../hub-core/protocols/consensus/index.ts";
 import { Agreement } from "./convergence.ts";
 import { realHubs } from "./hub-kind.ts";
 import type { SimHub } from "./sim-hub.ts";

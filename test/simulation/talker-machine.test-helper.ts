@@ -2,16 +2,16 @@
  * A machine that only has links. It dials its seeds, periodically sends long messages, and reports those that arrive
  * intact.
  */
-import { contextAt } from "../../hub-core/common/context.test-helper.ts";
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import { Random } from "../../hub-core/common/random.ts";
-import type { HubId, Millis } from "../../hub-core/common/types.ts";
+import { contextAt } from "../../hub-core/base/machine/context.test-helper.ts";
+import { Random } from "../../hub-core/base/random.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import type { HubId, Millis } from "../../hub-core/base/types.ts";
+import type { MessageOf } from "../../hub-core/base/wire/messages.ts";
+import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import type { Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import { StepContext } from "../../hub-core/hub/effects.ts";
-import type { LinkEvent } from "../../hub-core/links/link-types.ts";
-import { Links } from "../../hub-core/links/links.ts";
-import type { MessageOf } from "../../hub-core/wire/messages.ts";
-import { NEWEST_VERSION, OLDEST_VERSION } from "../../hub-core/wire/versions.ts";
+import type { LinkEvent } from "../../hub-core/protocols/links/link-types.ts";
+import { Links } from "../../hub-core/protocols/links/links.ts";
 import type { Machine, MachineKind, MachineOptions } from "./machine.ts";
 
 const BEAT_MS = 500;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { resolveSettings } from "../../hub-core/config/resolve-settings.ts";
+import { resolveSettings } from "../../hub-core/base/config/resolve-settings.ts";
 import { PROFILES } from "./hub-settings.ts";
 import { federation, flatGroup } from "./topology.ts";
 

@@ -1,6 +1,6 @@
 /** Generates the identities, locations and configurations for a given number of hubs. */
-import type { Coordinates, HubIdentity } from "../../hub-core/common/types.ts";
-import type { HubConfig } from "../../hub-core/config/hub-config.ts";
+import type { HubConfig } from "../../hub-core/base/config/hub-config.ts";
+import type { Coordinates, HubIdentity } from "../../hub-core/base/types.ts";
 import { configsOf, type Profile } from "./hub-settings.ts";
 
 export interface Topology {

@@ -1,5 +1,5 @@
 /** A running hash of all events, and the last lines as text. Equal hashes mean identical runs. */
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 
 export interface TraceEntry {
   readonly at: Millis;

@@ -1,15 +1,15 @@
 /** A whole federation in one process on virtual time: hubs, network, storage and faults. */
 
 import { CheckQueue } from "../../durable-objects/checks/check-queue.ts";
-import { ClockWatch } from "../../hub-core/common/clock-watch.ts";
-import type { Check, Post, StoredWrite } from "../../hub-core/common/outbox.ts";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import { hash32, Random } from "../../hub-core/common/random.ts";
-import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } from "../../hub-core/common/types.ts";
+import type { Check, Post, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import { hash32, Random } from "../../hub-core/base/random.ts";
+import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
+import { type DurationMs, type GroupId, type HubId, type Millis, unreachable } from "../../hub-core/base/types.ts";
+import type { MemberState } from "../../hub-core/base/wire/catalog.ts";
 import type { CheckOutcome, Effect, HubEvent } from "../../hub-core/hub/contract.ts";
 import type { Request } from "../../hub-core/hub/requests/requests.ts";
-import type { PostOutcome } from "../../hub-core/notifications/index.ts";
-import type { MemberState } from "../../hub-core/wire/catalog.ts";
+import type { PostOutcome } from "../../hub-core/sites/notifications/index.ts";
 import { VirtualClock } from "./clock/virtual-clock.ts";
 import type { Insight, Machine, MachineKind, ReplicaView, Usage, Versions } from "./machine.ts";
 import { Marks } from "./marks.ts";

@@ -1,11 +1,11 @@
 /** Routes that start, list, stop and clear canaries. Any one hub can carry them out. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { DEFAULT_PLAN } from "../../hub-core/canary/requests.ts";
-import { WAIT_REASONS } from "../../hub-core/canary/verdict.ts";
-import { hash32 } from "../../hub-core/common/random.ts";
-import { DEFAULT_NAMESPACE } from "../../hub-core/common/types.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
+import { DEFAULT_NAMESPACE } from "../../hub-core/base/types.ts";
+import { CANARY_STATES, MAX_STEPS, STOP_CAUSES } from "../../hub-core/base/wire/canary-records.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
-import { CANARY_STATES, MAX_STEPS, STOP_CAUSES } from "../../hub-core/wire/canary-records.ts";
+import { DEFAULT_PLAN } from "../../hub-core/sites/canary/requests.ts";
+import { WAIT_REASONS } from "../../hub-core/sites/canary/verdict.ts";
 import { askBroadest, writeKey } from "../hub-client/index.ts";
 import { requires } from "../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";

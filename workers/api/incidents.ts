@@ -1,7 +1,7 @@
 /** Routes that list incidents. Every hub has all of them, so no other region is asked. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { FAULT_KINDS, FAULT_OUTCOMES } from "../../hub-core/base/wire/incident-records.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
-import { FAULT_KINDS, FAULT_OUTCOMES } from "../../hub-core/wire/incident-records.ts";
 import { askSynced } from "../hub-client/index.ts";
 import { requires } from "../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";

@@ -1,9 +1,10 @@
 /** Routes that list the deliveries of notifications, and send a test message. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/base/types.ts";
+import { DELIVERY_STATES, PHASES } from "../../hub-core/base/wire/notification-records.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
-import { RECEIVER_TYPES } from "../../hub-core/sites/declaration.ts";
-import { DELIVERY_STATES, PHASES } from "../../hub-core/wire/notification-records.ts";
+import { RECEIVER_TYPES } from "../../hub-core/sites/declaration/declaration.ts";
+import { sleep } from "../base/timers.ts";
 import { askBroadest, writeKey } from "../hub-client/index.ts";
 import { requires } from "../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
@@ -16,7 +17,6 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../pipeline/http/index.ts";
-import { sleep } from "../pipeline/timers.ts";
 import { sitesQuerySchema } from "./sites/index.ts";
 
 /** A receiver has 15 s to respond. */

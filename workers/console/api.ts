@@ -1,7 +1,7 @@
 /** The console's typed client for the edge's API. */
 import { signal } from "@preact/signals";
 import { type ClientResponse, hc, type InferResponseType } from "hono/client";
-import { parseExactly } from "../../hub-core/common/exact-json.ts";
+import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
 import type { Api } from "../app.ts";
 import type { ProblemBody } from "../pipeline/http/index.ts";
 import { BASE_PATH } from "./base-path.ts";

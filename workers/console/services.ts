@@ -1,6 +1,6 @@
 /** The lists of sites and services. */
-import type { ServiceAnswer } from "../../hub-core/registry/answers.ts";
-import type { SiteList } from "../../hub-core/sites/answers.ts";
+import type { ServiceAnswer } from "../../hub-core/catalog/registry/requests/answers.ts";
+import type { SiteList } from "../../hub-core/sites/apply/answers.ts";
 import { answer, api } from "./api.ts";
 import { type Live, useLive } from "./live.ts";
 

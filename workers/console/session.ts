@@ -2,7 +2,7 @@
 import { computed, signal } from "@preact/signals";
 import type { InferResponseType } from "hono/client";
 import { decodeJwt } from "jose";
-import { coversKey } from "../../hub-core/common/namespaces.ts";
+import { coversKey } from "../../hub-core/base/namespaces.ts";
 import type { api } from "./api.ts";
 import { BASE_PATH } from "./base-path.ts";
 

@@ -1,5 +1,5 @@
 /** Parses the `/hubs/{hub_id}` prefix, which directs any API path to a specific hub. */
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 
 export interface Addressed {
   readonly hub: HubId | null;

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { answered } from "../../hub-core/common/problem.ts";
+import { answered } from "../../hub-core/base/problem.ts";
 import { Arrivals } from "./arrivals.ts";
 import type { HubStub } from "./hub-stub.ts";
 

@@ -2,9 +2,9 @@
  * Holds back requests until a hub has responded to this isolate once. A starting hub may be unresponsive for seconds
  * and still execute a timed-out request later, so it first gets a harmless probe.
  */
-import { type Reply, refused } from "../../hub-core/common/problem.ts";
-import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
-import { within } from "../pipeline/timers.ts";
+import { type Reply, refused } from "../../hub-core/base/problem.ts";
+import type { DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
+import { within } from "../base/timers.ts";
 import type { Keep } from "./calls.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 

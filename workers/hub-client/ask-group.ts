@@ -1,4 +1,4 @@
-import type { GroupId, HubId } from "../../hub-core/common/types.ts";
+import type { GroupId, HubId } from "../../hub-core/base/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import { answeredBy } from "./ask.ts";

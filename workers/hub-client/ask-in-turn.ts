@@ -1,7 +1,7 @@
-import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
-import { type DurationMs, type HubId, unreachable } from "../../hub-core/common/types.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
+import { type DurationMs, type HubId, unreachable } from "../../hub-core/base/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import { within } from "../pipeline/timers.ts";
+import { within } from "../base/timers.ts";
 import { type AskOptions, answeredBy, askHub, followed } from "./ask.ts";
 import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";

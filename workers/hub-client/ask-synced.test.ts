@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
-import { edgeWorld, type Says } from "../pipeline/edge-world.test-helper.ts";
+import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
+import { edgeWorld, type Says } from "../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 

@@ -1,7 +1,7 @@
-import { type Backoff, delayOf } from "../../hub-core/common/backoff.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import { sleep } from "../pipeline/timers.ts";
+import { sleep } from "../base/timers.ts";
 import { type AskOptions, answeredBy, askNearest } from "./ask.ts";
 import type { HubContext } from "./context.ts";
 import { type Asked, isIncomplete } from "./hubs.ts";

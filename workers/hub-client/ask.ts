@@ -1,5 +1,5 @@
-import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
-import type { DurationMs, HubId } from "../../hub-core/common/types.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
+import type { DurationMs, HubId } from "../../hub-core/base/types.ts";
 import type { AnswerTo, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import type { HubContext } from "./context.ts";
 import { edgeName, forward, regionUnreachable, replyOf } from "./forward.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { answered, type Reply } from "../../hub-core/common/problem.ts";
+import { answered, type Reply } from "../../hub-core/base/problem.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
 import { Calls, GATHER_MS, MAX_QUESTIONS } from "./calls.ts";
 

@@ -5,10 +5,10 @@
  * The first request makes the RPC with its own stub. The others await a promise, which works across requests under the
  * compatibility flag `handle_cross_request_promise_resolution`.
  */
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { sleep } from "../pipeline/timers.ts";
+import { sleep } from "../base/timers.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 
 /** Maximum batching delay. The delay is also capped at a fraction of the last RPC's duration. */

@@ -1,11 +1,11 @@
 /** The parts of a request with which the edge reaches hubs. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
-import type { Refusal } from "../../hub-core/common/problem.ts";
-import type { GroupId, HubId } from "../../hub-core/common/types.ts";
+import type { Refusal } from "../../hub-core/base/problem.ts";
+import type { GroupId, HubId } from "../../hub-core/base/types.ts";
+import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Caller, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { Position } from "../../hub-core/routing/index.ts";
 import type { PrivateNetworks } from "../../lib/proxy/private-networks.ts";
-import type { Telemetry } from "../pipeline/telemetry/index.ts";
+import type { Telemetry } from "../base/telemetry/index.ts";
 import type { Handover, Handovers } from "./handover.ts";
 import type { Asked, Hubs } from "./hubs.ts";
 import type { OtherRegions } from "./other-regions.ts";

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { quiet } from "../pipeline/telemetry/quiet.test-helper.ts";
+import { quiet } from "../base/telemetry/quiet.test-helper.ts";
 import { edgeName, forward, replyOf } from "./forward.ts";
 import { FROM_CLIENT, HANDOVER_HEADER, Handovers } from "./handover.ts";
 

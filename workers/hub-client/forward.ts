@@ -1,12 +1,12 @@
 /** Forwards a request to the region that hosts its hub. */
 
 import { USER_AGENT } from "../../durable-objects/version.ts";
-import { parseExactly } from "../../hub-core/common/exact-json.ts";
-import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
-import type { DurationMs, HubId, RegionId } from "../../hub-core/common/types.ts";
+import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
+import type { DurationMs, HubId, RegionId } from "../../hub-core/base/types.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
 import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
-import { handTraceOn, type Telemetry } from "../pipeline/telemetry/index.ts";
+import { handTraceOn, type Telemetry } from "../base/telemetry/index.ts";
 import type { Handover, Handovers } from "./handover.ts";
 import { isStream } from "./patience.ts";
 

@@ -4,7 +4,7 @@
  */
 import { errors, type JWTPayload, SignJWT } from "jose";
 import { FederationKeys } from "../../durable-objects/links/index.ts";
-import type { Coordinates, HubId, Millis } from "../../hub-core/common/types.ts";
+import type { Coordinates, HubId, Millis } from "../../hub-core/base/types.ts";
 
 export const HANDOVER_HEADER = "x-mpreg-handover";
 /** The `typ` header distinguishes these tokens from peer tokens, which use the same key. */

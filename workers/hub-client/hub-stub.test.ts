@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { edgeWorld } from "../pipeline/edge-world.test-helper.ts";
+import { edgeWorld } from "../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 

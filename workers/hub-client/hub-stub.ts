@@ -2,9 +2,9 @@
 
 import { type Deployment, type Env, hubObject } from "../../durable-objects/deployment/index.ts";
 import { type RpcMessage, received, sent } from "../../durable-objects/rpc-message.ts";
-import type { Counts } from "../../hub-core/common/metrics.ts";
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { HubId, HubIdentity } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { Counts } from "../../hub-core/base/telemetry/metrics.ts";
+import type { HubId, HubIdentity } from "../../hub-core/base/types.ts";
 import type { Caller, Question } from "../../hub-core/hub/index.ts";
 
 export interface HubStub {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { answered, refused } from "../../hub-core/common/problem.ts";
-import { quiet } from "../pipeline/telemetry/quiet.test-helper.ts";
+import { answered, refused } from "../../hub-core/base/problem.ts";
+import { quiet } from "../base/telemetry/quiet.test-helper.ts";
 import type { HubStub } from "./hub-stub.ts";
 import { Hubs } from "./hubs.ts";
 

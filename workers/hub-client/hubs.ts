@@ -1,10 +1,10 @@
 /** Sends requests to this region's hubs, failing over in order. */
-import { type Refusal, type Reply, refused } from "../../hub-core/common/problem.ts";
-import type { DurationMs, HubId, HubIdentity } from "../../hub-core/common/types.ts";
-import { isConsensusRequest, isWrite } from "../../hub-core/consensus/index.ts";
+import { type Refusal, type Reply, refused } from "../../hub-core/base/problem.ts";
+import type { DurationMs, HubId, HubIdentity } from "../../hub-core/base/types.ts";
 import type { Request as HubRequest, ReplyTo, RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
-import type { Telemetry } from "../pipeline/telemetry/index.ts";
-import { sleep, within } from "../pipeline/timers.ts";
+import { isConsensusRequest, isWrite } from "../../hub-core/protocols/consensus/index.ts";
+import type { Telemetry } from "../base/telemetry/index.ts";
+import { sleep, within } from "../base/timers.ts";
 import type { HubStub, StubOf } from "./hub-stub.ts";
 import type { Pace } from "./pace.ts";
 

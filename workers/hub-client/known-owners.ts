@@ -2,7 +2,7 @@
  * Remembers which hub accepted each cluster's last heartbeat. Asking that hub first saves a redirect. An outdated entry
  * is harmless, because a former owner redirects like any other hub.
  */
-import type { ClusterId, HubId } from "../../hub-core/common/types.ts";
+import type { ClusterId, HubId } from "../../hub-core/base/types.ts";
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
 import type { Asked, Hubs } from "./hubs.ts";
 

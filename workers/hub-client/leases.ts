@@ -1,10 +1,10 @@
 /** Where an edge gets the leases of `single_active` services. Only members of the group global have them. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
-import type { Leases, ServiceName } from "../../hub-core/active/lease.ts";
-import { DEFAULT_NAMESPACE, type HubId } from "../../hub-core/common/types.ts";
-import type { RouteQuestion } from "../../hub-core/routing/index.ts";
-import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
+import { DEFAULT_NAMESPACE, type HubId } from "../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../hub-core/base/wire/log.ts";
+import type { RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
+import type { Leases, ServiceName } from "../../hub-core/sites/active/lease.ts";
 import { fetchLeases, LEASE_CALL_MS } from "../../lib/single-active/lease-call.ts";
 import type { LeaseKeeper, LeaseSource, ValidLease } from "../../lib/single-active/lease-keeper.ts";
 import { locateHub } from "./locate-hub.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
-import { answered, type Reply, refused } from "../../hub-core/common/problem.ts";
+import { answered, type Reply, refused } from "../../hub-core/base/problem.ts";
 import { locateHub } from "./locate-hub.ts";
 
 const FILE = `

@@ -1,7 +1,7 @@
 /** Finds the edge that hosts a remote hub. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
 import { edgeUrl } from "../../durable-objects/links/index.ts";
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 import type { Destination } from "./forward.ts";
 import type { Hubs } from "./hubs.ts";
 

@@ -1,7 +1,7 @@
 /** Determines a group's member hubs and the order in which an edge tries them. */
 import type { Deployment } from "../../durable-objects/deployment/index.ts";
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { type Refusal, refused } from "../../hub-core/common/problem.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import { type Refusal, refused } from "../../hub-core/base/problem.ts";
 import {
   downGroupOf,
   type GroupId,
@@ -9,9 +9,9 @@ import {
   type RegionId,
   type Tier,
   upGroupOf,
-} from "../../hub-core/common/types.ts";
+} from "../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../hub-core/wire/log.ts";
 import { type Hubs, isIncomplete } from "./hubs.ts";
 
 interface Placed {

@@ -1,6 +1,6 @@
 /** The order in which a region's hubs are tried when the client addresses none. */
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import type { Coordinates, HubId, Tier } from "../../hub-core/common/types.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import type { Coordinates, HubId, Tier } from "../../hub-core/base/types.ts";
 
 export interface Placed {
   readonly id: HubId;

@@ -1,5 +1,5 @@
-import type { Reply } from "../../hub-core/common/problem.ts";
-import type { DurationMs, HubId, Millis } from "../../hub-core/common/types.ts";
+import type { Reply } from "../../hub-core/base/problem.ts";
+import type { DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import type { RequestKind, RequestOf } from "../../hub-core/hub/index.ts";
 import { type AskOptions, askHub, askNearest } from "./ask.ts";
 import type { HubContext } from "./context.ts";

@@ -3,7 +3,7 @@
  * edge would take it for unreachable and ask the next one as well.
  */
 import type { Request as HubRequest } from "../../hub-core/hub/index.ts";
-import { Turns } from "../pipeline/turns.ts";
+import { Turns } from "../base/turns.ts";
 
 /** Runs `ask` when the answer to `request` may be built. */
 export type Pace = <T>(request: HubRequest, ask: () => Promise<T>) => Promise<T>;

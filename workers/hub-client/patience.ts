@@ -1,6 +1,6 @@
 /** Timeouts for requests to hubs and to other edges. */
-import type { DurationMs } from "../../hub-core/common/types.ts";
-import type { Federation } from "../../hub-core/config/index.ts";
+import type { Federation } from "../../hub-core/base/config/index.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 
 /** Allowance for network latency and for waking a hub. */
 const MARGIN_MS: DurationMs = 2_000;

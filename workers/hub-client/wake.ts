@@ -1,6 +1,6 @@
 /** Wakes this region's hubs after a deployment or restart. A Durable Object runs only once it has been called. */
 import { type Env, readDeployment } from "../../durable-objects/deployment/index.ts";
-import { telemetryOf } from "../pipeline/telemetry/index.ts";
+import { telemetryOf } from "../base/telemetry/index.ts";
 import { Hubs, namespaceStubs } from "./index.ts";
 
 let woken = false;

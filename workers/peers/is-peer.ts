@@ -1,5 +1,5 @@
 import { PeerTokens } from "../../durable-objects/links/index.ts";
-import type { HubId } from "../../hub-core/common/types.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 
 export interface PeerGate {
   readonly federation: string;

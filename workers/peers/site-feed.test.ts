@@ -1,17 +1,17 @@
 /** The real edge in front of a real hub, on virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Env } from "../../durable-objects/deployment/index.ts";
+import { ACTIVE_SINCE, NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
+import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
 import { HubWorld } from "../../hub-core/hub/hub-world.test-helper.ts";
 import type { Question } from "../../hub-core/hub/index.ts";
-import { Applier, cluster, declaration, service } from "../../hub-core/hub/sites/sites.test-helper.ts";
-import { SliceCopy } from "../../hub-core/mirror/index.ts";
-import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/feed.ts";
-import { ACTIVE_SINCE, NEWEST_VERSION } from "../../hub-core/wire/versions.ts";
+import { Applier, cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
+import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";
 import { oneRegion } from "../../test/bench/isolates/federation.ts";
-import { handle } from "../pipeline/edge.ts";
-import { inVirtualTime } from "../pipeline/virtual-time.test-helper.ts";
+import { inVirtualTime } from "../base/virtual-time.test-helper.ts";
+import { handle } from "../edge/edge.ts";
 
 const PEER_KEY = "the key by which the hubs of this test know each other";
 const HUB = "hub-0";

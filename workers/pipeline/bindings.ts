@@ -1,15 +1,15 @@
 /** Builds the dependencies of the route handlers for one request. */
 
-import type { Coordinates, HubId } from "../../hub-core/common/types.ts";
+import type { Coordinates, HubId } from "../../hub-core/base/types.ts";
+import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
-import type { Position } from "../../hub-core/routing/index.ts";
 import { type PrivateNetworks, privateNetworksOf } from "../../lib/proxy/private-networks.ts";
+import { clientPosition, coordinatesOf, networkPosition } from "../base/position/index.ts";
 import { EdgeLeases, Hubs, listingsInTurn, nearestFirst, onBehalfOf } from "../hub-client/index.ts";
-import type { SendReport } from "../peers/unreachable-clusters/doubts.ts";
-import { reportToOwner } from "../peers/unreachable-clusters/report-to-owner.ts";
+import type { SendReport } from "../isolate/doubts/doubts.ts";
+import { reportToOwner } from "../isolate/doubts/report-to-owner.ts";
 import type { EdgeBindings, Reporter } from "./edge-env.ts";
 import type { Isolate } from "./isolate.ts";
-import { clientPosition, coordinatesOf, networkPosition } from "./position/index.ts";
 import type { RequestScope } from "./request-scope.ts";
 
 interface Arrival extends Pick<EdgeBindings, "addressed" | "handover" | "session"> {

@@ -1,19 +1,19 @@
 /** Per-request dependencies of the route handlers. */
 
 import type { Env } from "../../durable-objects/deployment/index.ts";
-import type { ClusterId, DurationMs, HubId } from "../../hub-core/common/types.ts";
-import type { LatencyObservation, RouteQuestion } from "../../hub-core/routing/index.ts";
-import type { Served, TrafficBatch } from "../../hub-core/traffic/batches.ts";
-import type { Decided } from "../api/routing/route/edge-router.ts";
-import type { CatalogFeeds } from "../api/watch/catalog/feeds.ts";
-import type { SharedPolls } from "../api/watch/shared-polls.ts";
+import type { ClusterId, DurationMs, HubId } from "../../hub-core/base/types.ts";
+import type { LatencyObservation, RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
+import type { Served, TrafficBatch } from "../../hub-core/sites/traffic/batches.ts";
+import type { Awaitable } from "../base/awaitable.ts";
+import type { PlaceFinder } from "../base/position/index.ts";
 import type { ContextWith, EdgeLeases, HubAccess } from "../hub-client/index.ts";
 import type { Held, HubSync } from "../hub-client/sync/index.ts";
+import type { Decided } from "../isolate/edge-router.ts";
+import type { CatalogFeeds } from "../isolate/watch/feeds.ts";
+import type { SharedPolls } from "../isolate/watch/shared-polls.ts";
 import type { Tunnels } from "../tunnel/send.ts";
 import type { TokenKeys } from "./auth/index.ts";
-import type { Awaitable } from "./awaitable.ts";
 import type { BodyVariables } from "./http/index.ts";
-import type { PlaceFinder } from "./position/index.ts";
 
 /** Sends the isolate's observations to hubs. */
 export interface Reporter {

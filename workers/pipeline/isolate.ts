@@ -1,18 +1,18 @@
 /** State that an isolate creates once and shares between all requests. */
 import { type Deployment, type Env, peerKeysOf, readDeployment } from "../../durable-objects/deployment/index.ts";
-import type { HubId } from "../../hub-core/common/types.ts";
-import type { FederationHub } from "../../hub-core/config/index.ts";
+import type { FederationHub } from "../../hub-core/base/config/index.ts";
+import type { HubId } from "../../hub-core/base/types.ts";
 import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
-import { EdgeRouter } from "../api/routing/route/edge-router.ts";
-import { CatalogFeeds } from "../api/watch/catalog/feeds.ts";
-import { SharedPolls } from "../api/watch/shared-polls.ts";
+import { findWorldPlace, type PlaceFinder, withFederation } from "../base/position/index.ts";
+import { isolateMetrics } from "../base/telemetry/index.ts";
 import { Arrivals, Calls, Handovers, OtherRegions, widestFirst } from "../hub-client/index.ts";
 import { HubSync } from "../hub-client/sync/index.ts";
-import { Doubts } from "../peers/unreachable-clusters/doubts.ts";
+import { Doubts } from "../isolate/doubts/doubts.ts";
+import { EdgeRouter } from "../isolate/edge-router.ts";
+import { SiteSelector } from "../isolate/site-selector.ts";
+import { CatalogFeeds } from "../isolate/watch/feeds.ts";
+import { SharedPolls } from "../isolate/watch/shared-polls.ts";
 import { type TokenKeys, tokenKeysOf } from "./auth/index.ts";
-import { findWorldPlace, type PlaceFinder, withFederation } from "./position/index.ts";
-import { SiteSelector } from "./site-selector.ts";
-import { isolateMetrics } from "./telemetry/index.ts";
 
 export interface Isolate {
   readonly deployment: Deployment;

@@ -5,12 +5,12 @@
 import { OpenAPIHono, type RouteConfig, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { getQueryParams } from "hono/utils/url";
-import { answered, type Refusal, type Reply } from "../../hub-core/common/problem.ts";
-import type { Json } from "../../hub-core/common/types.ts";
+import { answered, type Refusal, type Reply } from "../../hub-core/base/problem.ts";
+import type { Json } from "../../hub-core/base/types.ts";
 import { TextStream } from "../../lib/http/text-stream.ts";
+import type { Awaitable } from "../base/awaitable.ts";
 import type { ApiRequest } from "../hub-client/index.ts";
 import { permissionOf } from "./auth/index.ts";
-import type { Awaitable } from "./awaitable.ts";
 import type { Call, EdgeEnv } from "./edge-env.ts";
 import { type Check, type HttpProblem, invalidInput, jsonOfRequest, sendProblem } from "./http/index.ts";
 

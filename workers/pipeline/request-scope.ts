@@ -1,11 +1,11 @@
 /** The per-request state of the edge: the caller, the logger and the stubs of this region's hubs. */
 import type { Env } from "../../durable-objects/deployment/index.ts";
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
+import { type Telemetry, telemetryOf } from "../base/telemetry/index.ts";
 import { Hubs, namespaceStubs, type StubOf } from "../hub-client/index.ts";
 import type { HubClient } from "../hub-client/sync/index.ts";
 import { type Isolate, isolateOf } from "./isolate.ts";
-import { type Telemetry, telemetryOf } from "./telemetry/index.ts";
 
 export interface RequestScope extends HubClient {
   readonly env: Env;

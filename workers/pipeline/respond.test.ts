@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
-import { refused } from "../../hub-core/common/problem.ts";
-import { edgeWorld } from "./edge-world.test-helper.ts";
-import { isolateMetrics } from "./telemetry/index.ts";
+import { refused } from "../../hub-core/base/problem.ts";
+import { isolateMetrics } from "../base/telemetry/index.ts";
+import { edgeWorld } from "../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 

@@ -1,11 +1,11 @@
 /** The last phase of every request: the headers that identify it, its metrics, and a log line if it is sampled. */
-import type { LabelsOf } from "../../hub-core/common/metric-catalog/index.ts";
-import type { Millis } from "../../hub-core/common/types.ts";
+import type { LabelsOf } from "../../hub-core/base/telemetry/metric-catalog/index.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { Caller } from "../../hub-core/hub/index.ts";
 import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
+import { SAMPLED, TRACEPARENT } from "../base/telemetry/index.ts";
 import { warnWhenAuthIsOff } from "./auth/index.ts";
 import type { Call, EdgeBindings } from "./edge-env.ts";
-import { SAMPLED, TRACEPARENT } from "./telemetry/index.ts";
 
 const METHODS = ["GET", "HEAD", "POST", "PUT", "DELETE", "PATCH", "OPTIONS"];
 const STATUS_CLASSES = Array.from({ length: 10 }, (_, hundreds) => `${hundreds}xx`);

@@ -1,15 +1,15 @@
 import { Hono } from "hono";
 import { expect, test } from "vitest";
-import type { Splits } from "../../hub-core/config/hub-config.ts";
-import { onItsSide, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
-import { clusterView, hubView, MemoryCatalog } from "../../hub-core/routing/testing/memory-catalog.ts";
-import { plainQuestion } from "../../hub-core/routing/testing/question.ts";
-import { routerOver } from "../../hub-core/routing/testing/router.ts";
+import type { Splits } from "../../hub-core/base/config/hub-config.ts";
+import { onItsSide, type RouteAnswer, type RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
+import { clusterView, hubView, MemoryCatalog } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import { plainQuestion } from "../../hub-core/catalog/routing/testing/question.ts";
+import { routerOver } from "../../hub-core/catalog/routing/testing/router.ts";
 import { decisionOf } from "../api/routing/route/index.ts";
+import { quiet } from "../base/telemetry/quiet.test-helper.ts";
 import { FROM_CLIENT } from "../hub-client/index.ts";
 import { anyone } from "../pipeline/auth/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../pipeline/edge-env.ts";
-import { quiet } from "../pipeline/telemetry/quiet.test-helper.ts";
 import { Destinations } from "./destinations.ts";
 
 const PARIS = { latitude: 48.85, longitude: 2.35 };

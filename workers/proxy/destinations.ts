@@ -2,8 +2,8 @@
 
 import type { Context } from "hono";
 import { reachOf } from "../../durable-objects/deployment/index.ts";
-import type { ClusterId } from "../../hub-core/common/types.ts";
-import { partOf, type RouteAnswer, type RouteQuestion } from "../../hub-core/routing/index.ts";
+import type { ClusterId } from "../../hub-core/base/types.ts";
+import { partOf, type RouteAnswer, type RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";

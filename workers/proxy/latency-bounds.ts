@@ -2,7 +2,7 @@
  * Tracks the fastest response time of each cluster and periodically reports it. It is an upper bound on the round-trip
  * time, which corrects hubs whose estimate is higher.
  */
-import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 const EVERY_MS: DurationMs = 60_000;
 /** Minimum number of samples, because the first ones may include connection setup. */

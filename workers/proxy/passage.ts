@@ -1,10 +1,10 @@
 /** An edge's part in each phase of a proxied request. */
 import type { Context } from "hono";
-import type { Problem } from "../../hub-core/common/problem.ts";
-import { clustersServing, isHealthy } from "../../hub-core/common/service-health.ts";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/common/types.ts";
-import { noActiveCluster } from "../../hub-core/routing/index.ts";
-import { countryOf } from "../../hub-core/traffic/figures.ts";
+import type { Problem } from "../../hub-core/base/problem.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/base/types.ts";
+import { noActiveCluster } from "../../hub-core/catalog/routing/index.ts";
+import { clustersServing, isHealthy } from "../../hub-core/catalog/view/service-health.ts";
+import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { isSteered, readCall } from "../../lib/proxy/constraints.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";

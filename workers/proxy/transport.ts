@@ -1,7 +1,7 @@
 /** The transport of a Worker, on `fetch`. The edge's proxy and the site Worker share it. */
-import { isTunnel } from "../../hub-core/common/endpoint-address.ts";
-import type { Log } from "../../hub-core/common/log-events.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
+import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import type { Ending } from "../../lib/proxy/ending.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";

@@ -2,7 +2,7 @@
  * The cookie that keeps a visitor on one cluster of a service. Its value consists of two signatures, of the cluster's id
  * and of the endpoint. It reveals neither, and reading it is a look-up instead of a cryptographic operation.
  */
-import { hash32 } from "../../hub-core/common/random.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
 import { hmac } from "../../lib/http/hmac.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";

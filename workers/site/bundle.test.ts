@@ -4,7 +4,8 @@ import { expect, test } from "vitest";
 
 const MAX_BYTES = 180_000;
 const PACKAGES = ["flatqueue", "ipaddr.js", "semver"];
-const TOO_LARGE = /^hub-core\/(hub|consensus|gossip|membership|registry|config\/places)\/|^workers\/(api|console)\//;
+const TOO_LARGE =
+  /^hub-core\/(hub|protocols|catalog\/registry|base\/config\/places)\/|^workers\/(api|console|isolate)\//;
 
 /** The size of the minified script, and the files in it that do not belong there. */
 async function bundle(contents: string): Promise<{ bytes: number; intruders: string[] }> {
@@ -33,8 +34,8 @@ test("the site Worker is small, and has no framework, hub or list of cities", as
 });
 
 test("a package or a part of a hub in the script is found", async () => {
-  const sample = 'export { decodeJwt } from "jose"; export * from "./hub-core/gossip/rumor-id.ts";';
+  const sample = 'export { decodeJwt } from "jose"; export * from "./hub-core/protocols/gossip/rumor-id.ts";';
   const { intruders } = await bundle(sample);
-  expect(intruders).toContain("hub-core/gossip/rumor-id.ts");
+  expect(intruders).toContain("hub-core/protocols/gossip/rumor-id.ts");
   expect(intruders).toContainEqual(expect.stringContaining("jose"));
 });

@@ -1,14 +1,22 @@
 /** The sites, services and clusters of one snapshot, and the order in which a visitor's request tries clusters. */
-import type { ClusterView } from "../../hub-core/common/catalog-view.ts";
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import { Metrics } from "../../hub-core/common/metrics.ts";
-import { hash32, Random } from "../../hub-core/common/random.ts";
-import { type ClusterId, invariant, type Millis } from "../../hub-core/common/types.ts";
-import { SliceCopy } from "../../hub-core/mirror/index.ts";
-import { armsOf, isStopped, onItsSide, type Position, partOf, Router, tierOf } from "../../hub-core/routing/index.ts";
-import type { ServiceRules } from "../../hub-core/sites/declaration.ts";
-import type { SiteRules } from "../../hub-core/sites/feed.ts";
-import { HostTable } from "../../hub-core/sites/hosts.ts";
+import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import { hash32, Random } from "../../hub-core/base/random.ts";
+import { Metrics } from "../../hub-core/base/telemetry/metrics.ts";
+import { type ClusterId, invariant, type Millis } from "../../hub-core/base/types.ts";
+import { SliceCopy } from "../../hub-core/catalog/mirror/index.ts";
+import {
+  armsOf,
+  isStopped,
+  onItsSide,
+  type Position,
+  partOf,
+  Router,
+  tierOf,
+} from "../../hub-core/catalog/routing/index.ts";
+import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
+import { HostTable } from "../../hub-core/sites/declaration/hosts.ts";
+import type { SiteRules } from "../../hub-core/sites/store/feed.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { Outliers } from "../../lib/proxy/outliers.ts";

@@ -1,5 +1,5 @@
 /** Decides which clusters a visitor's request tries, and when it gives up waiting for one. */
-import type { ClusterId, DurationMs } from "../../hub-core/common/types.ts";
+import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
 import { isOfCloudflare } from "../../lib/proxy/ending.ts";

@@ -1,6 +1,6 @@
 /** Bindings, variables and secrets of a site Worker. */
 import type { Env } from "../../durable-objects/deployment/env.ts";
-import type { Coordinates } from "../../hub-core/common/types.ts";
+import type { Coordinates } from "../../hub-core/base/types.ts";
 
 type Shared =
   | "MPREG_PEER_KEY"

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
-import { REQUESTS_PER_REPORT } from "../../hub-core/common/edge-pace.ts";
-import { errorsOf, requestsOf, sumOf } from "../../hub-core/traffic/figures.ts";
+import { REQUESTS_PER_REPORT } from "../../hub-core/base/time/edge-pace.ts";
+import { errorsOf, requestsOf, sumOf } from "../../hub-core/sites/traffic/figures.ts";
 import { TestRegion } from "./region.test-helper.ts";
 import { type SiteWorker, siteWorker } from "./worker.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";

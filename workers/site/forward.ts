@@ -1,5 +1,5 @@
 /** A site's part in each phase of a visitor's request. */
-import { longestPrefix } from "../../hub-core/sites/hosts.ts";
+import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";

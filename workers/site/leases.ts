@@ -2,8 +2,8 @@
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
 import { USER_AGENT } from "../../durable-objects/version.ts";
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import type { Coordinates } from "../../hub-core/common/types.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import type { Coordinates } from "../../hub-core/base/types.ts";
 import { fetchLeases } from "../../lib/single-active/lease-call.ts";
 import type { LeaseSource } from "../../lib/single-active/lease-keeper.ts";
 import type { Service } from "./catalog.ts";

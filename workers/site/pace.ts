@@ -11,10 +11,10 @@ import {
   REQUESTS_PER_REPORT,
   reportDelayMs,
   SHARED_REFRESH_AFTER,
-} from "../../hub-core/common/edge-pace.ts";
-import { RateLimit } from "../../hub-core/common/rate-limit.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
-import type { TrafficOutbox } from "../../hub-core/traffic/batches.ts";
+} from "../../hub-core/base/time/edge-pace.ts";
+import { RateLimit } from "../../hub-core/base/time/rate-limit.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import type { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
 import type { SiteEnv } from "./env.ts";
 import type { Snapshot } from "./snapshot.ts";
 

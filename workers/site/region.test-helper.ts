@@ -1,20 +1,20 @@
 /** Test fixture: the feed of a region, whose rules and catalog the test edits. */
-import type { Leases } from "../../hub-core/active/lease.ts";
-import type { ClusterView } from "../../hub-core/common/catalog-view.ts";
-import { hash32 } from "../../hub-core/common/random.ts";
-import type { Splits } from "../../hub-core/config/index.ts";
-import { SliceSource } from "../../hub-core/mirror/index.ts";
+import type { Splits } from "../../hub-core/base/config/index.ts";
+import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
+import { SliceSource } from "../../hub-core/catalog/mirror/index.ts";
 import {
   type ClusterSpec,
   clusterView,
   hubView,
   MemoryCatalog,
-} from "../../hub-core/routing/testing/memory-catalog.ts";
-import type { ServiceRules, Site } from "../../hub-core/sites/declaration.ts";
-import type { FeedAnswer, FeedRequest, SiteRules } from "../../hub-core/sites/feed.ts";
-import { singleActiveNames } from "../../hub-core/sites/single-active.ts";
-import { TrafficInbox } from "../../hub-core/traffic/batches.ts";
-import { TrafficTable } from "../../hub-core/traffic/table.ts";
+} from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import type { Leases } from "../../hub-core/sites/active/lease.ts";
+import type { ServiceRules, Site } from "../../hub-core/sites/declaration/declaration.ts";
+import type { FeedAnswer, FeedRequest, SiteRules } from "../../hub-core/sites/store/feed.ts";
+import { singleActiveNames } from "../../hub-core/sites/store/single-active.ts";
+import { TrafficInbox } from "../../hub-core/sites/traffic/batches.ts";
+import { TrafficTable } from "../../hub-core/sites/traffic/table.ts";
 
 export const HERE = { latitude: 0, longitude: 0 };
 export const PEER_KEY = "the key by which the hubs of this test know each other";

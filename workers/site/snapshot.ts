@@ -1,6 +1,6 @@
 /** Everything that a site Worker has received, in a form that needs no earlier update. */
-import type { Millis } from "../../hub-core/common/types.ts";
-import type { FeedAnswer, SiteRules } from "../../hub-core/sites/feed.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
+import type { FeedAnswer, SiteRules } from "../../hub-core/sites/store/feed.ts";
 
 export interface Snapshot extends FeedAnswer {
   readonly rules: readonly SiteRules[];

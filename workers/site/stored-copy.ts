@@ -6,8 +6,8 @@
  * damaged copy, and one of another federation.
  */
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
-import { hash32 } from "../../hub-core/common/random.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { SiteCatalog } from "./catalog.ts";
 import type { SiteEnv } from "./env.ts";
 import { freshnessOf } from "./pace.ts";

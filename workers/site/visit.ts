@@ -1,11 +1,11 @@
 /** The facts about a request that need no catalog. No header of the visitor is trusted. */
-import { greatCircleKm } from "../../hub-core/common/great-circle.ts";
-import type { Position } from "../../hub-core/routing/index.ts";
-import { hostName } from "../../hub-core/sites/hosts.ts";
-import { countryOf } from "../../hub-core/traffic/figures.ts";
+import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import type { Position } from "../../hub-core/catalog/routing/index.ts";
+import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
+import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
 import { HeaderCopy } from "../../lib/http/request-head.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";
-import { coordinatesOf } from "../pipeline/position/network-position.ts";
+import { coordinatesOf } from "../base/position/network-position.ts";
 import { type Region, regionsOf, type SiteEnv } from "./env.ts";
 
 export interface Visit {

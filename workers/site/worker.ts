@@ -1,6 +1,6 @@
 /** The handlers of a site Worker, around the state of one isolate. */
 import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
-import type { Log } from "../../hub-core/common/log-events.ts";
+import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import type { SiteEnv } from "./env.ts";
 import { Follower, type Scope } from "./follower.ts";
 import { serve } from "./forward.ts";

@@ -1,9 +1,9 @@
 /** Test fixture: site Workers in virtual time, with two regions and the clusters `a` and `b` behind `fetch`. */
 import { setImmediate as realTurn } from "node:timers/promises";
 import { onTestFinished, vi } from "vitest";
-import { MIN_FEED_INTERVAL_MS } from "../../hub-core/common/edge-pace.ts";
-import type { ClusterSpec } from "../../hub-core/routing/testing/memory-catalog.ts";
-import type { ServiceRules } from "../../hub-core/sites/declaration.ts";
+import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/time/edge-pace.ts";
+import type { ClusterSpec } from "../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import type { ServiceRules } from "../../hub-core/sites/declaration/declaration.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";

@@ -1,5 +1,5 @@
 /** An agent's WebSocket, as its tunnel object sees it. */
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { FRAME } from "../../lib/tunnel/frames.ts";
 import { Multiplexer } from "../../lib/tunnel/multiplexer.ts";
 import { MISSED_PINGS, PONG } from "../../lib/tunnel/protocol.ts";

@@ -1,6 +1,6 @@
 /** Turns a request into a stream to the agent, and the stream into the response. */
-import { isTunnelHost } from "../../hub-core/common/endpoint-address.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import { isTunnelHost } from "../../hub-core/base/network/endpoint-address.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { isWebSocket } from "../../lib/proxy/upstream-request.ts";
 import { bytesOf, textOf } from "../../lib/tunnel/frames.ts";
 import { MAX_MESSAGE_BYTES } from "../../lib/tunnel/limits.ts";
@@ -8,7 +8,7 @@ import type { Multiplexer } from "../../lib/tunnel/multiplexer.ts";
 import { type HeaderList, type RequestHead, TunnelError } from "../../lib/tunnel/protocol.ts";
 import { CLOSE, readMessages, writeMessage } from "../../lib/tunnel/socket-messages.ts";
 import type { Stream } from "../../lib/tunnel/stream.ts";
-import { within } from "../pipeline/timers.ts";
+import { within } from "../base/timers.ts";
 import { CALL_HEADER, type Call, faultResponse } from "./calls.ts";
 
 const SWITCHING_PROTOCOLS = 101;

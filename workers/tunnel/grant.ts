@@ -4,7 +4,7 @@
  */
 import { errors, SignJWT } from "jose";
 import { FederationKeys } from "../../durable-objects/links/federation-keys.ts";
-import type { ClusterId, DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 
 export interface Grant {
   readonly namespace: string;

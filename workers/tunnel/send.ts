@@ -1,6 +1,6 @@
 /** The side of site Workers and edges: sends one attempt to a tunnelled cluster, through whichever of its objects works. */
 import { type Env, peerKeysOf } from "../../durable-objects/deployment/env.ts";
-import { tunnelIndex } from "../../hub-core/common/endpoint-address.ts";
+import { tunnelIndex } from "../../hub-core/base/network/endpoint-address.ts";
 import { feedToken } from "../../lib/http/feed-token.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { mayRepeat } from "../../lib/proxy/decisions.ts";

@@ -1,6 +1,6 @@
 /** Asks edges whether an agent's token is still good. Only hubs know the revocations, and only edges the users' keys. */
 import { USER_AGENT } from "../../durable-objects/version.ts";
-import type { DurationMs } from "../../hub-core/common/types.ts";
+import type { DurationMs } from "../../hub-core/base/types.ts";
 import { accessPath } from "../../lib/tunnel/protocol.ts";
 import type { Grant } from "./grant.ts";
 

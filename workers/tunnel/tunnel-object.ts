@@ -4,12 +4,12 @@
  */
 import { DurableObject } from "cloudflare:workers";
 import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
-import type { Log } from "../../hub-core/common/log-events.ts";
-import type { DurationMs, Millis } from "../../hub-core/common/types.ts";
+import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { MAX_CONNECTIONS, MAX_STREAMS, SPARE_WINDOW } from "../../lib/tunnel/limits.ts";
 import { MISSED_PINGS, PING, PONG, TOKEN_REFUSED } from "../../lib/tunnel/protocol.ts";
 import { spareWindow } from "../../lib/tunnel/stream.ts";
-import { within } from "../pipeline/timers.ts";
+import { within } from "../base/timers.ts";
 import { CALL_HEADER, callOf, faultResponse } from "./calls.ts";
 import { type Attachment, Connection } from "./connection.ts";
 import type { TunnelEnv } from "./env.ts";

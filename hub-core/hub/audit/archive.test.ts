@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Caller } from "../../common/caller.ts";
-import type { StoredWrite } from "../../common/outbox.ts";
-import type { Reply } from "../../common/problem.ts";
-import type { HubId } from "../../common/types.ts";
-import { MAX_AUDITED } from "../../wire/audit-records.ts";
+import type { Caller } from "../../base/caller.ts";
+import type { StoredWrite } from "../../base/machine/outbox.ts";
+import type { Reply } from "../../base/problem.ts";
+import type { HubId } from "../../base/types.ts";
+import { MAX_AUDITED } from "../../base/wire/audit-records.ts";
 import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
 import type { AuditFilter, AuditPage } from "../requests/audit-query.ts";
 import type { Request } from "../requests/requests.ts";

@@ -2,10 +2,10 @@
  * Decides what goes into the archive, in which a hub stores its administrative changes one by one (AUDIT-9). The runner
  * keeps the archive on disk, and the core only writes to it.
  */
-import type { ArchivedChange, Context, Outbox } from "../../common/outbox.ts";
-import { type AuditRecord, MAX_AUDITED } from "../../wire/audit-records.ts";
+import type { ArchivedChange, Context, Outbox } from "../../base/machine/outbox.ts";
+import { type AuditRecord, MAX_AUDITED } from "../../base/wire/audit-records.ts";
+import { RESERVED } from "../../protocols/reserved-keys/keys.ts";
 import type { StoredState } from "../contract.ts";
-import { RESERVED } from "../decisions/keys.ts";
 import { overwrittenBefore } from "./ring.ts";
 
 /** Routine work of applications. Every other action is administrative, including one that is added later. */

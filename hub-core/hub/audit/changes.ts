@@ -1,6 +1,6 @@
 /** Maps each request kind to its audit action. A missing kind is a compile error. */
-import { type ServiceName, serviceKey } from "../../active/lease.ts";
-import type { TransactionWrite } from "../../wire/log.ts";
+import type { TransactionWrite } from "../../base/wire/log.ts";
+import { type ServiceName, serviceKey } from "../../sites/active/lease.ts";
 import type { Request } from "../requests/requests.ts";
 
 export interface Change {

@@ -1,12 +1,12 @@
 /** Lists this hub's copies of all hubs' rings, and determines what they lack. */
-import type { AuditGap } from "../../common/audit-reach.ts";
-import { isoTime } from "../../common/iso-time.ts";
-import type { Context } from "../../common/outbox.ts";
-import { pageSize } from "../../common/page-size.ts";
-import { answered, type Reply, refused } from "../../common/problem.ts";
-import type { HubId, Millis } from "../../common/types.ts";
-import type { AuditRecord } from "../../wire/audit-records.ts";
-import { isGone, type MemberState } from "../../wire/catalog.ts";
+import type { Context } from "../../base/machine/outbox.ts";
+import { pageSize } from "../../base/page-size.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
+import type { AuditGap } from "../../base/telemetry/audit-reach.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import type { HubId, Millis } from "../../base/types.ts";
+import type { AuditRecord } from "../../base/wire/audit-records.ts";
+import { isGone, type MemberState } from "../../base/wire/catalog.ts";
 import type { Hub } from "../hub.ts";
 import type { AuditFilter, AuditPage } from "../requests/audit-query.ts";
 import { categoryOf } from "./archive.ts";

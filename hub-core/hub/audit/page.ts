@@ -1,9 +1,9 @@
 /** Pages of audit entries, newest first. Hubs, runners and edges each add a part to a page. */
-import { isoTime } from "../../common/iso-time.ts";
-import { pageSize } from "../../common/page-size.ts";
-import { reasonFor } from "../../common/removals.ts";
-import type { HubId, Millis } from "../../common/types.ts";
-import type { AuditRecord } from "../../wire/audit-records.ts";
+import { pageSize } from "../../base/page-size.ts";
+import { reasonFor } from "../../base/telemetry/removals.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import type { HubId, Millis } from "../../base/types.ts";
+import type { AuditRecord } from "../../base/wire/audit-records.ts";
 import type { AuditEntry, AuditPart } from "../requests/audit-query.ts";
 import { categoryOf } from "./archive.ts";
 

@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Caller } from "../../common/caller.ts";
-import type { Reply } from "../../common/problem.ts";
-import type { HubId } from "../../common/types.ts";
-import { MAX_DECIDED_BYTES } from "../../consensus/limits.ts";
-import { MAX_REVOCATIONS } from "../decisions/revocations.ts";
+import type { Caller } from "../../base/caller.ts";
+import type { Reply } from "../../base/problem.ts";
+import type { HubId } from "../../base/types.ts";
+import { MAX_DECIDED_BYTES } from "../../protocols/consensus/limits.ts";
+import { MAX_REVOCATIONS } from "../../protocols/reserved-keys/revocations.ts";
 import type { Hub } from "../hub.ts";
 import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
 import type { AuditPage } from "../requests/audit-query.ts";

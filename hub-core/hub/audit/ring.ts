@@ -1,6 +1,6 @@
 /** The ring of a hub's latest audit records, and the records that it has lost. */
-import type { DurationMs, Millis } from "../../common/types.ts";
-import { type AuditRecord, MAX_AUDITED } from "../../wire/audit-records.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
+import { type AuditRecord, MAX_AUDITED } from "../../base/wire/audit-records.ts";
 
 /**
  * The first 8 identical actions of a caller per window get a record each. Later ones only increment the last record's

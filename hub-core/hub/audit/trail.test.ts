@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Caller } from "../../common/caller.ts";
-import { contextAt } from "../../common/context.test-helper.ts";
-import type { Outbox } from "../../common/outbox.ts";
-import { type Reply, refused } from "../../common/problem.ts";
-import type { HubId } from "../../common/types.ts";
-import { MAX_AUDITED } from "../../wire/audit-records.ts";
+import type { Caller } from "../../base/caller.ts";
+import { contextAt } from "../../base/machine/context.test-helper.ts";
+import type { Outbox } from "../../base/machine/outbox.ts";
+import { type Reply, refused } from "../../base/problem.ts";
+import type { HubId } from "../../base/types.ts";
+import { MAX_AUDITED } from "../../base/wire/audit-records.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
 import type { AuditEntry, AuditFilter, AuditPage } from "../requests/audit-query.ts";

@@ -4,14 +4,14 @@
  * record. The ring of the latest records spreads by gossip and aggregates repeated changes. The archive has one row per
  * administrative change, and the log has one line per change.
  */
-import type { Caller } from "../../common/caller.ts";
-import { cutToBytes } from "../../common/cut-to-bytes.ts";
-import type { LogFields } from "../../common/log-events.ts";
-import type { Context, Outbox } from "../../common/outbox.ts";
-import { answered, type Reply } from "../../common/problem.ts";
-import { type Removal, reasonFor } from "../../common/removals.ts";
-import type { DurationMs, HubId, Millis } from "../../common/types.ts";
-import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../wire/audit-records.ts";
+import type { Caller } from "../../base/caller.ts";
+import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
+import type { Context, Outbox } from "../../base/machine/outbox.ts";
+import { answered, type Reply } from "../../base/problem.ts";
+import type { LogFields } from "../../base/telemetry/log-events.ts";
+import { type Removal, reasonFor } from "../../base/telemetry/removals.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../base/wire/audit-records.ts";
 import type { Asked, StoredState } from "../contract.ts";
 import { ArchiveWriter, categoryOf, type Draft, isVoid } from "./archive.ts";
 import { type Change, changeOf, deletionsIn } from "./changes.ts";

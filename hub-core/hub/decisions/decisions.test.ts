@@ -1,12 +1,12 @@
 import { beforeEach, expect, test, vi } from "vitest";
-import type { HubId, Json } from "../../common/types.ts";
-import type { Link } from "../../links/link.ts";
-import { encodeFrames } from "../../wire/frame.ts";
-import { NEWEST_VERSION } from "../../wire/versions.ts";
+import type { HubId, Json } from "../../base/types.ts";
+import { encodeFrames } from "../../base/wire/frame.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import type { Link } from "../../protocols/links/link.ts";
+import { maxOpen } from "../../protocols/reserved-keys/keys.ts";
 import type { Hub } from "../hub.ts";
 import { EMPTY, HubWorld, storedAfter } from "../hub-world.test-helper.ts";
 import { healthOf } from "../reports/health.ts";
-import { maxOpen } from "./keys.ts";
 
 let world: HubWorld;
 let asked = 0;

@@ -1,15 +1,15 @@
 /** Votes on federation decisions, applies them to this hub, and copies them into the group that it coordinates. */
-import { type Reply, refused } from "../../common/problem.ts";
-import { type GroupId, type Json, type Millis, type RegionId, unreachable } from "../../common/types.ts";
-import { type HotSettings, hotSettings, reload } from "../../config/hot-settings.ts";
-import type { HubConfig } from "../../config/hub-config.ts";
-import type { Consensus } from "../../consensus/index.ts";
-import { GLOBAL_GROUP, type OperationOf } from "../../wire/log.ts";
+import { type HotSettings, hotSettings, reload } from "../../base/config/hot-settings.ts";
+import type { HubConfig } from "../../base/config/hub-config.ts";
+import { type Reply, refused } from "../../base/problem.ts";
+import { type GroupId, type Json, type Millis, type RegionId, unreachable } from "../../base/types.ts";
+import { GLOBAL_GROUP, type OperationOf } from "../../base/wire/log.ts";
+import type { Consensus } from "../../protocols/consensus/index.ts";
+import { type Decided, DecidedKeys } from "../../protocols/reserved-keys/decided-keys.ts";
+import { CONFIG_KEY, malformed, REGIONS, regionDecision } from "../../protocols/reserved-keys/keys.ts";
+import { Revocations } from "../../protocols/reserved-keys/revocations.ts";
 import type { Hub } from "../hub.ts";
 import { isRequiredForQuorum } from "../reports/survives.ts";
-import { type Decided, DecidedKeys } from "./decided-keys.ts";
-import { CONFIG_KEY, malformed, REGIONS, regionDecision } from "./keys.ts";
-import { Revocations } from "./revocations.ts";
 
 export interface DecisionsOptions {
   /** The hub's effective configuration, which is updated in place. */

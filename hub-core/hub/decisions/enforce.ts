@@ -1,7 +1,7 @@
 /** Enforces a region's removal by expelling its hubs and closing the links to them. */
-import type { HubId, HubIdentity } from "../../common/types.ts";
-import { isGone } from "../../wire/catalog.ts";
-import { GLOBAL_GROUP } from "../../wire/log.ts";
+import type { HubId, HubIdentity } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { StepContext } from "../effects.ts";
 import type { Hub } from "../hub.ts";
 

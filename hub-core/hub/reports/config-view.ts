@@ -1,6 +1,6 @@
 /** Reports the hub's effective configuration. */
-import type { HubId } from "../../common/types.ts";
-import type { HubConfig } from "../../config/hub-config.ts";
+import type { HubConfig } from "../../base/config/hub-config.ts";
+import type { HubId } from "../../base/types.ts";
 import type { Hub } from "../hub.ts";
 
 type Sections = Readonly<Record<string, Readonly<Record<string, unknown>>>>;

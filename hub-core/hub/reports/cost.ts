@@ -1,6 +1,6 @@
 /** Estimates this hub's cost for 30 days by extrapolating its usage since it started. */
-import type { DurationMs } from "../../common/types.ts";
-import { type BillLine, cents, type HubWork, hubUsage, type Meter, PRICES, usdOf } from "../../config/index.ts";
+import { type BillLine, cents, type HubWork, hubUsage, type Meter, PRICES, usdOf } from "../../base/config/index.ts";
+import type { DurationMs } from "../../base/types.ts";
 
 /** Below this uptime, startup work distorts the estimate. */
 const SETTLED_MS = 60_000;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { Applier, answerOf } from "../../sites/apply/sites.test-helper.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
-import { Applier, answerOf } from "../sites/sites.test-helper.ts";
 
 test("the group of a hub that joined and died is still listed after a week, and after a restart", () => {
   const world = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);

@@ -1,5 +1,5 @@
 /** The regional groups that may hold data. A backup must have all of them, whether their hubs run or not. */
-import type { GroupId, RegionId } from "../../common/types.ts";
+import type { GroupId, RegionId } from "../../base/types.ts";
 import type { Hub } from "../hub.ts";
 
 export interface GroupList {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { HubConfig } from "../../config/hub-config.ts";
-import type { Link } from "../../links/link.ts";
-import { encodeFrames } from "../../wire/frame.ts";
-import { NEWEST_VERSION } from "../../wire/versions.ts";
+import type { HubConfig } from "../../base/config/hub-config.ts";
+import { encodeFrames } from "../../base/wire/frame.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import type { Link } from "../../protocols/links/link.ts";
 import type { Crash, HubOptions } from "../contract.ts";
 import type { Hub } from "../hub.ts";
 import { EMPTY, HubWorld, TWO_REGIONS } from "../hub-world.test-helper.ts";

@@ -2,7 +2,7 @@
  * The three checks of `GET /health`. "Degraded" means that the hub still serves requests despite a problem. "Unhealthy"
  * means that it should get no traffic. A hub that is configured to be alone is healthy.
  */
-import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../common/types.ts";
+import type { DurationMs, HubId, Millis, RegionId, Tier } from "../../base/types.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 

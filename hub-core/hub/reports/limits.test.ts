@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { clusterRecord } from "../../registry/records.test-helper.ts";
-import { recordKeys } from "../../wire/catalog.ts";
+import { recordKeys } from "../../base/wire/catalog.ts";
+import { clusterRecord } from "../../catalog/registry/records/records.test-helper.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
 import { limitsOf } from "./limits.ts";

@@ -1,7 +1,7 @@
 /** Reports the usage of each limit. docs/reference/LIMITS.md describes the behaviour at each. */
 
-import type { HubId, Millis } from "../../common/types.ts";
-import { MAX_LEASES } from "../../state/strong/index.ts";
+import type { HubId, Millis } from "../../base/types.ts";
+import { MAX_LEASES } from "../../protocols/state/strong/index.ts";
 import type { Hub } from "../hub.ts";
 import { estimateMemory, type MemoryEstimate } from "./memory.ts";
 

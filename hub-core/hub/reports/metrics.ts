@@ -1,14 +1,14 @@
 /** Collects the counters, gauges and histograms for `GET /metrics`. */
 
-import type { Labelled, MetricName } from "../../common/metric-catalog/index.ts";
-import type { MetricsSnapshot, Sample } from "../../common/metrics.ts";
-import type { Namespaces } from "../../common/namespaces.ts";
-import type { Millis } from "../../common/types.ts";
-import type { Consensus } from "../../consensus/index.ts";
-import { MEMBER_STATES } from "../../wire/catalog.ts";
+import type { Namespaces } from "../../base/namespaces.ts";
+import type { Labelled, MetricName } from "../../base/telemetry/metric-catalog/index.ts";
+import type { MetricsSnapshot, Sample } from "../../base/telemetry/metrics.ts";
+import type { Millis } from "../../base/types.ts";
+import { MEMBER_STATES } from "../../base/wire/catalog.ts";
+import type { Consensus } from "../../protocols/consensus/index.ts";
+import { trafficMetrics } from "../../sites/traffic/metrics.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
-import { trafficMetrics } from "../traffic/metrics.ts";
 import { type CheckStatus, type HealthParts, healthOf } from "./health.ts";
 import { limitsOf, memoryOf } from "./limits.ts";
 import { costOf } from "./status.ts";

@@ -1,8 +1,8 @@
 /** Builds the response of `GET /api/status`. */
-import type { GroupId, HubId, Millis } from "../../common/types.ts";
-import type { GroupStatus } from "../../consensus/index.ts";
-import type { EventualStatus } from "../../state/index.ts";
-import { MEMBER_STATES, type MemberState } from "../../wire/catalog.ts";
+import type { GroupId, HubId, Millis } from "../../base/types.ts";
+import { MEMBER_STATES, type MemberState } from "../../base/wire/catalog.ts";
+import type { GroupStatus } from "../../protocols/consensus/index.ts";
+import type { EventualStatus } from "../../protocols/state/index.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 import { type ConfigAnswer, describeConfig } from "./config-view.ts";

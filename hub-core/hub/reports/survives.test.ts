@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { inMillionths } from "../../common/required-votes.ts";
+import { inMillionths } from "../../base/voting/required-votes.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
 import { consensusOf } from "./status.ts";

@@ -1,8 +1,8 @@
-import { domainOf } from "../../common/choose-voters.ts";
-import { downGroupOf, type GroupId, type HubId, type RegionId } from "../../common/types.ts";
-import { survivalOf } from "../../config/index.ts";
-import { isGone } from "../../wire/catalog.ts";
-import { GLOBAL_GROUP } from "../../wire/log.ts";
+import { survivalOf } from "../../base/config/index.ts";
+import { downGroupOf, type GroupId, type HubId, type RegionId } from "../../base/types.ts";
+import { domainOf } from "../../base/voting/choose-voters.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { Group } from "../group.ts";
 import type { Hub } from "../hub.ts";
 

@@ -1,10 +1,10 @@
 /** Estimates the size of an answer before it is built, so that the runner can limit the answers in progress. */
-import { MAX_PAGE } from "../../common/page-size.ts";
-import type { GroupId } from "../../common/types.ts";
-import { MAX_EVENTUAL_PAGE_BYTES, MAX_READ_BYTES } from "../../state/index.ts";
-import { MAX_PAGE_BYTES } from "../../state/strong/index.ts";
-import type { KeyValues } from "../../wire/key-values.ts";
-import { SMALL_VALUE_BYTES } from "../../wire/log.ts";
+import { MAX_PAGE } from "../../base/page-size.ts";
+import type { GroupId } from "../../base/types.ts";
+import type { KeyValues } from "../../base/wire/key-values.ts";
+import { SMALL_VALUE_BYTES } from "../../base/wire/log.ts";
+import { MAX_EVENTUAL_PAGE_BYTES, MAX_READ_BYTES } from "../../protocols/state/index.ts";
+import { MAX_PAGE_BYTES } from "../../protocols/state/strong/index.ts";
 import type { Hub } from "../hub.ts";
 import type { Request } from "./requests.ts";
 

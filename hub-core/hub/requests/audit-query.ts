@@ -1,7 +1,7 @@
 /** A query of the audit log, and its answer. */
-import type { AuditGap } from "../../common/audit-reach.ts";
-import type { Caller } from "../../common/caller.ts";
-import type { HubId, Millis } from "../../common/types.ts";
+import type { Caller } from "../../base/caller.ts";
+import type { AuditGap } from "../../base/telemetry/audit-reach.ts";
+import type { HubId, Millis } from "../../base/types.ts";
 
 export interface AuditFilter {
   readonly subject?: string | undefined;

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
-import type { Caller } from "../../common/caller.ts";
-import type { HubId, Json } from "../../common/types.ts";
-import { MAX_REVOCATIONS } from "../decisions/revocations.ts";
+import type { Caller } from "../../base/caller.ts";
+import type { HubId, Json } from "../../base/types.ts";
+import { MAX_REVOCATIONS } from "../../protocols/reserved-keys/revocations.ts";
 import type { Hub } from "../hub.ts";
 import { HubWorld } from "../hub-world.test-helper.ts";
 

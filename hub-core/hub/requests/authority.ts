@@ -1,11 +1,11 @@
 /** Authorization checks that need the hub's state, such as token revocations and a cluster's current namespace. */
-import type { Caller } from "../../common/caller.ts";
-import { covers, coversKey, foreignName, type Namespaces } from "../../common/namespaces.ts";
-import { type Reply, refused } from "../../common/problem.ts";
-import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
+import type { Caller } from "../../base/caller.ts";
+import { covers, coversKey, foreignName, type Namespaces } from "../../base/namespaces.ts";
+import { type Reply, refused } from "../../base/problem.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../base/types.ts";
+import { RESERVED, revocation, schemaError } from "../../protocols/reserved-keys/keys.ts";
+import { isRevocation, MAX_REVOCATIONS } from "../../protocols/reserved-keys/revocations.ts";
 import type { Asked } from "../contract.ts";
-import { RESERVED, revocation, schemaError } from "../decisions/keys.ts";
-import { isRevocation, MAX_REVOCATIONS } from "../decisions/revocations.ts";
 import type { Hub } from "../hub.ts";
 import type { Request } from "./requests.ts";
 

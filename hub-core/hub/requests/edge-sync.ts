@@ -1,14 +1,14 @@
 /** The one periodic call of an edge isolate. It delivers the isolate's reports, and returns catalog changes and the next slot. */
-import type { Counts } from "../../common/metrics.ts";
-import type { DurationMs, Millis } from "../../common/types.ts";
-import type { Splits } from "../../config/index.ts";
-import type { MirrorAnswer, MirrorRequest } from "../../mirror/index.ts";
-import type { MadeDecision } from "../../replay/index.ts";
-import type { TrafficBatch } from "../../traffic/batches.ts";
-import type { RevokedKeys } from "../decisions/revocations.ts";
+import type { Splits } from "../../base/config/index.ts";
+import type { Counts } from "../../base/telemetry/metrics.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
+import type { MirrorAnswer, MirrorRequest } from "../../catalog/mirror/index.ts";
+import type { MadeDecision } from "../../catalog/replay/index.ts";
+import type { RevokedKeys } from "../../protocols/reserved-keys/revocations.ts";
+import type { AllRules } from "../../sites/store/declarations.ts";
+import type { TrafficBatch } from "../../sites/traffic/batches.ts";
 import type { Hub } from "../hub.ts";
 import { countedOf } from "../incidents.ts";
-import type { AllRules } from "../sites/declarations.ts";
 
 export interface SyncRequest {
   readonly counts: Counts;

@@ -1,7 +1,7 @@
 /** Keeps the clusters of a backup from undoing a promotion or a canary that came after it (SITE-11). */
-import { type Refusal, refused } from "../../common/problem.ts";
-import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../common/types.ts";
-import { type Server, serversOf } from "../../sites/serving.ts";
+import { type Refusal, refused } from "../../base/problem.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type Millis } from "../../base/types.ts";
+import { type Server, serversOf } from "../../sites/serving/serving.ts";
 import type { Hub } from "../hub.ts";
 import type { Request } from "./requests.ts";
 

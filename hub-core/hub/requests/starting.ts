@@ -2,8 +2,8 @@
  * Adjusts the answers of a hub that is not synced yet. It returns the data that it has, but cannot know that something
  * does not exist. It answers `hub_starting` instead of 404, so that the edge tries another hub.
  */
-import { type Reply, refused } from "../../common/problem.ts";
-import type { HubId } from "../../common/types.ts";
+import { type Reply, refused } from "../../base/problem.ts";
+import type { HubId } from "../../base/types.ts";
 import type { Request } from "./requests.ts";
 
 /** Requests about purely local state, for which a 404 is reliable. */

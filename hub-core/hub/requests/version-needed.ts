@@ -1,8 +1,8 @@
 /** The protocol version that all hubs of a group need to decode the log entry of a request. */
-import type { ConsensusRequest } from "../../consensus/index.ts";
-import { utf8Bytes } from "../../state/strong/index.ts";
-import { SMALL_VALUE_BYTES } from "../../wire/log.ts";
-import { ADVANCE_SINCE, LARGE_STORE_SINCE, TRANSACTIONS_SINCE } from "../../wire/versions.ts";
+import { SMALL_VALUE_BYTES } from "../../base/wire/log.ts";
+import { ADVANCE_SINCE, LARGE_STORE_SINCE, TRANSACTIONS_SINCE } from "../../base/wire/versions.ts";
+import type { ConsensusRequest } from "../../protocols/consensus/index.ts";
+import { utf8Bytes } from "../../protocols/state/strong/index.ts";
 
 /** Returns undefined if every hub with consensus can decode it. */
 export function versionNeeded(request: ConsensusRequest): number | undefined {

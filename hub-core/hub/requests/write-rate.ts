@@ -1,10 +1,10 @@
 /** Limits each caller's write rate, so that a runaway client cannot starve the others. */
-import type { Caller } from "../../common/caller.ts";
-import { isoTime } from "../../common/iso-time.ts";
-import { type Reply, refused } from "../../common/problem.ts";
-import { RateLimit } from "../../common/rate-limit.ts";
-import type { DurationMs, Millis } from "../../common/types.ts";
-import type { LimitsConfig } from "../../config/hub-config.ts";
+import type { Caller } from "../../base/caller.ts";
+import type { LimitsConfig } from "../../base/config/hub-config.ts";
+import { type Reply, refused } from "../../base/problem.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import { RateLimit } from "../../base/time/rate-limit.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
 import type { Request } from "./requests.ts";
 
 /**

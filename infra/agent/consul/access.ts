@@ -1,7 +1,7 @@
 /** Decides whose token a request to the agent uses. */
 import { steadyNow } from "../../../client/steady-clock.ts";
-import { covers, coversName, type Namespaces } from "../../../hub-core/common/namespaces.ts";
-import { isLoopback } from "../../../hub-core/config/index.ts";
+import { isLoopback } from "../../../hub-core/base/config/index.ts";
+import { covers, coversName, type Namespaces } from "../../../hub-core/base/namespaces.ts";
 import { ConsulError, idSuffixOf } from "../../../lib/consul/index.ts";
 import type { Upstream } from "./upstream.ts";
 

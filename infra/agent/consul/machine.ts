@@ -1,6 +1,6 @@
 /** The name and the address under which the agent's node appears. */
 import { hostname, networkInterfaces } from "node:os";
-import { isLoopback } from "../../../hub-core/config/index.ts";
+import { isLoopback } from "../../../hub-core/base/config/index.ts";
 
 export function defaultNodeName(): string {
   return hostname().toLowerCase();

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { reasonOf } from "../../../client/errors.ts";
 import { USER_AGENT } from "../../../client/user-agent.ts";
-import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
+import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { Check, Probe } from "../../../lib/consul/index.ts";
 import { check } from "../check.ts";
 import { requestOn, withConnection } from "../check-connection.ts";

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ProblemError, reasonOf, UnreachableError } from "../../../client/errors.ts";
-import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
+import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import {
   AGENT_SESSION_MS,
   authorizationOf,

@@ -5,7 +5,7 @@ import { Edges } from "../../../client/edges.ts";
 import { UnreachableError } from "../../../client/errors.ts";
 import { wasNotSent } from "../../../client/retry.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
-import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import {
   blockingOf,
   ConsulError,

@@ -1,11 +1,11 @@
 /** The settings of a Service, from its annotations. */
 
 import { z } from "zod";
-import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
-import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../../hub-core/common/input-schemas.ts";
-import { LAST_TIER } from "../../../hub-core/common/ranking-metadata.ts";
-import { readCheck } from "../../../hub-core/config/check.ts";
-import type { DeclaredCheck } from "../../../hub-core/sites/declaration.ts";
+import { LAST_TIER } from "../../../hub-core/base/input/ranking-metadata.ts";
+import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../../hub-core/base/input/schemas.ts";
+import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
+import type { DeclaredCheck } from "../../../hub-core/sites/declaration/declaration.ts";
+import { readCheck } from "../../../hub-core/sites/files/check.ts";
 import type { Port, Service } from "./objects.ts";
 
 export const PREFIX = "mpreg.dev/";

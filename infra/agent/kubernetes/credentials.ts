@@ -8,8 +8,8 @@ import type { ConnectionOptions } from "node:tls";
 import { promisify } from "node:util";
 import { z } from "zod";
 import { parseProxy, proxyFor } from "../../../client/forward-proxy.ts";
-import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
-import { readYaml } from "../../../hub-core/config/index.ts";
+import { readYaml } from "../../../hub-core/base/config/index.ts";
+import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import { MAX_TEXT_BYTES, readText } from "../../runtime/files.ts";
 
 export interface Credentials {

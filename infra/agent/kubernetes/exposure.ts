@@ -1,5 +1,5 @@
 /** The terms that the three sources of addresses share: load balancers, Ingresses and routes. */
-import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
+import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { LoadBalanced } from "./objects.ts";
 
 export interface Address {

@@ -1,7 +1,7 @@
 /** A copy of all objects of one kind, kept current with list and watch. It keeps its content while the API server is unreachable. */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Backoff, delayOf, withJitter } from "../../../hub-core/common/backoff.ts";
+import { type Backoff, delayOf, withJitter } from "../../../hub-core/base/time/backoff.ts";
 import type { AgentContext } from "../part.ts";
 import { ApiError, type ApiServer, type Status } from "./api-server.ts";
 import { type KubernetesObject, keyOf } from "./objects.ts";

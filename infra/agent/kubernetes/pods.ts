@@ -1,5 +1,5 @@
 /** The pods behind a Service, and their health. Hubs cannot reach pod addresses, so the agent checks them. */
-import { urlOf } from "../../../hub-core/common/endpoint-address.ts";
+import { urlOf } from "../../../hub-core/base/network/endpoint-address.ts";
 import { check } from "../check.ts";
 import type { Settings } from "./annotations.ts";
 import type { EndpointSlice, Service } from "./objects.ts";

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import { ProblemError } from "../../../client/errors.ts";
-import type { Registration } from "../../../hub-core/sites/registrations.ts";
+import type { Registration } from "../../../hub-core/sites/declaration/registrations.ts";
 import type { AgentContext } from "../part.ts";
 import { withHealth } from "../probe.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";

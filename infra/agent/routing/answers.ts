@@ -1,7 +1,7 @@
 /** The agent's own responses. Errors have the same format as at an edge. */
 import type { ServerResponse } from "node:http";
 import { type Problem, ProblemError, UnreachableError } from "../../../client/errors.ts";
-import type { Problem as EdgeProblem } from "../../../hub-core/common/problem.ts";
+import type { Problem as EdgeProblem } from "../../../hub-core/base/problem.ts";
 import { PROBLEM_TYPE, problemBody } from "../../../lib/http/problem.ts";
 
 export function errorOf(problem: EdgeProblem): ProblemError {

@@ -6,7 +6,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { LocalRouter } from "../../../client/local/router.ts";
 import type { RouteQuery } from "../../../client/local-routing.ts";
 import { steadyNow } from "../../../client/steady-clock.ts";
-import { isLoopback } from "../../../hub-core/config/index.ts";
+import { isLoopback } from "../../../hub-core/base/config/index.ts";
 import { type AgentContext, type AgentPart, type ListenAddress, stopped } from "../part.ts";
 import { problemFor, refusal, sendJson } from "./answers.ts";
 import { LocalProxy } from "./proxy.ts";

@@ -1,6 +1,6 @@
 /** The endpoints behind a tunnel. A request names one by its position, so nobody else can choose an address. */
 import { connect } from "node:net";
-import { addressOf, tunnelOrigin } from "../../../hub-core/common/endpoint-address.ts";
+import { addressOf, tunnelOrigin } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { RequestHead } from "../../../lib/tunnel/protocol.ts";
 import { type Stream, spareWindow } from "../../../lib/tunnel/stream.ts";
 import { CONNECT_WITHIN_MS, type Endpoint } from "./endpoint.ts";

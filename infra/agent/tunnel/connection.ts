@@ -3,7 +3,7 @@ import type { IncomingMessage } from "node:http";
 import WebSocket from "ws";
 import { reasonOf } from "../../../client/errors.ts";
 import { USER_AGENT } from "../../../client/user-agent.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { Multiplexer } from "../../../lib/tunnel/multiplexer.ts";
 import { DIAL_PATH, GRANT_HEADER, MISSED_PINGS, PING, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { upgradePool } from "../outgoing-request.ts";

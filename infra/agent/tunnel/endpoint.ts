@@ -1,8 +1,8 @@
 /** The headers that the agent sends to an endpoint, and those that it passes back. */
 import { isUtf8 } from "node:buffer";
 import { isIP } from "node:net";
-import { addressOf } from "../../../hub-core/common/endpoint-address.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { HOP_BY_HOP } from "../../../lib/proxy/upstream-request.ts";
 import type { HeaderList, RequestHead, ResponseHead } from "../../../lib/tunnel/protocol.ts";
 

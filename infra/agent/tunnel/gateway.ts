@@ -1,7 +1,7 @@
 /** The agent's connections to the tunnel objects of one gateway. Each is dialled again whenever it ends. */
 import { reasonOf } from "../../../client/errors.ts";
-import { type Backoff, delayOf, withJitter } from "../../../hub-core/common/backoff.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import { type Backoff, delayOf, withJitter } from "../../../hub-core/base/time/backoff.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { FRAME } from "../../../lib/tunnel/frames.ts";
 import { CONNECTIONS_PER_OBJECT, OBJECTS } from "../../../lib/tunnel/limits.ts";
 import type { TunnelAccess } from "../../../lib/tunnel/protocol.ts";

@@ -4,8 +4,8 @@
  */
 import { Edges } from "../../../client/edges.ts";
 import { ProblemError, problemOf, reasonOf, UnreachableError } from "../../../client/errors.ts";
-import { type Backoff, delayOf, withJitter } from "../../../hub-core/common/backoff.ts";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/common/types.ts";
+import { type Backoff, delayOf, withJitter } from "../../../hub-core/base/time/backoff.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/base/types.ts";
 import { accessPath, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { pause } from "../../runtime/pause.ts";
 import type { AgentContext } from "../part.ts";

@@ -1,8 +1,8 @@
 /** Adds the active cluster of each `single_active` service to overviews, because a healthy standby gets no requests. */
-import type { ActiveService } from "../../../hub-core/active/answers.ts";
-import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
-import { activeText } from "../../../hub-core/sites/active-text.ts";
-import { call, isTransient, type Target } from "../api.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
+import type { ActiveService } from "../../../hub-core/sites/active/answers.ts";
+import { activeText } from "../../../hub-core/sites/active/text.ts";
+import { call, isTransient, type Target } from "../../base/api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
 import { visibleLine } from "../visible.ts";

@@ -1,13 +1,13 @@
 /** `mpreg agent`: runs the agent beside a service. */
 import type { Command } from "commander";
 import { ProblemError, UnreachableError } from "../../../client/errors.ts";
-import { idSchema } from "../../../hub-core/common/input-schemas.ts";
-import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import type { Coordinates } from "../../../hub-core/common/types.ts";
-import { type ClusterFile, parseClusterFile } from "../../../hub-core/config/cluster-file.ts";
-import { REDACTED } from "../../../hub-core/config/config-error.ts";
-import { formatError } from "../../../hub-core/config/index.ts";
-import { findPlace, suggestPlace } from "../../../hub-core/config/places.ts";
+import { REDACTED } from "../../../hub-core/base/config/config-error.ts";
+import { formatError } from "../../../hub-core/base/config/index.ts";
+import { findPlace, suggestPlace } from "../../../hub-core/base/config/places.ts";
+import { idSchema } from "../../../hub-core/base/input/schemas.ts";
+import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
+import type { Coordinates } from "../../../hub-core/base/types.ts";
+import { type ClusterFile, parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
 import { Agent } from "../../agent/agent.ts";
 import { type ConsulOptions, ConsulServer } from "../../agent/consul/server.ts";
 import { serveDns } from "../../agent/dns/server.ts";
@@ -17,10 +17,10 @@ import { type AgentContext, type AgentPart, runParts } from "../../agent/part.ts
 import { probeService, reportOf } from "../../agent/probe.ts";
 import { Promotions } from "../../agent/promotion.ts";
 import { tokenWarnings } from "../../agent/token-end.ts";
+import { problemError } from "../../base/api.ts";
+import { CommandError, usageError } from "../../base/errors.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { readText } from "../../runtime/files.ts";
-import { problemError } from "../api.ts";
-import { CommandError, usageError } from "../errors.ts";
 import { listenAt } from "../listen-address.ts";
 import { print, printLine } from "../output.ts";
 import { separateNames } from "../parse-name.ts";

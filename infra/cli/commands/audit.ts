@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import type { AuditPage } from "../../../client/answers.ts";
-import { describeReach } from "../../../hub-core/common/audit-reach.ts";
-import { callOk, type Target } from "../api.ts";
+import { describeReach } from "../../../hub-core/base/telemetry/audit-reach.ts";
+import { callOk, type Target } from "../../base/api.ts";
 import { hubAt } from "../hubs-named.ts";
 import { print, printLine, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";

@@ -1,8 +1,8 @@
 /** The output of `mpreg backup` and `mpreg restore`. */
 import type { Restored } from "../../../client/answers.ts";
 import type { Summary } from "../../backup/documents.ts";
+import { counted } from "../../base/plural.ts";
 import { terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { table } from "../table.ts";
 
 export function summaryText(file: string, summary: Summary): string {

@@ -11,9 +11,9 @@ import {
   withoutRegions,
 } from "../../backup/documents.ts";
 import type { Secret } from "../../backup/seal.ts";
+import { callOk, type InputOf, nullOn, problemIn, type Target } from "../../base/api.ts";
+import { CommandError, usageError } from "../../base/errors.ts";
 import { readText, refuseUnwritable, unreadable } from "../../runtime/files.ts";
-import { callOk, type InputOf, nullOn, problemIn, type Target } from "../api.ts";
-import { CommandError, usageError } from "../errors.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { deviationsOf, gapsOf, restoredText, summaryText } from "./backup-text.ts";

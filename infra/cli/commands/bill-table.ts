@@ -1,9 +1,9 @@
 /** Formats the itemised monthly bill, with the profiles side by side. */
-import { BILLED_FRESHNESS_MS } from "../../../hub-core/common/edge-pace.ts";
-import type { Bill, BillLine, Federation } from "../../../hub-core/config/index.ts";
+import type { Bill, BillLine, Federation } from "../../../hub-core/base/config/index.ts";
+import { BILLED_FRESHNESS_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import { counted } from "../../base/plural.ts";
 import type { Plan } from "../../deploy/plan.ts";
 import { terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { type Column, table, wrapped } from "../table.ts";
 
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });

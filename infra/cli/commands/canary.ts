@@ -1,8 +1,8 @@
 /** `mpreg canary`: moves a service's clients to a new version, and shows how that version compares with the old one. */
 import type { Command } from "commander";
 import type { Canary } from "../../../client/sites.ts";
-import { call, callOk, isTransient, type Target } from "../api.ts";
-import { usageError } from "../errors.ts";
+import { call, callOk, isTransient, type Target } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { durationMs, spoken } from "../parse-time.ts";
 import { table, wrapped } from "../table.ts";

@@ -1,9 +1,9 @@
 /** Describes what an apply changes about one site, service or cluster, with the keys and units of the sites file. */
-import { withUnit } from "../../../hub-core/config/units.ts";
-import type { Change } from "../../../hub-core/sites/answers.ts";
-import { inFile } from "../../../hub-core/sites/file-form.ts";
-import { defaultOf } from "../../../hub-core/sites/key.ts";
-import { SERVICE } from "../../../hub-core/sites/keys.ts";
+import { withUnit } from "../../../hub-core/base/config/units.ts";
+import type { Change } from "../../../hub-core/sites/apply/answers.ts";
+import { inFile } from "../../../hub-core/sites/declaration/file-form.ts";
+import { defaultOf } from "../../../hub-core/sites/declaration/key.ts";
+import { SERVICE } from "../../../hub-core/sites/declaration/keys.ts";
 
 type Field = Change["fields"][number];
 

@@ -1,12 +1,12 @@
 /** `mpreg chaos`: injects faults into the local planet. */
 import type { Command } from "commander";
+import { usageError } from "../../base/errors.ts";
+import { control } from "../../local/control-client.ts";
 import type { PairChange, PairState } from "../../wan/control.ts";
-import { usageError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { percentage } from "../parse-number.ts";
 import { durationMs } from "../parse-time.ts";
 import { mpregLine } from "../shell.ts";
-import { control } from "../supervisor.ts";
 import { table } from "../table.ts";
 import { jsonOption, localPlanet, regionOf, stateDirOption } from "../target.ts";
 

@@ -1,8 +1,8 @@
 /** `mpreg completion`: completion of commands, flags and names in bash, zsh and fish. */
 import type { Command } from "commander";
+import { EXIT } from "../../base/errors.ts";
 import { candidatesFor } from "../completion/candidates.ts";
 import { FILES, SCRIPTS } from "../completion/scripts.ts";
-import { EXIT } from "../errors.ts";
 import { print } from "../output.ts";
 import { jsonOption } from "../target.ts";
 

@@ -3,10 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Command } from "commander";
 import type { Supposition } from "../../../client/what-if.ts";
-import { callOk, nullOn, problemIn, type Target } from "../api.ts";
+import { callOk, nullOn, problemIn, type Target } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 import { passBallot } from "../ballot.ts";
 import { nameOf } from "../catalog.ts";
-import { CommandError } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import {
   changeableName,

@@ -1,8 +1,8 @@
 /** `mpreg console`: prints or opens a sign-in link for the console. */
 import { spawn } from "node:child_process";
 import { type Command, Option } from "commander";
+import { CommandError } from "../../base/errors.ts";
 import { ROLES, type Role } from "../../runtime/tokens.ts";
-import { CommandError } from "../errors.ts";
 import { print } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 

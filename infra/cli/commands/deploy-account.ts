@@ -2,7 +2,8 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { parse, type TomlTable } from "smol-toml";
 import { parseDocument } from "yaml";
-import { type Federation, scriptOf } from "../../../hub-core/config/index.ts";
+import { type Federation, scriptOf } from "../../../hub-core/base/config/index.ts";
+import { CommandError, usageError } from "../../base/errors.ts";
 import {
   type Account,
   chooseAccount,
@@ -24,7 +25,6 @@ import { previousOf } from "../../deploy/secrets.ts";
 import { sharedSettings } from "../../deploy/site-script.ts";
 import { WranglerFailed, wranglerLogin } from "../../deploy/wrangler.ts";
 import { readText } from "../../runtime/files.ts";
-import { CommandError, usageError } from "../errors.ts";
 import { progress } from "../output.ts";
 import { projectFederation, SECRETS_FILE } from "../project.ts";
 

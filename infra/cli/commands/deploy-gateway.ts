@@ -1,10 +1,10 @@
 /** The part of `mpreg deploy` that concerns the gateway. It comes first, because the other scripts have a binding to it. */
+import { GATEWAY_ENTRY } from "../../base/layout.ts";
 import { PEER_KEY } from "../../deploy/deployable.ts";
 import { deployedGateway, type GatewayScript, prepareGateway, TUNNELS } from "../../deploy/gateway-script.ts";
 import { secretValues } from "../../deploy/secrets.ts";
 import { uploadSize } from "../../deploy/upload-size.ts";
 import { DEPLOY, wrangler } from "../../deploy/wrangler.ts";
-import { GATEWAY_ENTRY } from "../../package/layout.ts";
 import { endSteps, progress, step } from "../output.ts";
 import { requirePeerKey, type SiteDeployment, type SiteOptions } from "./deploy-sites.ts";
 

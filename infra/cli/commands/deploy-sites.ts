@@ -1,5 +1,8 @@
 /** The part of `mpreg deploy` that concerns the site script. */
-import type { Federation } from "../../../hub-core/config/index.ts";
+import type { Federation } from "../../../hub-core/base/config/index.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { SITE_ENTRY } from "../../base/layout.ts";
+import { counted } from "../../base/plural.ts";
 import { type Account, siteCopyOf } from "../../deploy/account.ts";
 import { type Claim, mayBeInUse, recordText } from "../../deploy/claims.ts";
 import { AccountProblem } from "../../deploy/cloudflare-api.ts";
@@ -17,11 +20,8 @@ import {
 import { deploySiteScript, needsPeerKey, type SiteStep, SitesNotReady, siteStep } from "../../deploy/site-step.ts";
 import { uploadSize } from "../../deploy/upload-size.ts";
 import { type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
-import { SITE_ENTRY } from "../../package/layout.ts";
 import { confirm } from "../confirm.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { endSteps, progress, step } from "../output.ts";
-import { counted } from "../plural.ts";
 import { table } from "../table.ts";
 import { refuseShortKeys } from "./values.ts";
 

@@ -4,7 +4,10 @@ import { resolve } from "node:path";
 import { domainToASCII } from "node:url";
 import { type Command, Option } from "commander";
 import type { Declaration } from "../../../client/sites.ts";
-import { type Federation, missingHintWarnings, scriptOf, sharedScriptOf } from "../../../hub-core/config/index.ts";
+import { type Federation, missingHintWarnings, scriptOf, sharedScriptOf } from "../../../hub-core/base/config/index.ts";
+import type { Target } from "../../base/api.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
 import { type Account, registerSubdomain } from "../../deploy/account.ts";
 import {
   type Deployed,
@@ -32,13 +35,10 @@ import { type Workspace, writeWorkspace } from "../../deploy/workspace.ts";
 import { AT_ONCE, nodeObstacle, type Wrangler, WranglerFailed } from "../../deploy/wrangler.ts";
 import { type RegionAddress, RegionUnhealthy } from "../../rollout/region-health.ts";
 import { useStateDirectory } from "../../runtime/files.ts";
-import type { Target } from "../api.ts";
 import { confirm } from "../confirm.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { regionNamed, separateNames } from "../parse-name.ts";
 import { durationMs } from "../parse-time.ts";
-import { counted } from "../plural.ts";
 import { FEDERATION_FILE, projectFederation, projectSites, SITES_FILE } from "../project.ts";
 import { deploymentToken } from "../project-deployment.ts";
 import { type Column, table, wrapped } from "../table.ts";

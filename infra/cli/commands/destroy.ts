@@ -2,6 +2,7 @@
 import { rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { Command } from "commander";
+import { usageError } from "../../base/errors.ts";
 import { mayCreate, PERMISSIONS } from "../../deploy/account.ts";
 import { previousDeployment } from "../../deploy/changed-deployment.ts";
 import { type Replaced, replacedFile } from "../../deploy/claims.ts";
@@ -9,7 +10,6 @@ import { AccountProblem } from "../../deploy/cloudflare-api.ts";
 import { removalOf } from "../../deploy/removal.ts";
 import { readJson } from "../../runtime/files.ts";
 import { confirm } from "../confirm.ts";
-import { usageError } from "../errors.ts";
 import { endSteps, print, progress, step } from "../output.ts";
 import { FEDERATION_FILE, projectFederation } from "../project.ts";
 import { jsonOption, stateDirOption } from "../target.ts";

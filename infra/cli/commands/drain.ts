@@ -1,10 +1,10 @@
 /** `mpreg drain` and `mpreg undrain`: take a hub or a region out of service, and put it back. */
 import type { Command } from "commander";
 import type { Supposition } from "../../../client/what-if.ts";
+import type { Target } from "../../base/api.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { byTier, type Drain, hasHandedOver, regionDrained, undrain } from "../../rollout/hub-duties.ts";
-import type { Target } from "../api.ts";
 import { namesOf } from "../catalog.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { hubsNamed, type NamedHub } from "../hubs-named.ts";
 import { endSteps, print, step, terminalWidth } from "../output.ts";
 import { knownName } from "../parse-name.ts";

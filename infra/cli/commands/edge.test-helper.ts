@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, vi } from "vitest";
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../../base/errors.ts";
 import { programFor } from "../program.ts";
 
 export interface Asked {

@@ -1,7 +1,7 @@
 /** The load on each hub, as `mpreg plan` prints it. */
+import { counted } from "../../base/plural.ts";
 import type { Plan } from "../../deploy/plan.ts";
 import { terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { table, wrapped } from "../table.ts";
 
 /** Cloudflare's soft limit for one Durable Object. */

@@ -1,9 +1,9 @@
 /** `mpreg hubs`: the hubs as the catalog lists them, and what one of them reports about itself. */
 import type { Command } from "commander";
 import type { HubStatus, ListedHub } from "../../../client/answers.ts";
-import { callOk, isTransient, type Target } from "../api.ts";
+import { callOk, isTransient, type Target } from "../../base/api.ts";
+import { EXIT } from "../../base/errors.ts";
 import { nameOf } from "../catalog.ts";
-import { EXIT } from "../errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { percent, properties, table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withRegionFilter, withTarget } from "../target.ts";

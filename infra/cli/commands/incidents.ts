@@ -1,10 +1,10 @@
 /** `mpreg incidents`: lists incidents, or shows the evidence of one. */
 import type { Command } from "commander";
 import type { Incident } from "../../../client/answers.ts";
-import { callOk, segment } from "../api.ts";
+import { callOk, segment } from "../../base/api.ts";
+import { counted } from "../../base/plural.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
-import { counted } from "../plural.ts";
 import { properties, table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { visibleLine } from "../visible.ts";

@@ -1,7 +1,7 @@
 /** Leaves a group with one working log. An interrupted run loses nothing, and the next one completes it. */
 import type { GroupLog, GroupLogRepair } from "../../../client/answers.ts";
-import { problemIn } from "../api.ts";
-import { CommandError } from "../errors.ts";
+import { problemIn } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 
 interface Contents {
   readonly keys: readonly { readonly key: string; readonly value?: unknown }[];

@@ -2,8 +2,8 @@
 import type { Command } from "commander";
 import type { Lease } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { allPages, callOk, type InputOf, nullOn, segment, type Target } from "../api.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
+import { allPages, callOk, type InputOf, nullOn, segment, type Target } from "../../base/api.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { durationMs, spoken } from "../parse-time.ts";
 import { properties, table } from "../table.ts";

@@ -1,9 +1,9 @@
 /** `mpreg state list`: the first page of keys of each scope, and how to get the rest. */
 
 import type { KeyPage, Merged } from "../../../client/answers.ts";
-import { callOk, type Target } from "../api.ts";
+import { callOk, type Target } from "../../base/api.ts";
+import { quoted } from "../../base/quoted.ts";
 import { print, terminalWidth } from "../output.ts";
-import { quoted } from "../quoted.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions } from "../target.ts";
 import { readScopes, regionalScopes, scopeName, unavailableLine } from "./scopes.ts";

@@ -1,9 +1,9 @@
 /** `mpreg lock`: runs a command on one machine at a time. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
-import { isTransient, type Target } from "../api.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
-import { Job } from "../lock/job.ts";
+import { isTransient, type Target } from "../../base/api.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { Job } from "../../base/job.ts";
 import { type Grant, type Holder, Lock } from "../lock/lock.ts";
 import { GRACE_MS, Renewal } from "../lock/renewal.ts";
 import { progress } from "../output.ts";

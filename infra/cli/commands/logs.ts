@@ -1,10 +1,10 @@
 /** `mpreg logs`: the recent log lines of hubs, merged by time. They come through the API, so it does not matter where hubs run. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Command, Option } from "commander";
-import { LOG_LEVELS, type LogLevel, type LogLine } from "../../../hub-core/common/log-events.ts";
-import { callOk, isTransient, problemIn } from "../api.ts";
+import { LOG_LEVELS, type LogLevel, type LogLine } from "../../../hub-core/base/telemetry/log-events.ts";
+import { callOk, isTransient, problemIn } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 import { namesOf } from "../catalog.ts";
-import { CommandError } from "../errors.ts";
 import { hubsNamed } from "../hubs-named.ts";
 import { printLine, progress } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";

@@ -1,9 +1,9 @@
 /** `mpreg notifications`: shows which messages arrived, and sends a test message. */
 import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
-import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/notifications/answers.ts";
-import { callOk } from "../api.ts";
-import { EXIT } from "../errors.ts";
+import type { Delivery, ListedReceiver, NotificationList } from "../../../hub-core/sites/notifications/answers.ts";
+import { callOk } from "../../base/api.ts";
+import { EXIT } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { type Column, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";

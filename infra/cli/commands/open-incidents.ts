@@ -1,5 +1,5 @@
 /** Adds open incidents to overviews of health, because a cluster can pass its check while visitors get errors. */
-import { call, isTransient, type Target } from "../api.ts";
+import { call, isTransient, type Target } from "../../base/api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
 import { visibleLine } from "../visible.ts";

@@ -1,7 +1,10 @@
 /** `mpreg plan`: what would be deployed, what is missing for it, and its monthly bill. */
 import { relative, resolve } from "node:path";
 import { type Command, Option } from "commander";
-import { type Federation, missingHintWarnings } from "../../../hub-core/config/index.ts";
+import { type Federation, missingHintWarnings } from "../../../hub-core/base/config/index.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
+import { quoted } from "../../base/quoted.ts";
 import { type Deployable, readDeployable } from "../../deploy/deployable.ts";
 import { type DeployableSites, readDeployableSites } from "../../deploy/deployable-sites.ts";
 import type { BilledProfile } from "../../deploy/idle-work.ts";
@@ -10,13 +13,10 @@ import { paidPlanLines } from "../../deploy/paid-plan.ts";
 import { type Plan, planOf } from "../../deploy/plan.ts";
 import { REPOSITORY, writeRepositoryFiles } from "../../deploy/repository-files.ts";
 import { DEFAULT_TOPOLOGY, InvalidTopology } from "../../local/topology.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { decimal, wholeNumber } from "../parse-number.ts";
 import { durationMs } from "../parse-time.ts";
-import { counted } from "../plural.ts";
 import { FEDERATION_FILE, projectFederation, projectSites } from "../project.ts";
-import { quoted } from "../quoted.ts";
 import { table, wrapped } from "../table.ts";
 import { jsonOption } from "../target.ts";
 import { billTable, siteBillLines } from "./bill-table.ts";

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import type { Consequences } from "../../../client/answers.ts";
 import type { Supposition } from "../../../client/what-if.ts";
-import { type CallOptions, callOk, problemIn, type Target } from "../api.ts";
+import { type CallOptions, callOk, problemIn, type Target } from "../../base/api.ts";
 import { print, progress } from "../output.ts";
 import type { TargetOptions } from "../target.ts";
 import { consequencesText, warningLines } from "./consequences-text.ts";

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
 import { APPLY_WITHIN_MS } from "../../../client/timeouts.ts";
-import type { ActiveService } from "../../../hub-core/active/answers.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
-import { callOk, type Target } from "../api.ts";
-import { EXIT } from "../errors.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import type { ActiveService } from "../../../hub-core/sites/active/answers.ts";
+import { callOk, type Target } from "../../base/api.ts";
+import { EXIT } from "../../base/errors.ts";
 import { print } from "../output.ts";
 import { resolveTarget, withTarget } from "../target.ts";
 import { type PreviewOptions, printDryRun, warnIfUnsafe, withDryRun } from "./preview.ts";

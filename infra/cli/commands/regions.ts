@@ -1,10 +1,10 @@
 /** `mpreg regions`: lists regions, and removes or adds one by ballot. */
 import type { Command } from "commander";
-import { callOk } from "../api.ts";
+import { callOk } from "../../base/api.ts";
+import { counted } from "../../base/plural.ts";
 import { passBallot } from "../ballot.ts";
 import { regionAt } from "../hubs-named.ts";
 import { print, terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { mpregLine } from "../shell.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";

@@ -1,6 +1,6 @@
 /** `mpreg replay`: repeats a past routing decision against the catalog that it was made from. */
 import type { Command } from "commander";
-import { callOk, segment } from "../api.ts";
+import { callOk, segment } from "../../base/api.ts";
 import { print } from "../output.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { decisionText } from "./route.ts";

@@ -2,9 +2,9 @@
 import type { Command } from "commander";
 import { decodeJwt, type JWTPayload } from "jose";
 import type { Revocation } from "../../../client/answers.ts";
-import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { callOk, segment } from "../api.ts";
-import { usageError } from "../errors.ts";
+import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
+import { callOk, segment } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";

@@ -1,14 +1,14 @@
 /** `mpreg rolling-update`: updates the regions one at a time, without downtime. */
 import type { Command } from "commander";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
 import { nodeObstacle } from "../../deploy/wrangler.ts";
 import { oneAtATime } from "../../local/one-at-a-time.ts";
 import { buildsOf } from "../../rollout/region-health.ts";
 import { type Outcome, rollingUpdate, type UpdatedRegion } from "../../rollout/rolling-update.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { deployedFleet, type Fleet, localFleet } from "../fleets.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { regionNamed, separateNames } from "../parse-name.ts";
-import { counted } from "../plural.ts";
 import { onStopSignal } from "../stop-signals.ts";
 import { table } from "../table.ts";
 import { jsonOption, stateDirOption, tokenOption } from "../target.ts";

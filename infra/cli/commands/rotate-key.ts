@@ -1,9 +1,9 @@
 /** `mpreg rotate-key`: generates a new local peer key. `--finish` retires the old one once all regions have the new. */
 import { resolve } from "node:path";
 import type { Command } from "commander";
+import { CommandError } from "../../base/errors.ts";
 import type { FederationState } from "../../local/federation-state.ts";
 import { changePeerKey, fingerprintOf, loadSecrets } from "../../runtime/secrets.ts";
-import { CommandError } from "../errors.ts";
 import { print } from "../output.ts";
 import { mpregLine } from "../shell.ts";
 import { jsonOption, localPlanet, stateDirOption } from "../target.ts";

@@ -2,8 +2,8 @@
 
 import { type Command, Option } from "commander";
 import type { Decision, EdgeApi } from "../../../client/typed.ts";
-import { call, type InputOf, problemError } from "../api.ts";
-import { CommandError } from "../errors.ts";
+import { call, type InputOf, problemError } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 import { print, terminalWidth } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { coordinates, wholeNumber } from "../parse-number.ts";

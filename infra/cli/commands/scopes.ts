@@ -1,8 +1,8 @@
 /** Strong keys and leases belong to a scope, which is the whole federation or one region. */
 import { Option } from "commander";
-import type { Target } from "../api.ts";
+import type { Target } from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 import { namesOf } from "../catalog.ts";
-import { CommandError } from "../errors.ts";
 
 export interface Unavailable {
   readonly scope: string;

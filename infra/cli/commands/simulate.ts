@@ -1,7 +1,7 @@
 /** `mpreg simulate`: predicts the effect of a failure, a drain or a new cluster. */
 import type { Command } from "commander";
-import { call, callOk, problemError, problemIn, type Target } from "../api.ts";
-import { usageError } from "../errors.ts";
+import { call, callOk, problemError, problemIn, type Target } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
 import { print } from "../output.ts";
 import { knownName, separateNames, suggestion } from "../parse-name.ts";
 import { decimal } from "../parse-number.ts";

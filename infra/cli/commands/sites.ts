@@ -1,10 +1,10 @@
 /** `mpreg sites` and `mpreg export`: show what is applied. */
 import { type Command, Option } from "commander";
-import { idSchema } from "../../../hub-core/common/input-schemas.ts";
-import { writeSitesFile } from "../../../hub-core/config/sites-export.ts";
-import type { ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/answers.ts";
-import { callOk } from "../api.ts";
-import { usageError } from "../errors.ts";
+import { idSchema } from "../../../hub-core/base/input/schemas.ts";
+import type { ListedService, SiteList, SiteVersions } from "../../../hub-core/sites/apply/answers.ts";
+import { writeSitesFile } from "../../../hub-core/sites/files/sites-export.ts";
+import { callOk } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
 import { print, progress, terminalWidth } from "../output.ts";
 import { type Column, table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";

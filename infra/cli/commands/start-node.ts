@@ -1,7 +1,6 @@
 /** `mpreg start-node`: one hub as its own process, in the foreground. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
-import { typedValue } from "../../../hub-core/common/typed-value.ts";
 import {
   formatError,
   hostAndPort,
@@ -11,14 +10,15 @@ import {
   type Seed,
   schemeOf,
   seedParts,
-} from "../../../hub-core/config/index.ts";
+} from "../../../hub-core/base/config/index.ts";
+import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { secretStates } from "../../deploy/secrets.ts";
 import { LOG_FORMATS, type LogFormat, NodeLog, readableLine, type TopicLog } from "../../node/node-log.ts";
 import { metricsHost, runNode } from "../../node/run-node.ts";
 import { CannotStart } from "../../node/runtime.ts";
 import { readText } from "../../runtime/files.ts";
 import { AUTHENTICATION_OFF } from "../../runtime/tokens.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { printLine } from "../output.ts";
 import { separateNames } from "../parse-name.ts";
 import { onStopSignal } from "../stop-signals.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { keyParam } from "../api.ts";
+import { keyParam } from "../../base/api.ts";
 import { testEdge } from "./edge.test-helper.ts";
 
 const edge = testEdge();

@@ -2,13 +2,13 @@
 import { type Command, Option } from "commander";
 import type { Key } from "../../../client/answers.ts";
 import type { EdgeApi } from "../../../client/typed.ts";
-import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { call, callOk, type InputOf, keyParam, problemError, type Target } from "../api.ts";
-import { usageError } from "../errors.ts";
+import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
+import { call, callOk, type InputOf, keyParam, problemError, type Target } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
 import { describedValue, givenValue, type ValueOptions, withValue } from "../key-value.ts";
 import { print } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";
-import { counted } from "../plural.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { listKeys } from "./list-keys.ts";
 import { scopeOption } from "./scopes.ts";

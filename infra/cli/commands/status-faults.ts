@@ -1,8 +1,8 @@
 /** Why a region or a hub is not healthy, and which databases were damaged, as `mpreg status` shows it. */
 
 import type { Health } from "../../../client/answers.ts";
+import { call, type Target } from "../../base/api.ts";
 import { askNode, runningNodes } from "../../node/node-access.ts";
-import { call, type Target } from "../api.ts";
 import { terminalWidth } from "../output.ts";
 import { wrapped } from "../table.ts";
 import type { TargetOptions } from "../target.ts";

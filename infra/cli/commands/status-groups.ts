@@ -1,6 +1,6 @@
 /** The table of Raft groups in `mpreg status`. */
 import type { HubStatus } from "../../../client/answers.ts";
-import { callOk, type Target } from "../api.ts";
+import { callOk, type Target } from "../../base/api.ts";
 import type { NamedHub } from "../hubs-named.ts";
 import { terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";

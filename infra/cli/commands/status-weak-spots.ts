@@ -1,8 +1,8 @@
 /** The services that would not survive a loss, as `mpreg status` shows them. */
 import type { WeakSpots } from "../../../client/answers.ts";
-import { callOk, type Target } from "../api.ts";
+import { callOk, type Target } from "../../base/api.ts";
+import { counted } from "../../base/plural.ts";
 import { terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { wrapped } from "../table.ts";
 
 const MOST_SHOWN = 5;

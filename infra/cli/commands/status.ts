@@ -2,14 +2,14 @@
 
 import type { Command } from "commander";
 import type { Cluster, HubStatus, RegistryStatus } from "../../../client/answers.ts";
+import { call, callOk, type Target } from "../../base/api.ts";
+import { EXIT } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
 import { type FederationState, readFederationState } from "../../local/federation-state.ts";
 import { keptDamaged } from "../../runtime/hub-databases.ts";
 import { isAlive } from "../../runtime/processes.ts";
-import { call, callOk, type Target } from "../api.ts";
-import { EXIT } from "../errors.ts";
 import { hubAt } from "../hubs-named.ts";
 import { print, terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { table, wrapped } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 import { activeParagraph, activeServices } from "./active-clusters.ts";

@@ -2,12 +2,12 @@
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "commander";
+import { CommandError, EXIT } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
 import { readIntactState, takeEnding } from "../../local/federation-state.ts";
 import { endLeftovers, isLocked, releaseLock, SUPERVISOR, supervisorPid } from "../../local/leftovers.ts";
 import { isAlive, isStillThere } from "../../runtime/processes.ts";
-import { CommandError, EXIT } from "../errors.ts";
 import { print, progress } from "../output.ts";
-import { counted } from "../plural.ts";
 import { mpregLine } from "../shell.ts";
 import { jsonOption, stateDirOption } from "../target.ts";
 

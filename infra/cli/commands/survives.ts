@@ -1,5 +1,4 @@
 /** The fault tolerance report of `mpreg validate-config`. */
-import { inMillionths } from "../../../hub-core/common/required-votes.ts";
 import {
   type Federation,
   failureDomains,
@@ -9,7 +8,8 @@ import {
   survivalBySize,
   survivalOf,
   survivalWarnings,
-} from "../../../hub-core/config/index.ts";
+} from "../../../hub-core/base/config/index.ts";
+import { inMillionths } from "../../../hub-core/base/voting/required-votes.ts";
 import { terminalWidth } from "../output.ts";
 import { table, wrapped } from "../table.ts";
 import { regionNote } from "./status-groups.ts";

@@ -1,23 +1,23 @@
 /** `mpreg token`: issues an API token. The key comes from the local planet or node, a file, or the environment. */
 import { resolve } from "node:path";
 import { type Command, Option } from "commander";
-import { namesFault } from "../../../hub-core/common/namespaces.ts";
-import { signingKey } from "../../../hub-core/common/shared-key.ts";
-import { typedValue } from "../../../hub-core/common/typed-value.ts";
-import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
 import {
   fileKind,
   formatError,
   parseFederationFile,
   parseNodeFile,
   type SecurityConfig,
-} from "../../../hub-core/config/index.ts";
+} from "../../../hub-core/base/config/index.ts";
+import { signingKey } from "../../../hub-core/base/input/shared-key.ts";
+import { typedValue } from "../../../hub-core/base/input/typed-value.ts";
+import { namesFault } from "../../../hub-core/base/namespaces.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
+import { CommandError, EXIT, usageError } from "../../base/errors.ts";
 import { readFederationState } from "../../local/federation-state.ts";
 import { planetSigning } from "../../local/planet-token.ts";
 import { localNode } from "../../node/node-access.ts";
 import { readText } from "../../runtime/files.ts";
 import { issueToken, ROLES, type Signer, type TokenRequest } from "../../runtime/tokens.ts";
-import { CommandError, EXIT, usageError } from "../errors.ts";
 import { readKeyFile } from "../key-file.ts";
 import { print, progress } from "../output.ts";
 import { separateNames } from "../parse-name.ts";

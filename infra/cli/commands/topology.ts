@@ -1,9 +1,9 @@
 /** `mpreg topology`: prints hubs, clusters and the measured links between them. */
 import type { Command } from "commander";
 import type { Topology } from "../../../client/answers.ts";
-import { callOk } from "../api.ts";
+import { callOk } from "../../base/api.ts";
+import { counted } from "../../base/plural.ts";
 import { print, terminalWidth } from "../output.ts";
-import { counted } from "../plural.ts";
 import { table } from "../table.ts";
 import { resolveTarget, type TargetOptions, withTarget } from "../target.ts";
 

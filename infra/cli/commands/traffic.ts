@@ -1,9 +1,9 @@
 /** `mpreg traffic`: requests, errors, latency and uptime. */
 import { type Command, Option } from "commander";
 import type { EdgeApi } from "../../../client/typed.ts";
-import type { Traffic, TrafficFigures } from "../../../hub-core/traffic/answers.ts";
-import { STEPS, type Step } from "../../../hub-core/traffic/figures.ts";
-import { call, callOk, type InputOf, type Target } from "../api.ts";
+import type { Traffic, TrafficFigures } from "../../../hub-core/sites/traffic/answers.ts";
+import { STEPS, type Step } from "../../../hub-core/sites/traffic/figures.ts";
+import { call, callOk, type InputOf, type Target } from "../../base/api.ts";
 import { print, terminalWidth } from "../output.ts";
 import { pastTime } from "../parse-time.ts";
 import { type Column, table, wrapped } from "../table.ts";

@@ -1,6 +1,5 @@
 /** `mpreg validate-config`: checks configuration files and explains each error. */
 import { type Command, Option } from "commander";
-import { parseClusterFile } from "../../../hub-core/config/cluster-file.ts";
 import {
   type ConfigError,
   type FileKind,
@@ -8,16 +7,17 @@ import {
   formatError,
   parseFederationFile,
   parseNodeFile,
-} from "../../../hub-core/config/index.ts";
-import { FILE_KINDS, jsonSchemaOf } from "../../../hub-core/config/json-schema.ts";
-import { parseSitesFile } from "../../../hub-core/config/sites-file.ts";
+} from "../../../hub-core/base/config/index.ts";
+import { parseClusterFile } from "../../../hub-core/sites/files/cluster-file.ts";
+import { FILE_KINDS, jsonSchemaOf } from "../../../hub-core/sites/files/json-schema.ts";
+import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
+import { EXIT } from "../../base/errors.ts";
+import { counted } from "../../base/plural.ts";
 import { paidPlanLines, paidPlanReasons } from "../../deploy/paid-plan.ts";
 import { readCertificates } from "../../node/certificates.ts";
 import { readText, UnusablePath } from "../../runtime/files.ts";
 import { pagesBeside } from "../../runtime/sites-file.ts";
-import { EXIT } from "../errors.ts";
 import { print } from "../output.ts";
-import { counted } from "../plural.ts";
 import { jsonOption } from "../target.ts";
 import { NOTHING_SURVIVES, type Survives, survivalLines, survivesOfFederation, survivesOfNode } from "./survives.ts";
 

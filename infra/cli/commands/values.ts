@@ -1,7 +1,7 @@
 /** Shared helpers for command arguments: keys, scopes, queries and secrets. */
+import type { Target } from "../../base/api.ts";
+import { usageError } from "../../base/errors.ts";
 import type { Secret } from "../../deploy/secrets.ts";
-import type { Target } from "../api.ts";
-import { usageError } from "../errors.ts";
 import { regionAt } from "../hubs-named.ts";
 import { visibleJson } from "../visible.ts";
 

@@ -2,6 +2,7 @@
 import { existsSync, statSync } from "node:fs";
 import { access, constants, writeFile } from "node:fs/promises";
 import type { Command } from "commander";
+import { EXIT, usageError } from "../../base/errors.ts";
 import { addressesOf } from "../../deploy/deployable-sites.ts";
 import { deployedHosts } from "../../deploy/deployed-hosts.ts";
 import { readFederationState } from "../../local/federation-state.ts";
@@ -15,7 +16,6 @@ import {
   type VerifyOptions,
   verify,
 } from "../../verify/verify.ts";
-import { EXIT, usageError } from "../errors.ts";
 import { endSteps, print, progress, step, terminalWidth } from "../output.ts";
 import { knownName, separateNames } from "../parse-name.ts";
 import { durationMs } from "../parse-time.ts";

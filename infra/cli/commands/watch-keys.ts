@@ -1,7 +1,7 @@
 /** `mpreg state watch`: a line for each change of a strong key. */
 
 import type { KeyEvent, Merged } from "../../../client/answers.ts";
-import { usageError } from "../errors.ts";
+import { usageError } from "../../base/errors.ts";
 import { followed } from "../event-stream.ts";
 import { printLine } from "../output.ts";
 import { wholeNumber } from "../parse-number.ts";

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import type { CatalogEvent, Merged } from "../../../client/answers.ts";
-import { CommandError } from "../errors.ts";
+import { CommandError } from "../../base/errors.ts";
 import { followed } from "../event-stream.ts";
 import { printLine, progress } from "../output.ts";
 import { type TargetOptions, withTarget } from "../target.ts";

@@ -12,8 +12,8 @@ import {
   problemIn,
   segment,
   type Target,
-} from "../api.ts";
-import { CommandError } from "../errors.ts";
+} from "../../base/api.ts";
+import { CommandError } from "../../base/errors.ts";
 
 export interface LockOptions {
   /** Called for each request, because a job may outlive a token of the local planet. */

@@ -1,6 +1,6 @@
 /** One client connection. Requests are handled in sequence, and each is routed to the currently best region. */
 import type { Socket } from "node:net";
-import { breakOff } from "../break-off.ts";
+import { breakOff } from "../../runtime/break-off.ts";
 import type { Edge } from "./edge.ts";
 import { Exchange, type ExchangeListener } from "./exchange.ts";
 import { MalformedMessage, MessageReader, type MessageReceiver } from "./message-reader.ts";

@@ -1,6 +1,6 @@
 /** Relays one request to an edge, and its response back to the client. */
 import type { Socket } from "node:net";
-import { breakOff } from "../break-off.ts";
+import { breakOff } from "../../runtime/break-off.ts";
 import type { ConnectionUser, Edge, EdgeConnection } from "./edge.ts";
 import type { MessageReceiver } from "./message-reader.ts";
 import { Refusal } from "./refusal.ts";

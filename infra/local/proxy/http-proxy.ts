@@ -1,7 +1,7 @@
 /** The front door's TCP server. It limits the number of connections and enforces timeouts. */
 import { createServer, type Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { listen } from "../listen.ts";
+import { listen } from "../../runtime/listen.ts";
 import { ClientConnection, type ProxyState } from "./client-connection.ts";
 import type { Edge } from "./edge.ts";
 import { Refusal } from "./refusal.ts";

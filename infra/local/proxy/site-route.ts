@@ -1,6 +1,6 @@
 /** Sends visitors of sites straight to the site processes, so that they need no region. */
-import { CF_HEADER, SCHEME_HEADER } from "../../../hub-core/common/site-hosts.ts";
-import { HostTable, hostName } from "../../../hub-core/sites/hosts.ts";
+import { CF_HEADER, SCHEME_HEADER } from "../../../hub-core/base/network/site-hosts.ts";
+import { HostTable, hostName } from "../../../hub-core/sites/declaration/hosts.ts";
 import type { Edge } from "./edge.ts";
 
 const HOST = /\r\nhost:([^\r]*)/i;

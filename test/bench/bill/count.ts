@@ -2,10 +2,10 @@
  * Deploys the files of `mpreg init`, and sends visitors. It counts the meters first. Then it changes the site, and
  * finally it stops a server.
  */
-import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import type { Federation, Usage } from "../../../hub-core/config/index.ts";
-import { parseSitesFile } from "../../../hub-core/config/sites-file.ts";
-import type { Traffic } from "../../../hub-core/traffic/answers.ts";
+import type { Federation, Usage } from "../../../hub-core/base/config/index.ts";
+import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { parseSitesFile } from "../../../hub-core/sites/files/sites-file.ts";
+import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
 import { deployable } from "../../../infra/deploy/deployable.ts";
 import { type Answers, federationText, sitesText } from "../../../infra/deploy/first-files.ts";
 import { ERROR_RATE, ISOLATE_LIFE_MS, siteIsolates } from "../../../infra/deploy/site-calls.ts";

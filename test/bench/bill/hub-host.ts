@@ -1,8 +1,8 @@
 /** One Durable Object with its SQLite database and its alarm. It never hibernates, but counts when it could not. */
 import { DatabaseSync, type SQLInputValue } from "node:sqlite";
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import type { HubWork } from "../../../hub-core/config/index.ts";
+import type { HubWork } from "../../../hub-core/base/config/index.ts";
+import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { Owner, Scheduler } from "./scheduler.ts";
 import { HubObject } from "./worker-code.ts";
 

@@ -1,11 +1,11 @@
 /** A simulated Cloudflare account with one federation and its site script, and the account's meters. */
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import { fibreRttMs } from "../../../hub-core/common/great-circle.ts";
-import { LOG_LEVELS } from "../../../hub-core/common/log-events.ts";
-import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { hubUsage, resolveObservability, summedUsage, type Usage } from "../../../hub-core/config/index.ts";
-import { MONTH_MS } from "../../../hub-core/config/prices.ts";
-import { FEED_PATH } from "../../../hub-core/sites/feed.ts";
+import { hubUsage, resolveObservability, summedUsage, type Usage } from "../../../hub-core/base/config/index.ts";
+import { MONTH_MS } from "../../../hub-core/base/config/prices.ts";
+import { fibreRttMs } from "../../../hub-core/base/network/great-circle.ts";
+import { LOG_LEVELS } from "../../../hub-core/base/telemetry/log-events.ts";
+import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { FEED_PATH } from "../../../hub-core/sites/store/feed.ts";
 import type { Deployable } from "../../../infra/deploy/deployable.ts";
 import measured from "../../../infra/deploy/measured.json" with { type: "json" };
 import { telemetryUsage } from "../../../infra/deploy/telemetry-usage.ts";

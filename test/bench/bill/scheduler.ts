@@ -4,7 +4,7 @@
  */
 import { threadCpuUsage } from "node:process";
 import { setImmediate as realTurn } from "node:timers/promises";
-import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
+import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { EventHeap } from "../../simulation/clock/event-heap.ts";
 
 /** A request to an isolate, or a Durable Object. */

@@ -23,5 +23,5 @@ Object.assign(globalThis, { WebSocketRequestResponsePair: class {} });
 
 export const { HubObject } = await import("../../../workers/index.ts");
 export const { wakeHubs } = await import("../../../workers/hub-client/wake.ts");
-export const { handle } = await import("../../../workers/pipeline/edge.ts");
+export const { handle } = await import("../../../workers/edge/edge.ts");
 export const { siteWorker } = await import("../../../workers/site/worker.ts");

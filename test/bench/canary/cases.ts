@@ -1,6 +1,6 @@
 /** The behaviour of the two versions in each row of the table. */
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 
 export interface Attempt {
   readonly isNew: boolean;

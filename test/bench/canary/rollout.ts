@@ -2,16 +2,16 @@
  * One simulated canary with the default steps. Two regions each have a hub, an edge and a cluster of each version. The
  * hubs' `Canaries`, the edges' counting and their outlier detection are the real code.
  */
-import type { Canary } from "../../../hub-core/canary/answers.ts";
-import { Canaries, type CanaryAnswers } from "../../../hub-core/canary/index.ts";
-import { DEFAULT_PLAN } from "../../../hub-core/canary/requests.ts";
-import type { Context } from "../../../hub-core/common/outbox.ts";
-import { Random } from "../../../hub-core/common/random.ts";
-import { type DurationMs, invariant, type Millis } from "../../../hub-core/common/types.ts";
-import { armsOf } from "../../../hub-core/routing/index.ts";
-import { clusterView, hubView, MemoryCatalog } from "../../../hub-core/routing/testing/memory-catalog.ts";
-import { TrafficOutbox } from "../../../hub-core/traffic/batches.ts";
-import { recordKeys } from "../../../hub-core/wire/catalog.ts";
+import type { Context } from "../../../hub-core/base/machine/outbox.ts";
+import { Random } from "../../../hub-core/base/random.ts";
+import { type DurationMs, invariant, type Millis } from "../../../hub-core/base/types.ts";
+import { recordKeys } from "../../../hub-core/base/wire/catalog.ts";
+import { armsOf } from "../../../hub-core/catalog/routing/index.ts";
+import { clusterView, hubView, MemoryCatalog } from "../../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import type { Canary } from "../../../hub-core/sites/canary/answers.ts";
+import { Canaries, type CanaryAnswers } from "../../../hub-core/sites/canary/index.ts";
+import { DEFAULT_PLAN } from "../../../hub-core/sites/canary/requests.ts";
+import { TrafficOutbox } from "../../../hub-core/sites/traffic/batches.ts";
 import { mayRepeat } from "../../../lib/proxy/decisions.ts";
 import { endingOfStatus, isCausedByCluster } from "../../../lib/proxy/ending.ts";
 import { Outliers } from "../../../lib/proxy/outliers.ts";

@@ -1,7 +1,7 @@
 /** An agent's WebSocket without the agent, so that a measurement can choose the time of each message. */
 import { once } from "node:events";
 import { WebSocket } from "undici";
-import type { Coordinates } from "../../../hub-core/common/types.ts";
+import type { Coordinates } from "../../../hub-core/base/types.ts";
 
 interface Answer {
   readonly seq: number;

@@ -1,6 +1,6 @@
 /** Runs a federation's regions with the objects of `bare-hub.ts` instead of hubs. */
 import { join } from "node:path";
-import type { Federation } from "../../../hub-core/config/index.ts";
+import type { Federation } from "../../../hub-core/base/config/index.ts";
 import { Runtime } from "../edge/runtime.ts";
 
 const ENTRY = join(import.meta.dirname, "bare-hub.ts");

@@ -1,7 +1,7 @@
 /** Reads the billable work of idle hubs from their counters on the real runtime. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
-import type { HubWork } from "../../../hub-core/config/index.ts";
+import type { HubWork } from "../../../hub-core/base/config/index.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { LocalPlanet } from "../../planet/local-planet.ts";
 
 const HOUR_MS = 3_600_000;

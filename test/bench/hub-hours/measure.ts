@@ -2,8 +2,8 @@
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type HubWork, hubUsage, type Meter, parseFederationFile, usdOf } from "../../../hub-core/config/index.ts";
-import { profileValues } from "../../../hub-core/config/profiles.ts";
+import { type HubWork, hubUsage, type Meter, parseFederationFile, usdOf } from "../../../hub-core/base/config/index.ts";
+import { profileValues } from "../../../hub-core/base/config/profiles.ts";
 import { type BilledProfile, idleWork } from "../../../infra/deploy/idle-work.ts";
 import { LocalPlanet } from "../../planet/local-planet.ts";
 import { withClusters } from "./clusters.ts";

@@ -3,11 +3,11 @@
  * isolate. Requests pass through the edge's real entry point, and every call to a hub is counted. Runs in workerd and in Node.
  */
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
-import { andThen } from "../../../workers/pipeline/awaitable.ts";
-import { handle } from "../../../workers/pipeline/edge.ts";
+import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
+import { andThen } from "../../../workers/base/awaitable.ts";
+import { sleep } from "../../../workers/base/timers.ts";
+import { handle } from "../../../workers/edge/edge.ts";
 import { isolateOf } from "../../../workers/pipeline/isolate.ts";
-import { sleep } from "../../../workers/pipeline/timers.ts";
 
 export interface Traffic {
   readonly path: string;

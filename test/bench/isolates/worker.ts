@@ -1,9 +1,9 @@
 /** The deployed Worker with one more route, which runs a fleet of simulated isolates against its hubs. */
 import type { Env } from "../../../durable-objects/deployment/index.ts";
+import { sleep } from "../../../workers/base/timers.ts";
 import { namespaceStubs } from "../../../workers/hub-client/index.ts";
 import deployed from "../../../workers/index.ts";
 import { isolateOf } from "../../../workers/pipeline/isolate.ts";
-import { sleep } from "../../../workers/pipeline/timers.ts";
 import { Fleet, type Observed } from "./fleet.ts";
 
 export * from "../../../workers/index.ts";

@@ -1,9 +1,9 @@
 /** The deployed Worker with one more route, which lets simulated isolates of a site call simulated isolates of the edge. */
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import { MIN_FEED_INTERVAL_MS } from "../../../hub-core/common/edge-pace.ts";
+import { MIN_FEED_INTERVAL_MS } from "../../../hub-core/base/time/edge-pace.ts";
+import { sleep } from "../../../workers/base/timers.ts";
+import { handle } from "../../../workers/edge/edge.ts";
 import deployed from "../../../workers/index.ts";
-import { handle } from "../../../workers/pipeline/edge.ts";
-import { sleep } from "../../../workers/pipeline/timers.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { Follower } from "../../../workers/site/follower.ts";
 import { SharedCopy } from "../../../workers/site/stored-copy.ts";

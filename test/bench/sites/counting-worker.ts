@@ -1,5 +1,5 @@
 /** A site Worker whose counting can be turned off, so that one process serves as its own baseline. */
-import { TrafficOutbox } from "../../../hub-core/traffic/batches.ts";
+import { TrafficOutbox } from "../../../hub-core/sites/traffic/batches.ts";
 import type { SiteEnv } from "../../../workers/site/env.ts";
 import { siteWorker } from "../../../workers/site/worker.ts";
 

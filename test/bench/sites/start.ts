@@ -4,7 +4,7 @@
  */
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { SITE_ENTRY } from "../../../infra/package/layout.ts";
+import { SITE_ENTRY } from "../../../infra/base/layout.ts";
 import { compileWorker } from "../../../infra/runtime/bundle.ts";
 import { loadPlatformSettings } from "../../../infra/runtime/platform-settings.ts";
 import { listening, startWorkerd } from "../../../infra/runtime/workerd-process.ts";

@@ -2,7 +2,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { Agent, type IncomingMessage, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Random } from "../../../hub-core/common/random.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
 import { TICK_MS } from "./cluster.ts";
 import type { Ledger } from "./ledger.ts";
 

@@ -1,6 +1,6 @@
 /** An explorable model of one group's replicas and their messages in flight. */
-import type { HubId } from "../../../hub-core/common/types.ts";
-import { type Configuration, type Entry, encodeEntry, type Replica } from "../../../hub-core/wire/log.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
+import { type Configuration, type Entry, encodeEntry, type Replica } from "../../../hub-core/base/wire/log.ts";
 import type { Machine, Successor } from "../machine.ts";
 import { HUBS, type Renaming } from "./canonical.ts";
 import { type Carried, isSpent } from "./messages.ts";

@@ -1,7 +1,7 @@
 /** Assigns a number to each distinct log entry. */
-import type { StoredLog } from "../../../hub-core/common/outbox.ts";
-import type { Raft } from "../../../hub-core/consensus/raft/index.ts";
-import { decodeEntry, type Entry } from "../../../hub-core/wire/log.ts";
+import type { StoredLog } from "../../../hub-core/base/machine/outbox.ts";
+import { decodeEntry, type Entry } from "../../../hub-core/base/wire/log.ts";
+import type { Raft } from "../../../hub-core/protocols/consensus/raft/index.ts";
 import { Texts } from "./canonical.ts";
 
 export class Entries {

@@ -1,6 +1,6 @@
 /** Assigns a number to each distinct in-flight message. */
-import type { HubId } from "../../../hub-core/common/types.ts";
-import type { RaftMessage } from "../../../hub-core/consensus/raft/index.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
+import type { RaftMessage } from "../../../hub-core/protocols/consensus/raft/index.ts";
 import { Canonical, type Renaming, type Texts } from "./canonical.ts";
 import { entryOf } from "./entries.ts";
 import type { View } from "./replicas.ts";

@@ -10,7 +10,7 @@ export interface RaftMutant extends Planted {
   readonly actions: number;
 }
 
-const RAFT = "hub-core/consensus/raft";
+const RAFT = "hub-core/protocols/consensus/raft";
 const ONE_TERM: Scenario = { ...PLAIN, lastTerm: 2 };
 
 export const MUTANTS: readonly RaftMutant[] = [

@@ -10,13 +10,13 @@ import { EPOCH_MS } from "./canonical.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const urlOf = (path: string): string => pathToFileURL(join(ROOT, path)).href;
-const RAFT = urlOf("hub-core/consensus/raft/");
+const RAFT = urlOf("hub-core/protocols/consensus/raft/");
 
 /** Limits the entries per append, so that the short logs of a model also need several appends. */
 function entriesPerAppend(limit: number): Planted {
   return {
     name: "entries per append",
-    file: "hub-core/wire/consensus-messages.ts",
+    file: "hub-core/base/wire/consensus-messages.ts",
     find: "export const MAX_ENTRIES = 256;",
     replace: `export const MAX_ENTRIES = ${limit};`,
   };
@@ -25,7 +25,7 @@ function entriesPerAppend(limit: number): Planted {
 /** Keeps the commit broadcast earlier than the next heartbeat, as it is in production. */
 const COMMIT_BROADCAST_SOONER: Planted = {
   name: "commit broadcast sooner",
-  file: "hub-core/consensus/raft/leadership.ts",
+  file: "hub-core/protocols/consensus/raft/leadership.ts",
   find: "const FLUSH_MS = 10;",
   replace: `const FLUSH_MS = ${EPOCH_MS / 4};`,
 };
@@ -33,7 +33,7 @@ const COMMIT_BROADCAST_SOONER: Planted = {
 /** Shortens a new leader's first quorum check. A longer wait adds many states but no behaviour. */
 const QUORUM_CHECK_SOONER: Planted = {
   name: "quorum check sooner",
-  file: "hub-core/consensus/raft/leadership.ts",
+  file: "hub-core/protocols/consensus/raft/leadership.ts",
   find: "const FIRST_QUORUM_CHECK_TIMEOUTS = 3;",
   replace: "const FIRST_QUORUM_CHECK_TIMEOUTS = 1;",
 };
@@ -41,7 +41,7 @@ const QUORUM_CHECK_SOONER: Planted = {
 /** Holding entries back only delays them, as the model's links do anyway. Its bookkeeping would add many states. */
 const NOTHING_HELD_BACK: Planted = {
   name: "nothing held back",
-  file: "hub-core/consensus/raft/leadership.ts",
+  file: "hub-core/protocols/consensus/raft/leadership.ts",
   find: "this.#appended(ctx, holdsBack);",
   replace: "this.#appended(ctx, false);",
 };

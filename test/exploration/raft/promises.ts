@@ -1,5 +1,5 @@
 /** Raft's safety properties (Ongaro 2014, figure 3.2), checked over all replicas and their history. */
-import type { Configuration, Replica } from "../../../hub-core/wire/log.ts";
+import type { Configuration, Replica } from "../../../hub-core/base/wire/log.ts";
 import { Canonical, HUBS, type Renaming } from "./canonical.ts";
 import type { ReplicaState, Replicas, View } from "./replicas.ts";
 

@@ -1,6 +1,6 @@
-import type { StoredLog, StoredWrite } from "../../../hub-core/common/outbox.ts";
-import type { HubId } from "../../../hub-core/common/types.ts";
-import type { RaftMessage } from "../../../hub-core/consensus/raft/index.ts";
+import type { StoredLog, StoredWrite } from "../../../hub-core/base/machine/outbox.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
+import type { RaftMessage } from "../../../hub-core/protocols/consensus/raft/index.ts";
 
 /** Records the effects of a step. Its writes are durable immediately. */
 export class Recorder {

@@ -2,12 +2,12 @@
  * Memoises replica transitions. Each event runs on the real code once per state, which is rebuilt by replaying the
  * events that first led to it.
  */
-import { contextAt } from "../../../hub-core/common/context.test-helper.ts";
-import type { StoredLog } from "../../../hub-core/common/outbox.ts";
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { HubId } from "../../../hub-core/common/types.ts";
-import { Raft } from "../../../hub-core/consensus/raft/index.ts";
-import type { Configuration } from "../../../hub-core/wire/log.ts";
+import { contextAt } from "../../../hub-core/base/machine/context.test-helper.ts";
+import type { StoredLog } from "../../../hub-core/base/machine/outbox.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
+import type { Configuration } from "../../../hub-core/base/wire/log.ts";
+import { Raft } from "../../../hub-core/protocols/consensus/raft/index.ts";
 import { Canonical, EPOCH_MS, type Renaming, Texts } from "./canonical.ts";
 import { Entries } from "./entries.ts";
 import { type Carried, Messages } from "./messages.ts";

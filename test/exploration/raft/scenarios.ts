@@ -1,5 +1,5 @@
 /** The small groups that are explored, and how much may happen in each. */
-import type { HubId } from "../../../hub-core/common/types.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 import type { Renaming } from "./canonical.ts";
 
 export interface Scenario {

@@ -1,5 +1,5 @@
 /** A binary heap of things to do, by virtual time; equal times keep the order in which they were added. */
-import type { Millis } from "../../../hub-core/common/types.ts";
+import type { Millis } from "../../../hub-core/base/types.ts";
 
 interface Entry<T> {
   readonly at: Millis;

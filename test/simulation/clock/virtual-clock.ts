@@ -1,5 +1,5 @@
 /** Virtual time: it moves only from one scheduled action to the next. */
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { EventHeap } from "./event-heap.ts";
 
 export class VirtualClock {

@@ -1,10 +1,10 @@
 /**
  * Recounts proposals and votes independently from the log. Voters and threshold are fixed when a proposal is created.
  */
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { GroupId, HubId, Millis } from "../../../hub-core/common/types.ts";
-import type { GroupState } from "../../../hub-core/consensus/index.ts";
-import type { Command, Configuration } from "../../../hub-core/wire/log.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { GroupId, HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { Command, Configuration } from "../../../hub-core/base/wire/log.ts";
+import type { GroupState } from "../../../hub-core/protocols/consensus/index.ts";
 import { Violation } from "../failure.ts";
 import { commitVotes, halvesOf } from "./quorums.ts";
 

@@ -1,8 +1,8 @@
 /** The simulator's record of one group: its members, replicas, stored entries and committed log. */
-import type { GroupId, HubId } from "../../../hub-core/common/types.ts";
-import { DecodeError } from "../../../hub-core/wire/codec.ts";
-import type { Entry } from "../../../hub-core/wire/log.ts";
-import { decodeEntry } from "../../../hub-core/wire/log.ts";
+import type { GroupId, HubId } from "../../../hub-core/base/types.ts";
+import { DecodeError } from "../../../hub-core/base/wire/codec.ts";
+import type { Entry } from "../../../hub-core/base/wire/log.ts";
+import { decodeEntry } from "../../../hub-core/base/wire/log.ts";
 import { Violation } from "../failure.ts";
 import type { Marks } from "../marks.ts";
 import type { SimHub } from "../sim-hub.ts";

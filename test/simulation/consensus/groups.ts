@@ -1,8 +1,8 @@
 /** The groups of a world, their stored logs kept up to date after every step, and whose storage may still be lost. */
-import type { StoredWrite } from "../../../hub-core/common/outbox.ts";
-import { downGroupOf, type GroupId, upGroupOf } from "../../../hub-core/common/types.ts";
-import { DecodeError } from "../../../hub-core/wire/codec.ts";
-import { decodeSnapshot, type Replica } from "../../../hub-core/wire/log.ts";
+import type { StoredWrite } from "../../../hub-core/base/machine/outbox.ts";
+import { downGroupOf, type GroupId, upGroupOf } from "../../../hub-core/base/types.ts";
+import { DecodeError } from "../../../hub-core/base/wire/codec.ts";
+import { decodeSnapshot, type Replica } from "../../../hub-core/base/wire/log.ts";
 import { Violation } from "../failure.ts";
 import type { Marks } from "../marks.ts";
 import type { SimHub } from "../sim-hub.ts";

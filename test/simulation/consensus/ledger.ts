@@ -3,12 +3,12 @@
  * is replayed into a separate state and checked against the earlier ones.
  */
 
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import { hash32 } from "../../../hub-core/common/random.ts";
-import type { GroupId, Millis } from "../../../hub-core/common/types.ts";
-import { GroupState } from "../../../hub-core/consensus/index.ts";
-import { StrongKeyValues } from "../../../hub-core/state/strong/index.ts";
-import type { Command, Configuration, Entry } from "../../../hub-core/wire/log.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import { hash32 } from "../../../hub-core/base/random.ts";
+import type { GroupId, Millis } from "../../../hub-core/base/types.ts";
+import type { Command, Configuration, Entry } from "../../../hub-core/base/wire/log.ts";
+import { GroupState } from "../../../hub-core/protocols/consensus/index.ts";
+import { StrongKeyValues } from "../../../hub-core/protocols/state/strong/index.ts";
 import { Violation } from "../failure.ts";
 import type { Marks } from "../marks.ts";
 import { BallotBox } from "./ballot-box.ts";

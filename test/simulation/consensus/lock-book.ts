@@ -1,8 +1,8 @@
 /** Checks independently from the log that fencing tokens only grow and that leases last their full TTL. */
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { DurationMs, GroupId, Millis } from "../../../hub-core/common/types.ts";
-import type { GroupState } from "../../../hub-core/consensus/index.ts";
-import type { Operation } from "../../../hub-core/wire/log.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { DurationMs, GroupId, Millis } from "../../../hub-core/base/types.ts";
+import type { Operation } from "../../../hub-core/base/wire/log.ts";
+import type { GroupState } from "../../../hub-core/protocols/consensus/index.ts";
 import { Violation } from "../failure.ts";
 
 interface Holding {

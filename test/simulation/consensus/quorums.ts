@@ -1,5 +1,5 @@
 /** An independent implementation of the quorum rules, against which the hubs are checked. */
-import { type Configuration, MAX_VOTERS, type Replica } from "../../../hub-core/wire/log.ts";
+import { type Configuration, MAX_VOTERS, type Replica } from "../../../hub-core/base/wire/log.ts";
 
 const MILLION = 1_000_000;
 

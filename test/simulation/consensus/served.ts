@@ -1,7 +1,7 @@
 /** Decides whether a group was healthy enough during a request that the request had to succeed. */
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import { timingOf } from "../../../hub-core/hub/agreement.ts";
-import { OLDEST_VERSION } from "../../../hub-core/wire/versions.ts";
 import { reunionBound } from "../bounds.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";

@@ -1,6 +1,6 @@
 /** The vote and the log of one replica of a group as its storage holds them, whatever its hub has in memory. */
-import type { GroupId } from "../../../hub-core/common/types.ts";
-import type { Configuration, Replica } from "../../../hub-core/wire/log.ts";
+import type { GroupId } from "../../../hub-core/base/types.ts";
+import type { Configuration, Replica } from "../../../hub-core/base/wire/log.ts";
 import type { SimHub } from "../sim-hub.ts";
 
 /** Formats a vote for messages and comparisons. */

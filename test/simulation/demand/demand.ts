@@ -2,9 +2,9 @@
  * Simulates client traffic through edges while regions fail and return. No cluster may be overloaded while others have
  * free capacity.
  */
-import { OVERFLOW_UP_TO } from "../../../hub-core/common/fullness.ts";
-import type { Coordinates, DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { plainQuestion } from "../../../hub-core/routing/testing/question.ts";
+import type { Coordinates, DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { plainQuestion } from "../../../hub-core/catalog/routing/testing/question.ts";
+import { OVERFLOW_UP_TO } from "../../../hub-core/catalog/view/fullness.ts";
 import { Violation } from "../failure.ts";
 import type { Theatre } from "../faults/fault.ts";
 import { planetDelay } from "../network/latency.ts";
@@ -17,7 +17,7 @@ const MOMENT_MS: DurationMs = 500;
 const SAMPLES = 100;
 /** Load is averaged over this many ticks, because chance alone can fill a cluster briefly. */
 const JUDGED = 40;
-/** Fuller than this on average, clusters have no room for others: `hub-core/common/fullness.ts`. */
+/** Fuller than this on average, clusters have no room for others: `hub-core/catalog/view/fullness.ts`. */
 const ROOM = OVERFLOW_UP_TO;
 /** Time allowed for loads to settle after a general overload. */
 const RELIEF_MS: DurationMs = 120_000;

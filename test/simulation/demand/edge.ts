@@ -1,15 +1,15 @@
 /** A simulated edge. It mirrors a regional catalog, routes clients by it, and fails over when a cluster refuses. */
-import { Metrics } from "../../../hub-core/common/metrics.ts";
-import { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { Mirror, type MirrorAnswer } from "../../../hub-core/mirror/index.ts";
-import { type RouteAnswer, type RouteQuestion, Router } from "../../../hub-core/routing/index.ts";
-import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
+import { Random } from "../../../hub-core/base/random.ts";
+import { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { Mirror, type MirrorAnswer } from "../../../hub-core/catalog/mirror/index.ts";
+import { type RouteAnswer, type RouteQuestion, Router } from "../../../hub-core/catalog/routing/index.ts";
 import { RetryBudget } from "../../../lib/proxy/retry-budget.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 
-/** Mirror refreshes per gossip interval, as in `workers/api/routing/route/edge-router.ts`. */
+/** Mirror refreshes per gossip interval, as in `workers/isolate/edge-router.ts`. */
 const REFRESHES = 4;
 const RETRIES = { part: 0.1, reserve: 10 };
 

@@ -1,5 +1,5 @@
 /** A simulated cluster. It accepts any load, reports it periodically, and refuses all requests while it is down. */
-import type { Coordinates, DurationMs, HubId } from "../../../hub-core/common/types.ts";
+import type { Coordinates, DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import { converse } from "../workload/conversation.ts";
 import type { World } from "../world.ts";

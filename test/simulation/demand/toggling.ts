@@ -1,5 +1,5 @@
 /** Measures the published state changes of clusters that flap every second, and of one that fails once. */
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { Agreement } from "../convergence.ts";
 import { realHubs } from "../hub-kind.ts";
 import type { SimHub } from "../sim-hub.ts";
@@ -9,7 +9,7 @@ import { World } from "../world.ts";
 import { SERVICE } from "./server.ts";
 
 const FORMED_WITHIN_MS: DurationMs = 60_000;
-/** Warm-up time, because new clusters are damped differently (`hub-core/registry/flap-damper.ts`). */
+/** Warm-up time, because new clusters are damped differently (`hub-core/catalog/registry/health/flap-damper.ts`). */
 const SETTLED_MS: DurationMs = 35_000;
 const LOOK_EVERY_MS: DurationMs = 100;
 

@@ -1,7 +1,7 @@
 /** The interface of a fault. Each fault schedules its own recovery. */
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
-import { OLDEST_VERSION } from "../../../hub-core/wire/versions.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 

@@ -1,5 +1,5 @@
 /** Faults that last from an hour to 60 days, of one hub, a region or everything, and steps of the clock. */
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import { failoverBound } from "../bounds.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";

@@ -1,5 +1,5 @@
 /** Network partitions: symmetric, one-way, or with some hubs that still reach both sides. */
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { Fault, Theatre } from "./fault.ts";
 

@@ -1,6 +1,6 @@
 /** The mix of a seed: each draws its own subset of the faults, its own rate, its own network (swarm testing, Groce 2012). */
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { FrameFaults } from "../network/paths.ts";
 import { departure } from "./departure.ts";
 import { drain } from "./drain.ts";

@@ -1,4 +1,4 @@
-import { type DurationMs, downGroupOf, type GroupId, upGroupOf } from "../../../hub-core/common/types.ts";
+import { type DurationMs, downGroupOf, type GroupId, upGroupOf } from "../../../hub-core/base/types.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 

@@ -2,8 +2,8 @@
  * A hub that has stored the stop of a canary never gives that run clients again, also after a restart. No canary of a
  * broken version, and none with too few requests, passes its first step.
  */
-import { readStored } from "../../../hub-core/registry/own-log.ts";
-import { isCanaryKey } from "../../../hub-core/wire/catalog.ts";
+import { isCanaryKey } from "../../../hub-core/base/wire/catalog.ts";
+import { readStored } from "../../../hub-core/catalog/registry/records/own-log.ts";
 import { Violation } from "../failure.ts";
 import { applicationOf } from "../operator/sites-file.ts";
 import type { Invariant } from "./invariant.ts";

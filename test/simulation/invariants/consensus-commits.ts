@@ -3,7 +3,7 @@
  * at the same index. No hub acts on a vote or entry before storing it.
  */
 
-import type { Configuration, Entry, Replica } from "../../../hub-core/wire/log.ts";
+import type { Configuration, Entry, Replica } from "../../../hub-core/base/wire/log.ts";
 import type { GroupRecord } from "../consensus/group-record.ts";
 import type { Groups } from "../consensus/groups.ts";
 import { commitVotes, settledVoters, shortOf } from "../consensus/quorums.ts";

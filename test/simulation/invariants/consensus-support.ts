@@ -2,7 +2,7 @@
  * A leader that has been cut off from a majority for long must have stepped down. This file also records marks about
  * each group's condition.
  */
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import { detectionBound } from "../bounds.ts";
 import { halvesOf, majority } from "../consensus/quorums.ts";
 import { Violation } from "../failure.ts";

@@ -1,5 +1,5 @@
 /** A dead hub is `failed` for every living member of its groups within the bound that the configuration implies. */
-import type { HubId, Millis } from "../../../hub-core/common/types.ts";
+import type { HubId, Millis } from "../../../hub-core/base/types.ts";
 import { detectionBound } from "../bounds.ts";
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";

@@ -1,7 +1,7 @@
 /** An invariant that is checked during a run. It throws a `Violation` when it fails. */
 
-import type { StoredWrite } from "../../../hub-core/common/outbox.ts";
-import type { HubId } from "../../../hub-core/common/types.ts";
+import type { StoredWrite } from "../../../hub-core/base/machine/outbox.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 import type { Effect, HubEvent } from "../../../hub-core/hub/contract.ts";
 import type { Insight } from "../machine.ts";
 import type { SimHub } from "../sim-hub.ts";

@@ -1,5 +1,5 @@
 /** Leadership does not swing between a coordinator that falters and the hubs elected in its place: returns become rare. */
-import type { GroupId, Millis } from "../../../hub-core/common/types.ts";
+import type { GroupId, Millis } from "../../../hub-core/base/types.ts";
 import { timingOf } from "../../../hub-core/hub/agreement.ts";
 import { Violation } from "../failure.ts";
 import { type Invariant, isForgotten } from "./invariant.ts";

@@ -1,5 +1,5 @@
 /** In one run of a hub, a member it remembers never goes back to an older incarnation, nor rises from the dead without a newer one. */
-import type { GroupId, HubId } from "../../../hub-core/common/types.ts";
+import type { GroupId, HubId } from "../../../hub-core/base/types.ts";
 import { Violation } from "../failure.ts";
 import type { MemberView } from "../machine.ts";
 import type { Invariant } from "./invariant.ts";

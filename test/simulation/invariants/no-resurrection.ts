@@ -1,5 +1,5 @@
 /** Once a hub has seen a cluster's tombstone, only a record with a higher incarnation may replace it. */
-import type { HubId } from "../../../hub-core/common/types.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 import { Violation } from "../failure.ts";
 import type { World } from "../world.ts";
 import type { Invariant } from "./invariant.ts";

@@ -1,5 +1,5 @@
 /** A group has one coordinator in a term, and a hub is in the group above its own only in its parent's place. */
-import type { GroupId, HubId } from "../../../hub-core/common/types.ts";
+import type { GroupId, HubId } from "../../../hub-core/base/types.ts";
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";
 

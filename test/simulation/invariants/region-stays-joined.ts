@@ -2,7 +2,7 @@
  * After a coordinator's failover time has passed without other faults, all live hubs have each other's records and
  * agree on membership, and no failed hub owns a cluster.
  */
-import { type DurationMs, downGroupOf, type HubId, type Millis } from "../../../hub-core/common/types.ts";
+import { type DurationMs, downGroupOf, type HubId, type Millis } from "../../../hub-core/base/types.ts";
 import { failoverBound } from "../bounds.ts";
 import { Violation } from "../failure.ts";
 import type { Insight } from "../machine.ts";

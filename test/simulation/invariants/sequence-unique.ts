@@ -1,7 +1,7 @@
 /** An origin never uses a sequence number for two things, across crashes and restarts, while its storage lives. */
-import { hash32 } from "../../../hub-core/common/random.ts";
-import { rumor } from "../../../hub-core/wire/catalog.ts";
-import { DecodeError, decode } from "../../../hub-core/wire/codec.ts";
+import { hash32 } from "../../../hub-core/base/random.ts";
+import { rumor } from "../../../hub-core/base/wire/catalog.ts";
+import { DecodeError, decode } from "../../../hub-core/base/wire/codec.ts";
 import { Violation } from "../failure.ts";
 import type { Invariant } from "./invariant.ts";
 

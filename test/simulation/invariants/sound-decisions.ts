@@ -3,7 +3,7 @@
  * Judged by a second, plain reading of the rules.
  */
 
-import type { ClusterView } from "../../../hub-core/common/catalog-view.ts";
+import type { ClusterView } from "../../../hub-core/base/machine/catalog-view.ts";
 import type { Effect } from "../../../hub-core/hub/contract.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import { Violation } from "../failure.ts";

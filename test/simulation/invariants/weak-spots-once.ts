@@ -1,6 +1,6 @@
 /** WHATIF-7 to WHATIF-9: a weak spot is announced only if the catalog shows it, and not again within an hour. */
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { isStopped } from "../../../hub-core/routing/index.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { isStopped } from "../../../hub-core/catalog/routing/index.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";

@@ -16,7 +16,7 @@ const struck = (faults: string): string[] => [
 export const ACTIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "changes the active cluster without waiting for the leases",
-    file: "hub-core/hub/active/active-clusters.ts",
+    file: "hub-core/sites/active/active-clusters.ts",
     find: "haveLeasesEnded: progress.wait?.isOver === true,",
     replace: "haveLeasesEnded: true,",
     scenario: struck("none"),
@@ -24,7 +24,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "renews a lease without a quorum",
-    file: "hub-core/hub/active/hub-leases.ts",
+    file: "hub-core/sites/active/hub-leases.ts",
     find: "if (!reply.ok) return;",
     replace: "",
     scenario: struck("isolation"),
@@ -32,7 +32,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a jump of the clock towards the wait for the leases",
-    file: "hub-core/active/timing.ts",
+    file: "hub-core/sites/active/timing.ts",
     find: "Math.min(now - this.#lookedAt, this.#leaseMs / 40)",
     replace: "now - this.#lookedAt",
     scenario: struck("clock-jump"),
@@ -40,7 +40,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a lease from the arrival of its answer",
-    file: "hub-core/active/lease.ts",
+    file: "hub-core/sites/active/lease.ts",
     find: "const until = askedAt + ",
     replace: "const until = time + ",
     scenario: struck("none"),
@@ -48,7 +48,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "keeps its leases when its clock goes back",
-    file: "hub-core/active/lease.ts",
+    file: "hub-core/sites/active/lease.ts",
     find: "if (now < this.#latest - JITTER_MS) {",
     replace: "if (now < 0) {",
     scenario: struck("none"),
@@ -56,7 +56,7 @@ export const ACTIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes a failed promotion for a success",
-    file: "hub-core/active/next-step.ts",
+    file: "hub-core/sites/active/next-step.ts",
     find: "result?.error === null",
     replace: "result",
     scenario: struck("none"),

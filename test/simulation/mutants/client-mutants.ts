@@ -31,7 +31,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "reads what it has when the leader has said up to where",
-    file: "hub-core/consensus/readers.ts",
+    file: "hub-core/protocols/consensus/readers.ts",
     find: "index === null || index > applied ?",
     replace: "index === null || applied < 0 ?",
     scenario: group(5, `slow-links,${FRAMES}`, 2),
@@ -39,7 +39,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "forgets the answer to a read when it has asked again",
-    file: "hub-core/consensus/readers.ts",
+    file: "hub-core/protocols/consensus/readers.ts",
     find: "      ids.push(id);\n",
     replace:
       "      this.#lastId += 1;\n      this.#waiting.delete(id);\n      this.#waiting.set(this.#lastId, read);\n      ids.push(this.#lastId);\n",
@@ -48,7 +48,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "says that nothing was written of what it handed on",
-    file: "hub-core/consensus/writers.ts",
+    file: "hub-core/protocols/consensus/writers.ts",
     find: "leaders > 0 ? outcomeUnknown(this.#group) : noQuorum(this.#group, quorum)",
     replace: "leaders < 0 ? outcomeUnknown(this.#group) : noQuorum(this.#group, quorum)",
     scenario: group(5, `${LEADERS},loss`, 3),
@@ -56,7 +56,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "fails what an earlier leader may have in its log",
-    file: "hub-core/consensus/writers.ts",
+    file: "hub-core/protocols/consensus/writers.ts",
     find: "(leaders === 0 ? noQuorum",
     replace: "(leaders >= 0 ? noQuorum",
     scenario: group(5, LEADERS, 3),
@@ -64,7 +64,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "says that it will not take what it has taken",
-    file: "hub-core/consensus/forwarding.ts",
+    file: "hub-core/protocols/consensus/forwarding.ts",
     find: "({ session }) => !this.#intake.hasTaken(session) && state.outcome(session) === undefined,",
     replace: "({ session }) => session.seq > 0 || state.outcome(session) === undefined,",
     scenario: group(7, "silent-death,isolation,loss,duplication,reordering", 4),
@@ -72,7 +72,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "lets a request whose time is up wait for ever",
-    file: "hub-core/consensus/writers.ts",
+    file: "hub-core/protocols/consensus/writers.ts",
     find: "this.#waiting.expire(now,",
     replace: "this.#waiting.expire(0,",
     scenario: group(5, `${LEADERS},loss`, 3),
@@ -80,7 +80,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "applies each copy of a command",
-    file: "hub-core/consensus/sessions.ts",
+    file: "hub-core/protocols/consensus/sessions.ts",
     find: "if (first !== undefined) return JSON.parse(first) as Reply;",
     replace: 'if (first === "") return JSON.parse(first) as Reply;',
     scenario: [...group(5, `${LEADERS},loss`, 1), "--clients", "20", "--every", "4"],
@@ -88,7 +88,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "takes a hub that lost its storage for the one that wrote before",
-    file: "hub-core/consensus/sessions.ts",
+    file: "hub-core/protocols/consensus/sessions.ts",
     // biome-ignore lint/suspicious/noTemplateCurlyInString: source text
     find: "return `${hubId} ${replica}`;",
     // biome-ignore lint/suspicious/noTemplateCurlyInString: source text
@@ -98,7 +98,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "forgets the Idempotency-Keys in a snapshot",
-    file: "hub-core/consensus/idempotency-keys.ts",
+    file: "hub-core/protocols/consensus/idempotency-keys.ts",
     find: "for (const outcome of outcomes) this.#hold(outcome);",
     replace: "",
     scenario: group(4, "storage-loss,eviction,crash", 4),
@@ -106,7 +106,7 @@ const CLIENTS: readonly Mutant[] = [
   },
   {
     name: "applies a retry with the same Idempotency-Key",
-    file: "hub-core/consensus/idempotency-keys.ts",
+    file: "hub-core/protocols/consensus/idempotency-keys.ts",
     find: "if (!outcome || at - outcome.at >= IDEMPOTENCY_TTL_MS) return undefined;",
     replace: "if (!outcome || at >= IDEMPOTENCY_TTL_MS) return undefined;",
     scenario: group(4, "eviction", 1),
@@ -117,7 +117,7 @@ const CLIENTS: readonly Mutant[] = [
 const STATE: readonly Mutant[] = [
   {
     name: "writes whatever version the key has",
-    file: "hub-core/state/strong/key-values.ts",
+    file: "hub-core/protocols/state/strong/key-values.ts",
     find: "return expect === null || expect.version === (this.#space.get(key)?.version ?? 0);",
     replace: "return expect === null || (expect.version === 0) === (this.#space.get(key) === undefined);",
     scenario: group(4, "eviction", 1),
@@ -125,7 +125,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "hands the fencing token on with the lock",
-    file: "hub-core/state/strong/key-space.ts",
+    file: "hub-core/protocols/state/strong/key-space.ts",
     find: "before !== undefined && before.lease === lease ? before.heldSince : this.#revision",
     replace: "before !== undefined && lease !== undefined ? before.heldSince : this.#revision",
     scenario: group(4, "eviction", 2),
@@ -133,7 +133,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "takes any token for the holder's",
-    file: "hub-core/state/strong/key-values.ts",
+    file: "hub-core/protocols/state/strong/key-values.ts",
     find: "if (held?.heldSince !== fence.token) return fencedOff(fence, held);",
     replace: "if (held === undefined) return fencedOff(fence, held);",
     scenario: group(4, "eviction", 2),
@@ -141,7 +141,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "does not renew leases when a new leader begins",
-    file: "hub-core/consensus/group-state.ts",
+    file: "hub-core/protocols/consensus/group-state.ts",
     find: 'if (entry.body.kind === "noop") this.keyValues.refill(context.at);',
     replace: 'if (entry.body.kind === "noop" && context.at < 0) this.keyValues.refill(context.at);',
     scenario: group(4, "eviction,crash", 2),
@@ -149,7 +149,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "ends leases before their time",
-    file: "hub-core/state/strong/leases.ts",
+    file: "hub-core/protocols/state/strong/leases.ts",
     find: "    lease.expiresAt = at + lease.ttlMs;",
     replace: "    lease.expiresAt = at + lease.ttlMs / 2;",
     scenario: group(4, "eviction", 2),
@@ -157,7 +157,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "counts the votes of whoever votes",
-    file: "hub-core/consensus/proposals/proposal.ts",
+    file: "hub-core/protocols/consensus/proposals/proposal.ts",
     find: "return voterSetsOf(electorate).some((voters) => voters.includes(hub));",
     replace: 'return voterSetsOf(electorate).some((voters) => voters.includes(hub) || hub !== "");',
     scenario: group(10, "eviction", 1),
@@ -165,7 +165,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "counts a hub's vote twice",
-    file: "hub-core/consensus/proposals/proposals.ts",
+    file: "hub-core/protocols/consensus/proposals/proposals.ts",
     find: "first ? found : this.#count(found, cast, context)",
     replace: "this.#count(found, cast, context)",
     scenario: group(4, "eviction", 2),
@@ -173,7 +173,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "counts votes that come after the deadline",
-    file: "hub-core/consensus/proposals/proposals.ts",
+    file: "hub-core/protocols/consensus/proposals/proposals.ts",
     find: "filter(({ expiresAt }) => expiresAt <= at);",
     replace: "filter(({ expiresAt }) => expiresAt + 3_000 <= at);",
     scenario: group(4, "eviction", 2),
@@ -181,7 +181,7 @@ const STATE: readonly Mutant[] = [
   },
   {
     name: "decides a ballot with less than was asked for",
-    file: "hub-core/consensus/proposals/proposal.ts",
+    file: "hub-core/protocols/consensus/proposals/proposal.ts",
     find: "threshold: Math.min(MILLION, Math.max(threshold, asked)),",
     replace: "threshold: Math.min(threshold, Math.max(threshold, asked)),",
     scenario: group(5, "eviction", 2),

@@ -79,7 +79,7 @@ const ELECTIONS: readonly Mutant[] = [
   },
   {
     name: "never gives leadership back to the parent",
-    file: "hub-core/consensus/group-maintenance.ts",
+    file: "hub-core/protocols/consensus/group-maintenance.ts",
     find: "if (this.#transfer(leadership, parent, ctx)) this.#returnedIn = term;",
     replace: "if (now < 0 && this.#transfer(leadership, parent, ctx)) this.#returnedIn = term;",
     scenario: group(3, "silent-death,isolation", 1),
@@ -87,7 +87,7 @@ const ELECTIONS: readonly Mutant[] = [
   },
   {
     name: "gives leadership back at once, however often the parent loses it",
-    file: "hub-core/consensus/leadership-return.ts",
+    file: "hub-core/protocols/consensus/leadership-return.ts",
     find: "Number.POSITIVE_INFINITY : this.#healthySince + this.waitMs;",
     replace: "Number.POSITIVE_INFINITY : this.#healthySince;",
     scenario: group(5, "faltering-coordinator", 4),
@@ -155,7 +155,7 @@ const LOG: readonly Mutant[] = [
   },
   {
     name: "rounds the votes that it takes down",
-    file: "hub-core/common/required-votes.ts",
+    file: "hub-core/base/voting/required-votes.ts",
     find: "Math.floor((threshold * voters + MILLION - 1) / MILLION)",
     replace: "Math.floor((threshold * voters) / MILLION)",
     scenario: group(7, LEADERS, 1),
@@ -187,7 +187,7 @@ const LOG: readonly Mutant[] = [
   },
   {
     name: "never replaces a voter that lost its storage",
-    file: "hub-core/consensus/roster.ts",
+    file: "hub-core/protocols/consensus/roster.ts",
     find: 'return member.state !== "left" && (member.replica === replica || member.replica === 0);',
     replace: 'return member.state !== "left" || member.replica === replica;',
     scenario: group(4, "storage-loss", 2),
@@ -195,7 +195,7 @@ const LOG: readonly Mutant[] = [
   },
   {
     name: "founds its group alone, and lets the others come later",
-    file: "hub-core/consensus/roster.ts",
+    file: "hub-core/protocols/consensus/roster.ts",
     find: "return chooseVoters(here, threshold)",
     replace: "return chooseVoters(here, threshold).slice(0, 1)",
     scenario: group(3, LEADERS, 1),
@@ -203,7 +203,7 @@ const LOG: readonly Mutant[] = [
   },
   {
     name: "founds its group again though others have its log",
-    file: "hub-core/consensus/roster.ts",
+    file: "hub-core/protocols/consensus/roster.ts",
     find: "return member.lineage === 0 && isHere(member);",
     replace: "return member.lineage !== null && isHere(member);",
     scenario: group(4, "storage-loss", 4),

@@ -22,7 +22,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "brings nothing of its region up as a stand-in",
-    file: "hub-core/registry/store-view.ts",
+    file: "hub-core/catalog/registry/merged/store-view.ts",
     find: 'return this.#provenance(origin) === "own-region";',
     replace: 'return this.#provenance(origin) === "unknown";',
     scenario: lost(),
@@ -38,7 +38,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "says nothing of the hubs that it speaks for as a stand-in",
-    file: "hub-core/registry/hub-state-publisher.ts",
+    file: "hub-core/catalog/registry/handover/hub-state-publisher.ts",
     find: "for (const sibling of directory.childrenOf(parent)) subjects.add(sibling);",
     replace: "if (directory.isMember(parent)) subjects.delete(parent);",
     scenario: lost("silent-death"),
@@ -46,7 +46,7 @@ export const FAILOVER_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes who left the group above for gone altogether",
-    file: "hub-core/registry/hub-directory.ts",
+    file: "hub-core/catalog/registry/merged/hub-directory.ts",
     find: 'known.guest = state === "left" ? null : { identity, incarnation, state };',
     replace: "known.member = { identity, incarnation, state };",
     scenario: lost(),

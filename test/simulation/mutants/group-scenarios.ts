@@ -1,6 +1,6 @@
 /** Command lines of runs with one group, and where its bugs are, for mutants of consensus. */
 
-export const RAFT = "hub-core/consensus/raft";
+export const RAFT = "hub-core/protocols/consensus/raft";
 
 const CALM = ["--clusters", "2", "--state-writes", "0", "--exactly"];
 /** One group of so many hubs under exactly these faults, one every few seconds. */

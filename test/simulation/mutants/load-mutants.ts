@@ -19,7 +19,7 @@ const SCENARIO = [
 export const LOAD_MUTANTS: readonly Mutant[] = [
   {
     name: "sends all clients of a lost cluster to the next best",
-    file: "hub-core/routing/spill.ts",
+    file: "hub-core/catalog/routing/spill.ts",
     find: "if (drawOf(table, row, key.hash ^ TAKES) * looking <= room)",
     replace: "if (room <= looking + room)",
     scenario: SCENARIO,
@@ -27,7 +27,7 @@ export const LOAD_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "forgets what a lost cluster carried",
-    file: "hub-core/routing/spill.ts",
+    file: "hub-core/catalog/routing/spill.ts",
     find: "if (reason !== null && asked > 0) {",
     replace: "if (reason !== null && asked < 0) {",
     scenario: SCENARIO,

@@ -1,7 +1,7 @@
 /** Bugs that show only after hours or days, or when the clock steps. */
 import type { Mutant } from "./mutant.ts";
 
-const REGISTRY = "hub-core/registry";
+const REGISTRY = "hub-core/catalog/registry";
 
 function lasting(faults: string): string[] {
   const few = ["--hubs", "4", "--regions", "2", "--clusters", "1", "--clients", "0"];
@@ -29,7 +29,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "discards its eventual keys when a peer returns after more than a day",
-    file: `${REGISTRY}/upkeep.ts`,
+    file: `${REGISTRY}/merged/upkeep.ts`,
     find: "if (store.reopen(hubId))",
     replace: `for (const rumor of now - since > 86_400_000 ? this.#o.log.rumors() : [])
         if (rumor.body.kind === "state")
@@ -40,7 +40,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets a tombstone expire before every hub has confirmed it",
-    file: `${REGISTRY}/cluster-tombstones.ts`,
+    file: `${REGISTRY}/owned/cluster-tombstones.ts`,
     find: 'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);',
     replace:
       'this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, ctx.now + 86_400_000, ctx);',
@@ -49,7 +49,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "does not wait for a failed hub to confirm a deletion",
-    file: `${REGISTRY}/confirmations.ts`,
+    file: `${REGISTRY}/records/confirmations.ts`,
     find: "awaited.failed.length > 0 ? null :",
     replace: "awaited.failed.length < 0 ? null :",
     scenario: lasting("long-partition"),
@@ -57,7 +57,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "keeps a record whose removal it has missed",
-    file: `${REGISTRY}/record-store.ts`,
+    file: `${REGISTRY}/records/record-store.ts`,
     find: "seq >= from && seq <= compaction.upTo",
     replace: "seq < from && seq <= compaction.upTo",
     scenario: lasting("long-freeze,long-partition,drain"),
@@ -65,7 +65,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "deregisters an adopted cluster that a partition hides from it",
-    file: `${REGISTRY}/owned-clusters.ts`,
+    file: `${REGISTRY}/owned/owned-clusters.ts`,
     find: "this.#o.tombstones.hasRoom && !this.#mayBeHidden(record)",
     replace: "this.#o.tombstones.hasRoom",
     scenario: lasting("long-partition"),
@@ -73,7 +73,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a drain or a maintenance window as downtime",
-    file: `${REGISTRY}/owned-cluster.ts`,
+    file: `${REGISTRY}/owned/owned-cluster.ts`,
     find: 'this.#wanted(verdict, now).state === "critical" &&',
     replace: 'verdict.state === "critical" &&',
     scenario: lasting("long-freeze"),
@@ -81,7 +81,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stands still after its clock was set back",
-    file: "hub-core/common/clock-watch.ts",
+    file: "hub-core/base/time/clock-watch.ts",
     find: "return hasStepped;",
     replace: "return false;",
     scenario: lasting("clock-step"),
@@ -89,7 +89,7 @@ export const MONTH_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "refuses writes to a key that was written while a clock was ahead",
-    file: "hub-core/state/eventual/writer.ts",
+    file: "hub-core/protocols/state/eventual/writer.ts",
     find: "const isNew = read(key, state, config.state) === undefined;",
     replace: `if (state.context.newest / 1_024 - ctx.now > 60_000) return refused(503, "clock_skew", "too far ahead");
     const isNew = read(key, state, config.state) === undefined;`,

@@ -15,7 +15,7 @@ const struck = (faults: string, ...more: string[]): string[] => [...SMALL, "--ex
 export const MUTANTS: readonly Mutant[] = [
   {
     name: "hears that it is suspected and says nothing",
-    file: "hub-core/membership/local-member.ts",
+    file: "hub-core/protocols/membership/local-member.ts",
     find: "if (incarnation >= this.#incarnation) this.#refute(update.kind, incarnation, ctx);",
     replace: "if (incarnation < 0) this.#refute(update.kind, incarnation, ctx);",
     scenario: struck("partition,freeze"),
@@ -31,7 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "fails a member that paused for less than the tolerance",
-    file: "hub-core/membership/suspicion-tracker.ts",
+    file: "hub-core/protocols/membership/suspicion-tracker.ts",
     find: "const minMs = pauseToleranceMs + PAUSE_MARGIN_MS;",
     replace: "const minMs = pauseToleranceMs / 8;",
     scenario: calm("--exactly", "--faults", "pause"),
@@ -39,7 +39,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "keeps a link on which its peer does not answer",
-    file: "hub-core/links/links.ts",
+    file: "hub-core/protocols/links/links.ts",
     find: "link.closeAt = this.#times.answeredBy(now, this.#replyTimeout.with(peer, this.#o.rttMs(peer), now));",
     replace: "link.closeAt = Number.POSITIVE_INFINITY;",
     scenario: ["--hubs", "8", "--minutes", "2", "--every", "4", "--exactly", "--faults", "mute-link"],
@@ -47,7 +47,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "never fails anyone",
-    file: "hub-core/membership/suspicion-tracker.ts",
+    file: "hub-core/protocols/membership/suspicion-tracker.ts",
     find: "if (deadline <= now) this.#fail(suspect.identity.hubId, ctx);",
     replace: "if (deadline < 0) this.#fail(suspect.identity.hubId, ctx);",
     scenario: struck("silent-death,crash"),
@@ -55,7 +55,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "does not redial members that it failed",
-    file: "hub-core/membership/reconnector.ts",
+    file: "hub-core/protocols/membership/reconnector.ts",
     find: "if (id !== undefined) this.#reconnect(id, ctx);",
     replace: "if (id === options.self.hubId) this.#reconnect(id, ctx);",
     scenario: struck("partition"),
@@ -63,7 +63,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "compares no views after a link opens, nor ever",
-    file: "hub-core/gossip/anti-entropy.ts",
+    file: "hub-core/protocols/gossip/anti-entropy.ts",
     find: 'this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);',
     replace: 'if (first === second + 1) this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);',
     scenario: struck("partition"),
@@ -79,7 +79,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets an adoption outbid a removal",
-    file: "hub-core/registry/lifetime.ts",
+    file: "hub-core/catalog/registry/merged/lifetime.ts",
     find: "return startOfLifetime(incarnation) + OWNERS_PER_LIFETIME - 1;",
     replace: "return incarnation + 1;",
     scenario: ["--hubs", "9", "--minutes", "2", "--exactly", "--faults", "isolation,silent-death"],
@@ -87,7 +87,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "prefers a record to the tombstone of its incarnation",
-    file: "hub-core/registry/cluster-index.ts",
+    file: "hub-core/catalog/registry/merged/cluster-index.ts",
     find: "if (a.body.incarnation !== b.body.incarnation) return a.body.incarnation > b.body.incarnation;\n  if (a.body.kind !== b.body.kind) return RANK[a.body.kind] < RANK[b.body.kind];",
     replace: 'if (a.body.kind !== b.body.kind) return a.body.kind !== "tombstone";',
     scenario: ["--hubs", "9", "--minutes", "2", "--exactly", "--faults", "silent-death,crash", "--clusters", "30"],
@@ -95,7 +95,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets another hub's running copy of a canary supersede its stop",
-    file: "hub-core/canary/run.ts",
+    file: "hub-core/sites/canary/run.ts",
     find: "CANARY_STATES.indexOf(a.state) - CANARY_STATES.indexOf(b.state) ||",
     replace: "",
     scenario: struck("partition", "--canaries"),
@@ -103,7 +103,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "advances a canary without enough requests",
-    file: "hub-core/canary/verdict.ts",
+    file: "hub-core/sites/canary/verdict.ts",
     find: "if (fewest < minRequests) {",
     replace: "if (fewest < 0) {",
     scenario: struck("none", "--canaries"),
@@ -111,7 +111,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "announces a weak spot that it has announced before",
-    file: "hub-core/what-if/watch.ts",
+    file: "hub-core/sites/what-if/watch.ts",
     find: "[next.spare, spot] = [spare, stranding];",
     replace: "[next.spare, spot] = [was.spare + 1, stranding];",
     scenario: ["--hubs", "4", "--regions", "2", "--minutes", "12", "--clients", "0", "--faults", "none", "--canaries"],
@@ -119,7 +119,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "opens links past its limit",
-    file: "hub-core/links/links.ts",
+    file: "hub-core/protocols/links/links.ts",
     find: "if (this.#byPeer.size < this.#o.network.maxConnections) return true;",
     replace: "if (this.#byPeer.size < 10_000) return true;",
     scenario: ["--group", "40", "--minutes", "0.5", "--clusters", "2", "--faults", "none"],
@@ -127,7 +127,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "routes to clusters that are down",
-    file: "hub-core/routing/rules.ts",
+    file: "hub-core/catalog/routing/rules.ts",
     find: 'if (state === "critical" || !offered.healthy) return verdict("health");',
     replace: 'if (!offered.healthy) return verdict("health");',
     scenario: calm("--faults", "none", "--clusters", "12"),
@@ -135,7 +135,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "routes to clusters that drain",
-    file: "hub-core/routing/rules.ts",
+    file: "hub-core/catalog/routing/rules.ts",
     find: 'if (state === "draining") return verdict("drain");',
     replace: 'if (state === "draining" && !offered.healthy) return verdict("drain");',
     scenario: calm("--faults", "none", "--clusters", "12"),
@@ -143,7 +143,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes older news of a member",
-    file: "hub-core/membership/merge.ts",
+    file: "hub-core/protocols/membership/merge.ts",
     find: "if (known && !supersedes({ incarnation, state }, known)) return this.#learnRole(known, update, via, ctx);",
     replace: "if (known?.incarnation === incarnation && known.state === state) return;",
     scenario: ["--hubs", "9", "--minutes", "3", "--exactly", "--faults", "crash,eviction,partition,reordering,loss"],
@@ -151,7 +151,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "accepts a record with a lower number than the one it has",
-    file: "hub-core/registry/record-store.ts",
+    file: "hub-core/catalog/registry/records/record-store.ts",
     find: 'if (log.seen(seq) && seq <= (this.#givenUp.get(origin) ?? seq)) return "stale";\n    const known = log.newest(key);\n    if (known && known.seq >= seq) {',
     replace: "const known = log.newest(key);\n    if (known && known.seq === seq) {",
     scenario: [
@@ -169,7 +169,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes more clusters than its limit",
-    file: "hub-core/registry/owned-clusters.ts",
+    file: "hub-core/catalog/registry/owned/owned-clusters.ts",
     find: "return this.size < this.capacity;",
     replace: "return this.size < 10 * this.capacity;",
     scenario: ["--hubs", "2", "--minutes", "0.2", "--clusters", "150", "--faults", "none"],
@@ -177,7 +177,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes a closed socket for a death and asks nobody",
-    file: "hub-core/membership/membership.ts",
+    file: "hub-core/protocols/membership/membership.ts",
     find: "this.#detector.check(peer, true, ctx);",
     replace: 'this.#merge.accuse(peer, "closed", ctx.now, ctx);\n      this.#merge.fail(peer, ctx);',
     scenario: ["--group", "6", "--minutes", "4", "--clusters", "2", "--exactly", "--faults", "eviction"],
@@ -185,7 +185,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "gives a cluster up to an adopter that does not know what was asked of it",
-    file: "hub-core/registry/registry.ts",
+    file: "hub-core/catalog/registry/registry.ts",
     find: "const better = claims.shouldReclaim(hubId, clusterId);",
     replace: "const better = claims.latestDirection(clusterId) < 0;",
     scenario: ["--hubs", "9", "--minutes", "2", "--exactly", "--faults", "isolation,partition", "--clusters", "20"],
@@ -193,7 +193,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "numbers its records from the beginning after a restart",
-    file: "hub-core/registry/own-log.ts",
+    file: "hub-core/catalog/registry/records/own-log.ts",
     find: "this.#seq = Math.max(0, options.seqCeiling - 1);",
     replace: "this.#seq = 0;",
     scenario: struck("crash,eviction"),
@@ -201,7 +201,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes a log for complete past a gap",
-    file: "hub-core/registry/origin-log.ts",
+    file: "hub-core/catalog/registry/records/origin-log.ts",
     find: "if (seq !== this.#completeUpTo + 1) {",
     replace: "if (seq < this.#completeUpTo + 1) {",
     scenario: struck("loss,partition,reordering"),
@@ -209,7 +209,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "vouches for more of a log than it sends",
-    file: "hub-core/gossip/transmitter.ts",
+    file: "hub-core/protocols/gossip/transmitter.ts",
     find: "return { rumors, upTo: Math.min(last, changes.upTo), next: last, more: true };",
     replace: "return { rumors, upTo: changes.upTo, next: changes.upTo, more: false };",
     scenario: ["--hubs", "6", "--minutes", "1", "--exactly", "--faults", "crash,storage-loss", "--clusters", "60"],
@@ -217,7 +217,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "asks a silent hub again and again within the same instant",
-    file: "hub-core/membership/detector.ts",
+    file: "hub-core/protocols/membership/detector.ts",
     find: "check.nextAt = ctx.now + this.#timeout(target);",
     replace: "check.nextAt = ctx.now;\n    check.attempts = 0;",
     scenario: struck("silent-death"),
@@ -231,7 +231,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OPERATOR_MUTANTS,
   {
     name: "ends only the incidents that it has opened itself",
-    file: "hub-core/incidents/recorder.ts",
+    file: "hub-core/sites/incidents/recorder.ts",
     find: "if (draft.before && changingPartOf(report)",
     replace: `if (draft.before && !this.#o.ledger.own(draft.id)) return false;
       if (draft.before && changingPartOf(report)`,

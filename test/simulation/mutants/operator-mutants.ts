@@ -7,7 +7,7 @@ const acting = (actions: string): string[] => [...SMALL.split(" "), "--actions",
 export const OPERATOR_MUTANTS: readonly Mutant[] = [
   {
     name: "forgets the active cluster of a renamed service",
-    file: "hub-core/hub/sites/plan.ts",
+    file: "hub-core/sites/apply/plan.ts",
     find: "...decisionWrites(hub, namespace, judgement, now),",
     replace: "",
     scenario: acting("promote,rename-service,backup"),
@@ -15,7 +15,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets an edit send requests to a standby",
-    file: "hub-core/hub/sites/holds.ts",
+    file: "hub-core/sites/apply/holds.ts",
     find: 'if (mark.role === "standby") return hold !== "standby";',
     replace: 'if (mark.role === "standby") return false;',
     scenario: acting("drop-failover"),
@@ -23,7 +23,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets a rename end a drain",
-    file: "hub-core/hub/sites/holds.ts",
+    file: "hub-core/sites/apply/holds.ts",
     find: 'isWithdrawn(record) ? "drained" : null,',
     replace: "null,",
     scenario: acting("drain,undrain,rename-clusters"),
@@ -31,7 +31,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets a rename bring back a version that has lost its canary",
-    file: "hub-core/hub/sites/holds.ts",
+    file: "hub-core/sites/apply/holds.ts",
     find: "return canary === null && (serves || hold === null);",
     replace: "return false;",
     scenario: acting("canary,rename-service"),
@@ -39,7 +39,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "returns to the replaced version after a hotfix",
-    file: "hub-core/routing/router.ts",
+    file: "hub-core/catalog/routing/router.ts",
     find: "fallbacksOf(question.side.arms)",
     replace: "[]",
     scenario: acting("canary,hotfix"),
@@ -47,7 +47,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "clears a canary in the middle of an apply",
-    file: "hub-core/canary/canaries.ts",
+    file: "hub-core/sites/canary/canaries.ts",
     find: "this.#o.declaredVersions(run)",
     replace: "[]",
     scenario: acting("canary,exchange-ids,remove-or-add-cluster"),
@@ -55,7 +55,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "removes a host without a warning",
-    file: "hub-core/hub/sites/risks.ts",
+    file: "hub-core/sites/apply/risks.ts",
     find: "droppedHosts: hostsIn(dropped),",
     replace: "droppedHosts: [],",
     scenario: acting("mistype-host"),
@@ -63,7 +63,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "promotes a standby whose agent is the first to return after an outage",
-    file: "hub-core/hub/active/active-clusters.ts",
+    file: "hub-core/sites/active/active-clusters.ts",
     find: "excusedUntil: progress.silence.excusedUntil,",
     replace: "excusedUntil: 0,",
     scenario: acting("restart-hubs"),
@@ -71,7 +71,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "returns to the primary of an old backup",
-    file: "hub-core/active/decision.ts",
+    file: "hub-core/sites/active/decision.ts",
     find: "knowsBetter(present, saved, hasReached))",
     replace: "false)",
     scenario: acting("promote,restore,reorder,rollback,drain,undrain"),
@@ -79,7 +79,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "restores a finished canary as cleared",
-    file: "hub-core/canary/restore.ts",
+    file: "hub-core/sites/canary/restore.ts",
     find: "{ ...saved, changedAt:",
     replace: '{ ...saved, state: "cleared", changedAt:',
     scenario: acting("canary"),

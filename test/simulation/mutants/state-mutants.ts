@@ -19,7 +19,7 @@ const written = (faults: string, ...more: string[]): string[] => [
 export const STATE_MUTANTS: readonly Mutant[] = [
   {
     name: "adds the counts of two hubs that say the same",
-    file: "hub-core/state/types/key-state.ts",
+    file: "hub-core/protocols/state/types/key-state.ts",
     find: "added: Math.max(a.added, b.added),",
     replace: "added: a.added + b.added,",
     scenario: written("none"),
@@ -27,7 +27,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "forgets a removed key before all have heard of it",
-    file: "hub-core/state/eventual/deleted-keys.ts",
+    file: "hub-core/protocols/state/eventual/deleted-keys.ts",
     find: "this.#options.confirmer.isConfirmed(key.fingerprint) && isSettled(key);",
     replace: "isSettled(key);",
     scenario: written("isolation,partition", "--minutes", "4"),
@@ -35,7 +35,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "gives several writes of one millisecond the same stamp",
-    file: "hub-core/state/eventual/writer.ts",
+    file: "hub-core/protocols/state/eventual/writer.ts",
     find: "stamp = Math.max(stamp + 1, this.#clock.tick(now));",
     replace: "stamp = Math.max(stamp, now * 1_024);",
     scenario: written("none"),
@@ -43,7 +43,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "takes a write that it has not seen for one that was removed",
-    file: "hub-core/state/clocks/causal-context.ts",
+    file: "hub-core/protocols/state/clocks/causal-context.ts",
     find: "return this.#inVector(dot) || this.#cloud.has(dotKey(dot));",
     replace: "return this.#inVector(dot) || this.#cloud.has(dotKey(dot)) || dot.stamp <= this.newest;",
     scenario: written("partition"),
@@ -51,7 +51,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "lets the order of arrival decide between equal stamps",
-    file: "hub-core/state/clocks/dot.ts",
+    file: "hub-core/protocols/state/clocks/dot.ts",
     find: "return a.actor < b.actor ? -1 : a.actor > b.actor ? 1 : 0;",
     replace: "return 0;",
     scenario: written("none"),
@@ -59,7 +59,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "stamps a write without regard to the key's earlier writes",
-    file: "hub-core/state/eventual/writer.ts",
+    file: "hub-core/protocols/state/eventual/writer.ts",
     find: "let stamp = context.newest;",
     replace: "let stamp = Math.min(0, context.newest);",
     scenario: written("clock-step", "--every", "10"),
@@ -67,7 +67,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "follows clocks that run far ahead",
-    file: "hub-core/state/eventual/skew.ts",
+    file: "hub-core/protocols/state/eventual/skew.ts",
     find: "if (aheadMs <= this.#config.maxClockSkewMs) return true;",
     replace: "if (aheadMs <= 60 * this.#config.maxClockSkewMs) return true;",
     scenario: written("clock-jump", "--minutes", "3"),
@@ -75,7 +75,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "says what it holds and not what it has seen removed",
-    file: "hub-core/state/eventual/contribution.ts",
+    file: "hub-core/protocols/state/eventual/contribution.ts",
     find: "cloud: cloud.map(({ actor, stamp }) => ({ actor: place(actor), stamp })),",
     replace: "cloud: [],",
     scenario: written("none"),
@@ -83,7 +83,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "says its last change and not what it said before",
-    file: "hub-core/state/eventual/writer.ts",
+    file: "hub-core/protocols/state/eventual/writer.ts",
     find: "const candidates = [join(before ? joinSources([before]) : EMPTY, delta), whole]",
     replace: "const candidates = [join(before && readBytes(whole) < 0 ? joinSources([before]) : EMPTY, delta), whole]",
     scenario: written("none"),
@@ -91,7 +91,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "is the same actor after it has lost its storage",
-    file: "hub-core/state/clocks/dot.ts",
+    file: "hub-core/protocols/state/clocks/dot.ts",
     find: "replica.toString(36)",
     replace: "Math.min(1, replica).toString(36)",
     scenario: written("storage-loss", "--minutes", "3"),
@@ -99,7 +99,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "counts a retry with the same Idempotency-Key again",
-    file: "hub-core/registry/idempotent-writes.ts",
+    file: "hub-core/catalog/registry/requests/idempotent-writes.ts",
     find: "const reply = act();\n    this.#idempotency.record(write, reply, ctx);",
     replace: "const reply = act();",
     scenario: written("freeze,slow-hub", "--minutes", "3"),
@@ -107,7 +107,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "removes from a set what it sees by name alone, adds of others that it has not seen included",
-    file: "hub-core/state/types/key-state.ts",
+    file: "hub-core/protocols/state/types/key-state.ts",
     find: "for (const [key, entry] of b.entries) if (a.entries.has(key) || !a.context.has(entry.dot)) entries.set(key, entry);",
     replace:
       "for (const [key, entry] of b.entries) if (a.entries.has(key) || (!a.context.has(entry.dot) && a.entries.size >= b.entries.size)) entries.set(key, entry);",

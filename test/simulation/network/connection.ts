@@ -1,5 +1,5 @@
 /** Two ends of one link. Each end can be open while the other is long gone, as with real ones. */
-import type { Millis } from "../../../hub-core/common/types.ts";
+import type { Millis } from "../../../hub-core/base/types.ts";
 import type { LinkId } from "../../../hub-core/hub/contract.ts";
 import type { SimHub } from "../sim-hub.ts";
 

@@ -1,5 +1,5 @@
 /** One-way delays on a planet: great circles in fibre, detours included; a fraction of a millisecond within a region. */
-import type { DurationMs, HubIdentity } from "../../../hub-core/common/types.ts";
+import type { DurationMs, HubIdentity } from "../../../hub-core/base/types.ts";
 
 const EARTH_RADIUS_KM = 6_371;
 /** Light in glass. */

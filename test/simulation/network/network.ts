@@ -3,8 +3,8 @@
  * reaches the peer only if the path is open, and writing to a dead process causes a reset. Hibernating hubs use links
  * without sockets, on which a failure shows only at the next send.
  */
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import type { HubEvent, LinkId } from "../../../hub-core/hub/contract.ts";
 import type { VirtualClock } from "../clock/virtual-clock.ts";
 import type { SimHub } from "../sim-hub.ts";

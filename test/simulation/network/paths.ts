@@ -1,5 +1,5 @@
 /** The state of every ordered pair of hubs: how long, how lossy, cut or not. One-way faults are natural here. */
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { SimHub } from "../sim-hub.ts";
 
 export interface FrameFaults {

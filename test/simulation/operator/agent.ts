@@ -1,6 +1,6 @@
 /** The agent of a healthy server. It has the timing of the released agent, which hubs must go on supporting. */
-import { type Backoff, delayOf, withJitter } from "../../../hub-core/common/backoff.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import { type Backoff, delayOf, withJitter } from "../../../hub-core/base/time/backoff.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { Request } from "../../../hub-core/hub/index.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { converse } from "../workload/conversation.ts";

@@ -2,10 +2,10 @@
  * The requests that an edge makes for `apply`, `backup` and `restore`. They are generators, because a run must not use
  * promises.
  */
-import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../hub-core/active/decision.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { AnswerTo, Plan, PlanRequest, Request, RequestOf, SavedDeclaration } from "../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
+import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../hub-core/sites/active/decision.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { converse } from "../workload/conversation.ts";
 import type { World } from "../world.ts";

@@ -2,8 +2,8 @@
  * The simulator's own record of what the operator has decided, in terms of physical servers. It judges every request
  * and promotion, and uses none of the rules by which the hubs judge a change.
  */
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
 import { Violation } from "../failure.ts";
 import { type Application, applicationOf, type Server, serverOf, serviceIn, versionsIn } from "./sites-file.ts";
 

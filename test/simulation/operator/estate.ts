@@ -1,6 +1,6 @@
 /** The machines around the hubs: application servers, their agents, the receiver of promotions, and site Workers. */
-import type { Post } from "../../../hub-core/common/outbox.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { Post } from "../../../hub-core/base/machine/outbox.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";
 import { runAgent } from "./agent.ts";

@@ -1,8 +1,12 @@
 /** An operator who runs one command after another at random hubs, whatever has failed, and records each decision. */
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
-import { type Declaration, type DeclaredCluster, emptyDeclaration } from "../../../hub-core/sites/declaration.ts";
-import { ACTIVE_SINCE } from "../../../hub-core/wire/versions.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { ACTIVE_SINCE } from "../../../hub-core/base/wire/versions.ts";
+import {
+  type Declaration,
+  type DeclaredCluster,
+  emptyDeclaration,
+} from "../../../hub-core/sites/declaration/declaration.ts";
 import type { Theatre } from "../faults/fault.ts";
 import type { World } from "../world.ts";
 import { type Backup, Commands, perform, type Script } from "./commands.ts";

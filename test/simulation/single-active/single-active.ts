@@ -2,14 +2,14 @@
  * A service with `failover: single_active`, whose clusters fail, whose operator promotes at random, and whose promotion
  * is unreliable. Every request of its edges is checked against all earlier requests and promotions.
  */
-import type { Lease } from "../../../hub-core/active/lease.ts";
-import type { Post } from "../../../hub-core/common/outbox.ts";
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { ClusterId, DurationMs } from "../../../hub-core/common/types.ts";
+import type { Post } from "../../../hub-core/base/machine/outbox.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { ClusterId, DurationMs } from "../../../hub-core/base/types.ts";
 import type { Plan, Request } from "../../../hub-core/hub/index.ts";
-import { cluster, declaration, service } from "../../../hub-core/hub/sites/sites.test-helper.ts";
-import type { PostOutcome } from "../../../hub-core/notifications/index.ts";
-import type { Declaration } from "../../../hub-core/sites/declaration.ts";
+import type { Lease } from "../../../hub-core/sites/active/lease.ts";
+import { cluster, declaration, service } from "../../../hub-core/sites/apply/sites.test-helper.ts";
+import type { Declaration } from "../../../hub-core/sites/declaration/declaration.ts";
+import type { PostOutcome } from "../../../hub-core/sites/notifications/index.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
 import { converse } from "../workload/conversation.ts";

@@ -1,6 +1,6 @@
 /** One write as an edge would carry it out: asks a hub, follows redirects a few times, and gives up when the hub dies meanwhile. */
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";

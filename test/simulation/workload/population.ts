@@ -1,8 +1,8 @@
 /** All tenants, their health endpoints, and the clients: what users do to a federation, drawn from the seed. */
 
-import type { Check } from "../../../hub-core/common/outbox.ts";
-import type { Random } from "../../../hub-core/common/random.ts";
-import { type DurationMs, unreachable } from "../../../hub-core/common/types.ts";
+import type { Check } from "../../../hub-core/base/machine/outbox.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import { type DurationMs, unreachable } from "../../../hub-core/base/types.ts";
 import type { CheckOutcome } from "../../../hub-core/hub/contract.ts";
 import type { World } from "../world.ts";
 import { route, testMessage } from "./requests.ts";

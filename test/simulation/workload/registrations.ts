@@ -2,10 +2,10 @@
  * Clusters that an operator registers once, with a health check and no agent. Nothing registers them again, so a loss
  * shows. A cluster is switched off only during a drain or a maintenance window, and a partition hides it from other regions.
  */
-import type { Check } from "../../../hub-core/common/outbox.ts";
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { Check } from "../../../hub-core/base/machine/outbox.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";

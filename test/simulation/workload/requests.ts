@@ -1,7 +1,7 @@
 /** The questions that tenants and clients ask. */
-import type { Coordinates } from "../../../hub-core/common/types.ts";
+import type { Coordinates } from "../../../hub-core/base/types.ts";
+import { plainQuestion } from "../../../hub-core/catalog/routing/testing/question.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
-import { plainQuestion } from "../../../hub-core/routing/testing/question.ts";
 import type { Tenant } from "./tenant.ts";
 
 /** `redirects`: how many hubs have sent the edge on so far. */

@@ -1,6 +1,6 @@
 /** Records the acknowledged writes to eventual keys, and checks every hub against them at the end. */
-import type { Json } from "../../../hub-core/common/types.ts";
-import type { EventualValue } from "../../../hub-core/state/index.ts";
+import type { Json } from "../../../hub-core/base/types.ts";
+import type { EventualValue } from "../../../hub-core/protocols/state/index.ts";
 import type { SimHub } from "../sim-hub.ts";
 
 /** The hub and storage epoch that acknowledged a write. The write may be lost together with that storage. */

@@ -2,10 +2,10 @@
  * Users who write eventual state at any hub: counters, sets, registers, multi-values and maps, and whole keys removed.
  * An element of `gone/…` that was removed is never added again.
  */
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { Random } from "../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
-import type { EventualOp, EventualValue, EventualWrite } from "../../../hub-core/state/index.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import type { EventualOp, EventualValue, EventualWrite } from "../../../hub-core/protocols/state/index.ts";
 import { Violation } from "../failure.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";

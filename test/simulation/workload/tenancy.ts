@@ -1,5 +1,5 @@
 /** A tenant's actions: register, send heartbeats, fail, drain, deregister and return. */
-import type { Random } from "../../../hub-core/common/random.ts";
+import type { Random } from "../../../hub-core/base/random.ts";
 import type { Request } from "../../../hub-core/hub/requests/requests.ts";
 import type { SimHub } from "../sim-hub.ts";
 import type { World } from "../world.ts";

@@ -1,5 +1,5 @@
 /** A simulated cluster operator: its services, its health and the replies that it has received. */
-import type { Coordinates, HubId } from "../../../hub-core/common/types.ts";
+import type { Coordinates, HubId } from "../../../hub-core/base/types.ts";
 
 /** How the health endpoint behaves. */
 export type Vitality = "answers" | "refuses" | "hangs" | "errors";

@@ -1,8 +1,8 @@
 /** Routes for gossip statistics and test messages. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import type { Json } from "../../../hub-core/common/types.ts";
+import type { Json } from "../../../hub-core/base/types.ts";
+import { METADATA_BYTES } from "../../../hub-core/base/wire/catalog.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { METADATA_BYTES } from "../../../hub-core/wire/catalog.ts";
 import { ask, askAny, writeOptions } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";

@@ -1,8 +1,9 @@
 /** Routes for a hub's health and status. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { TIERS } from "../../../hub-core/common/types.ts";
+import { TIERS } from "../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { ask } from "../../hub-client/index.ts";
+import { openRequests } from "../../isolate/open-requests.ts";
 import { opens, requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
@@ -15,7 +16,6 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../pipeline/http/index.ts";
-import { openRequests } from "../../pipeline/open-requests.ts";
 import { regionMemoryAt } from "./metrics/index.ts";
 
 const check = z.object({

@@ -1,6 +1,6 @@
 /** A hub's recent log lines. They name every change and its author, so they need the same role as the audit trail. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { LOG_LEVELS } from "../../../hub-core/common/log-events.ts";
+import { LOG_LEVELS } from "../../../hub-core/base/telemetry/log-events.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { ask } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";

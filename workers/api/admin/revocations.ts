@@ -1,9 +1,9 @@
 /** Routes that revoke tokens before they expire. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { Json } from "../../../hub-core/common/types.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { Json } from "../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import { REVOKED, REVOKED_SUBJECTS, REVOKED_TOKENS, type Revocation } from "../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
 import { askGroup, type HubContext, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";

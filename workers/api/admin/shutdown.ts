@@ -1,6 +1,6 @@
 /** Routes that make a hub `left`: its graceful shutdown, and the removal of a hub that has failed for good. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { idSchema } from "../../../hub-core/common/input-schemas.ts";
+import { idSchema } from "../../../hub-core/base/input/schemas.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { ask, writeOptions } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";

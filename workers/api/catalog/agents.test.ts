@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { refused } from "../../../hub-core/common/problem.ts";
-import { edgeWorld } from "../../pipeline/edge-world.test-helper.ts";
+import { refused } from "../../../hub-core/base/problem.ts";
+import { edgeWorld } from "../../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 const connect = () => world.send("/api/agent", { headers: { upgrade: "websocket" } });

@@ -2,7 +2,7 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { agentRequest } from "../../../durable-objects/agents/index.ts";
-import type { HubId } from "../../../hub-core/common/types.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { problems, REQUEST_ID_HEADER, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";

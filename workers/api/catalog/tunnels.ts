@@ -1,9 +1,9 @@
 /** Tells an agent where to open a tunnel. Tunnel objects make the same call, to learn whether its token is still good. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import { edgeUrl } from "../../../durable-objects/links/peer-address.ts";
-import { covers, foreignName } from "../../../hub-core/common/namespaces.ts";
-import type { Problem } from "../../../hub-core/common/problem.ts";
-import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/common/types.ts";
+import { covers, foreignName } from "../../../hub-core/base/namespaces.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
+import { DEFAULT_NAMESPACE, type DurationMs } from "../../../hub-core/base/types.ts";
 import { MISSED_PINGS, type TunnelAccess } from "../../../lib/tunnel/protocol.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { answered } from "../../../hub-core/common/problem.ts";
-import { edgeWorld } from "../../pipeline/edge-world.test-helper.ts";
+import { answered } from "../../../hub-core/base/problem.ts";
+import { edgeWorld } from "../../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 const lease = { lease_id: "L1", ttl_ms: 5_000, expires_at: "2026-01-01T00:00:05.000Z", group: "global" };

@@ -1,8 +1,8 @@
 /** The operations on leases. A lease's keys are deleted when its holder stops renewing it. */
 import { createRoute, z } from "@hono/zod-openapi";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { MAX_LEASE_MS, MIN_LEASE_MS } from "../../../hub-core/state/strong/limits.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
+import { MAX_LEASE_MS, MIN_LEASE_MS } from "../../../hub-core/protocols/state/strong/limits.ts";
 import { askGroup, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import {

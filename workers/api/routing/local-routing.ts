@@ -1,12 +1,13 @@
 /** Serves slices of the isolate's mirror to clients and agents that make their own routing decisions. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { covers, type Namespaces } from "../../../hub-core/common/namespaces.ts";
-import type { Problem } from "../../../hub-core/common/problem.ts";
-import type { Settings, Splits } from "../../../hub-core/config/index.ts";
-import { MAX_SLICE_NAMES, type Mirror, SliceSource } from "../../../hub-core/mirror/index.ts";
-import { POSITION_SOURCES } from "../../../hub-core/routing/index.ts";
-import { singleActiveNames } from "../../../hub-core/sites/single-active.ts";
-import { ACTIVE_SINCE, NEWEST_VERSION, OLDEST_VERSION } from "../../../hub-core/wire/versions.ts";
+import type { Settings, Splits } from "../../../hub-core/base/config/index.ts";
+import { covers, type Namespaces } from "../../../hub-core/base/namespaces.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
+import { ACTIVE_SINCE, NEWEST_VERSION, OLDEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { MAX_SLICE_NAMES, type Mirror, SliceSource } from "../../../hub-core/catalog/mirror/index.ts";
+import { POSITION_SOURCES } from "../../../hub-core/catalog/routing/index.ts";
+import { singleActiveNames } from "../../../hub-core/sites/store/single-active.ts";
+import type { PlaceFinder } from "../../base/position/index.ts";
 import { requires, revocationOf } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
@@ -19,7 +20,6 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../pipeline/http/index.ts";
-import type { PlaceFinder } from "../../pipeline/position/index.ts";
 import { mayBeRevoked } from "./route/decision.ts";
 
 export const sliceRequestSchema = z

@@ -1,10 +1,11 @@
 /** Runs simulations at the edge on a copy of the catalog, so that they do not block a hub. Nothing here needs a quorum. */
-import { covers } from "../../../hub-core/common/namespaces.ts";
-import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import { type Coordinates, type DurationMs, invariant, type RegionId } from "../../../hub-core/common/types.ts";
-import { largestCitiesOf } from "../../../hub-core/config/index.ts";
-import { Mirror } from "../../../hub-core/mirror/index.ts";
-import { countryOf } from "../../../hub-core/traffic/figures.ts";
+import { largestCitiesOf } from "../../../hub-core/base/config/index.ts";
+import { covers } from "../../../hub-core/base/namespaces.ts";
+import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import { type Coordinates, type DurationMs, invariant, type RegionId } from "../../../hub-core/base/types.ts";
+import { NEWEST_VERSION } from "../../../hub-core/base/wire/versions.ts";
+import { Mirror } from "../../../hub-core/catalog/mirror/index.ts";
+import { countryOf } from "../../../hub-core/sites/traffic/figures.ts";
 import {
   type Consequences,
   currentWindow,
@@ -17,11 +18,10 @@ import {
   type WeakSpots,
   weakSpots,
   whatIf,
-} from "../../../hub-core/what-if/index.ts";
-import { NEWEST_VERSION } from "../../../hub-core/wire/versions.ts";
+} from "../../../hub-core/sites/what-if/index.ts";
+import { sleep } from "../../base/timers.ts";
+import { Turns } from "../../base/turns.ts";
 import { askBroadest, type HubContext } from "../../hub-client/index.ts";
-import { sleep } from "../../pipeline/timers.ts";
-import { Turns } from "../../pipeline/turns.ts";
 import { gatherParts } from "../traffic/index.ts";
 
 export interface Simulated extends Consequences {

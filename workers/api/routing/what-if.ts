@@ -1,9 +1,10 @@
 /** The routes that simulate a change, and that list what a loss would do. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { DEFAULT_NAMESPACE, type Json } from "../../../hub-core/common/types.ts";
-import { hotSettings, resolveRouting } from "../../../hub-core/config/index.ts";
-import { registrationSchema } from "../../../hub-core/registry/index.ts";
-import { streamsOf, WARNING_CODES, type WeakSpots } from "../../../hub-core/what-if/index.ts";
+import { hotSettings, resolveRouting } from "../../../hub-core/base/config/index.ts";
+import { DEFAULT_NAMESPACE, type Json } from "../../../hub-core/base/types.ts";
+import { registrationSchema } from "../../../hub-core/catalog/registry/index.ts";
+import { streamsOf, WARNING_CODES, type WeakSpots } from "../../../hub-core/sites/what-if/index.ts";
+import { didYouMean } from "../../base/position/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import {
@@ -16,7 +17,6 @@ import {
   refuseInvalid,
   sendProblem,
 } from "../../pipeline/http/index.ts";
-import { didYouMean } from "../../pipeline/position/index.ts";
 import { findWeakSpots, type Simulated, simulate } from "./simulation.ts";
 
 const MAX_IDS = 1_000;

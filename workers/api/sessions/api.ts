@@ -1,7 +1,7 @@
 /** Serves the requests of client sessions inside a hub's object. It translates each one into a call of an operation. */
 import { getPath, tryDecodeURIComponent } from "hono/utils/url";
 import type { Handshake, Reserve, Served, SessionApi, SessionHost } from "../../../durable-objects/sessions/index.ts";
-import type { Problem, Reply } from "../../../hub-core/common/problem.ts";
+import type { Problem, Reply } from "../../../hub-core/base/problem.ts";
 import { TextStream } from "../../../lib/http/text-stream.ts";
 import {
   type HeaderMap,
@@ -10,7 +10,9 @@ import {
   type SessionRequest,
   USE_HTTP,
 } from "../../../lib/session-protocol.ts";
+import { continued } from "../../base/telemetry/index.ts";
 import { askedOf, FROM_CLIENT } from "../../hub-client/index.ts";
+import { openRequests } from "../../isolate/open-requests.ts";
 import { anyone } from "../../pipeline/auth/index.ts";
 import { bindingsOf } from "../../pipeline/bindings.ts";
 import {
@@ -30,11 +32,9 @@ import {
   takesKeys,
   unknownRoute,
 } from "../../pipeline/http/index.ts";
-import { openRequests } from "../../pipeline/open-requests.ts";
 import { type Operation, perform } from "../../pipeline/operation.ts";
 import { PlainCall } from "../../pipeline/plain-call.ts";
 import { count, respond } from "../../pipeline/respond.ts";
-import { continued } from "../../pipeline/telemetry/index.ts";
 import { CONSENSUS_OPERATIONS } from "../admin/consensus/index.ts";
 import { LEASE_OPERATIONS } from "../keys/leases.ts";
 import { commitTransaction, EMPTY_KEY_OPERATIONS, KEY_OPERATIONS } from "../keys/state/index.ts";
@@ -86,7 +86,7 @@ export function sessionApi(host: SessionHost): SessionApi {
   };
 }
 
-/** The phases of `pipeline/edge.ts`, without those that the session's upgrade has passed for all its requests. */
+/** The phases of `workers/edge/edge.ts`, without those that the session's upgrade has passed for all its requests. */
 async function serve(
   hub: SessionHub,
   handshake: Handshake,

@@ -1,11 +1,12 @@
 /** How one request of a session reaches hubs: its own without RPC, and those of other regions not at all. */
 import { received, sent } from "../../../durable-objects/rpc-message.ts";
 import type { Reserve, SessionHost } from "../../../durable-objects/sessions/index.ts";
-import { type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import type { GroupId, HubId, Millis } from "../../../hub-core/common/types.ts";
+import { type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { GroupId, HubId, Millis } from "../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { Caller, Question, ReplyTo, RequestKind, RequestOf } from "../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
 import { USE_HTTP } from "../../../lib/session-protocol.ts";
+import { type Telemetry, telemetryOf } from "../../base/telemetry/index.ts";
 import {
   type Asked,
   Hubs,
@@ -16,11 +17,10 @@ import {
   type SessionAccess,
   type StubOf,
 } from "../../hub-client/index.ts";
+import { CatalogFeeds } from "../../isolate/watch/feeds.ts";
+import { SharedPolls } from "../../isolate/watch/shared-polls.ts";
 import { type Isolate, isolateOf } from "../../pipeline/isolate.ts";
 import type { RequestScope } from "../../pipeline/request-scope.ts";
-import { type Telemetry, telemetryOf } from "../../pipeline/telemetry/index.ts";
-import { CatalogFeeds } from "../watch/catalog/feeds.ts";
-import { SharedPolls } from "../watch/shared-polls.ts";
 
 /**
  * The reply that makes the client repeat a request for another region over HTTP. Forwarding it would use up the few

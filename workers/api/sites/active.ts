@@ -1,8 +1,8 @@
 /** Routes that list and choose the active clusters of services with `failover: single_active`. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { type ActiveList, type ActiveService, CHANGE_PHASES } from "../../../hub-core/active/answers.ts";
-import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
+import { type ActiveList, type ActiveService, CHANGE_PHASES } from "../../../hub-core/sites/active/answers.ts";
 import { askBroadest, askGroup, writeKey } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";

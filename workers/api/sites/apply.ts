@@ -1,12 +1,13 @@
 /** Carries out an apply: a hub plans it, the edge tries the new clusters, and one transaction stores it. */
 
-import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import type { ClusterId, DurationMs, HubId } from "../../../hub-core/common/types.ts";
+import { answered, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { ClusterId, DurationMs, HubId } from "../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { Plan, PlanRequest } from "../../../hub-core/hub/index.ts";
-import type { Applied, Unserved } from "../../../hub-core/sites/answers.ts";
-import type { Revived } from "../../../hub-core/sites/declaration.ts";
-import { startOf } from "../../../hub-core/traffic/figures.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
+import type { Applied, Unserved } from "../../../hub-core/sites/apply/answers.ts";
+import type { Revived } from "../../../hub-core/sites/declaration/declaration.ts";
+import { startOf } from "../../../hub-core/sites/traffic/figures.ts";
+import { sleep } from "../../base/timers.ts";
 import {
   agreementWithin,
   askInTurn,
@@ -19,7 +20,6 @@ import {
   replyOf,
   writeKey,
 } from "../../hub-client/index.ts";
-import { sleep } from "../../pipeline/timers.ts";
 import { simulate } from "../routing/simulation.ts";
 import { gatherParts } from "../traffic/index.ts";
 import { Trials } from "./trials.ts";

@@ -1,7 +1,7 @@
 /** Routes that apply, export, list and roll back the declarations of sites. */
 import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import type { Applied } from "../../../hub-core/sites/answers.ts";
+import type { Applied } from "../../../hub-core/sites/apply/answers.ts";
 import { askBroadest } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";

@@ -1,9 +1,9 @@
 /** The requests and answers of the routes under /api/sites. */
 import { z } from "@hono/zod-openapi";
-import { DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
-import { SITE_STATES } from "../../../hub-core/sites/answers.ts";
-import { HOLDS } from "../../../hub-core/sites/declaration.ts";
-import { declarationSchema } from "../../../hub-core/sites/declaration-schema.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
+import { SITE_STATES } from "../../../hub-core/sites/apply/answers.ts";
+import { HOLDS } from "../../../hub-core/sites/declaration/declaration.ts";
+import { declarationSchema } from "../../../hub-core/sites/declaration/declaration-schema.ts";
 import { idSchema } from "../../pipeline/http/index.ts";
 import { consequencesSchema } from "../routing/what-if.ts";
 

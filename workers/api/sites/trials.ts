@@ -1,14 +1,14 @@
 /** Tries the new and changed clusters of an apply, to tell a real move from a mistyped address. */
 
 import { httpCheck } from "../../../durable-objects/checks/index.ts";
-import { type HttpCheck, judge } from "../../../hub-core/common/check-outcome.ts";
-import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import { type HttpCheck, judge } from "../../../hub-core/base/checks/outcome.ts";
+import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
 import type { Risk } from "../../../hub-core/hub/index.ts";
-import type { Failing, Unserved } from "../../../hub-core/sites/answers.ts";
-import type { ClusterRecord } from "../../../hub-core/wire/catalog.ts";
+import type { Failing, Unserved } from "../../../hub-core/sites/apply/answers.ts";
 import type { PrivateNetworks } from "../../../lib/proxy/private-networks.ts";
-import { Turns } from "../../pipeline/turns.ts";
+import { Turns } from "../../base/turns.ts";
 
 /** A Worker may wait for six responses at a time, and make only so many requests in all. */
 const AT_ONCE = 5;

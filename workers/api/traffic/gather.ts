@@ -1,10 +1,10 @@
 /** Collects the traffic from all hubs, because each has only what the edges that sync with it have counted. */
 import pLimit from "p-limit";
-import { answered, type Reply } from "../../../hub-core/common/problem.ts";
-import type { DurationMs, HubId, RegionId } from "../../../hub-core/common/types.ts";
-import { type Traffic, trafficOf } from "../../../hub-core/traffic/answers.ts";
-import { combined, grouped, type TrafficPart, type TrafficQuery } from "../../../hub-core/traffic/parts.ts";
-import { isGone } from "../../../hub-core/wire/catalog.ts";
+import { answered, type Reply } from "../../../hub-core/base/problem.ts";
+import type { DurationMs, HubId, RegionId } from "../../../hub-core/base/types.ts";
+import { isGone } from "../../../hub-core/base/wire/catalog.ts";
+import { type Traffic, trafficOf } from "../../../hub-core/sites/traffic/answers.ts";
+import { combined, grouped, type TrafficPart, type TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
 import { type HubContext, handOn, reading, replyOf } from "../../hub-client/index.ts";
 
 export const PART_PATH = "/api/traffic/part";

@@ -1,9 +1,9 @@
 /** Routes that report the traffic and the uptime of sites, services and clusters. */
 import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { Traffic } from "../../../hub-core/traffic/answers.ts";
-import { STEP_MS } from "../../../hub-core/traffic/figures.ts";
-import type { TrafficPart, TrafficQuery } from "../../../hub-core/traffic/parts.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
+import { STEP_MS } from "../../../hub-core/sites/traffic/figures.ts";
+import type { TrafficPart, TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";

@@ -1,8 +1,8 @@
 /** Request and response schemas of the routes for traffic. */
 import { z } from "@hono/zod-openapi";
-import { UPTIME_STATES } from "../../../hub-core/common/traffic-rows.ts";
-import { hostName } from "../../../hub-core/sites/hosts.ts";
-import { STEPS } from "../../../hub-core/traffic/figures.ts";
+import { UPTIME_STATES } from "../../../hub-core/base/machine/traffic-rows.ts";
+import { hostName } from "../../../hub-core/sites/declaration/hosts.ts";
+import { STEPS } from "../../../hub-core/sites/traffic/figures.ts";
 import { idSchema, pastTimeSchema } from "../../pipeline/http/index.ts";
 
 /** Accepts a host as a browser shows it, with a scheme, a port or letters beyond ASCII. */

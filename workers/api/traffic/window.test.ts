@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isoTime } from "../../../hub-core/common/iso-time.ts";
+import { isoTime } from "../../../hub-core/base/time/iso-time.ts";
 import { trafficQuerySchema } from "./schemas.ts";
 import { windowsOf } from "./window.ts";
 

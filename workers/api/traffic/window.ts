@@ -1,9 +1,9 @@
 /** Chooses the steps in which a period is read. */
-import { isoTime } from "../../../hub-core/common/iso-time.ts";
-import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../../hub-core/traffic/figures.ts";
-import type { TrafficQuery } from "../../../hub-core/traffic/parts.ts";
+import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import { isoTime } from "../../../hub-core/base/time/iso-time.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { KEPT_MS, STEP_MS, STEPS, type Step, startOf } from "../../../hub-core/sites/traffic/figures.ts";
+import type { TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
 
 type Window = Pick<TrafficQuery, "since" | "until" | "step">;
 

@@ -1,6 +1,6 @@
 /** Formats resumable Server-Sent Events (HTML standard §9.2). */
+import type { EventBatch } from "../../isolate/watch/source.ts";
 import type { ProblemBody } from "../../pipeline/http/index.ts";
-import type { EventBatch } from "./source.ts";
 
 export const EVENT_STREAM_TYPE = "text/event-stream";
 const RETRY_MS = 1_000;

@@ -2,7 +2,7 @@
  * A watch position, which is also the SSE event id. For strong keys it is the group's revision. For hubs and clusters
  * it is `version@hub`, because each hub numbers its own catalog. A combined watch joins both with a comma.
  */
-import type { HubId } from "../../../hub-core/common/types.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 import { idSchema } from "../../pipeline/http/index.ts";
 
 export const KINDS = ["hubs", "clusters", "state"] as const;

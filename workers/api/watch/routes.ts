@@ -1,17 +1,17 @@
 /** The route that streams changes as Server-Sent Events. */
 import { createRoute, z } from "@hono/zod-openapi";
-import { answered } from "../../../hub-core/common/problem.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
+import { answered } from "../../../hub-core/base/problem.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import { TextStream } from "../../../lib/http/text-stream.ts";
+import type { Source } from "../../isolate/watch/source.ts";
 import { prefixOutside, requires } from "../../pipeline/auth/index.ts";
 import { invalid, problems } from "../../pipeline/http/index.ts";
 import { operation, refusal, routesOf } from "../../pipeline/operation.ts";
-import { watchCatalog } from "./catalog/watch-catalog.ts";
 import { EVENT_STREAM_TYPE } from "./event-stream.ts";
 import { FROM_NOW, parsePosition } from "./position.ts";
 import { expectedPosition, watchHeadersSchema, watchQuerySchema } from "./schemas.ts";
-import type { Source } from "./source.ts";
 import { merged } from "./stream.ts";
+import { watchCatalog } from "./watch-catalog.ts";
 import { watchState } from "./watch-state.ts";
 
 const getWatch = createRoute({

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { answered, refused } from "../../../hub-core/common/problem.ts";
-import { MirrorSource } from "../../../hub-core/mirror/index.ts";
-import { clusterView, MemoryCatalog } from "../../../hub-core/routing/testing/memory-catalog.ts";
-import { edgeWorld } from "../../pipeline/edge-world.test-helper.ts";
-import { MAX_BATCH_BYTES } from "./source.ts";
+import { answered, refused } from "../../../hub-core/base/problem.ts";
+import { MirrorSource } from "../../../hub-core/catalog/mirror/index.ts";
+import { clusterView, MemoryCatalog } from "../../../hub-core/catalog/routing/testing/memory-catalog.ts";
+import { edgeWorld } from "../../edge/edge-world.test-helper.ts";
+import { MAX_BATCH_BYTES } from "../../isolate/watch/source.ts";
 
 const world = edgeWorld();
 const CLUSTERS = 600;

@@ -1,10 +1,10 @@
 /** Merges several event sources into one stream of Server-Sent Events. */
 import type { TextSource } from "../../../lib/http/text-stream.ts";
+import type { EventBatch, Source } from "../../isolate/watch/source.ts";
 import { authorize } from "../../pipeline/auth/index.ts";
 import type { Call } from "../../pipeline/edge-env.ts";
 import { problemBody } from "../../pipeline/http/index.ts";
 import { opening, problemEvent, written } from "./event-stream.ts";
-import type { EventBatch, Source } from "./source.ts";
 
 interface SourceResult {
   readonly of: number;

@@ -1,10 +1,10 @@
 /** One client's watch on strong keys. It finds a member of the group, and fails over to the others. */
-import { answered, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import type { GroupId, HubId } from "../../../hub-core/common/types.ts";
+import { answered, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { GroupId, HubId } from "../../../hub-core/base/types.ts";
 import { groupUnknown, type HubContext, handOn, hostedMembers, membersOf, redirectOf } from "../../hub-client/index.ts";
+import { isHubAway, MARGIN_MS, Poller } from "../../isolate/watch/shared-polls.ts";
+import type { Source } from "../../isolate/watch/source.ts";
 import type { Call } from "../../pipeline/edge-env.ts";
-import { isHubAway, MARGIN_MS, Poller } from "./shared-polls.ts";
-import type { Source } from "./source.ts";
 
 /** End the stream before the platform's limit of 1,000 subrequests. The client reconnects. */
 const MAX_POLLS = 500;

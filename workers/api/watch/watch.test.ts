@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import { edgeWorld } from "../../pipeline/edge-world.test-helper.ts";
-import { MAX_BATCH_BYTES } from "./source.ts";
+import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import { edgeWorld } from "../../edge/edge-world.test-helper.ts";
+import { MAX_BATCH_BYTES } from "../../isolate/watch/source.ts";
 
 const world = edgeWorld();
 const hubs = () => world.asked.map(({ hub }) => hub);

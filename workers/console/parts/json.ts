@@ -1,5 +1,5 @@
 /** Parses and formats JSON values for forms and tables. */
-import { parseExactly } from "../../../hub-core/common/exact-json.ts";
+import { parseExactly } from "../../../hub-core/base/json/exact-json.ts";
 import { Refused } from "../api.ts";
 
 const SHOWN = 80;

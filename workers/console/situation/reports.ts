@@ -1,6 +1,6 @@
 /** The health that hubs report about themselves. The catalog does not contain it: there, a degraded hub is `alive`. */
-import type { GroupStatus } from "../../../hub-core/consensus/index.ts";
 import type { Health } from "../../../hub-core/hub/reports/health.ts";
+import type { GroupStatus } from "../../../hub-core/protocols/consensus/index.ts";
 import type { PlanetNode } from "../planet.ts";
 
 export type GroupReport = Pick<GroupStatus, "role" | "term" | "leader" | "voters" | "quorum">;

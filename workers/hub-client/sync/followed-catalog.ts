@@ -2,11 +2,16 @@
  * A mirror that several callers bring up to date at the same time: the periodic sync, the long poll of watchers, and
  * reads that must be current. Their answers can arrive in any order.
  */
-import type { HubId } from "../../../hub-core/common/types.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
+import { DecodeError } from "../../../hub-core/base/wire/codec.ts";
+import {
+  Follower,
+  type Mirror,
+  type MirrorAnswer,
+  type MirrorRequest,
+} from "../../../hub-core/catalog/mirror/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { Follower, type Mirror, type MirrorAnswer, type MirrorRequest } from "../../../hub-core/mirror/index.ts";
-import { DecodeError } from "../../../hub-core/wire/codec.ts";
-import { isolateLog } from "../../pipeline/telemetry/index.ts";
+import { isolateLog } from "../../base/telemetry/index.ts";
 
 /** One call to a hub. */
 interface Update {

@@ -1,11 +1,11 @@
 /** The isolate's copy of the sites' rules. It contains secrets, which only the site feed and the proxy pass on. */
 
-import type { Settings } from "../../../hub-core/config/index.ts";
+import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { AllRules } from "../../../hub-core/hub/index.ts";
-import type { ServiceRules } from "../../../hub-core/sites/declaration.ts";
-import { defaultOf } from "../../../hub-core/sites/key.ts";
-import { SERVICE } from "../../../hub-core/sites/keys.ts";
-import { isSingleActive } from "../../../hub-core/sites/single-active.ts";
+import type { ServiceRules } from "../../../hub-core/sites/declaration/declaration.ts";
+import { defaultOf } from "../../../hub-core/sites/declaration/key.ts";
+import { SERVICE } from "../../../hub-core/sites/declaration/keys.ts";
+import { isSingleActive } from "../../../hub-core/sites/store/single-active.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
 

@@ -2,19 +2,19 @@
 import { SignJWT } from "jose";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { Env } from "../../../durable-objects/deployment/index.ts";
-import type { Counts } from "../../../hub-core/common/metrics.ts";
-import { type Reply, refused } from "../../../hub-core/common/problem.ts";
-import { Random } from "../../../hub-core/common/random.ts";
+import { type Reply, refused } from "../../../hub-core/base/problem.ts";
+import { Random } from "../../../hub-core/base/random.ts";
+import type { Counts } from "../../../hub-core/base/telemetry/metrics.ts";
 import { HubWorld } from "../../../hub-core/hub/hub-world.test-helper.ts";
 import { type Question, REVOKED_SUBJECTS, REVOKED_TOKENS } from "../../../hub-core/hub/index.ts";
 import { hubCalls } from "../../../infra/deploy/hub-calls.ts";
 import { oneRegion } from "../../../test/bench/isolates/federation.ts";
 import { Fleet, type Observed, type Traffic } from "../../../test/bench/isolates/fleet.ts";
 import { median, quantile } from "../../../test/bench/table.ts";
+import { isolateMetrics } from "../../base/telemetry/index.ts";
+import { handle } from "../../edge/edge.ts";
 import { anyone } from "../../pipeline/auth/index.ts";
-import { handle } from "../../pipeline/edge.ts";
 import { isolateOf } from "../../pipeline/isolate.ts";
-import { isolateMetrics } from "../../pipeline/telemetry/index.ts";
 import { HubChoice } from "./hub-choice.ts";
 
 const KEY = "the key that signs the tokens of this test's users";

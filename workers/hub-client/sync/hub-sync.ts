@@ -2,14 +2,14 @@
  * Schedules an isolate's calls to its hub. An isolate has no timers of its own, so client requests start the calls, and an idle isolate
  * makes none. No call starts before the slot that the hub assigned in its last answer.
  */
-import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS, SYNCS_PER_SECOND } from "../../../hub-core/common/edge-pace.ts";
-import type { Metrics } from "../../../hub-core/common/metrics.ts";
-import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
-import type { Settings } from "../../../hub-core/config/index.ts";
+import type { Settings } from "../../../hub-core/base/config/index.ts";
+import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS, SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
+import type { MirrorRequest } from "../../../hub-core/catalog/mirror/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import type { MirrorRequest } from "../../../hub-core/mirror/index.ts";
-import { type Awaitable, andThen } from "../../pipeline/awaitable.ts";
-import { sleep, within } from "../../pipeline/timers.ts";
+import { type Awaitable, andThen } from "../../base/awaitable.ts";
+import { sleep, within } from "../../base/timers.ts";
 import type { Hubs } from "../index.ts";
 import { FollowedCatalog } from "./followed-catalog.ts";
 import { type Held, HeldCatalog } from "./held-catalog.ts";

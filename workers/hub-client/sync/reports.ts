@@ -2,13 +2,13 @@
  * The metrics, traffic and routing decisions that an isolate has not sent yet. Nobody can query an isolate, so hubs keep
  * them. They are lost if the platform ends the isolate first.
  */
-import type { Metrics } from "../../../hub-core/common/metrics.ts";
-import { answered } from "../../../hub-core/common/problem.ts";
-import type { DurationMs, HubId } from "../../../hub-core/common/types.ts";
+import { answered } from "../../../hub-core/base/problem.ts";
+import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
+import type { DurationMs, HubId } from "../../../hub-core/base/types.ts";
+import type { MadeDecision } from "../../../hub-core/catalog/replay/index.ts";
 import type { ReplyTo, RequestOf } from "../../../hub-core/hub/index.ts";
-import type { MadeDecision } from "../../../hub-core/replay/index.ts";
-import { type TrafficBatch, TrafficInbox, TrafficOutbox } from "../../../hub-core/traffic/batches.ts";
-import { within } from "../../pipeline/timers.ts";
+import { type TrafficBatch, TrafficInbox, TrafficOutbox } from "../../../hub-core/sites/traffic/batches.ts";
+import { within } from "../../base/timers.ts";
 import type { Hubs } from "../index.ts";
 
 /** Maximum routing decisions reported per sync. Older ones are dropped and cannot be replayed. */

@@ -1,9 +1,9 @@
 /** One request to Consul's API, with the node, datacenter and namespace that it refers to. */
-import type { HubView } from "../../../hub-core/common/catalog-view.ts";
-import { greatCircleKm } from "../../../hub-core/common/great-circle.ts";
-import { idSchema } from "../../../hub-core/common/input-schemas.ts";
-import { covers } from "../../../hub-core/common/namespaces.ts";
-import { type Coordinates, DEFAULT_NAMESPACE } from "../../../hub-core/common/types.ts";
+import { idSchema } from "../../../hub-core/base/input/schemas.ts";
+import type { HubView } from "../../../hub-core/base/machine/catalog-view.ts";
+import { covers } from "../../../hub-core/base/namespaces.ts";
+import { greatCircleKm } from "../../../hub-core/base/network/great-circle.ts";
+import { type Coordinates, DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import {
   type Blocking,
   blockingOf,
@@ -15,8 +15,8 @@ import {
   NODE_HEADER,
 } from "../../../lib/consul/index.ts";
 import { getRegistryStatus } from "../../api/catalog/clusters/index.ts";
+import { coordinatesOf } from "../../base/position/index.ts";
 import type { Call as ApiCall } from "../../pipeline/edge-env.ts";
-import { coordinatesOf } from "../../pipeline/position/index.ts";
 import { mirrorFor, STALE_MS } from "./catalog/mirrored.ts";
 import { NativeApi } from "./native-api.ts";
 

@@ -3,10 +3,10 @@
  * turns, and only a few of their responses wait for clients.
  */
 import { checkHeap } from "../../../durable-objects/heap-check.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
 import type { EncodedAnswer } from "../../../lib/consul/index.ts";
-import type { Awaitable } from "../../pipeline/awaitable.ts";
-import { Turns } from "../../pipeline/turns.ts";
+import type { Awaitable } from "../../base/awaitable.ts";
+import { Turns } from "../../base/turns.ts";
 
 export const LARGE_LENGTH = 512 * 1_024;
 /** A blocking query with a larger result does not keep it while it waits, and reads it again. */

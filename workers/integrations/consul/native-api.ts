@@ -3,8 +3,8 @@
  * authorization, validation, limits and failover of the rest of the API.
  */
 import type { z } from "zod";
-import type { Reply } from "../../../hub-core/common/problem.ts";
-import type { Json } from "../../../hub-core/common/types.ts";
+import type { Reply } from "../../../hub-core/base/problem.ts";
+import type { Json } from "../../../hub-core/base/types.ts";
 import { ConsulError } from "../../../lib/consul/index.ts";
 import { retryAfter } from "../../../lib/http/problem.ts";
 import { HeaderCopy } from "../../../lib/http/request-head.ts";

@@ -14,8 +14,8 @@ import {
   notSupported,
 } from "../../../lib/consul/index.ts";
 import { HeaderCopy, headOf, type RequestHead } from "../../../lib/http/request-head.ts";
+import type { Awaitable } from "../../base/awaitable.ts";
 import { authorize } from "../../pipeline/auth/index.ts";
-import type { Awaitable } from "../../pipeline/awaitable.ts";
 import type { Call as ApiCall, EdgeBindings, EdgeEnv } from "../../pipeline/edge-env.ts";
 import { defect } from "../../pipeline/http/index.ts";
 import { PlainCall } from "../../pipeline/plain-call.ts";

@@ -1,7 +1,7 @@
 /** Datacenters, servers and members. Regions are the datacenters, and hubs are the servers. */
 import { SOFTWARE_VERSION } from "../../../durable-objects/version.ts";
+import { GLOBAL_GROUP } from "../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../hub-core/wire/log.ts";
 import { type ConsulNode, type Endpoints, nodeId } from "../../../lib/consul/index.ts";
 import { getConsensusStatus } from "../../api/admin/consensus/index.ts";
 import { getRegistryStatus } from "../../api/catalog/clusters/index.ts";

@@ -1,13 +1,19 @@
 /** The endpoints behind a DNS name, ranked by the same router as `GET /api/route`. */
 
-import type { CatalogView } from "../../../hub-core/common/catalog-view.ts";
-import { addressOf } from "../../../hub-core/common/endpoint-address.ts";
-import type { ClusterId, Millis } from "../../../hub-core/common/types.ts";
-import type { Splits } from "../../../hub-core/config/index.ts";
-import { onItsSide, type Position, partOf, type RouteQuestion, type Router } from "../../../hub-core/routing/index.ts";
-import { MAX_LIMIT } from "../../../hub-core/routing/question.ts";
-import { tieCutoff } from "../../../hub-core/routing/spread.ts";
-import type { ClusterRecord } from "../../../hub-core/wire/catalog.ts";
+import type { Splits } from "../../../hub-core/base/config/index.ts";
+import type { CatalogView } from "../../../hub-core/base/machine/catalog-view.ts";
+import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
+import type { ClusterId, Millis } from "../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../hub-core/base/wire/catalog.ts";
+import {
+  onItsSide,
+  type Position,
+  partOf,
+  type RouteQuestion,
+  type Router,
+} from "../../../hub-core/catalog/routing/index.ts";
+import { MAX_LIMIT } from "../../../hub-core/catalog/routing/question.ts";
+import { tieCutoff } from "../../../hub-core/catalog/routing/spread.ts";
 import { canonical, type DnsEndpoint, isDomainName, type ServiceName } from "../../../lib/dns/index.ts";
 import { randomUuid } from "../../../lib/http/random-ids.ts";
 

@@ -2,7 +2,7 @@
 import { OpenAPIHono, type z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import { decodeBase64Url } from "hono/utils/encode";
-import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
+import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
 import {
   type DnsEndpoint,
   failure,
@@ -19,10 +19,10 @@ import {
   writeResponse,
 } from "../../../lib/dns/index.ts";
 import { outsideNamespaces } from "../../api/routing/route/index.ts";
+import { clientPosition } from "../../base/position/index.ts";
 import { revocationOf } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { clientOf, invalid, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
-import { clientPosition } from "../../pipeline/position/index.ts";
 import { type clientSchema, DNS_JSON, DNS_MESSAGE, getDnsQuery, getEndpoints, postDnsQuery } from "./descriptions.ts";
 import { questionFor, rankedEndpoints } from "./endpoints.ts";
 import { jsonForm, recordType } from "./json-form.ts";

@@ -1,8 +1,8 @@
 /** Prometheus HTTP service discovery for edges, hubs and clusters. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
-import { isHttp } from "../../../hub-core/common/endpoint-address.ts";
-import { answered, type Reply } from "../../../hub-core/common/problem.ts";
-import type { RegionId } from "../../../hub-core/common/types.ts";
+import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
+import { answered, type Reply } from "../../../hub-core/base/problem.ts";
+import type { RegionId } from "../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
 import { ask, type HubContext } from "../../hub-client/index.ts";
 import { refusalOfRevoked, requires } from "../../pipeline/auth/index.ts";

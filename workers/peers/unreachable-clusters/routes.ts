@@ -2,12 +2,12 @@
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { MiddlewareHandler } from "hono";
 import { bearerToken } from "../../../durable-objects/links/index.ts";
+import { MAX_DOUBTS_AT_ONCE } from "../../isolate/doubts/doubts.ts";
+import { checkAt } from "../../isolate/doubts/report-to-owner.ts";
 import { forPeers } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { body, idSchema, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
 import { isPeer } from "../index.ts";
-import { MAX_DOUBTS_AT_ONCE } from "./doubts.ts";
-import { checkAt } from "./report-to-owner.ts";
 
 /** Verifies the peer token before input validation, so that unauthenticated callers always get 401. */
 const proven: MiddlewareHandler<EdgeEnv> = async (c, next) => {

@@ -1,6 +1,6 @@
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { afterEach, expect, test, vi } from "vitest";
-import type { Jwks } from "../../../hub-core/config/index.ts";
+import type { Jwks } from "../../../hub-core/base/config/index.ts";
 import { highestRole, includes } from "./roles.ts";
 import { type TokenKeys, tokenKeysOf } from "./token-keys.ts";
 import { identify, type TokenRules } from "./user-token.ts";

@@ -1,6 +1,6 @@
 /** Authenticates a request and checks the caller's permission for the route. */
 import { bearerToken } from "../../../durable-objects/links/index.ts";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import type { Call } from "../edge-env.ts";
 import type { HttpProblem } from "../http/index.ts";
 import { identified } from "./caller.ts";

@@ -1,5 +1,5 @@
-import { coversKey, coversKeysUnder, type Namespaces } from "../../../hub-core/common/namespaces.ts";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import { coversKey, coversKeysUnder, type Namespaces } from "../../../hub-core/base/namespaces.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import type { ContextWith, HubAccess } from "../../hub-client/index.ts";
 
 /** Returns a 403 problem if any key is outside the caller's namespaces, otherwise null. */

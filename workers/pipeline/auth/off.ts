@@ -1,6 +1,6 @@
 /** Safeguards for running without authentication: a response header, a log warning, and loopback-only access. */
-import type { Problem } from "../../../hub-core/common/problem.ts";
-import { isLoopback } from "../../../hub-core/config/index.ts";
+import { isLoopback } from "../../../hub-core/base/config/index.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import type { HubAccess } from "../../hub-client/index.ts";
 
 let logged = false;

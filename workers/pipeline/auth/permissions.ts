@@ -2,7 +2,7 @@
  * Middleware that declares who may call a route: `createRoute({ middleware: requires("operator"), … })`. The OpenAPI
  * document is derived from it. A test checks that every route declares and enforces a permission.
  */
-import type { OpenPath } from "../../../hub-core/config/index.ts";
+import type { OpenPath } from "../../../hub-core/base/config/index.ts";
 import type { Call } from "../edge-env.ts";
 import { type Check, checkOf, type HttpProblem } from "../http/index.ts";
 import { authorize, type Reach } from "./authorize.ts";

@@ -1,7 +1,7 @@
 /** The tokens have the claims that each provider documents. test/console signs in at a running provider. */
 import { exportJWK, generateKeyPair, SignJWT } from "jose";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { parseNodeFile } from "../../../hub-core/config/index.ts";
+import { parseNodeFile } from "../../../hub-core/base/config/index.ts";
 import { tokenKeysOf } from "./token-keys.ts";
 import { type Identified, identify } from "./user-token.ts";
 

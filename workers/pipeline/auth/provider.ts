@@ -1,10 +1,10 @@
 /** Finds the endpoints and keys of the company's identity provider (OpenID Connect Discovery 1.0). */
 import type { JWTVerifyGetKey } from "jose";
 import { z } from "zod";
-import { isIssuer, type OidcConfig } from "../../../hub-core/common/oidc.ts";
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { isLoopback } from "../../../hub-core/config/index.ts";
-import { isolateLog } from "../telemetry/index.ts";
+import { isLoopback } from "../../../hub-core/base/config/index.ts";
+import { isIssuer, type OidcConfig } from "../../../hub-core/base/network/oidc.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { isolateLog } from "../../base/telemetry/index.ts";
 import { FETCH_TIMEOUT_MS, FIRST_RETRY_MS, fetchBounded, IssuerUnreachable, publishedKeys } from "./published-keys.ts";
 
 const MAX_AGE_MS: DurationMs = 3_600_000;

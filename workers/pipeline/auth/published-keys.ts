@@ -4,8 +4,8 @@
  */
 import { createLocalJWKSet, createRemoteJWKSet, customFetch, errors, type JWTVerifyGetKey } from "jose";
 import { USER_AGENT } from "../../../durable-objects/version.ts";
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import { isolateLog } from "../telemetry/index.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
+import { isolateLog } from "../../base/telemetry/index.ts";
 
 export const FETCH_TIMEOUT_MS: DurationMs = 3_000;
 /** Cache lifetime, which bounds how long a withdrawn key stays valid. */

@@ -1,6 +1,6 @@
 /** Checks for a revoked token on routes that would not otherwise contact a hub. Only hubs store revocations. */
 import type { Context } from "hono";
-import type { Refusal } from "../../../hub-core/common/problem.ts";
+import type { Refusal } from "../../../hub-core/base/problem.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../edge-env.ts";
 import { sendProblem } from "../http/index.ts";

@@ -1,6 +1,6 @@
 /** Finds a token's role in the claim that the configuration names. */
 import type { JWTPayload } from "jose";
-import type { SecurityConfig } from "../../../hub-core/config/index.ts";
+import type { SecurityConfig } from "../../../hub-core/base/config/index.ts";
 import { type HeldRole, HIGHEST_FIRST, highestRole } from "./roles.ts";
 import type { Signed } from "./signature.ts";
 

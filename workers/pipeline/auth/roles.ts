@@ -1,5 +1,5 @@
 /** The three roles, each with all permissions of the previous one, and the verbs that restrict a token to a part of its role. */
-import type { SecurityConfig } from "../../../hub-core/config/index.ts";
+import type { SecurityConfig } from "../../../hub-core/base/config/index.ts";
 
 const ROLES = ["viewer", "operator", "admin"] as const;
 export type Role = (typeof ROLES)[number];

@@ -11,8 +11,8 @@ import {
   jwtVerify,
   type ProtectedHeaderParameters,
 } from "jose";
-import { isIssuer } from "../../../hub-core/common/oidc.ts";
-import { PUBLIC_KEY_ALGORITHMS } from "../../../hub-core/config/index.ts";
+import { PUBLIC_KEY_ALGORITHMS } from "../../../hub-core/base/config/index.ts";
+import { isIssuer } from "../../../hub-core/base/network/oidc.ts";
 import type { TokenKeys } from "./token-keys.ts";
 
 /** Accepted `typ` headers. This keeps out tokens for other purposes, such as peer tokens (RFC 8725 §3.11). */

@@ -1,7 +1,7 @@
 /** Keys that verify user tokens: shared secrets (HS256), and the public keys of an issuer and of an identity provider. */
 import { createLocalJWKSet, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
-import { acceptedKeys } from "../../../hub-core/common/shared-key.ts";
-import type { SecurityConfig } from "../../../hub-core/config/index.ts";
+import type { SecurityConfig } from "../../../hub-core/base/config/index.ts";
+import { acceptedKeys } from "../../../hub-core/base/input/shared-key.ts";
 import { Provider } from "./provider.ts";
 import { publishedKeys } from "./published-keys.ts";
 

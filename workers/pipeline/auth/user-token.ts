@@ -1,9 +1,9 @@
 /** Validates user tokens (JWT, RFC 7519) as RFC 8725 recommends. */
 import type { JWTPayload } from "jose";
-import { namesFault } from "../../../hub-core/common/namespaces.ts";
-import { isForFederation } from "../../../hub-core/common/oidc.ts";
-import { DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../../hub-core/common/types.ts";
-import type { SecurityConfig } from "../../../hub-core/config/index.ts";
+import type { SecurityConfig } from "../../../hub-core/base/config/index.ts";
+import { namesFault } from "../../../hub-core/base/namespaces.ts";
+import { isForFederation } from "../../../hub-core/base/network/oidc.ts";
+import { DEFAULT_NAMESPACE, type DurationMs, type Millis } from "../../../hub-core/base/types.ts";
 import { IssuerUnreachable } from "./published-keys.ts";
 import { type HeldRole, VERBS, type Verb } from "./roles.ts";
 import { type RoleRules, roleOf, whyNoRole } from "./roles-claim.ts";

@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from "hono";
-import type { Awaitable } from "../awaitable.ts";
+import type { Awaitable } from "../../base/awaitable.ts";
 import type { Call, EdgeEnv } from "../edge-env.ts";
 import { type HttpProblem, sendProblem } from "./problem.ts";
 

@@ -3,12 +3,12 @@
  * Otherwise each isolate counts separately.
  */
 import ipaddr from "ipaddr.js";
-import type { Problem } from "../../../hub-core/common/problem.ts";
-import { RateLimit as Buckets } from "../../../hub-core/common/rate-limit.ts";
-import type { DurationMs, Millis } from "../../../hub-core/common/types.ts";
-import type { LimitsConfig } from "../../../hub-core/config/index.ts";
+import type { LimitsConfig } from "../../../hub-core/base/config/index.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
+import { RateLimit as Buckets } from "../../../hub-core/base/time/rate-limit.ts";
+import type { DurationMs, Millis } from "../../../hub-core/base/types.ts";
 import type { HeaderReader } from "../../../lib/http/request-head.ts";
-import { type Awaitable, andThen } from "../awaitable.ts";
+import { type Awaitable, andThen } from "../../base/awaitable.ts";
 
 /** Cloudflare's rate limit binding supports only periods of 10 and 60 seconds. */
 export const PERIOD_MS: DurationMs = 10_000;

@@ -1,7 +1,7 @@
 /** CORS for the origins listed in `security.cors`. By default no other origin is allowed. */
 import type { MiddlewareHandler } from "hono";
 import { cors } from "hono/cors";
-import type { CorsConfig } from "../../../hub-core/config/index.ts";
+import type { CorsConfig } from "../../../hub-core/base/config/index.ts";
 import { REQUEST_ID_HEADER } from "../../../lib/http/request-id.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 

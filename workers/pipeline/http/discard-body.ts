@@ -2,9 +2,9 @@
  * Reads and discards an oversized request body, within bounds. A client that is still uploading would otherwise see a
  * connection reset instead of the 413.
  */
-import type { Log } from "../../../hub-core/common/log-events.ts";
-import type { DurationMs } from "../../../hub-core/common/types.ts";
-import { within } from "../timers.ts";
+import type { Log } from "../../../hub-core/base/telemetry/log-events.ts";
+import type { DurationMs } from "../../../hub-core/base/types.ts";
+import { within } from "../../base/timers.ts";
 
 /** How much of an oversized body is discarded before the upload is cancelled. */
 const DISCARD_BYTES = 8 * 1_024 * 1_024;

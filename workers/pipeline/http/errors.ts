@@ -1,10 +1,10 @@
 /** Responses for errors outside the handlers: unknown path, wrong method, unreadable body, uncaught exception. */
 import type { Context } from "hono";
 import { HTTPException } from "hono/http-exception";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
+import type { Telemetry } from "../../base/telemetry/index.ts";
 import type { ApiRequest } from "../../hub-client/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
-import type { Telemetry } from "../telemetry/index.ts";
 import { NOT_JSON } from "./json-body.ts";
 import { type HttpProblem, sendProblem } from "./problem.ts";
 

@@ -1,5 +1,5 @@
-export { coordinatesSchema, httpUrlSchema, idSchema, tagSchema } from "../../../hub-core/common/input-schemas.ts";
-export { anyJson, boundedJson, jsonBytes, jsonFault } from "../../../hub-core/common/json-value.ts";
+export { coordinatesSchema, httpUrlSchema, idSchema, tagSchema } from "../../../hub-core/base/input/schemas.ts";
+export { anyJson, boundedJson, jsonBytes, jsonFault } from "../../../hub-core/base/json/json-value.ts";
 export { choice } from "../../../lib/http/choice.ts";
 export { bodyTooLarge, invalid, PROBLEM_TYPE, type ProblemBody, problemBody } from "../../../lib/http/problem.ts";
 export { HeaderCopy, type HeaderReader, hasBody, headOf, type RequestHead } from "../../../lib/http/request-head.ts";

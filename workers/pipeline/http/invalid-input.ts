@@ -1,7 +1,7 @@
 /** Converts validation errors to a 400 problem that lists each invalid field. */
 import type { Context } from "hono";
 import type { ZodError } from "zod";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import { invalid } from "../../../lib/http/problem.ts";
 import { sendProblem } from "./problem.ts";
 

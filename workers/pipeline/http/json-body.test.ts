@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { answered } from "../../../hub-core/common/problem.ts";
-import { edgeWorld } from "../edge-world.test-helper.ts";
+import { answered } from "../../../hub-core/base/problem.ts";
+import { edgeWorld } from "../../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 

@@ -3,11 +3,11 @@
  * `c.req.valid("json")` has ordinary numbers. Handlers that store user values use `exactBody`, which keeps all digits.
  */
 import type { Context, MiddlewareHandler } from "hono";
-import { decodeText } from "../../../hub-core/common/decode-text.ts";
-import { jsonFacts, parseExactly } from "../../../hub-core/common/exact-json.ts";
-import { type JsonMistake, jsonMistake, repeatedName } from "../../../hub-core/common/json-mistake.ts";
-import { answered, type Problem, type Refusal, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import type { Json } from "../../../hub-core/common/types.ts";
+import { decodeText } from "../../../hub-core/base/input/decode-text.ts";
+import { type JsonMistake, jsonMistake, repeatedName } from "../../../hub-core/base/input/json-mistake.ts";
+import { jsonFacts, parseExactly } from "../../../hub-core/base/json/exact-json.ts";
+import { answered, type Problem, type Refusal, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { Json } from "../../../hub-core/base/types.ts";
 import type { ApiRequest } from "../../hub-client/index.ts";
 import type { EdgeEnv } from "../edge-env.ts";
 

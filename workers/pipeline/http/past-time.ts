@@ -1,7 +1,7 @@
 /** The query parameter for a time in the past. */
 import { z } from "@hono/zod-openapi";
-import type { Millis } from "../../../hub-core/common/types.ts";
-import { factorOf } from "../../../hub-core/config/units.ts";
+import { factorOf } from "../../../hub-core/base/config/units.ts";
+import type { Millis } from "../../../hub-core/base/types.ts";
 
 const isoSchema = z.iso.datetime({ offset: true });
 

@@ -2,7 +2,7 @@
 import { z } from "@hono/zod-openapi";
 import type { Context } from "hono";
 import type { ContentfulStatusCode } from "hono/utils/http-status";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import { PROBLEM_TYPE, problemBody, retryAfter } from "../../../lib/http/problem.ts";
 
 export const problemSchema = z

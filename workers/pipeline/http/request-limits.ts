@@ -1,6 +1,6 @@
 /** Size limits for a request's URL, query and headers. */
 import type { MiddlewareHandler } from "hono";
-import type { Problem } from "../../../hub-core/common/problem.ts";
+import type { Problem } from "../../../hub-core/base/problem.ts";
 import { headOf, type RequestHead } from "../../../lib/http/request-head.ts";
 import { sendProblem } from "./problem.ts";
 

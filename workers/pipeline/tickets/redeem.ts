@@ -1,7 +1,7 @@
 /** Turns a request with a ticket into one with an `Authorization` header, which the routes then check as usual. */
 import { hubObject } from "../../../durable-objects/deployment/index.ts";
-import { answered, type Reply, refused } from "../../../hub-core/common/problem.ts";
-import type { HubId } from "../../../hub-core/common/types.ts";
+import { answered, type Reply, refused } from "../../../hub-core/base/problem.ts";
+import type { HubId } from "../../../hub-core/base/types.ts";
 import type { RequestScope } from "../request-scope.ts";
 import { openTicket, TICKET_PARAMETER, type Ticket } from "./ticket.ts";
 

@@ -3,7 +3,7 @@
  * `EventSource` or a `WebSocket`. URLs end up in logs, so the token inside is encrypted (JWE, RFC 7516).
  */
 import { EncryptJWT, errors, jwtDecrypt } from "jose";
-import type { DurationMs, HubId, Millis } from "../../../hub-core/common/types.ts";
+import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 
 /** The prefix keeps the parameter apart from those of proxied services. */
 export const TICKET_PARAMETER = "mpreg_ticket";

@@ -1,7 +1,7 @@
 /** How long clients of strong keys waited for their answers, in virtual time. */
-import type { Reply } from "../../../../hub-core/common/problem.ts";
-import type { DurationMs } from "../../../../hub-core/common/types.ts";
-import type { ConsensusRequest } from "../../../../hub-core/consensus/index.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
+import type { DurationMs } from "../../../../hub-core/base/types.ts";
+import type { ConsensusRequest } from "../../../../hub-core/protocols/consensus/index.ts";
 
 export interface Waits {
   readonly kind: "reads" | "writes";

@@ -1,5 +1,5 @@
 /** Proposers and operators: writes and ballots with all thresholds, votes in time, late, twice and against each other. */
-import type { Reply } from "../../../../hub-core/common/problem.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
 import type { Standing } from "../../consensus/ballot-box.ts";
 import { Violation } from "../../failure.ts";
 import type { SimHub } from "../../sim-hub.ts";

@@ -1,9 +1,9 @@
 /** One client of one group: at one hub after the other, one request after the other, and now and then a burst. */
 import { isDeepStrictEqual } from "node:util";
-import type { Reply } from "../../../../hub-core/common/problem.ts";
-import type { Random } from "../../../../hub-core/common/random.ts";
-import type { DurationMs, GroupId } from "../../../../hub-core/common/types.ts";
-import type { ConsensusRequest } from "../../../../hub-core/consensus/index.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
+import type { Random } from "../../../../hub-core/base/random.ts";
+import type { DurationMs, GroupId } from "../../../../hub-core/base/types.ts";
+import type { ConsensusRequest } from "../../../../hub-core/protocols/consensus/index.ts";
 import type { GroupRecord } from "../../consensus/group-record.ts";
 import { Violation } from "../../failure.ts";
 import type { SimHub } from "../../sim-hub.ts";

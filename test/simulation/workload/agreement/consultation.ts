@@ -1,6 +1,6 @@
 /** Runs the clients of all groups and checks their results at the end. */
-import type { Random } from "../../../../hub-core/common/random.ts";
-import type { DurationMs } from "../../../../hub-core/common/types.ts";
+import type { Random } from "../../../../hub-core/base/random.ts";
+import type { DurationMs } from "../../../../hub-core/base/types.ts";
 import { check, findingOf } from "../../../linearizability/check.ts";
 import { describeVerdict } from "../../../linearizability/report.ts";
 import type { GroupRecord } from "../../consensus/group-record.ts";

@@ -1,6 +1,6 @@
 /** Records one history per group for test/linearizability, and checks each reply immediately where possible. */
-import type { Reply } from "../../../../hub-core/common/problem.ts";
-import { type GroupId, type Json, unreachable } from "../../../../hub-core/common/types.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
+import { type GroupId, type Json, unreachable } from "../../../../hub-core/base/types.ts";
 import type { Action, Expectation, Operation, OutcomeOf } from "../../../linearizability/operation.ts";
 import { Recorder, type Started } from "../../../linearizability/recorder.ts";
 import type { Groups } from "../../consensus/groups.ts";

@@ -1,6 +1,6 @@
 /** Contenders for one lock: a lease, the lock key under it, writes fenced by its token; some sleep past their lease and write on. */
-import type { Reply } from "../../../../hub-core/common/problem.ts";
-import type { ConsensusRequest } from "../../../../hub-core/consensus/index.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
+import type { ConsensusRequest } from "../../../../hub-core/protocols/consensus/index.ts";
 import type { OutcomeOf } from "../../../linearizability/operation.ts";
 import type { Client } from "./client.ts";
 

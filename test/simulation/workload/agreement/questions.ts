@@ -1,7 +1,7 @@
 /** One request to one hub, and its reply in whatever step that comes: none when the hub dies. A hub that lives answers in time. */
-import type { Reply } from "../../../../hub-core/common/problem.ts";
-import type { DurationMs } from "../../../../hub-core/common/types.ts";
-import type { ConsensusRequest } from "../../../../hub-core/consensus/index.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
+import type { DurationMs } from "../../../../hub-core/base/types.ts";
+import type { ConsensusRequest } from "../../../../hub-core/protocols/consensus/index.ts";
 import { Violation } from "../../failure.ts";
 import type { SimHub } from "../../sim-hub.ts";
 import type { World } from "../../world.ts";

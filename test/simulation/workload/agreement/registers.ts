@@ -1,7 +1,7 @@
 /** Clients of plain keys: writes with and without a precondition, deletions, reads, lists. All of it goes into the history. */
 
-import type { Json } from "../../../../hub-core/common/types.ts";
-import type { ConsensusRequest } from "../../../../hub-core/consensus/index.ts";
+import type { Json } from "../../../../hub-core/base/types.ts";
+import type { ConsensusRequest } from "../../../../hub-core/protocols/consensus/index.ts";
 import type { Expectation } from "../../../linearizability/operation.ts";
 import { operationIn } from "../../consensus/ledger.ts";
 import { mustBeServed } from "../../consensus/served.ts";

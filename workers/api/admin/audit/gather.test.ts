@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { answered } from "../../../../hub-core/common/problem.ts";
-import type { HubId } from "../../../../hub-core/common/types.ts";
+import { answered } from "../../../../hub-core/base/problem.ts";
+import type { HubId } from "../../../../hub-core/base/types.ts";
 import { type AuditFilter, type AuditPage, entryOf, pageOf, placeIn } from "../../../../hub-core/hub/audit/index.ts";
-import { edgeWorld } from "../../../pipeline/edge-world.test-helper.ts";
+import { edgeWorld } from "../../../edge/edge-world.test-helper.ts";
 import type { AuditAnswer } from "./gather.ts";
 
 const world = edgeWorld();

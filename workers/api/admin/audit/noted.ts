@@ -1,4 +1,4 @@
-import type { Reply } from "../../../../hub-core/common/problem.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
 import type { NotedAction } from "../../../../hub-core/hub/index.ts";
 import type { ContextWith, HubAccess } from "../../../hub-client/index.ts";
 

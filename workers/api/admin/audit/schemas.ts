@@ -1,6 +1,6 @@
 /** Request and response schemas of the audit log. */
 import { z } from "@hono/zod-openapi";
-import { GAP_REASONS } from "../../../../hub-core/common/audit-reach.ts";
+import { GAP_REASONS } from "../../../../hub-core/base/telemetry/audit-reach.ts";
 import { cursorSchema, idSchema, limitSchema } from "../../../pipeline/http/index.ts";
 
 const text = (what: string) => z.string().min(1).max(512).optional().openapi({ description: what });

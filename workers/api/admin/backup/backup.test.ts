@@ -1,7 +1,7 @@
 /** A backup of several regions: each edge reads the groups that have hubs there. */
 import { beforeEach, expect, test, vi } from "vitest";
-import { answered, refused } from "../../../../hub-core/common/problem.ts";
-import { edgeWorld } from "../../../pipeline/edge-world.test-helper.ts";
+import { answered, refused } from "../../../../hub-core/base/problem.ts";
+import { edgeWorld } from "../../../edge/edge-world.test-helper.ts";
 import { checksumOf } from "./schemas.ts";
 
 const world = edgeWorld();

@@ -1,7 +1,7 @@
 /** The canaries of a backup. The hubs decide what becomes of them, because a later stop must stand. */
-import { savedRunSchema } from "../../../../hub-core/canary/restore.ts";
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
+import { savedRunSchema } from "../../../../hub-core/sites/canary/restore.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { writeHere } from "./reach.ts";
 import { writeAll } from "./retries.ts";

@@ -1,12 +1,12 @@
 /** Clusters, with their drains and maintenance windows, as a section of a backup. */
 
-import { ACTIVE_PREFIX } from "../../../../hub-core/active/decision.ts";
-import { canonical } from "../../../../hub-core/common/canonical-json.ts";
-import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
-import type { Json } from "../../../../hub-core/common/types.ts";
+import { canonical } from "../../../../hub-core/base/json/canonical-json.ts";
+import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
+import type { Json } from "../../../../hub-core/base/types.ts";
+import { asCarried } from "../../../../hub-core/base/wire/catalog.ts";
+import { registrationOf, registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
 import type { AnswerTo, RequestOf } from "../../../../hub-core/hub/index.ts";
-import { registrationOf, registrationSchema } from "../../../../hub-core/registry/index.ts";
-import { asCarried } from "../../../../hub-core/wire/catalog.ts";
+import { ACTIVE_PREFIX } from "../../../../hub-core/sites/active/decision.ts";
 import { askSynced, type HubContext } from "../../../hub-client/index.ts";
 import { instead } from "./reach.ts";
 import { type Write, writeAll } from "./retries.ts";

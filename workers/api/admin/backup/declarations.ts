@@ -1,11 +1,11 @@
 /** The declarations of sites, which a backup holds with the group `global`. A restore applies them as new versions. */
-import { canonical } from "../../../../hub-core/common/canonical-json.ts";
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import type { Json } from "../../../../hub-core/common/types.ts";
+import { canonical } from "../../../../hub-core/base/json/canonical-json.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { Json } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { SavedDeclaration } from "../../../../hub-core/hub/index.ts";
-import { type Declaration, emptyDeclaration } from "../../../../hub-core/sites/declaration.ts";
-import { declarationSchema } from "../../../../hub-core/sites/declaration-schema.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { type Declaration, emptyDeclaration } from "../../../../hub-core/sites/declaration/declaration.ts";
+import { declarationSchema } from "../../../../hub-core/sites/declaration/declaration-schema.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { applyHere } from "../../sites/index.ts";
 import { notEmpty } from "./not-empty.ts";

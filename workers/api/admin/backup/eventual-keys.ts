@@ -1,7 +1,7 @@
 /** Eventual keys as a section of a backup. */
-import { answered } from "../../../../hub-core/common/problem.ts";
-import type { EventualContent } from "../../../../hub-core/state/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { answered } from "../../../../hub-core/base/problem.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
+import type { EventualContent } from "../../../../hub-core/protocols/state/index.ts";
 import { askHere } from "./reach.ts";
 import { askComplete, CONFLICT, type Section } from "./sections.ts";
 

@@ -1,5 +1,5 @@
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import type { GroupId, HubId } from "../../../../hub-core/common/types.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { GroupId, HubId } from "../../../../hub-core/base/types.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { askComplete } from "./sections.ts";
 

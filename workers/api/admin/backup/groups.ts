@@ -1,6 +1,6 @@
-import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
-import type { GroupId } from "../../../../hub-core/common/types.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
+import type { GroupId } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { askComplete } from "./sections.ts";
 

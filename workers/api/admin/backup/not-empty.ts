@@ -1,4 +1,4 @@
-import { type Problem, type Refusal, refused } from "../../../../hub-core/common/problem.ts";
+import { type Problem, type Refusal, refused } from "../../../../hub-core/base/problem.ts";
 
 const EXAMPLES = 5;
 

@@ -1,6 +1,6 @@
 /** Backs up and restores the pending proposals of one group. */
-import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
-import type { DurationMs, GroupId, Json } from "../../../../hub-core/common/types.ts";
+import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
+import type { DurationMs, GroupId, Json } from "../../../../hub-core/base/types.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 import { agreementWithin, askHub, type HubContext } from "../../../hub-client/index.ts";
 import { askHere, instead, writeHere } from "./reach.ts";

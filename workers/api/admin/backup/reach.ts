@@ -1,8 +1,8 @@
 /** Sends the requests of a backup or restore to the right hubs and edges. */
-import type { Reply } from "../../../../hub-core/common/problem.ts";
-import type { DurationMs, GroupId } from "../../../../hub-core/common/types.ts";
+import type { Reply } from "../../../../hub-core/base/problem.ts";
+import type { DurationMs, GroupId } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import {
   agreementWithin,
   askInTurn,

@@ -1,6 +1,6 @@
 /** Restores a backup at an edge that has a hub of the global group. Other regions' edges restore their own groups. */
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { restoreCanaries } from "./canaries.ts";
 import { holdDeclared } from "./clusters.ts";

@@ -1,8 +1,8 @@
 /** The backup document. A backup file contains one such document per line. */
 import { z } from "@hono/zod-openapi";
-import { checkFields } from "../../../../hub-core/common/http-schemas.ts";
-import { registrationSchema } from "../../../../hub-core/registry/index.ts";
-import { PROPOSAL_KINDS } from "../../../../hub-core/wire/log.ts";
+import { checkFields } from "../../../../hub-core/base/input/http-schemas.ts";
+import { PROPOSAL_KINDS } from "../../../../hub-core/base/wire/log.ts";
+import { registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
 import { httpUrlSchema, idSchema } from "../../../pipeline/http/index.ts";
 import { maintenanceSchema } from "../../catalog/clusters/index.ts";
 import { keySchema } from "../../keys/state/index.ts";

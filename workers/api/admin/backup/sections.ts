@@ -2,9 +2,9 @@
  * Backs up and restores the data that belongs to no group. It is read from a hub of the global group, because local
  * hubs lack the metadata of other regions' clusters.
  */
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { ReplyTo, RequestKind, RequestOf } from "../../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import { type HubContext, isIncomplete } from "../../../hub-client/index.ts";
 import { jsonBytes } from "../../../pipeline/http/index.ts";
 import { notEmpty } from "./not-empty.ts";

@@ -1,7 +1,7 @@
-import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
-import type { GroupId } from "../../../../hub-core/common/types.ts";
+import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
+import type { GroupId } from "../../../../hub-core/base/types.ts";
+import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
 import type { ReplyTo } from "../../../../hub-core/hub/index.ts";
-import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { askHere } from "./reach.ts";
 

@@ -1,11 +1,11 @@
 /** Restores the strong keys of one group, including the federation's decisions. */
-import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../../hub-core/active/decision.ts";
-import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import type { GroupId, Json } from "../../../../hub-core/common/types.ts";
+import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { GroupId, Json } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import { CONFIG_KEY, isRevocation, RESERVED } from "../../../../hub-core/hub/index.ts";
-import { mayUseReserve } from "../../../../hub-core/state/strong/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { mayUseReserve } from "../../../../hub-core/protocols/state/strong/index.ts";
+import { ACTIVE_PREFIX, savedDecisionSchema } from "../../../../hub-core/sites/active/decision.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { decide } from "../configuration/index.ts";
 import { notEmpty } from "./not-empty.ts";

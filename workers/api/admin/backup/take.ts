@@ -1,8 +1,8 @@
 /** Takes a backup at an edge that has a hub of the global group. Other regions' edges read their own groups. */
-import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import type { GroupId } from "../../../../hub-core/common/types.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { GroupId } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { HubContext } from "../../../hub-client/index.ts";
 import { jsonBytes } from "../../../pipeline/http/index.ts";
 import { declarationsOf } from "./declarations.ts";

@@ -1,13 +1,13 @@
 /** Routes that read the effective configuration and change it by ballot. */
 import { OpenAPIHono } from "@hono/zod-openapi";
-import { type Refusal, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import type { DurationMs, Json } from "../../../../hub-core/common/types.ts";
+import { type Refusal, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { DurationMs, Json } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import { type AnswerTo, CONFIG_KEY } from "../../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { sleep } from "../../../base/timers.ts";
 import { ask, askGroup, type HubContext, reading, writeKey } from "../../../hub-client/index.ts";
 import type { EdgeEnv } from "../../../pipeline/edge-env.ts";
 import { refuseInvalid, sendProblem } from "../../../pipeline/http/index.ts";
-import { sleep } from "../../../pipeline/timers.ts";
 import { getConfig, putConfig } from "./descriptions.ts";
 import type { Decided } from "./schemas.ts";
 

@@ -1,6 +1,6 @@
 /** Request and response schemas for the runtime configuration. */
 import { z } from "@hono/zod-openapi";
-import { hotSettings } from "../../../../hub-core/config/index.ts";
+import { hotSettings } from "../../../../hub-core/base/config/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
 
 // Rebuilt from its shape, because the bundle creates the core's schemas before zod gains `.openapi()`.

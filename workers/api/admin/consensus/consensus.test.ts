@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { answered, refused } from "../../../../hub-core/common/problem.ts";
-import { edgeWorld } from "../../../pipeline/edge-world.test-helper.ts";
+import { answered, refused } from "../../../../hub-core/base/problem.ts";
+import { edgeWorld } from "../../../edge/edge-world.test-helper.ts";
 
 const world = edgeWorld();
 const hubs = () => world.asked.map(({ hub }) => hub);

@@ -1,5 +1,5 @@
-import { type Refusal, refused } from "../../../../hub-core/common/problem.ts";
-import type { HubId } from "../../../../hub-core/common/types.ts";
+import { type Refusal, refused } from "../../../../hub-core/base/problem.ts";
+import type { HubId } from "../../../../hub-core/base/types.ts";
 import type { AnswerTo, ReplyTo } from "../../../../hub-core/hub/index.ts";
 import {
   agreementWithin,

@@ -1,8 +1,9 @@
 /** The operations on consensus status, proposals and votes. */
 
 import type { z } from "@hono/zod-openapi";
-import { answered, type Problem } from "../../../../hub-core/common/problem.ts";
-import type { GroupId, Json } from "../../../../hub-core/common/types.ts";
+import { answered, type Problem } from "../../../../hub-core/base/problem.ts";
+import type { GroupId, Json } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP, SMALL_VALUE_BYTES } from "../../../../hub-core/base/wire/log.ts";
 import {
   type AnswerTo,
   RESERVED,
@@ -10,7 +11,6 @@ import {
   type RequestKind,
   type RequestOf,
 } from "../../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP, SMALL_VALUE_BYTES } from "../../../../hub-core/wire/log.ts";
 import { agreementWithin, askGroup, askInTurn, broadestFirst, writeKey } from "../../../hub-client/index.ts";
 import { authorize, keysOutside } from "../../../pipeline/auth/index.ts";
 import type { Call } from "../../../pipeline/edge-env.ts";

@@ -1,6 +1,6 @@
 import { z } from "@hono/zod-openapi";
-import { MAX_PROPOSAL_MS } from "../../../../hub-core/consensus/limits.ts";
-import { PROPOSAL_KINDS, VOTES } from "../../../../hub-core/wire/log.ts";
+import { PROPOSAL_KINDS, VOTES } from "../../../../hub-core/base/wire/log.ts";
+import { MAX_PROPOSAL_MS } from "../../../../hub-core/protocols/consensus/limits.ts";
 import { anyJson, choice, cursorSchema, idSchema, limitSchema } from "../../../pipeline/http/index.ts";
 import { keySchema } from "../../keys/state/index.ts";
 

@@ -14,8 +14,8 @@ import {
 } from "../../../../durable-objects/diagnostics/index.ts";
 import { closeQuietly, dial } from "../../../../durable-objects/links/index.ts";
 import { USER_AGENT } from "../../../../durable-objects/version.ts";
-import { tunnelUrl } from "../../../../hub-core/common/endpoint-address.ts";
-import { type ClusterId, DEFAULT_NAMESPACE, type HubId } from "../../../../hub-core/common/types.ts";
+import { tunnelUrl } from "../../../../hub-core/base/network/endpoint-address.ts";
+import { type ClusterId, DEFAULT_NAMESPACE, type HubId } from "../../../../hub-core/base/types.ts";
 import type { Hubs } from "../../../hub-client/index.ts";
 import type { EdgeBindings } from "../../../pipeline/edge-env.ts";
 import { sendThroughTunnel } from "../../../tunnel/send.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Metrics } from "../../../../hub-core/common/metrics.ts";
+import { Metrics } from "../../../../hub-core/base/telemetry/metrics.ts";
 import { exposition } from "./exposition.ts";
 
 const shared = { hub: "hub-a", region: "us-east" };

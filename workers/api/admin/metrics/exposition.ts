@@ -1,6 +1,6 @@
 /** Prometheus text exposition format 0.0.4. */
-import { definitionOf, type MetricName } from "../../../../hub-core/common/metric-catalog/index.ts";
-import type { HistogramSample, Labels } from "../../../../hub-core/common/metrics.ts";
+import { definitionOf, type MetricName } from "../../../../hub-core/base/telemetry/metric-catalog/index.ts";
+import type { HistogramSample, Labels } from "../../../../hub-core/base/telemetry/metrics.ts";
 import type { MetricsSnapshot } from "../../../../hub-core/hub/index.ts";
 
 export const EXPOSITION_TYPE = "text/plain; version=0.0.4; charset=utf-8";

@@ -1,7 +1,7 @@
 /** OpenAPI route definitions for the registry. */
 import { createRoute, z } from "@hono/zod-openapi";
+import { heartbeatSchema, registrationSchema } from "../../../../hub-core/catalog/registry/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import { heartbeatSchema, registrationSchema } from "../../../../hub-core/registry/index.ts";
 import { requires } from "../../../pipeline/auth/index.ts";
 import { body, idempotencyHeader, idSchema, jsonOf, problems } from "../../../pipeline/http/index.ts";
 import {

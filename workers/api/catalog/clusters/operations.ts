@@ -1,7 +1,7 @@
 /** The operations that register, list, drain and remove clusters. */
-import type { Json } from "../../../../hub-core/common/types.ts";
-import { registrationOf, reportOf } from "../../../../hub-core/registry/index.ts";
-import { METADATA_BYTES } from "../../../../hub-core/wire/catalog.ts";
+import type { Json } from "../../../../hub-core/base/types.ts";
+import { METADATA_BYTES } from "../../../../hub-core/base/wire/catalog.ts";
+import { registrationOf, reportOf } from "../../../../hub-core/catalog/registry/index.ts";
 import { askFullest, askSynced, type HubContext, writeKey, writeOptions } from "../../../hub-client/index.ts";
 import { invalid, jsonFault } from "../../../pipeline/http/index.ts";
 import { operation, refusal, routesOf } from "../../../pipeline/operation.ts";

@@ -1,6 +1,6 @@
 import { z } from "@hono/zod-openapi";
-import { TIERS } from "../../../../hub-core/common/types.ts";
-import { CLUSTER_STATES, MEMBER_STATES } from "../../../../hub-core/wire/catalog.ts";
+import { TIERS } from "../../../../hub-core/base/types.ts";
+import { CLUSTER_STATES, MEMBER_STATES } from "../../../../hub-core/base/wire/catalog.ts";
 import { choice, coordinatesSchema, idSchema, tagSchema } from "../../../pipeline/http/index.ts";
 
 export const registeredSchema = z

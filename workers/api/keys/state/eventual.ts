@@ -1,6 +1,6 @@
-import type { HubId } from "../../../../hub-core/common/types.ts";
+import type { HubId } from "../../../../hub-core/base/types.ts";
 import type { ReplyTo } from "../../../../hub-core/hub/index.ts";
-import type { EventualOp } from "../../../../hub-core/state/index.ts";
+import type { EventualOp } from "../../../../hub-core/protocols/state/index.ts";
 import { askInTurn, askSynced, type HubContext, membersElsewhere, writeKey } from "../../../hub-client/index.ts";
 
 const WITHIN_MS = 6_000;

@@ -1,8 +1,8 @@
 /** The rules for keys, values, prefixes and scopes. */
 import { z } from "@hono/zod-openapi";
-import { type Refusal, refused } from "../../../../hub-core/common/problem.ts";
-import type { GroupId, Json } from "../../../../hub-core/common/types.ts";
-import { GLOBAL_GROUP, KEY_BYTES, VALUE_BYTES } from "../../../../hub-core/wire/log.ts";
+import { type Refusal, refused } from "../../../../hub-core/base/problem.ts";
+import type { GroupId, Json } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP, KEY_BYTES, VALUE_BYTES } from "../../../../hub-core/base/wire/log.ts";
 import { type Check, checkOf, fitsUtf8, invalid, jsonBytes } from "../../../pipeline/http/index.ts";
 
 /** This key would collide with the route `GET /api/state/conflicts`. */

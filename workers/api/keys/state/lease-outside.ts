@@ -1,7 +1,7 @@
-import type { Problem } from "../../../../hub-core/common/problem.ts";
-import type { GroupId } from "../../../../hub-core/common/types.ts";
+import type { Problem } from "../../../../hub-core/base/problem.ts";
+import type { GroupId } from "../../../../hub-core/base/types.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import { askGroup, type HubContext, reading } from "../../../hub-client/index.ts";
 import { keysOutside } from "../../../pipeline/auth/index.ts";
 

@@ -1,9 +1,9 @@
 /** The operations on strong and eventual keys. */
 import { createRoute } from "@hono/zod-openapi";
-import type { Problem, Refusal, Reply } from "../../../../hub-core/common/problem.ts";
-import type { Fence } from "../../../../hub-core/consensus/requests.ts";
-import { eventualOpSchema } from "../../../../hub-core/state/index.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import type { Problem, Refusal, Reply } from "../../../../hub-core/base/problem.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
+import type { Fence } from "../../../../hub-core/protocols/consensus/requests.ts";
+import { eventualOpSchema } from "../../../../hub-core/protocols/state/index.ts";
 import { askGroup, askSynced, writeKey } from "../../../hub-client/index.ts";
 import { keysOutside, prefixOutside, requires } from "../../../pipeline/auth/index.ts";
 import type { Call } from "../../../pipeline/edge-env.ts";

@@ -1,6 +1,6 @@
 /** Write preconditions: conditional headers (RFC 9110 §13) and fencing tokens. */
 import { z } from "@hono/zod-openapi";
-import type { Expectation, Fence } from "../../../../hub-core/consensus/requests.ts";
+import type { Expectation, Fence } from "../../../../hub-core/protocols/consensus/requests.ts";
 import { idempotencyHeader } from "../../../pipeline/http/index.ts";
 import { keySchema } from "./keys.ts";
 

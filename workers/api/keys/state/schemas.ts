@@ -1,5 +1,5 @@
 import { z } from "@hono/zod-openapi";
-import { VALUE_BYTES } from "../../../../hub-core/wire/log.ts";
+import { VALUE_BYTES } from "../../../../hub-core/base/wire/log.ts";
 import { anyJson, choice, cursorSchema, idSchema, limitSchema } from "../../../pipeline/http/index.ts";
 import { prefixSchema, scopeSchema } from "./keys.ts";
 import { fenceSchema } from "./preconditions.ts";

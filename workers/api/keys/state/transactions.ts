@@ -1,7 +1,7 @@
 /** Atomic writes to several strong keys. */
 import { createRoute, z } from "@hono/zod-openapi";
-import type { Problem } from "../../../../hub-core/common/problem.ts";
-import type { GroupId, Json } from "../../../../hub-core/common/types.ts";
+import type { Problem } from "../../../../hub-core/base/problem.ts";
+import type { GroupId, Json } from "../../../../hub-core/base/types.ts";
 import {
   GLOBAL_GROUP,
   MAX_TRANSACTION_CONDITIONS,
@@ -9,7 +9,7 @@ import {
   type TransactionCondition,
   type TransactionWrite,
   VALUE_BYTES,
-} from "../../../../hub-core/wire/log.ts";
+} from "../../../../hub-core/base/wire/log.ts";
 import { askGroup, type HubContext, writeKey } from "../../../hub-client/index.ts";
 import { keysOutside, prefixOutside, requires } from "../../../pipeline/auth/index.ts";
 import {

@@ -1,9 +1,9 @@
 /** Routes to a `single_active` service. They need a lease, so that two regions never name different clusters. */
-import { answered } from "../../../../hub-core/common/problem.ts";
+import { answered } from "../../../../hub-core/base/problem.ts";
+import { noActiveCluster, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import type { ReplyTo } from "../../../../hub-core/hub/index.ts";
-import { noActiveCluster, type RouteQuestion } from "../../../../hub-core/routing/index.ts";
+import type { Awaitable } from "../../../base/awaitable.ts";
 import type { EdgeLeases } from "../../../hub-client/index.ts";
-import type { Awaitable } from "../../../pipeline/awaitable.ts";
 
 export async function leasedDecision(
   leases: EdgeLeases,

@@ -1,11 +1,11 @@
 import { Hono } from "hono";
 import { expect, test } from "vitest";
-import { answered, type Reply, refused } from "../../../../hub-core/common/problem.ts";
-import type { RouteQuestion } from "../../../../hub-core/routing/index.ts";
+import { answered, type Reply, refused } from "../../../../hub-core/base/problem.ts";
+import type { RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
+import { quiet } from "../../../base/telemetry/quiet.test-helper.ts";
 import { FROM_CLIENT } from "../../../hub-client/index.ts";
 import { anyone } from "../../../pipeline/auth/index.ts";
 import type { EdgeBindings, EdgeEnv } from "../../../pipeline/edge-env.ts";
-import { quiet } from "../../../pipeline/telemetry/quiet.test-helper.ts";
 import { decisionOf } from "./decision.ts";
 
 const revoked = refused(401, "token_revoked", "this token was revoked");

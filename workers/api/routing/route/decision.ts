@@ -1,14 +1,14 @@
-import { covers, type Namespaces } from "../../../../hub-core/common/namespaces.ts";
-import { type Refusal, refused } from "../../../../hub-core/common/problem.ts";
-import { DEFAULT_NAMESPACE } from "../../../../hub-core/common/types.ts";
+import { covers, type Namespaces } from "../../../../hub-core/base/namespaces.ts";
+import { type Refusal, refused } from "../../../../hub-core/base/problem.ts";
+import { DEFAULT_NAMESPACE } from "../../../../hub-core/base/types.ts";
+import { NO_ACTIVE_CLUSTER, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import { type Caller, REVOKED_SUBJECTS, REVOKED_TOKENS, type ReplyTo } from "../../../../hub-core/hub/index.ts";
-import { NO_ACTIVE_CLUSTER, type RouteQuestion } from "../../../../hub-core/routing/index.ts";
+import { type Awaitable, andThen } from "../../../base/awaitable.ts";
+import type { Telemetry } from "../../../base/telemetry/index.ts";
 import { answeredBy, askSynced, type ContextWith, reading } from "../../../hub-client/index.ts";
-import { type Awaitable, andThen } from "../../../pipeline/awaitable.ts";
+import type { Decided } from "../../../isolate/edge-router.ts";
 import type { RoutingAccess } from "../../../pipeline/edge-env.ts";
-import type { Telemetry } from "../../../pipeline/telemetry/index.ts";
 import { leasedDecision } from "./active.ts";
-import type { Decided } from "./edge-router.ts";
 
 const PATH = "/api/route";
 

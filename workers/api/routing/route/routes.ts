@@ -1,14 +1,15 @@
 /** HTTP routes for routing decisions, paths, topology and latency reports. */
 
 import { createRoute, OpenAPIHono, type z } from "@hono/zod-openapi";
-import { answered, type Reply } from "../../../../hub-core/common/problem.ts";
+import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
+import { type LatencyObservation, partOf, type RouteQuestion } from "../../../../hub-core/catalog/routing/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import { type LatencyObservation, partOf, type RouteQuestion } from "../../../../hub-core/routing/index.ts";
 import { randomUuid } from "../../../../lib/http/random-ids.ts";
 import { routeQuerySchema } from "../../../../lib/http/route-query.ts";
+import { type Awaitable, andThen } from "../../../base/awaitable.ts";
+import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../../../base/position/index.ts";
 import { ask, askSynced, writeOptions } from "../../../hub-client/index.ts";
 import { opens, requires } from "../../../pipeline/auth/index.ts";
-import { type Awaitable, andThen } from "../../../pipeline/awaitable.ts";
 import type { EdgeEnv } from "../../../pipeline/edge-env.ts";
 import {
   body,
@@ -21,7 +22,6 @@ import {
   sendProblem,
 } from "../../../pipeline/http/index.ts";
 import { operation, routesOf } from "../../../pipeline/operation.ts";
-import { clientPosition, coordinatesOf, type PlaceFinder, withPlaceTaken } from "../../../pipeline/position/index.ts";
 import { decisionOf } from "./decision.ts";
 import {
   type Decision,

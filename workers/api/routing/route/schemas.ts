@@ -1,10 +1,10 @@
 import { z } from "@hono/zod-openapi";
-import { TIERS } from "../../../../hub-core/common/types.ts";
+import { TIERS } from "../../../../hub-core/base/types.ts";
+import { POSITION_SOURCES, type RouteTarget, SELECTED_BY } from "../../../../hub-core/catalog/routing/index.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import { POSITION_SOURCES, type RouteTarget, SELECTED_BY } from "../../../../hub-core/routing/index.ts";
 import { wholeNumber } from "../../../../lib/http/route-query.ts";
+import type { PlaceTaken } from "../../../base/position/client-position.ts";
 import { coordinatesSchema, idSchema } from "../../../pipeline/http/index.ts";
-import type { PlaceTaken } from "../../../pipeline/position/client-position.ts";
 
 const chosen = z
   .looseObject({

@@ -1,7 +1,7 @@
 /** The events view: live changes of hubs, clusters and keys, and the audit log. */
 import { useSignal } from "@preact/signals";
 import { useMemo } from "preact/hooks";
-import { describeReach } from "../../../../hub-core/common/audit-reach.ts";
+import { describeReach } from "../../../../hub-core/base/telemetry/audit-reach.ts";
 import { linkTo, queryParam, setQuery } from "../../address.ts";
 import { changes } from "../../event-history.ts";
 import { useShortcut } from "../../keys.ts";

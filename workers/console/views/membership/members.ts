@@ -1,5 +1,5 @@
 /** Extracts one group's members from a hub's status. */
-import type { MemberState } from "../../../../hub-core/wire/catalog.ts";
+import type { MemberState } from "../../../../hub-core/base/wire/catalog.ts";
 
 export interface Member {
   readonly hub_id: string;

@@ -1,5 +1,5 @@
 /** Lists every candidate cluster, with its score terms or the rule that removed it. */
-import { reasonWords } from "../../../../hub-core/routing/reason-words.ts";
+import { reasonWords } from "../../../../hub-core/catalog/routing/reason-words.ts";
 import { linkTo } from "../../address.ts";
 import { Panel } from "../../parts/panel.tsx";
 import { type Column, Table } from "../../parts/table.tsx";

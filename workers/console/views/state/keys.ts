@@ -1,5 +1,5 @@
 /** Reads and writes single keys. URLs are built by hand, because key names need percent-encoding. */
-import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
+import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
 import type { ProblemBody } from "../../../pipeline/http/index.ts";
 import { problemOf, Refused, send } from "../../api.ts";
 

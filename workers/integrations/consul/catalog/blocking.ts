@@ -1,15 +1,15 @@
 /** Runs a query on the catalog. With `index`, it waits until the result differs from the one that the client has. */
-import { covers } from "../../../../hub-core/common/namespaces.ts";
-import { hash32 } from "../../../../hub-core/common/random.ts";
-import type { DurationMs, HubId, Millis } from "../../../../hub-core/common/types.ts";
-import type { Mirror } from "../../../../hub-core/mirror/index.ts";
-import type { ClusterRecord } from "../../../../hub-core/wire/catalog.ts";
+import { covers } from "../../../../hub-core/base/namespaces.ts";
+import { hash32 } from "../../../../hub-core/base/random.ts";
+import type { DurationMs, HubId, Millis } from "../../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
+import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import { type ConsulAnswer, jsonOf, NODE_HEADER } from "../../../../lib/consul/index.ts";
-import { type CatalogFeed, WAIT_MS } from "../../../api/watch/catalog/feed.ts";
-import { CountedHubs } from "../../../api/watch/catalog/watch-catalog.ts";
-import { type Awaitable, andThen } from "../../../pipeline/awaitable.ts";
+import { CountedHubs } from "../../../api/watch/watch-catalog.ts";
+import { type Awaitable, andThen } from "../../../base/awaitable.ts";
+import { sleep, within } from "../../../base/timers.ts";
+import { type CatalogFeed, WAIT_MS } from "../../../isolate/watch/feed.ts";
 import type { Call as ApiCall } from "../../../pipeline/edge-env.ts";
-import { sleep, within } from "../../../pipeline/timers.ts";
 import { type Call, NAMESPACE_HEADER } from "../call.ts";
 import { Indexes, isIndexOf } from "./indexes.ts";
 import { isSelected, type Selection } from "./instances.ts";

@@ -8,7 +8,7 @@
  * Lua prints numbers with 14 digits, and the index has no more until 2074. Earlier builds gave indexes of 15 digits with
  * the same digest. A client that sends one gets a higher one, because some clients ignore an index that has fallen.
  */
-import type { DurationMs, Millis } from "../../../../hub-core/common/types.ts";
+import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
 
 const EPOCH: Millis = Date.UTC(2026, 0, 1);
 const TICK_MS: DurationMs = 1_000;

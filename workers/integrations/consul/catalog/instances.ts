@@ -1,9 +1,9 @@
 /** Reads the catalog as Consul's instances and nodes. */
-import type { ClusterView } from "../../../../hub-core/common/catalog-view.ts";
-import type { Coordinates } from "../../../../hub-core/common/types.ts";
-import type { Mirror } from "../../../../hub-core/mirror/index.ts";
-import { clusterAnswer } from "../../../../hub-core/registry/index.ts";
-import type { ClusterRecord } from "../../../../hub-core/wire/catalog.ts";
+import type { ClusterView } from "../../../../hub-core/base/machine/catalog-view.ts";
+import type { Coordinates } from "../../../../hub-core/base/types.ts";
+import type { ClusterRecord } from "../../../../hub-core/base/wire/catalog.ts";
+import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
+import { clusterAnswer } from "../../../../hub-core/catalog/registry/index.ts";
 import {
   type Check,
   type Cluster,
@@ -13,7 +13,7 @@ import {
   NODE_ALIVE,
 } from "../../../../lib/consul/index.ts";
 import { listClusters } from "../../../api/catalog/clusters/index.ts";
-import { sleep } from "../../../pipeline/timers.ts";
+import { sleep } from "../../../base/timers.ts";
 import { type Call, homeOf } from "../call.ts";
 
 export interface Selection {

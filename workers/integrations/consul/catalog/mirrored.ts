@@ -1,8 +1,8 @@
 /** Decides when the isolate's mirror may answer a look-up, and keeps the answers until the mirror changes. */
-import type { DurationMs } from "../../../../hub-core/common/types.ts";
-import type { Mirror } from "../../../../hub-core/mirror/index.ts";
+import type { DurationMs } from "../../../../hub-core/base/types.ts";
+import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import { mayBeRevoked } from "../../../api/routing/route/decision.ts";
-import { type Awaitable, andThen } from "../../../pipeline/awaitable.ts";
+import { type Awaitable, andThen } from "../../../base/awaitable.ts";
 import type { Call as ApiCall } from "../../../pipeline/edge-env.ts";
 import { LARGE_LENGTH } from "../large-reads.ts";
 

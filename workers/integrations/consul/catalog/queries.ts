@@ -1,7 +1,7 @@
 /** `catalog/*` and `health/*`. */
-import { idSchema } from "../../../../hub-core/common/input-schemas.ts";
-import type { Coordinates } from "../../../../hub-core/common/types.ts";
-import type { Mirror } from "../../../../hub-core/mirror/index.ts";
+import { idSchema } from "../../../../hub-core/base/input/schemas.ts";
+import type { Coordinates } from "../../../../hub-core/base/types.ts";
+import type { Mirror } from "../../../../hub-core/catalog/mirror/index.ts";
 import {
   booleanParameter,
   type ConsulAnswer,

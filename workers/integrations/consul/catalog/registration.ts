@@ -1,9 +1,9 @@
 /** Writes Consul's services to the catalog, for agents and for clients that register directly at an edge. */
 import { z } from "zod";
-import { type Backoff, delayOf } from "../../../../hub-core/common/backoff.ts";
-import { idSchema } from "../../../../hub-core/common/input-schemas.ts";
-import type { ClusterId, DurationMs } from "../../../../hub-core/common/types.ts";
-import { isLoopback } from "../../../../hub-core/config/index.ts";
+import { isLoopback } from "../../../../hub-core/base/config/index.ts";
+import { idSchema } from "../../../../hub-core/base/input/schemas.ts";
+import { type Backoff, delayOf } from "../../../../hub-core/base/time/backoff.ts";
+import type { ClusterId, DurationMs } from "../../../../hub-core/base/types.ts";
 import {
   type ConsulAnswer,
   ConsulError,
@@ -21,7 +21,7 @@ import {
   SHORTEST_DEREGISTER_MS,
 } from "../../../../lib/consul/index.ts";
 import { getCluster, registerCluster, removeCluster, sendHeartbeat } from "../../../api/catalog/clusters/index.ts";
-import { sleep } from "../../../pipeline/timers.ts";
+import { sleep } from "../../../base/timers.ts";
 import type { Call, Handler } from "../call.ts";
 import { ignoring } from "../native-api.ts";
 import { listInstances } from "./instances.ts";

@@ -1,9 +1,9 @@
 /** Shows the standbys of a `single_active` service as critical, so that Consul's clients use only the active cluster. */
-import type { DurationMs, Millis } from "../../../../hub-core/common/types.ts";
-import { singleActiveNames } from "../../../../hub-core/sites/single-active.ts";
+import type { DurationMs, Millis } from "../../../../hub-core/base/types.ts";
+import { singleActiveNames } from "../../../../hub-core/sites/store/single-active.ts";
 import type { Check, Instance } from "../../../../lib/consul/index.ts";
 import type { ValidLease } from "../../../../lib/single-active/lease-keeper.ts";
-import { sleep } from "../../../pipeline/timers.ts";
+import { sleep } from "../../../base/timers.ts";
 import type { Call } from "../call.ts";
 
 const CHECK_ID = "mpreg:standby";

@@ -2,8 +2,8 @@
  * An optimistic transaction. Reads go to the group and writes are buffered. The commit is one command, which succeeds
  * only if everything that the operations depend on is still unchanged.
  */
-import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
-import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/wire/log.ts";
+import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
+import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/base/wire/log.ts";
 import { commitTransaction, deleteKey, putKey } from "../../../api/keys/state/index.ts";
 import type { Call } from "../call.ts";
 import { ignoring } from "../native-api.ts";

@@ -1,8 +1,8 @@
 /** `kv/*` and `txn`. */
 import { z } from "zod";
-import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
-import { isInternal } from "../../../../hub-core/state/strong/index.ts";
-import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/wire/log.ts";
+import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { MAX_TRANSACTION_WRITES } from "../../../../hub-core/base/wire/log.ts";
+import { isInternal } from "../../../../hub-core/protocols/state/strong/index.ts";
 import {
   type ConsulAnswer,
   ConsulError,

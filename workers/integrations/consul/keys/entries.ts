@@ -1,7 +1,7 @@
 /** Strong keys as Consul's entries. */
-import { covers } from "../../../../hub-core/common/namespaces.ts";
-import { isInternal } from "../../../../hub-core/state/strong/index.ts";
-import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
+import { covers } from "../../../../hub-core/base/namespaces.ts";
+import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
+import { isInternal } from "../../../../hub-core/protocols/state/strong/index.ts";
 import type { Call } from "../call.ts";
 import { exists, sessionKey, sessionPrefix } from "./sessions.ts";
 import { indexOf, type KeyRange, lastChange, readRange, type Watched } from "./store.ts";

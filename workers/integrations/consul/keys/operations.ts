@@ -1,10 +1,10 @@
 /** The verbs of Consul's transactions. A write to `kv/*` is a transaction with one operation. */
-import { type Backoff, delayOf, withJitter } from "../../../../hub-core/common/backoff.ts";
-import { isInternal } from "../../../../hub-core/state/strong/index.ts";
+import { type Backoff, delayOf, withJitter } from "../../../../hub-core/base/time/backoff.ts";
+import { isInternal } from "../../../../hub-core/protocols/state/strong/index.ts";
 import { ConsulError } from "../../../../lib/consul/index.ts";
 import { keySchema } from "../../../api/keys/state/index.ts";
-import { sleep } from "../../../pipeline/timers.ts";
-import { Turns } from "../../../pipeline/turns.ts";
+import { sleep } from "../../../base/timers.ts";
+import { Turns } from "../../../base/turns.ts";
 import type { Call } from "../call.ts";
 import { NativeError } from "../native-api.ts";
 import { Draft } from "./draft.ts";

@@ -6,11 +6,11 @@
  * renews. If it also has a longer TTL, its client renews a further lease, and the agent's renewals need that one.
  */
 import { z } from "zod";
-import { idSchema } from "../../../../hub-core/common/input-schemas.ts";
-import type { DurationMs } from "../../../../hub-core/common/types.ts";
-import { MAX_LEASE_MS, MIN_LEASE_MS } from "../../../../hub-core/state/strong/limits.ts";
-import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
+import { idSchema } from "../../../../hub-core/base/input/schemas.ts";
+import type { DurationMs } from "../../../../hub-core/base/types.ts";
+import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
+import { MAX_LEASE_MS, MIN_LEASE_MS } from "../../../../hub-core/protocols/state/strong/limits.ts";
 import {
   AGENT_SESSION_MS,
   BY_AGENT,

@@ -1,12 +1,12 @@
 /** Reads and watches the strong keys of the global scope, in which Consul's keys and sessions are stored. */
-import type { Problem } from "../../../../hub-core/common/problem.ts";
+import type { Problem } from "../../../../hub-core/base/problem.ts";
+import type { KeyAnswer } from "../../../../hub-core/base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../../../../hub-core/base/wire/log.ts";
 import type { AnswerTo } from "../../../../hub-core/hub/index.ts";
-import type { KeyAnswer } from "../../../../hub-core/wire/key-values.ts";
-import { GLOBAL_GROUP } from "../../../../hub-core/wire/log.ts";
 import type { ConsulAnswer } from "../../../../lib/consul/index.ts";
 import { listKeys } from "../../../api/keys/state/index.ts";
 import { watch, watchState } from "../../../api/watch/index.ts";
-import { within } from "../../../pipeline/timers.ts";
+import { within } from "../../../base/timers.ts";
 import type { Call } from "../call.ts";
 import { type NativeApi, NativeError } from "../native-api.ts";
 

@@ -3,11 +3,11 @@
  * both APIs show the same value. Binary values, flags and locks need a wrapper: `{"$consul": {…}, "value": …}`.
  */
 import { z } from "zod";
-import { parseExactly } from "../../../../hub-core/common/exact-json.ts";
-import { idSchema } from "../../../../hub-core/common/input-schemas.ts";
-import { jsonBytes, jsonFault } from "../../../../hub-core/common/json-value.ts";
-import type { Json } from "../../../../hub-core/common/types.ts";
-import { SMALL_VALUE_BYTES } from "../../../../hub-core/wire/log.ts";
+import { idSchema } from "../../../../hub-core/base/input/schemas.ts";
+import { parseExactly } from "../../../../hub-core/base/json/exact-json.ts";
+import { jsonBytes, jsonFault } from "../../../../hub-core/base/json/json-value.ts";
+import type { Json } from "../../../../hub-core/base/types.ts";
+import { SMALL_VALUE_BYTES } from "../../../../hub-core/base/wire/log.ts";
 
 export interface SessionName {
   readonly id: string;

@@ -1,0 +1,87 @@
+/** Converts text to the type that its key expects: quoted numbers, `yes` to true, `INFO` to info, `30s` to 30. */
+import { z } from "zod";
+import { type TypedKind, typedValue } from "../input/typed-value.ts";
+import { parseJson } from "../json/parse-json.ts";
+import { isHeaderValue } from "./config-error.ts";
+import { literalKind } from "./literal-text.ts";
+import { bareSchema, type Path } from "./schema-walk.ts";
+import { factorOf, type Unit, unitOf } from "./units.ts";
+
+export interface Read {
+  /** A text that cannot be read as the type is returned unchanged, so that the schema refuses it. */
+  readonly value: unknown;
+  /** Describes an invalid character. The error message puts this after the key's name. */
+  readonly fault?: string;
+}
+
+/**
+ * Converts `text` to the type that `schema` expects. `isOutside` means that the text comes from a variable or flag, and
+ * may therefore encode a list or mapping.
+ */
+export function fromText(schema: z.core.$ZodType | undefined, path: Path, text: string, isOutside: boolean): Read {
+  if (schema === undefined || literalKind(schema) !== null) return { value: text };
+  // NFKC converts the full-width letters and digits of Chinese and Japanese keyboards.
+  const typed = text.normalize("NFKC").trim();
+  if (schema instanceof z.ZodNumber) return { value: numberIn(typed, unitOf(schema)) ?? text };
+  if (schema instanceof z.ZodBoolean) return { value: SWITCHES[typed.toLowerCase()] ?? text };
+  if (schema instanceof z.ZodEnum) return { value: optionNamed(typed, schema.options) ?? text };
+  if (schema instanceof z.ZodLiteral) return { value: optionNamed(typed, [...schema.values]) ?? text };
+  if (schema instanceof z.ZodUnion) {
+    const all = schema.options.map((option) => ({ option, ...fromText(bareSchema(option), path, text, isOutside) }));
+    const valid = all.find(({ option, value, fault }) => fault === undefined && z.safeParse(option, value).success);
+    // If no option fits, the first one says what is wrong with the text.
+    const { value, fault } = valid ?? { ...all[0], value: text };
+    return fault === undefined ? { value } : { value, fault };
+  }
+  if (schema instanceof z.ZodString || schema instanceof z.ZodURL) return cleaned(text, kindOf(schema, path));
+  if (!isOutside) return { value: text };
+  // An IPv6 address with a port begins with a bracket too.
+  if (/^[[{]/.test(typed) && !/^\[[\da-f:.]+\]:/i.test(typed)) return { value: parseJson(typed) ?? text };
+  if (!(schema instanceof z.ZodArray)) return { value: text };
+  const { element } = schema;
+  const parts = typed.split(",").map((part, i) => fromText(bareSchema(element), [...path, i], part.trim(), true));
+  const fault = parts.find((part) => part.fault !== undefined)?.fault;
+  return { value: parts.map(({ value }) => value), ...(fault !== undefined && { fault }) };
+}
+
+function cleaned(text: string, kind: TypedKind): Read {
+  const read = typedValue(text, kind);
+  return read.ok ? { value: read.value } : { value: text, fault: read.reason };
+}
+
+function kindOf(schema: z.core.$ZodType, path: Path): TypedKind {
+  if (schema instanceof z.ZodURL) return "url";
+  if (isHeaderValue(path)) return "header";
+  const key = path.findLast((step) => typeof step === "string");
+  if (key === "token") return "token";
+  return key === "secret_key" || key === "previous_secret_keys" ? "secret" : "name";
+}
+
+const NUMBER = /^([+-]?(?:\d+(?:_\d+)*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)\s*([a-z]*)$/i;
+
+function numberIn(text: string, unit: Unit | null): number | null {
+  const [, digits, symbol = ""] = NUMBER.exec(text) ?? [];
+  const factor = symbol === "" ? 1 : unit && factorOf(symbol, unit);
+  return digits === undefined || factor === null ? null : Number(digits.replaceAll("_", "")) * factor;
+}
+
+const SWITCHES: Readonly<Record<string, boolean>> = {
+  true: true,
+  yes: true,
+  on: true,
+  "1": true,
+  false: false,
+  no: false,
+  off: false,
+  "0": false,
+};
+
+/** Finds an enum value, ignoring case and separators (`INFO`, `topology-aware`). */
+export function optionNamed<T>(typed: string, options: readonly T[]): T | undefined {
+  return options.find((option) => unified(String(option)) === unified(typed));
+}
+
+/** Normalizes a name by removing case and separators. */
+export function unified(name: string): string {
+  return name.toLowerCase().replace(/[-_ ]/g, "");
+}

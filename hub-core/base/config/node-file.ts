@@ -1,0 +1,225 @@
+/** The node file, which configures one hub that runs as its own process. */
+import { z } from "zod";
+import { type HubIdentity, TIERS } from "../types.ts";
+import type { Parsed } from "./config-error.ts";
+import { nodeWarnings } from "./ineffective-keys.ts";
+import { type NodeOverrides, nodeOverrides } from "./overrides.ts";
+import { type Contradiction, readFile } from "./read-file.ts";
+import { resolveSettings } from "./resolve-settings.ts";
+import { isLoopback, sectionContradictions } from "./section-contradictions.ts";
+import { coordinates, identifier, sections } from "./sections.ts";
+import { parseSeed, type Scheme, type Seed } from "./seeds.ts";
+import { PROFILES, type Settings } from "./settings.ts";
+import type { Environment } from "./variables.ts";
+
+export const nodeFileSchema = z.strictObject({
+  node: z.strictObject({
+    id: identifier,
+    region: identifier,
+    hub_tier: z.enum(TIERS),
+    coordinates,
+    parent_hub: identifier.optional(),
+  }),
+  profile: z.enum(PROFILES).optional(),
+  ...sections,
+});
+
+type NodeFileInput = z.infer<typeof nodeFileSchema>;
+
+export interface NodePorts {
+  readonly listen: number;
+  /** Additional ports on which the node accepts peer WebSockets. */
+  readonly gossip: number | null;
+  readonly membership: number | null;
+  readonly consensus: number | null;
+  readonly metrics: number | null;
+}
+
+/** Paths of PEM files, as they are written in the node file. */
+export interface TlsFiles {
+  /** Null: the node serves plain HTTP. */
+  readonly keyPair: { readonly cert: string; readonly key: string } | null;
+  readonly ca: string | null;
+}
+
+export interface NodeFile {
+  readonly hub: HubIdentity;
+  readonly listenHost: string;
+  readonly ports: NodePorts;
+  /** Null if the node accepts no tunnels. Without `url`, agents use the host of the node's edge with `port`. */
+  readonly tunnels: { readonly port: number; readonly url: string | null } | null;
+  readonly sites: {
+    /** Where the site processes have a port of their own, if they have one. */
+    readonly host: string;
+    readonly port: number | null;
+    /** Null: one for each core. */
+    readonly processes: number | null;
+    readonly trustedProxies: readonly string[];
+  };
+  readonly seeds: readonly Seed[];
+  readonly tls: TlsFiles;
+  readonly settings: Settings;
+  /** Warnings about keys that have no effect. */
+  readonly warnings: readonly string[];
+}
+
+const DEFAULT_PORT = 8_080;
+const DEFAULT_HOST = "127.0.0.1";
+
+/**
+ * Parses and validates a node file. `env` provides `${NAME}` variables and `MPREG_*` overrides. `flags` take precedence
+ * over both.
+ */
+export function parseNodeFile(text: string, env: Environment, flags: NodeOverrides = {}): Parsed<NodeFile> {
+  const read = readFile(text, env, "node", nodeFileSchema, nodeOverrides(env, flags), nodeContradictions);
+  return read.ok ? { ok: true, value: resolveNode(read.value) } : read;
+}
+
+function resolveNode(input: NodeFileInput): NodeFile {
+  const settings = resolveSettings(input, input.profile ?? null);
+  const network = input.network ?? {};
+  const listenHost = network.listen_host ?? DEFAULT_HOST;
+  const listen = network.listen_port ?? DEFAULT_PORT;
+  const tls = tlsFilesOf(input);
+  const scheme = schemeOf(tls);
+  return {
+    hub: {
+      hubId: input.node.id,
+      tier: input.node.hub_tier,
+      region: input.node.region,
+      coordinates: input.node.coordinates,
+      parent: input.node.parent_hub ?? null,
+      address: (network.advertise_url ?? `${scheme}://${hostAndPort(listenHost, listen)}`).replace(/\/+$/, ""),
+    },
+    listenHost,
+    ports: {
+      listen,
+      gossip: network.gossip_port ?? null,
+      membership: network.membership_port ?? null,
+      consensus: network.consensus_port ?? null,
+      metrics: settings.monitoring.metricsEnabled ? settings.monitoring.metricsPort : null,
+    },
+    tunnels: network.tunnel_port
+      ? { port: network.tunnel_port, url: network.tunnel_url?.replace(/\/+$/, "") ?? null }
+      : null,
+    sites: {
+      host: network.site_host ?? DEFAULT_HOST,
+      port: network.site_port ?? null,
+      processes: network.site_processes ?? null,
+      trustedProxies: network.trusted_proxies ?? [],
+    },
+    seeds: (network.seeds ?? []).flatMap((text) => parseSeed(text, scheme) ?? []),
+    tls,
+    settings,
+    warnings: nodeWarnings(input),
+  };
+}
+
+function tlsFilesOf({ security }: NodeFileInput): TlsFiles {
+  if (!security?.tls_enabled) return { keyPair: null, ca: null };
+  const { cert_file: cert, key_file: key, ca_file: ca = null } = security;
+  return { keyPair: cert === undefined || key === undefined ? null : { cert, key }, ca };
+}
+
+export function schemeOf({ keyPair }: TlsFiles): Scheme {
+  return keyPair === null ? "http" : "https";
+}
+
+/** Joins host and port, with brackets around an IPv6 address. */
+export function hostAndPort(host: string, port: number): string {
+  return host.includes(":") && !host.startsWith("[") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+export function isWildcard(host: string): boolean {
+  return ["0.0.0.0", "::", "[::]", "*"].includes(host);
+}
+
+function nodeContradictions(input: NodeFileInput): Contradiction[] {
+  const settings = resolveSettings(input, input.profile ?? null);
+  return [
+    ...parentage(input),
+    ...ports(input, settings),
+    ...wildcard(input),
+    ...certificate(input),
+    ...sectionContradictions(input, settings),
+  ];
+}
+
+function parentage({ node }: NodeFileInput): Contradiction[] {
+  const path = ["node", "parent_hub"];
+  if (node.hub_tier === "global") {
+    if (node.parent_hub === undefined) return [];
+    return [
+      { path, expected: "no parent_hub", message: `a global hub has no parent: remove parent_hub ${node.parent_hub}` },
+    ];
+  }
+  const above = node.hub_tier === "regional" ? "global" : "regional";
+  if (node.parent_hub === undefined) {
+    return [
+      {
+        path,
+        expected: `the id of its ${above} hub`,
+        message: `a ${node.hub_tier} hub needs a parent: set node.parent_hub or pass --parent-hub`,
+      },
+    ];
+  }
+  if (node.parent_hub !== node.id) return [];
+  return [{ path, expected: `the id of its ${above} hub`, message: `hub ${node.id} cannot be its own parent` }];
+}
+
+function ports(input: NodeFileInput, settings: Settings): Contradiction[] {
+  const network = input.network ?? {};
+  const used: [readonly [string, string], number | undefined][] = [
+    [["network", "listen_port"], network.listen_port ?? DEFAULT_PORT],
+    [["network", "gossip_port"], network.gossip_port],
+    [["network", "membership_port"], network.membership_port],
+    [["network", "consensus_port"], network.consensus_port],
+    [["network", "site_port"], network.site_port],
+    [["network", "tunnel_port"], network.tunnel_port],
+    [["monitoring", "metrics_port"], settings.monitoring.metricsEnabled ? settings.monitoring.metricsPort : undefined],
+  ];
+  const owners = new Map<number, string>();
+  const found: Contradiction[] = [];
+  for (const [path, port] of used) {
+    if (port === undefined) continue;
+    const owner = owners.get(port);
+    if (owner === undefined) owners.set(port, path.join("."));
+    else {
+      found.push({
+        path,
+        expected: "a port that nothing else in this file uses",
+        message: `${path.join(".")} ${port} is taken: ${owner} uses it too`,
+      });
+    }
+  }
+  return found;
+}
+
+/** A wildcard listen address requires `advertise_url`, because other hubs cannot dial it. */
+function wildcard(input: NodeFileInput): Contradiction[] {
+  const host = input.network?.listen_host;
+  if (host === undefined || !isWildcard(host) || input.network?.advertise_url) return [];
+  return [
+    {
+      path: ["network", "advertise_url"],
+      expected: "the URL under which other hubs reach this one",
+      message: `network.listen_host ${host} listens everywhere, so network.advertise_url must say where others find this hub`,
+    },
+  ];
+}
+
+/** `tls_enabled` without a certificate means that a proxy on the same machine terminates TLS. */
+function certificate({ security = {}, network = {} }: NodeFileInput): Contradiction[] {
+  if (!security.tls_enabled) return [];
+  const missing = (["cert_file", "key_file"] as const).filter((key) => security[key] === undefined);
+  const { listen_host: host = DEFAULT_HOST, advertise_url: url = "" } = network;
+  if (missing.length === 2 && isLoopback(host)) return [];
+  if (missing.length > 0) {
+    const expected = missing.map((key) => `security.${key}`).join(" and ");
+    const message = `security.tls_enabled needs ${expected} to serve HTTPS on ${host}`;
+    return [{ path: ["security", "tls_enabled"], expected, message }];
+  }
+  if (!/^http:/i.test(url)) return [];
+  const message = "network.advertise_url must begin with https://, because this node serves HTTPS only";
+  return [{ path: ["network", "advertise_url"], expected: "an https URL", message }];
+}

@@ -1,0 +1,82 @@
+/** Resolves a city, airport code, cloud region or coordinate string to a position. */
+import { coordinatesLabel, writtenCoordinates } from "../input/written-coordinates.ts";
+import type { Coordinates } from "../types.ts";
+import { nearestOf } from "./edit-distance.ts";
+import { type Candidate, citiesMeant, cityAtBeginning } from "./places/city-search.ts";
+import { cityInRegion, placesOfRegion, regionIds } from "./places/cloud-region.ts";
+import { type City, largeCityLike, largestCityIn } from "./places/gazetteer.ts";
+
+export interface Place {
+  readonly name: string;
+  /** ISO 3166-1 alpha-2. Empty for coordinates. */
+  readonly country: string;
+  readonly coordinates: Coordinates;
+  /** How the query was interpreted. */
+  readonly matched: "city" | "airport" | "cloud-region" | "coordinates";
+  /** Full name, such as `Portland, OR, US`, which `findPlace` also accepts. */
+  readonly label: string;
+  /** Labels of other places that the query could mean, the most likely first. */
+  readonly others: readonly string[];
+}
+
+const LONGEST_QUERY = 128;
+const MOST_OTHERS = 3;
+/** Alternatives with less than this weight, relative to the best match, are not listed. */
+const LEAST_LIKELY = 1 / 200;
+
+/**
+ * Resolves a query such as "Nairobi", "NBO", "af-south-1", "Portland, OR" or "40.7,-74". Returns undefined if it is
+ * unknown.
+ */
+export function findPlace(query: string): Place | undefined {
+  if (query.length > LONGEST_QUERY) return undefined;
+  const coordinates = writtenCoordinates(query);
+  if (coordinates) {
+    const label = coordinatesLabel(coordinates);
+    return { name: label, country: "", coordinates, matched: "coordinates", label, others: [] };
+  }
+  return regionPlace(placesOfRegion(query)) ?? placeOf(citiesMeant(query)) ?? placeInRegionId(query);
+}
+
+/** Suggests a similar, valid query for one that `findPlace` could not resolve. */
+export function suggestPlace(query: string): string | undefined {
+  const asked = query.slice(0, LONGEST_QUERY).trim();
+  if (/\d/.test(asked)) return nearestOf(asked, regionIds()) ?? findPlace(withoutPostcode(asked))?.label;
+  const country = largestCityIn(asked);
+  if (country) return labelOf(country);
+  const beginning = cityAtBeginning(asked);
+  if (beginning) return labelOf(beginning.city);
+  const [name = ""] = asked.split(/[,;/(]/);
+  return largeCityLike(name)?.name ?? nearestOf(asked, regionIds());
+}
+
+/** Turns `10115 Berlin` into `Berlin`. */
+function withoutPostcode(address: string): string {
+  return address.replace(/\S*\d\S*/g, " ").trim();
+}
+
+function regionPlace(places: readonly string[]): Place | undefined {
+  const [first, ...others] = places.flatMap((place) => placeOf(citiesMeant(place)) ?? []);
+  return first && { ...first, matched: "cloud-region", others: others.map(({ label }) => label) };
+}
+
+function placeInRegionId(query: string): Place | undefined {
+  const named = cityInRegion(query);
+  if (named === null) return undefined;
+  const { city, country } = named;
+  const place = placeOf(citiesMeant(country === null ? city : `${city}, ${country}`));
+  return place && { ...place, matched: "cloud-region", others: [] };
+}
+
+function placeOf([first, ...others]: readonly Candidate[]): Place | undefined {
+  if (!first) return undefined;
+  const { name, country, coordinates } = first.city;
+  const likely = others.filter(({ weight }) => weight >= first.weight * LEAST_LIKELY).slice(0, MOST_OTHERS);
+  const labels = new Set(likely.map(({ city }) => labelOf(city)));
+  labels.delete(labelOf(first.city));
+  return { name, country, coordinates, matched: first.matched, label: labelOf(first.city), others: [...labels] };
+}
+
+function labelOf({ name, area, country }: City): string {
+  return [name, area, country].filter((part) => part !== "").join(", ");
+}

@@ -1,0 +1,39 @@
+/** The contract between the holders of tombstones (clusters and eventual keys) and `hub-core/catalog/registry/records/confirmations.ts`. */
+import type { HubId, Millis } from "../types.ts";
+import type { Context } from "./outbox.ts";
+
+/** A tombstone that suppresses no record on this hub. */
+export interface Settled {
+  /** A hash that is the same on every hub. */
+  readonly fingerprint: number;
+  /** True if this hub wants to remove the tombstone now. */
+  readonly isRipe: boolean;
+}
+
+export interface TombstoneHolder {
+  readonly hasTombstones: boolean;
+  /** True once tombstones fill half of their space. Hubs that have left are then not waited for. */
+  readonly isCrowded: boolean;
+  settled(now: Millis): Iterable<Settled>;
+  /** Called after each round, to remove the confirmed tombstones. */
+  collect(ctx: Context): void;
+}
+
+/** The hubs that cannot confirm a deletion now. */
+export interface Awaited {
+  readonly failed: readonly HubId[];
+  readonly left: readonly HubId[];
+}
+
+export interface Confirmer {
+  /** Schedules a round, because the holder's tombstones have changed. */
+  changed(now: Millis): void;
+  isConfirmed(fingerprint: number): boolean;
+  awaited(): Awaited;
+}
+
+/** Tells an operator why tombstones take up space, and how to free it. */
+export function adviceOn({ failed }: Awaited): string {
+  if (failed.length === 0) return "Deletions free their space within a minute, once every hub has confirmed them.";
+  return `Deletions are kept until ${failed.join(", ")} can confirm them. Start each of these hubs, or run "mpreg hubs remove" for one that is gone for good.`;
+}

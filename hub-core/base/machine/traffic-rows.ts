@@ -1,0 +1,52 @@
+/** The stored form of traffic and uptime. */
+import type { ClusterId, Millis } from "../types.ts";
+
+/** Every name comes from a declaration or from the catalog, and never from a request (TRAFFIC-3). */
+export interface Series {
+  readonly namespace: string;
+  readonly service: string;
+  /** The site's first host. It is empty for `/proxy`. */
+  readonly site: string;
+  /** It is empty if no cluster was tried. */
+  readonly cluster: ClusterId;
+  /** The callers have influenced the choice of the cluster. Only canaries need this, so hubs do not store it. */
+  readonly isSteered?: boolean | undefined;
+}
+
+export interface Figures {
+  /** Responses by the class of their status, from 1xx to 5xx. */
+  readonly statuses: number[];
+  /** Attempts after which another cluster was tried. */
+  failovers: number;
+  /** Attempts that followed one at another cluster, and those of them that failed too. Absent if there were none. */
+  retries?: Retries | undefined;
+  /** Responses by the result of `bucketOf`. */
+  readonly latency: Record<string, number>;
+  /** Requests by the visitor's country, or else by the region that received them. */
+  readonly origins: Record<string, number>;
+}
+
+export interface Retries {
+  readonly attempts: number;
+  readonly failed: number;
+}
+
+export interface TrafficRow extends Series, Figures {
+  /** The start of the period. */
+  readonly at: Millis;
+}
+
+/** `planned` is a drain or a maintenance window. Time in which nobody watched the cluster belongs to no span. */
+export const UPTIME_STATES = ["up", "down", "planned"] as const;
+export type UptimeState = (typeof UPTIME_STATES)[number];
+
+/** One service of one cluster. */
+export type Offer = Omit<Series, "site">;
+
+export interface Span extends Offer {
+  readonly state: UptimeState;
+  readonly reason: string;
+  readonly since: Millis;
+  /** Null while the state lasts. */
+  readonly until: Millis | null;
+}

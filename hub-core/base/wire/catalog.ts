@@ -1,0 +1,547 @@
+/** Types and wire format of the catalog's records. Each record has a single writer, its `origin` hub. */
+
+import { parseExactly } from "../json/exact-json.ts";
+import {
+  type ClusterId,
+  type Coordinates,
+  DEFAULT_NAMESPACE,
+  type HubId,
+  type Json,
+  type Millis,
+  TIERS,
+} from "../types.ts";
+import { AUDIT_SINCE, auditRecord, MAX_AUDITED } from "./audit-records.ts";
+import { cachedCodec } from "./cached-codec.ts";
+import { canaryRecord } from "./canary-records.ts";
+import { checkOptions } from "./check-options.ts";
+import {
+  bool,
+  type Codec,
+  type Decoded,
+  DecodeError,
+  inSteps,
+  list,
+  nullable,
+  oneOf,
+  scaled,
+  since,
+  struct,
+  text,
+  uint,
+  union,
+  variant,
+} from "./codec.ts";
+import { alarmsRecord, incidentRecord } from "./incident-records.ts";
+import { notificationRecord } from "./notification-records.ts";
+import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
+import {
+  AGENT_TOKENS_SINCE,
+  CANARIES_SINCE,
+  CHECK_OPTIONS_SINCE,
+  COMPACTION_SINCE,
+  INCIDENTS_SINCE,
+  LEAVING_SINCE,
+  NOTIFICATIONS_SINCE,
+  READINESS_SINCE,
+  SITES_SINCE,
+  WEAK_SPOTS_SINCE,
+} from "./versions.ts";
+import { standingsRecord, usageRecord } from "./what-if-records.ts";
+
+export const ID_BYTES = 128;
+export const URL_BYTES = 2_048;
+export const METADATA_BYTES = 8_192;
+
+export const id = text(ID_BYTES);
+const url = text(URL_BYTES);
+const LOAD_STEPS = 100;
+export const load = scaled(LOAD_STEPS);
+/** A round-trip time, encoded in tenths of a millisecond. */
+export const rtt = scaled(10);
+
+/** Coordinates are encoded in millionths of a degree (about 0.1 m), so six decimal places survive unchanged. */
+const DEGREE_STEPS = 1_000_000;
+
+function degrees(most: number): Codec<number> {
+  const micro = scaled(DEGREE_STEPS);
+  return {
+    write: micro.write,
+    read: (r) => {
+      const value = micro.read(r);
+      if (Math.abs(value) > most) throw new DecodeError(`${value} degrees, limit ${most}`);
+      return value;
+    },
+  };
+}
+
+export const coordinates: Codec<Coordinates> = struct({ latitude: degrees(90), longitude: degrees(180) });
+
+/** Rounds coordinates to wire precision, so that the sender and the receivers use the same value. */
+export function asCarried({ latitude, longitude }: Coordinates): Coordinates {
+  return { latitude: inSteps(latitude, DEGREE_STEPS), longitude: inSteps(longitude, DEGREE_STEPS) };
+}
+
+/** Rounds a load to wire precision, so that the owner routes by the same value as the other hubs. */
+export function loadAsCarried(value: number): number {
+  return inSteps(value, LOAD_STEPS);
+}
+
+/** Codec for size-limited, opaque JSON supplied by users. */
+export function json(maxBytes: number): Codec<Json> {
+  const inner = text(maxBytes);
+  return {
+    write: (w, value) => inner.write(w, JSON.stringify(value)),
+    read: (r) => {
+      const source = inner.read(r);
+      try {
+        return parseExactly(source);
+      } catch {
+        throw new DecodeError("metadata that is not JSON");
+      }
+    },
+  };
+}
+
+/** Membership states of a hub. A hub is `joining` until it has exchanged member lists with a peer. */
+export const MEMBER_STATES = ["joining", "alive", "suspect", "failed", "left"] as const;
+export type MemberState = (typeof MEMBER_STATES)[number];
+export const memberState = oneOf(MEMBER_STATES);
+
+/** True if the hub has failed or left. A suspect still counts as present. */
+export function isGone(state: MemberState): boolean {
+  return state === "failed" || state === "left";
+}
+
+export const CLUSTER_STATES = ["passing", "warning", "critical", "draining", "maintenance"] as const;
+export type ClusterState = (typeof CLUSTER_STATES)[number];
+
+export const endpoint = struct({ url, weight: uint });
+
+export const offeredService = struct({
+  name: id,
+  version: nullable(id),
+  tags: list(id, 32),
+  weight: uint,
+  /** Maximum number of concurrent requests, as declared by the cluster. Null means unlimited. */
+  capacity: nullable(uint),
+  /** Fraction of the capacity in use, from 0 to 1. */
+  load,
+  healthy: bool,
+  /** Client demand as a fraction of the capacity, including traffic spilled to other clusters. 0 means unknown. */
+  demand: since(4, load, 0),
+});
+export type OfferedService = Decoded<typeof offeredService>;
+
+export const healthCheck = struct({ url, intervalMs: uint, timeoutMs: uint });
+
+/** The result of one hub's check of a cluster. */
+const checkView = struct({ hubId: id, region: id, passes: bool, detail: text(256) });
+export type CheckView = Decoded<typeof checkView>;
+
+export const MAX_ENDPOINTS = 32;
+export const MAX_SERVICES = 128;
+
+/**
+ * A hub's claim to coordinate a group in a Raft term. The hub is the configured `parent` or a child that acts for it.
+ * The claim with the highest term wins.
+ */
+export const leadership = struct({
+  group: id,
+  parent: id,
+  /** The parent's own parent, whose group an acting coordinator joins. Null for the top group. */
+  above: nullable(id),
+  term: uint,
+  /** When the coordinator took over, by its own clock. */
+  since: uint,
+});
+export type Leadership = Decoded<typeof leadership>;
+
+/** A hub is in two groups at most. */
+const MAX_LEADERSHIPS = 2;
+
+const hubRecord = variant(1, {
+  tier: oneOf(TIERS),
+  region: id,
+  coordinates,
+  parent: nullable(id),
+  address: url,
+  incarnation: uint,
+  /** Number of clusters that the hub owns. `capacity` is the maximum. */
+  clusters: uint,
+  capacity: uint,
+  load,
+  draining: bool,
+  softwareVersion: text(64),
+  startedAt: uint,
+  /** If the hub is cut off from the rest of the global group, the time of its last contact. Otherwise null. */
+  cutOffSince: since(2, nullable(uint), null),
+  /** The hub's replica id (see `StoredIdentity.replica`), or 0 if unknown. */
+  replica: since(2, uint, 0),
+  /** The Raft logs that the hub replicates, followed by the splits that it has met (see `SelfRecords`). */
+  logs: since(2, list(struct({ group: id, lineage: uint }), 4), []),
+  /** The newest protocol version that the hub supports. */
+  protocol: since(3, uint, 2),
+  /** The groups that the hub claims to coordinate. */
+  leads: since(2, list(leadership, MAX_LEADERSHIPS), []),
+  /** True while the hub shuts down. It is then `draining` too. */
+  leaving: since(LEAVING_SINCE, bool, false),
+  /** The stamp of the newest declaration of sites that the hub knows, or 0. */
+  sitesStamp: since(SITES_SINCE, uint, 0),
+});
+
+const clusterRecord = variant(2, {
+  clusterId: id,
+  /** Increases when the cluster changes owner or is registered again after a deletion. The highest incarnation wins. */
+  incarnation: uint,
+  /** The hub with which the cluster registered. An adopted cluster is handed back to this hub. */
+  homeHub: id,
+  region: id,
+  coordinates,
+  endpoints: list(endpoint, MAX_ENDPOINTS),
+  services: list(offeredService, MAX_SERVICES),
+  healthCheck: nullable(healthCheck),
+  ttlMs: nullable(uint),
+  namespace: id,
+  jurisdiction: nullable(id),
+  metadata: nullable(json(METADATA_BYTES)),
+  state: oneOf(CLUSTER_STATES),
+  /** Human-readable reason for the current state. */
+  reason: text(256),
+  stateSince: uint,
+  /** End of the traffic ramp-up after a recovery, or null if the cluster gets its full share. */
+  rampUntil: nullable(uint),
+  load,
+  inFlight: uint,
+  /** Round-trip time from the owner hub to the cluster, measured by health checks. */
+  checkRttMs: nullable(rtt),
+  maintenance: nullable(struct({ startsAt: uint, endsAt: uint })),
+  /** True if draining was requested, even while `state` shows `maintenance`. */
+  draining: since(2, bool, false),
+  /**
+   * Time of the last registration, drain or maintenance request. It always exceeds earlier known values, so that the
+   * latest request wins.
+   */
+  directedAt: since(2, uint, 0),
+  updatedAt: uint,
+  /** False after an adoption, until the new owner has checked the cluster or received its heartbeat. */
+  verified: since(2, bool, true),
+  /** The `directedAt` of the last registration, which overrides an earlier removal. 0 means unknown. */
+  registeredAt: since(7, uint, 0),
+  /** The cluster's own `deregister_after`, where 0 means never. Null if the hub's setting applies. */
+  deregisterAfterMs: since(7, nullable(uint), null),
+  /** The downtime that counts towards `deregister_after`, updated every few minutes. */
+  downMs: since(7, uint, 0),
+  /** Null if `healthCheck` is a plain GET, or absent. */
+  checkOptions: since(CHECK_OPTIONS_SINCE, nullable(checkOptions), null),
+  /** While the check fails, the views of the owner and of the hub that was asked to confirm it. Otherwise null. */
+  checkViews: since(CHECK_OPTIONS_SINCE, nullable(list(checkView, 2)), null),
+  /** The stamp of the declaration from which the record was made, or 0 if the cluster was registered. */
+  declaredIn: since(SITES_SINCE, uint, 0),
+  /** Whether the cluster's agent reports that it is ready before a promotion. Null if no agent is known. */
+  reportsReadiness: since(READINESS_SINCE, nullable(bool), null),
+  /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
+  expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
+});
+
+export const OFFER_CHARS = 512;
+
+const tombstone = variant(3, {
+  clusterId: id,
+  incarnation: uint,
+  deletedAt: uint,
+  /** The cluster's services and addresses (see `DeclaredClusters.offerOf`), or empty. */
+  offer: since(AGENT_TOKENS_SINCE, text(3 * OFFER_CHARS), ""),
+});
+
+/**
+ * A hub's membership state, published for hubs outside its group. The writer is the group's coordinator, or the hub
+ * that probes a region without one.
+ */
+const hubStateRecord = variant(4, { hubId: id, incarnation: uint, state: memberState, since: uint });
+
+/** Round trips measured by the origin over its own links. */
+const linksRecord = variant(5, {
+  links: list(struct({ peer: id, rttMs: rtt, loss: load, utilisation: since(2, load, 0) }), 64),
+  updatedAt: uint,
+});
+
+/** A round-trip time reported through the API, from a place, region, hub or cluster to a hub or cluster. */
+const latencyRecord = variant(6, {
+  from: id,
+  /** Where `from` is, when that is known. */
+  coordinates: nullable(coordinates),
+  to: id,
+  rttMs: rtt,
+  observedAt: uint,
+});
+
+const summaryRecord = variant(7, {
+  region: id,
+  hubs: uint,
+  clusters: uint,
+  healthy: uint,
+  services: list(struct({ name: id, clusters: uint, healthy: uint, capacity: uint, load }), 1_024),
+  updatedAt: uint,
+});
+
+/** A test message that measures propagation. Each receiver returns a receipt along the reverse path. */
+const testRecord = variant(8, { messageId: id, payload: json(METADATA_BYTES), startedAt: uint });
+
+/** Marks that the origin has withdrawn its record under this key. */
+const withdrawn = variant(9, {
+  /**
+   * If a cluster has moved to another hub, the lowest incarnation that the new owner's record can have. Hubs ignore
+   * older records until it arrives. Otherwise 0.
+   */
+  incarnation: since(2, uint, 0),
+});
+
+/** The origin's contribution to an eventual key. A null contribution means that the origin has retired it. */
+const stateRecord = variant(10, {
+  contribution: nullable(contribution),
+  /**
+   * The publisher's replica id. It differs from the one in the record key if the record is republished for another
+   * replica.
+   */
+  saidIn: uint,
+});
+
+/** Lists the fingerprints of the tombstones that the origin confirms, of eventual keys and of clusters (REG-100). */
+const stateGraves = variant(11, {
+  graves: list(uint, MAX_TOMBSTONES_PUBLISHED),
+  /** Hash of the ids of all hubs that the origin knows, except those that have left. */
+  census: uint,
+});
+
+/** Declares the origin's records with sequence numbers in this range void, if `isCompacted` holds for their keys. */
+const compactionRecord = variant(13, { from: uint, upTo: uint, at: uint });
+
+const newestBody = union({
+  hub: hubRecord,
+  cluster: clusterRecord,
+  tombstone,
+  "hub-state": hubStateRecord,
+  links: linksRecord,
+  latency: latencyRecord,
+  summary: summaryRecord,
+  test: testRecord,
+  withdrawn,
+  state: stateRecord,
+  "state-graves": stateGraves,
+  audit: auditRecord,
+  compaction: compactionRecord,
+  incident: incidentRecord,
+  alarms: alarmsRecord,
+  notification: notificationRecord,
+  canary: canaryRecord,
+  usage: usageRecord,
+  standings: standingsRecord,
+});
+
+export type RecordBody = Decoded<typeof newestBody>;
+
+/**
+ * Sends a withdrawal in place of a record kind that the peer's version lacks. An unknown kind would make the peer
+ * reject the whole frame.
+ */
+export const recordBody: Codec<RecordBody> = {
+  write: (w, body) => newestBody.write(w, w.version < sinceOf(body) ? FREE : body),
+  read: newestBody.read,
+};
+
+const FREE: RecordBody = { kind: "withdrawn", incarnation: 0 };
+
+/** Returns the protocol version that introduced the kind of a record. */
+export function sinceOf({ kind }: RecordBody): number {
+  if (kind === "canary") return CANARIES_SINCE;
+  if (kind === "notification") return NOTIFICATIONS_SINCE;
+  if (kind === "incident" || kind === "alarms") return INCIDENTS_SINCE;
+  if (kind === "usage" || kind === "standings") return WEAK_SPOTS_SINCE;
+  if (kind === "audit") return AUDIT_SINCE;
+  if (kind === "compaction") return COMPACTION_SINCE;
+  return kind === "state" || kind === "state-graves" ? STATE_SINCE : 0;
+}
+
+export type HubRecord = Extract<RecordBody, { kind: "hub" }>;
+export type ClusterRecord = Extract<RecordBody, { kind: "cluster" }>;
+export type ClusterTombstone = Extract<RecordBody, { kind: "tombstone" }>;
+export type Withdrawal = Extract<RecordBody, { kind: "withdrawn" }>;
+export type HubStateRecord = Extract<RecordBody, { kind: "hub-state" }>;
+export type LinksRecord = Extract<RecordBody, { kind: "links" }>;
+export type LatencyRecord = Extract<RecordBody, { kind: "latency" }>;
+export type SummaryRecord = Extract<RecordBody, { kind: "summary" }>;
+export type TestRecord = Extract<RecordBody, { kind: "test" }>;
+export type CompactionRecord = Extract<RecordBody, { kind: "compaction" }>;
+export type CanaryRecord = Extract<RecordBody, { kind: "canary" }>;
+export type StateRecord = Extract<RecordBody, { kind: "state" }>;
+
+/**
+ * Gossip priorities. Withdrawals and state changes are `urgent`. Loads and measurements are `bulk`, which is delayed
+ * first under backpressure.
+ */
+export const PRIORITIES = ["urgent", "normal", "bulk"] as const;
+export type Priority = (typeof PRIORITIES)[number];
+
+/**
+ * One gossiped update: the newest value of `key` in the log of `origin`. The origin increases `seq` with every update,
+ * so the highest `seq` for a key wins.
+ */
+const wholeRumor = struct({
+  origin: id,
+  seq: uint,
+  key: text(300),
+  priority: oneOf(PRIORITIES),
+  /** All hubs drop the record after this time. If null, it is kept until it is superseded. */
+  expiresAt: nullable(uint),
+  body: recordBody,
+});
+
+/** Size of the codec cache for recent rumors, which typically arrive on several links and are forwarded on others. */
+const RUMOR_CACHE_SLOTS = 1_024;
+/** The cache key is the rumor's first bytes: the length prefix, the origin id and the sequence number. */
+export const rumor = cachedCodec(wholeRumor, RUMOR_CACHE_SLOTS, (idBytes) => 1 + idBytes + 8);
+
+export type Rumor = Decoded<typeof rumor>;
+
+export const recordKeys = {
+  hub: "hub",
+  links: "links",
+  summary: "summary",
+  compaction: "compaction",
+  cluster: (clusterId: ClusterId): string => `cluster/${clusterId}`,
+  hubState: (hubId: HubId): string => `hub-state/${hubId}`,
+  latency: (from: string, to: string): string => `latency/${from}/${to}`,
+  test: (messageId: string): string => `test/${messageId}`,
+  /**
+   * The key includes the writer's replica id, so that a hub that lost its storage cannot overwrite its earlier writes.
+   */
+  state: (replica: string, key: string): string => `state/${replica}/${key}`,
+  notification: (slot: number): string => `notification/${slot}`,
+  incident: (slot: number): string => `incident/${slot}`,
+  canary: (slot: number): string => `canary/${slot}`,
+  alarms: "alarms",
+  usage: "usage",
+  standings: "standings",
+  stateGraves: "state-graves",
+  audit: (number: number): string => `audit/${number % MAX_AUDITED}`,
+} as const;
+
+/** True for the keys of records that carry eventual state. */
+export function isStateKey(key: string): boolean {
+  return key.startsWith("state/") || key === recordKeys.stateGraves;
+}
+
+export function isNotificationKey(key: string): boolean {
+  return key.startsWith("notification/");
+}
+
+export function isCanaryKey(key: string): boolean {
+  return key.startsWith("canary/");
+}
+
+export function isClusterKey(key: string): boolean {
+  return key.startsWith("cluster/");
+}
+
+/** True for the keys of records that their origin can remove, and whose removal a hub that is away can miss. */
+export function isCompacted(key: string): boolean {
+  return isClusterKey(key) || key.startsWith("state/") || key.startsWith("hub-state/");
+}
+
+export function isAuditKey(key: string): boolean {
+  return key.startsWith("audit/");
+}
+
+export function isIncidentKey(key: string): boolean {
+  return key.startsWith("incident/");
+}
+
+/** True for records of the past, which are kept after their origin has left. */
+export function isHistoryKey(key: string): boolean {
+  return isAuditKey(key) || isIncidentKey(key);
+}
+
+/**
+ * True for records that their origin never withdraws. A withdrawal under such a key is only a placeholder for an older
+ * protocol version.
+ */
+export function isLasting(key: string): boolean {
+  const isSingle = key === recordKeys.alarms || key === recordKeys.standings;
+  return isSingle || isStateKey(key) || isHistoryKey(key) || isCanaryKey(key);
+}
+
+/** True if the rumor is a placeholder for a record that passed through a hub too old to decode it. */
+export function isUncarried({ key, body }: Rumor): boolean {
+  return body.kind === "withdrawn" && isLasting(key);
+}
+
+/** Parses a key built by `recordKeys.state`. Returns undefined for any other key. */
+export function readStateKey(recordKey: string): { readonly replica: string; readonly key: string } | undefined {
+  const [kind, replica, ...key] = recordKey.split("/");
+  return kind === "state" && replica && key.length > 0 ? { replica, key: key.join("/") } : undefined;
+}
+
+/** For each origin, the sequence number up to which this hub has every record that is not superseded. */
+export type VersionVector = ReadonlyMap<HubId, number>;
+
+/** The record store that gossip replicates. `registry/` implements one view of it for each group. */
+export interface RumorStore {
+  vector(): VersionVector;
+  /** Returns the origin's version vector entry, or 0 if there is none. */
+  completeTo(origin: HubId): number;
+  /** Returns a 64-bit hash of the version vector, as two uint32 values. */
+  digest(): readonly [number, number];
+  /** True if the store has this update or a later one for the same key. */
+  covers(origin: HubId, seq: number, key: string): boolean;
+  /** Returns the rumor unless a newer one for its key has replaced it. */
+  get(origin: HubId, seq: number): Rumor | undefined;
+  newest(origin: HubId, key: string): Rumor | undefined;
+  /**
+   * Returns the origin's current records with seq > `after`, in order and up to `maxBytes`. A receiver may then advance
+   * its version vector to `upTo`.
+   */
+  changesSince(
+    origin: HubId,
+    after: number,
+    maxBytes: number,
+  ): { rumors: readonly Rumor[]; upTo: number; more: boolean };
+  /**
+   * Returns `stale` for a known or superseded rumor. A `rejected` rumor could not be applied and does not count as
+   * seen.
+   */
+  apply(rumor: Rumor, from: HubId, now: Millis): "applied" | "stale" | "rejected";
+  /** Advances the version vector after a peer has sent every change of `origin` up to `upTo`. */
+  completeUpTo(origin: HubId, upTo: number): void;
+}
+
+/** The fields of a healthy, idle cluster that uses no optional feature. */
+export const CLUSTER_DEFAULTS = {
+  kind: "cluster",
+  incarnation: 1,
+  endpoints: [],
+  healthCheck: null,
+  ttlMs: null,
+  namespace: DEFAULT_NAMESPACE,
+  jurisdiction: null,
+  metadata: null,
+  state: "passing",
+  reason: "registered",
+  stateSince: 0,
+  rampUntil: null,
+  load: 0,
+  inFlight: 0,
+  checkRttMs: null,
+  maintenance: null,
+  draining: false,
+  directedAt: 0,
+  updatedAt: 0,
+  verified: true,
+  registeredAt: 0,
+  deregisterAfterMs: null,
+  downMs: 0,
+  checkOptions: null,
+  checkViews: null,
+  declaredIn: 0,
+  reportsReadiness: null,
+  expiringToken: null,
+} as const satisfies Partial<ClusterRecord>;

@@ -1,0 +1,142 @@
+/** Wire format of the catalog items that a hub sends to an edge. Fields that routing does not use are cleared. */
+import { rankingMetadata } from "../../base/input/ranking-metadata.ts";
+import type { ClusterView, HubView } from "../../base/machine/catalog-view.ts";
+import { type HubId, type Json, TIERS } from "../../base/types.ts";
+import {
+  type ClusterRecord,
+  coordinates,
+  type HubRecord,
+  id,
+  type LatencyRecord,
+  type LinksRecord,
+  memberState,
+  type RecordBody,
+  recordBody,
+  URL_BYTES,
+} from "../../base/wire/catalog.ts";
+import {
+  bool,
+  type Codec,
+  type Decoded,
+  DecodeError,
+  nullable,
+  oneOf,
+  Reader,
+  text,
+  uint,
+  union,
+  variant,
+  Writer,
+} from "../../base/wire/codec.ts";
+
+/** Returns a codec that accepts only records of the given kind. */
+function record<K extends RecordBody["kind"]>(kind: K): Codec<Extract<RecordBody, { kind: K }>> {
+  return {
+    write: recordBody.write,
+    read: (r) => {
+      const body = recordBody.read(r);
+      if (body.kind !== kind) throw new DecodeError(`a record of kind ${body.kind}, not ${kind}`);
+      return body as Extract<RecordBody, { kind: K }>;
+    },
+  };
+}
+
+export const clusterBody = record("cluster");
+
+const KINDS = ["hub", "cluster", "links", "latency", "coordinator"] as const;
+
+const item = union({
+  hub: variant(1, {
+    hubId: id,
+    tier: oneOf(TIERS),
+    region: id,
+    coordinates,
+    parent: nullable(id),
+    address: text(URL_BYTES),
+    state: memberState,
+    incarnation: uint,
+    /** Time at which the hub entered its current state. */
+    since: uint,
+    record: nullable(record("hub")),
+  }),
+  cluster: variant(2, { owner: id, vouched: bool, record: clusterBody }),
+  links: variant(3, { origin: id, record: record("links") }),
+  latency: variant(4, { origin: id, record: record("latency") }),
+  /** The coordinator of the group under `parent`; `hubId` is null if there is none. */
+  coordinator: variant(5, { parent: id, hubId: nullable(id) }),
+  gone: variant(6, { what: oneOf(KINDS), name: text(512) }),
+});
+
+export type Item = Decoded<typeof item>;
+export type ItemKind = (typeof KINDS)[number];
+
+export function encodeItems(items: Iterable<Item>, protocolVersion: number): Uint8Array<ArrayBuffer> {
+  const writer = Writer.borrow(protocolVersion);
+  for (const one of items) item.write(writer, one);
+  const bytes = writer.finish();
+  writer.giveBack();
+  return bytes;
+}
+
+/** Throws `DecodeError` on malformed input. */
+export function* decodeItems(bytes: Uint8Array, protocolVersion: number): Generator<Item> {
+  const reader = new Reader(bytes, protocolVersion);
+  while (reader.remaining > 0) yield item.read(reader);
+}
+
+export function hubItem(hub: HubView, since: number): Item {
+  const { hubId, tier, region, coordinates, parent, address, state, incarnation, record } = hub;
+  return {
+    kind: "hub",
+    hubId,
+    tier,
+    region,
+    coordinates,
+    parent,
+    address,
+    state,
+    incarnation,
+    since,
+    record: record && withoutVolatileFields(record),
+  };
+}
+
+/** Clears the fields that change often and do not affect routing. */
+function withoutVolatileFields(record: HubRecord): HubRecord {
+  return { ...record, clusters: 0, load: 0, logs: [], leads: [], sitesStamp: 0 };
+}
+
+export function clusterItem({ owner, vouched, record }: ClusterView): Extract<Item, { kind: "cluster" }> {
+  const { healthCheck, metadata } = record;
+  const slim: ClusterRecord = {
+    ...record,
+    healthCheck: healthCheck && { ...healthCheck, url: "" },
+    // Viewers can read these items, and the options contain secrets.
+    checkOptions: null,
+    checkViews: null,
+    metadata: rankingMetadata(metadata),
+    // Watchers need the reason only for clusters that are not passing.
+    reason: record.state === "passing" ? "" : record.reason,
+    inFlight: 0,
+    directedAt: 0,
+    registeredAt: 0,
+    downMs: 0,
+    declaredIn: 0,
+    reportsReadiness: null,
+    expiringToken: null,
+  };
+  return { kind: "cluster", owner, vouched, record: slim };
+}
+
+/** Like `clusterItem`, but keeps `metadata.consul`, from which an edge answers Consul's look-ups. */
+export function consulClusterItem(view: ClusterView): Item {
+  const item = clusterItem(view);
+  const consul = (view.record.metadata as { readonly consul?: Json } | null)?.consul;
+  if (consul === undefined) return item;
+  const metadata = { ...(item.record.metadata as object | null), consul };
+  return { ...item, record: { ...item.record, metadata } };
+}
+
+export const linksItem = (origin: HubId, record: LinksRecord): Item => ({ kind: "links", origin, record });
+export const latencyItem = (origin: HubId, record: LatencyRecord): Item => ({ kind: "latency", origin, record });
+export const latencyName = (origin: HubId, { from, to }: LatencyRecord): string => `${origin}|${from}|${to}`;

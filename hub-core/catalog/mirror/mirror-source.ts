@@ -1,0 +1,244 @@
+/** The hub's side of mirroring. It computes catalog changes on demand, so it costs nothing while no edge polls. */
+import type { CatalogView, ClusterView, HubView } from "../../base/machine/catalog-view.ts";
+import type { ClusterId, HubId, Millis } from "../../base/types.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { ChangeJournal } from "../view/change-journal.ts";
+import {
+  clusterItem,
+  consulClusterItem,
+  encodeItems,
+  hubItem,
+  type Item,
+  type ItemKind,
+  latencyItem,
+  latencyName,
+  linksItem,
+} from "./items.ts";
+
+export interface MirrorRequest {
+  /** The edge's current catalog version, or null if it has no catalog yet. */
+  readonly standing: MirrorPosition | null;
+  /** Highest protocol version that the edge can read. Edges and hubs run different builds during a deployment. */
+  readonly protocolVersion: number;
+  /** The snapshot part to send. If absent, or if the catalog is small, the snapshot is sent in one piece. */
+  readonly part?: SnapshotPart;
+  /** Asks for `metadata.consul` too. Simulations and replays do not need it. */
+  readonly withConsul?: boolean;
+}
+
+/** Identifies one part of a snapshot. Snapshots are split so that neither side blocks for long. */
+export interface SnapshotPart {
+  /** Catalog version of the snapshot; 0 when requesting the first part. */
+  readonly version: number;
+  readonly number: number;
+}
+
+/** Identifies the catalog that an edge holds, by hub and version. */
+export interface MirrorPosition {
+  readonly hubId: HubId;
+  readonly version: number;
+}
+
+export interface MirrorAnswer {
+  readonly hub_id: HubId;
+  readonly protocol_version: number;
+  readonly version: number;
+  readonly network_version: number;
+  readonly changed_at: Millis;
+  /** A snapshot of the catalog, or null if `changes` suffices. `changes` is applied after the snapshot. */
+  readonly whole: Uint8Array<ArrayBuffer> | null;
+  readonly changes: Uint8Array<ArrayBuffer>;
+  /** Confirms `withConsul`, which hubs of older builds ignore. */
+  readonly with_consul?: boolean;
+  /**
+   * Set if `whole` is only one part of the snapshot. The edge requests the remaining parts, then the changes since the
+   * first.
+   */
+  readonly part?: SnapshotPart & { readonly isLast: boolean };
+}
+
+const JOURNAL_ENTRIES = 4_096;
+/** A cached snapshot is reused until the changes since then exceed this fraction of its size. */
+const STALE_PART = 1 / 8;
+/** A snapshot in parts has no known size, so it is reused until the changes exceed this many bytes per cluster. */
+const STALE_BYTES_EACH = 20;
+
+/** Clusters per snapshot part, which is about 200 kB. */
+export const PART_CLUSTERS = 1_024;
+
+/** How the items of an answer are encoded. */
+interface Form {
+  readonly protocol: number;
+  readonly withConsul: boolean;
+}
+
+interface Parts {
+  readonly version: number;
+  readonly form: Form;
+  readonly clusters: readonly ClusterId[];
+  /** The encoded parts, each cached on its first request. */
+  readonly encoded: Uint8Array<ArrayBuffer>[];
+}
+
+/** A catalog item tracked for changes. Clusters are not tracked here, because the catalog journals them itself. */
+interface Held {
+  readonly kind: ItemKind;
+  readonly name: string;
+  readonly item: Item;
+  /** Fingerprint of the fields that routing reads. */
+  readonly mark: string | object;
+  /** For hubs only: the source view, whose object identity changes with every update. */
+  readonly view?: HubView;
+  readonly since?: Millis;
+}
+
+export class MirrorSource {
+  readonly #self: HubId;
+  readonly #catalog: CatalogView;
+  readonly #journal: ChangeJournal<string>;
+  #held = new Map<string, Held>();
+  #reviewedAt = -1;
+  #whole: { readonly version: number; readonly form: Form; readonly bytes: Uint8Array<ArrayBuffer> } | null = null;
+  #parts: Parts | null = null;
+
+  constructor(self: HubId, catalog: CatalogView) {
+    this.#self = self;
+    this.#catalog = catalog;
+    this.#journal = new ChangeJournal(JOURNAL_ENTRIES, catalog.version);
+  }
+
+  since({ standing, protocolVersion: wanted, part, withConsul = false }: MirrorRequest): MirrorAnswer {
+    this.#review();
+    const { version, networkVersion, changedAt } = this.#catalog;
+    const form = { protocol: Math.min(wanted, NEWEST_VERSION), withConsul };
+    const about = { version, network_version: networkVersion, changed_at: changedAt };
+    const answer = { hub_id: this.#self, protocol_version: form.protocol, with_consul: withConsul, ...about };
+    const isFollowing = standing?.hubId === this.#self && standing.version <= version;
+    const known = isFollowing ? this.#changes(standing.version, form) : null;
+    if (known) return { ...answer, whole: null, changes: known };
+    // Parts cost the edge a further call for the changes since the first, so a small catalog is sent in one piece.
+    if (part && this.#needsParts()) return { ...answer, ...this.#part(part, form) };
+    const whole = inForm(this.#whole, form);
+    const later = whole && this.#changes(whole.version, form);
+    if (whole && later && later.length <= whole.bytes.length * STALE_PART)
+      return { ...answer, whole: whole.bytes, changes: later };
+    this.#whole = { version, form, bytes: encodeItems(this.#all(form), form.protocol) };
+    return { ...answer, whole: this.#whole.bytes, changes: new Uint8Array() };
+  }
+
+  #needsParts(): boolean {
+    let clusters = 0;
+    for (const _ of this.#catalog.clusters()) if (++clusters > PART_CLUSTERS) return true;
+    return false;
+  }
+
+  /**
+   * Encodes parts lazily. A part can be newer than the snapshot's version, but applying the changes since that version
+   * makes the mirror consistent.
+   */
+  #part(wanted: SnapshotPart, form: Form): Pick<MirrorAnswer, "version" | "whole" | "changes" | "part"> {
+    const number = wanted.version === this.#parts?.version ? wanted.number : 0;
+    const parts = (number > 0 && inForm(this.#parts, form)) || this.#firstOfParts(form);
+    const { version, clusters, encoded } = parts;
+    const isLast = (number + 1) * PART_CLUSTERS >= clusters.length;
+    encoded[number] ??= encodeItems(this.#itemsOf(parts, number), form.protocol);
+    return { version, whole: encoded[number], changes: new Uint8Array(), part: { version, number, isLast } };
+  }
+
+  /** Starts a snapshot, or reuses a recent one so that edges that start together share the work. */
+  #firstOfParts(form: Form): Parts {
+    const held = inForm(this.#parts, form);
+    const later = held && this.#changes(held.version, form);
+    if (held && later && later.length <= held.clusters.length * STALE_BYTES_EACH) return held;
+    const { version } = this.#catalog;
+    const clusters = Array.from(this.#catalog.clusters(), ({ record }) => record.clusterId);
+    this.#parts = { version, form, clusters, encoded: [] };
+    return this.#parts;
+  }
+
+  *#itemsOf({ clusters, form }: Parts, number: number): Iterable<Item> {
+    if (number === 0) for (const { item } of this.#held.values()) yield item;
+    for (const id of clusters.slice(number * PART_CLUSTERS, (number + 1) * PART_CLUSTERS)) {
+      const view = this.#catalog.cluster(id);
+      if (view) yield itemOf(view, form);
+    }
+  }
+
+  /** Returns the changes since `version`, or null if the journal does not reach back that far. */
+  #changes(version: number, form: Form): Uint8Array<ArrayBuffer> | null {
+    const clusters = this.#catalog.changedSince(version);
+    const others = this.#journal.since(version);
+    if (!clusters || !others) return null;
+    return encodeItems(
+      [...others.map((key) => this.#other(key)), ...clusters.map((id) => this.#cluster(id, form))],
+      form.protocol,
+    );
+  }
+
+  #cluster(id: ClusterId, form: Form): Item {
+    const view = this.#catalog.cluster(id);
+    return view ? itemOf(view, form) : { kind: "gone", what: "cluster", name: id };
+  }
+
+  #other(key: string): Item {
+    const held = this.#held.get(key);
+    if (held) return held.item;
+    const [what, ...name] = key.split("/");
+    return { kind: "gone", what: what as ItemKind, name: name.join("/") };
+  }
+
+  *#all(form: Form): Iterable<Item> {
+    for (const { item } of this.#held.values()) yield item;
+    for (const view of this.#catalog.clusters()) yield itemOf(view, form);
+  }
+
+  #review(): void {
+    const { version } = this.#catalog;
+    if (version === this.#reviewedAt) return;
+    this.#reviewedAt = version;
+    const before = this.#held;
+    this.#held = new Map();
+    for (const next of this.#others(before)) {
+      const key = `${next.kind}/${next.name}`;
+      const known = before.get(key);
+      this.#held.set(key, next);
+      if (known?.mark !== next.mark) this.#journal.add(version, key);
+    }
+    for (const key of before.keys()) if (!this.#held.has(key)) this.#journal.add(version, key);
+  }
+
+  *#others(before: ReadonlyMap<string, Held>): Iterable<Held> {
+    const catalog = this.#catalog;
+    const parents = new Set<HubId>();
+    for (const hub of catalog.hubs()) {
+      if (hub.parent !== null) parents.add(hub.parent);
+      const known = before.get(`hub/${hub.hubId}`);
+      const since = catalog.hubSince(hub.hubId);
+      if (known?.view === hub && known.since === since) {
+        yield known;
+        continue;
+      }
+      yield { kind: "hub", name: hub.hubId, mark: markOf(hub, since), item: hubItem(hub, since), view: hub, since };
+    }
+    for (const parent of parents) {
+      const hubId = catalog.coordinatorOf(parent)?.hubId ?? null;
+      yield { kind: "coordinator", name: parent, mark: String(hubId), item: { kind: "coordinator", parent, hubId } };
+    }
+    for (const { origin, record } of catalog.links())
+      yield { kind: "links", name: origin, mark: record, item: linksItem(origin, record) };
+    for (const { origin, record } of catalog.latencies())
+      yield { kind: "latency", name: latencyName(origin, record), mark: record, item: latencyItem(origin, record) };
+  }
+}
+
+function inForm<Cached extends { readonly form: Form }>(cached: Cached | null, form: Form): Cached | null {
+  return cached?.form.protocol === form.protocol && cached.form.withConsul === form.withConsul ? cached : null;
+}
+
+function itemOf(view: ClusterView, { withConsul }: Form): Item {
+  return withConsul ? consulClusterItem(view) : clusterItem(view);
+}
+
+function markOf({ record, ...hub }: HubView, since: Millis): string {
+  return JSON.stringify([hub, since, record?.startedAt, record?.cutOffSince, record?.draining]);
+}

@@ -1,0 +1,10 @@
+/** Public API of the registry. */
+
+export { definitionOf } from "./owned/declared-clusters.ts";
+export type { ClusterRegistration } from "./owned/registration.ts";
+export { readStored } from "./records/own-log.ts";
+export { Registry } from "./registry.ts";
+export { type AgentAct, type AgentId, type AgentSession, AgentSessions } from "./requests/agent-sessions.ts";
+export { clusterAnswer, type RegistryAnswers } from "./requests/answers.ts";
+export { heartbeatSchema, registrationOf, registrationSchema, reportOf } from "./requests/registration-schemas.ts";
+export type { RegistryRequest } from "./requests/registry-requests.ts";

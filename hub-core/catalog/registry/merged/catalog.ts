@@ -1,0 +1,314 @@
+/** The catalog, merged from the records of all hubs. */
+import {
+  type CatalogView,
+  type Check,
+  type ClusterView,
+  type Coordinator,
+  checksOf,
+  type HubView,
+} from "../../../base/machine/catalog-view.ts";
+import {
+  type ClusterId,
+  type Coordinates,
+  type HubId,
+  type HubIdentity,
+  type Millis,
+  type RegionId,
+  unreachable,
+} from "../../../base/types.ts";
+import {
+  isGone,
+  type LatencyRecord,
+  type LinksRecord,
+  type RecordBody,
+  recordKeys,
+  type SummaryRecord,
+  type Withdrawal,
+} from "../../../base/wire/catalog.ts";
+import { ChangeJournal } from "../../view/change-journal.ts";
+import { ServiceIndex } from "../../view/service-index.ts";
+import { type Claim, ClusterIndex } from "./cluster-index.ts";
+import { HubDirectory } from "./hub-directory.ts";
+
+/** Catalog versions reserved per incarnation. This leaves room for 2²¹ incarnations in a safe integer. */
+const VERSIONS_PER_RUN = 2 ** 32;
+/**
+ * Cluster changes kept for incremental readers, enough for a few seconds at peak rate. A slower reader reloads
+ * everything.
+ */
+const JOURNAL_ENTRIES = 4_096;
+const CLUSTER_PREFIX = recordKeys.cluster("");
+const HUB_STATE_PREFIX = recordKeys.hubState("");
+const LATENCY_PREFIX = recordKeys.latency("", "").slice(0, -1);
+
+export class Catalog implements CatalogView {
+  readonly claims = new ClusterIndex();
+  readonly directory: HubDirectory;
+  readonly #self: HubId;
+  readonly #services = new ServiceIndex();
+  readonly #views = new Map<ClusterId, ClusterView>();
+  readonly #links = new Map<HubId, LinksRecord>();
+  readonly #latencies = new Map<string, { readonly origin: HubId; readonly record: LatencyRecord }>();
+  readonly #summaries = new Map<HubId, SummaryRecord>();
+  /** Own clusters for which another hub's claim has won. Their records must be withdrawn. */
+  readonly #lost = new Set<ClusterId>();
+  readonly #journal: ChangeJournal<ClusterId>;
+  /** Each hub's view as of its last change to `networkVersion`. */
+  readonly #nodes = new Map<HubId, HubView>();
+  #version: number;
+  #networkVersion = 0;
+  #changedAt: Millis = 0;
+  #hubsVersion = 0;
+  #presenceVersion = 0;
+  #orphansVersion = 0;
+  #sortedIds: readonly ClusterId[] | null = null;
+
+  /** The version is derived from the incarnation, so it keeps increasing across restarts. */
+  constructor(self: HubIdentity, incarnation: number) {
+    this.#self = self.hubId;
+    this.#version = incarnation * VERSIONS_PER_RUN;
+    this.#journal = new ChangeJournal(JOURNAL_ENTRIES, this.#version);
+    this.directory = new HubDirectory(self, incarnation, (hubId) => {
+      this.#version += 1;
+      this.#hubsVersion += 1;
+      this.#reviewNode(hubId);
+      this.#revouch(hubId);
+    });
+  }
+
+  get version(): number {
+    return this.#version;
+  }
+
+  get networkVersion(): number {
+    return this.#networkVersion;
+  }
+
+  changedSince(version: number): readonly ClusterId[] | null {
+    return this.#journal.since(version);
+  }
+
+  get changedAt(): Millis {
+    return this.#changedAt;
+  }
+
+  /** Increases with every change to any hub, so that readers can skip changes that affect only clusters. */
+  get hubsVersion(): number {
+    return this.#hubsVersion;
+  }
+
+  /** Increases when a hub joins, leaves, fails or moves, but not for the much more frequent load updates. */
+  get presenceVersion(): number {
+    return this.#presenceVersion;
+  }
+
+  /** Increases whenever a cluster may have lost its owner. */
+  get orphansVersion(): number {
+    return this.#orphansVersion;
+  }
+
+  get clusterCount(): number {
+    return this.#views.size;
+  }
+
+  get serviceCount(): number {
+    return this.#services.size;
+  }
+
+  hubs(): Iterable<HubView> {
+    return this.directory.views();
+  }
+
+  hub(id: HubId): HubView | undefined {
+    return this.directory.view(id);
+  }
+
+  hubSince(id: HubId): Millis {
+    return this.directory.stateSince(id);
+  }
+
+  coordinatorOf(parent: HubId): Coordinator | null {
+    return this.directory.coordinatorOf(parent);
+  }
+
+  clusters(): Iterable<ClusterView> {
+    return this.#views.values();
+  }
+
+  cluster(id: ClusterId): ClusterView | undefined {
+    return this.#views.get(id);
+  }
+
+  checks(): Iterable<Check> {
+    return checksOf(this.clusters());
+  }
+
+  services(): Iterable<string> {
+    return this.#services.names();
+  }
+
+  *clustersOffering(service: string): Iterable<ClusterView> {
+    for (const id of this.#services.offering(service)) {
+      const view = this.#views.get(id);
+      if (view) yield view;
+    }
+  }
+
+  *links(): Iterable<{ readonly origin: HubId; readonly record: LinksRecord }> {
+    for (const [origin, record] of this.#links) yield { origin, record };
+  }
+
+  latencies(): Iterable<{ readonly origin: HubId; readonly record: LatencyRecord }> {
+    return this.#latencies.values();
+  }
+
+  summaries(): Iterable<SummaryRecord> {
+    return this.#summaries.values();
+  }
+
+  regions(): Iterable<RegionId> {
+    return new Set([...this.directory.views()].map(({ region }) => region));
+  }
+
+  sortedClusterIds(): readonly ClusterId[] {
+    this.#sortedIds ??= [...this.#views.keys()].sort();
+    return this.#sortedIds;
+  }
+
+  /** Returns and clears the list of own clusters that another hub has claimed. */
+  takeLost(): ClusterId[] {
+    const lost = [...this.#lost];
+    this.#lost.clear();
+    return lost;
+  }
+
+  get hasLost(): boolean {
+    return this.#lost.size > 0;
+  }
+
+  /** Applies a change in an origin's log. `body` is null if the key was removed. */
+  changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void {
+    if (body === null || body.kind === "withdrawn") return this.#removed(origin, key, body, now);
+    switch (body.kind) {
+      case "hub":
+        this.directory.setRecord(origin, body, now);
+        return this.#touched(body.startedAt, now);
+      case "cluster":
+        this.#claim(origin, body.clusterId, body, now);
+        return this.#touched(body.updatedAt, now);
+      case "tombstone":
+        this.#claim(origin, body.clusterId, body, now);
+        return this.#touched(body.deletedAt, now);
+      case "hub-state":
+        this.directory.setReport(origin, body.hubId, body, now);
+        return this.#touched(body.since, now);
+      case "links":
+        this.#links.set(origin, body);
+        this.#networkVersion += 1;
+        return this.#touched(body.updatedAt, now);
+      case "latency":
+        this.#latencies.set(`${origin}|${key}`, { origin, record: body });
+        this.#networkVersion += 1;
+        return this.#touched(body.observedAt, now);
+      case "summary":
+        this.#summaries.set(origin, body);
+        return this.#touched(body.updatedAt, now);
+      case "incident":
+      case "alarms":
+      case "notification":
+      case "canary":
+      case "test":
+      case "state":
+      case "state-graves":
+      case "usage":
+      case "standings":
+      case "audit":
+      case "compaction":
+        return;
+      default:
+        return unreachable(body);
+    }
+  }
+
+  #removed(origin: HubId, key: string, withdrawal: Withdrawal | null, now: Millis): void {
+    if (key.startsWith(CLUSTER_PREFIX))
+      this.#claim(origin, key.slice(CLUSTER_PREFIX.length), withdrawal?.incarnation ? withdrawal : null, now);
+    else if (key.startsWith(HUB_STATE_PREFIX))
+      this.directory.setReport(origin, key.slice(HUB_STATE_PREFIX.length), null, now);
+    else if (key.startsWith(LATENCY_PREFIX)) this.#networkVersion += this.#latencies.delete(`${origin}|${key}`) ? 1 : 0;
+    else if (key === recordKeys.hub) this.directory.setRecord(origin, null, now);
+    else if (key === recordKeys.links) this.#networkVersion += this.#links.delete(origin) ? 1 : 0;
+    else if (key === recordKeys.summary) this.#summaries.delete(origin);
+    else return;
+    this.#version += 1;
+  }
+
+  #claim(origin: HubId, clusterId: ClusterId, body: Claim["body"] | null, now: Millis): void {
+    const { before, after } = this.claims.set(origin, clusterId, body);
+    if (this.claims.loses(this.#self, clusterId)) this.#lost.add(clusterId);
+    else this.#lost.delete(clusterId);
+    if (before === after) return;
+    const held = this.#views.get(clusterId);
+    const record = after?.body.kind === "cluster" ? after.body : undefined;
+    this.#services.replace(clusterId, before?.body.kind === "cluster" ? before.body : undefined, record);
+    if (this.#views.has(clusterId) !== (record !== undefined)) this.#sortedIds = null;
+    if (after && record) {
+      const gone = this.directory.isGone(after.origin);
+      if (gone) this.#orphansVersion += 1;
+      const vouched = !gone && record.verified;
+      this.#views.set(clusterId, { owner: after.origin, record, vouched });
+    } else this.#views.delete(clusterId);
+    if (!sameEnds(held, this.#views.get(clusterId))) this.#networkVersion += 1;
+    this.#touched(0, now);
+    this.#journal.add(this.#version, clusterId);
+  }
+
+  #revouch(owner: HubId): void {
+    const gone = this.directory.isGone(owner);
+    if (gone) this.#orphansVersion += 1;
+    for (const clusterId of this.claims.ownedBy(owner)) {
+      const view = this.#views.get(clusterId);
+      const vouched = !gone && view?.record.verified === true;
+      if (!view || view.vouched === vouched) continue;
+      this.#views.set(clusterId, { ...view, vouched });
+      this.#journal.add(this.#version, clusterId);
+    }
+  }
+
+  #reviewNode(hubId: HubId): void {
+    const view = this.directory.view(hubId);
+    if (sameNode(this.#nodes.get(hubId), view)) return;
+    this.#networkVersion += 1;
+    this.#presenceVersion += 1;
+    if (view) this.#nodes.set(hubId, view);
+    else this.#nodes.delete(hubId);
+  }
+
+  /** `at` comes from the origin's clock, which may run ahead, so it is capped at `now`. */
+  #touched(at: Millis, now: Millis): void {
+    this.#version += 1;
+    this.#changedAt = Math.max(this.#changedAt, Math.min(at, now));
+  }
+}
+
+/** Compares only the fields that affect paths between hubs, ignoring load and software version. */
+function sameNode(a: HubView | undefined, b: HubView | undefined): boolean {
+  if (!a || !b) return a === b;
+  if (a.record?.replica !== b.record?.replica) return false;
+  if ((a.state === "left") !== (b.state === "left")) return false;
+  return isGone(a.state) === isGone(b.state) && a.parent === b.parent && samePlace(a.coordinates, b.coordinates);
+}
+
+/** Compares the fields that affect the latency model: owner, location and round-trip time. */
+function sameEnds(a: ClusterView | undefined, b: ClusterView | undefined): boolean {
+  if (!a || !b) return a === b;
+  return (
+    a.owner === b.owner &&
+    a.record.checkRttMs === b.record.checkRttMs &&
+    samePlace(a.record.coordinates, b.record.coordinates)
+  );
+}
+
+function samePlace(a: Coordinates, b: Coordinates): boolean {
+  return a.latitude === b.latitude && a.longitude === b.longitude;
+}

@@ -1,0 +1,161 @@
+/**
+ * The tombstones of removed clusters. A tombstone has no expiry until every hub has confirmed it. Its origin then
+ * publishes it again with one (REG-100).
+ */
+
+import type { RegistryConfig } from "../../../base/config/hub-config.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import { adviceOn, type Confirmer, type Settled, type TombstoneHolder } from "../../../base/machine/tombstones.ts";
+import { type Refusal, refused } from "../../../base/problem.ts";
+import { hash32 } from "../../../base/random.ts";
+import type { ClusterId, HubId, Millis } from "../../../base/types.ts";
+import { type ClusterRecord, type ClusterTombstone, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
+import { MAX_OWN_UNCONFIRMED, MAX_UNCONFIRMED } from "../limits.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { isEndOfLifetime } from "../merged/lifetime.ts";
+import type { OwnLog } from "../records/own-log.ts";
+import type { Succession } from "./succession.ts";
+
+export interface ClusterTombstonesOptions {
+  readonly self: HubId;
+  readonly config: RegistryConfig;
+  readonly catalog: Catalog;
+  readonly log: OwnLog;
+  readonly succession: Succession;
+  readonly confirmer: Confirmer;
+  offerOf(record: ClusterRecord): string;
+}
+
+/** Every hub answers a request for confirmation. A hub therefore waits for this many tombstones, or for their TTL. */
+const BATCH = 100;
+
+export class ClusterTombstones implements TombstoneHolder {
+  readonly #o: ClusterTombstonesOptions;
+  /** The unconfirmed tombstones of all hubs, by origin and record key. */
+  readonly #unconfirmed = new Map<HubId, Map<string, ClusterTombstone>>();
+  #size = 0;
+  /** When the oldest of this hub's own tombstones reaches its TTL. */
+  #ripeAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(options: ClusterTombstonesOptions) {
+    this.#o = options;
+  }
+
+  get hasTombstones(): boolean {
+    return this.#size > 0;
+  }
+
+  get isCrowded(): boolean {
+    return this.#size >= MAX_OWN_UNCONFIRMED / 2;
+  }
+
+  get usage(): { readonly used: number; readonly max: number } {
+    return { used: this.#unconfirmed.get(this.#o.self)?.size ?? 0, max: MAX_OWN_UNCONFIRMED };
+  }
+
+  get hasRoom(): boolean {
+    return this.usage.used < MAX_OWN_UNCONFIRMED && this.#size < MAX_UNCONFIRMED;
+  }
+
+  /** Returns 507 if one more removal could not be remembered, otherwise null. */
+  refusal(): Refusal | null {
+    if (this.hasRoom) return null;
+    const detail = `The cluster was not removed, because too many removals are unconfirmed. ${adviceOn(this.#o.confirmer.awaited())}`;
+    return refused(507, "capacity_exhausted", detail, { limits: { unconfirmed_removals: this.usage } });
+  }
+
+  /**
+   * Removes every record of the cluster up to `incarnation`. A deregistration is dated back to the last request that
+   * this hub knows of, so that it yields to any other one (REG-38).
+   */
+  publish(clusterId: ClusterId, incarnation: number, ctx: Context): void {
+    const directedAt = this.#o.catalog.claims.latestDirection(clusterId);
+    const deletedAt = isEndOfLifetime(incarnation) ? Math.max(ctx.now, directedAt) : directedAt;
+    const record = this.#o.catalog.cluster(clusterId)?.record;
+    const offer = record && !record.declaredIn ? this.#o.offerOf(record) : "";
+    this.#publish({ kind: "tombstone", clusterId, incarnation, deletedAt, offer }, null, ctx);
+  }
+
+  /** Older builds let a tombstone expire unconfirmed. They published it as urgent, which a confirmed one never is. */
+  start(ctx: Context): void {
+    for (const { body, expiresAt, priority } of this.#o.log.rumors()) {
+      if (body.kind === "tombstone" && expiresAt !== null && priority === "urgent") this.#publish(body, null, ctx);
+    }
+  }
+
+  /** Call for every change of a cluster's record. `rumor` is undefined if the record was dropped. */
+  changed(origin: HubId, key: string, rumor: Rumor | undefined, now: Millis): void {
+    const held = this.#unconfirmed.get(origin) ?? new Map<string, ClusterTombstone>();
+    const before = held.size;
+    if (rumor?.body.kind === "tombstone" && rumor.expiresAt === null) held.set(key, rumor.body);
+    else held.delete(key);
+    if (held.size > 0) this.#unconfirmed.set(origin, held);
+    else this.#unconfirmed.delete(origin);
+    this.#size += held.size - before;
+    // A withdrawal can settle a tombstone.
+    if (held.size !== before || (this.#size > 0 && rumor?.body.kind !== "cluster")) this.#o.confirmer.changed(now);
+  }
+
+  *settled(now: Millis): Iterable<Settled> {
+    const isRipe = this.#oldestRipeAt() <= now || this.usage.used >= BATCH || this.isCrowded;
+    for (const [origin, held] of this.#unconfirmed) {
+      for (const body of held.values()) {
+        if (this.#o.catalog.claims.suppresses(body)) continue;
+        yield { fingerprint: fingerprintOf(body), isRipe: isRipe && origin === this.#o.self };
+      }
+    }
+  }
+
+  collect(ctx: Context): void {
+    const { now } = ctx;
+    const { catalog, config, confirmer } = this.#o;
+    for (const body of this.#own()) {
+      if (confirmer.isConfirmed(fingerprintOf(body)) && !catalog.claims.suppresses(body))
+        this.#publish(body, now + config.tombstoneTtlMs, ctx);
+    }
+    this.#adoptOrphans(ctx);
+    const ripeAt = this.#oldestRipeAt();
+    this.#ripeAt = ripeAt > now ? ripeAt : Number.POSITIVE_INFINITY;
+  }
+
+  nextDeadline(): Millis {
+    return this.#ripeAt;
+  }
+
+  tick(now: Millis): void {
+    if (this.#ripeAt > now) return;
+    this.#ripeAt = Number.POSITIVE_INFINITY;
+    this.#o.confirmer.changed(now);
+  }
+
+  /** Stores the tombstones of hubs that are gone, which the other hubs hold only in memory. */
+  #adoptOrphans(ctx: Context): void {
+    const { catalog, succession } = this.#o;
+    const isHere = (hub: HubId): boolean => !catalog.directory.isGone(hub);
+    for (const [origin, held] of [...this.#unconfirmed]) {
+      const hub = catalog.hub(origin);
+      if (isHere(origin) || !hub || !succession.decidesFor(hub)) continue;
+      for (const body of held.values()) {
+        if (this.hasRoom && !catalog.claims.isCovered(body, isHere)) this.#publish(body, null, ctx);
+      }
+    }
+  }
+
+  #oldestRipeAt(): Millis {
+    return Math.min(...this.#own().map(({ deletedAt }) => deletedAt)) + this.#o.config.tombstoneTtlMs;
+  }
+
+  #own(): ClusterTombstone[] {
+    return [...(this.#unconfirmed.get(this.#o.self)?.values() ?? [])];
+  }
+
+  #publish(body: ClusterTombstone, expiresAt: Millis | null, ctx: Context): void {
+    const priority = expiresAt === null ? "urgent" : "normal";
+    this.#o.log.publish({ key: recordKeys.cluster(body.clusterId), body, priority, expiresAt, durable: true }, ctx);
+  }
+}
+
+function fingerprintOf({ clusterId, incarnation }: ClusterTombstone): number {
+  const text = `${recordKeys.cluster(clusterId)} ${incarnation}`;
+  return hash32(text, 1) * 0x10_0000 + (hash32(text, 2) & 0xf_ffff);
+}

@@ -1,0 +1,70 @@
+/**
+ * Withdrawals and confirmed tombstones expire, so a hub that was away can miss one and keep the record that it replaced.
+ * Once a day, a hub therefore publishes its records again, and then declares all its older ones void (REG-101).
+ */
+import type { Context } from "../../../base/machine/outbox.ts";
+import type { DurationMs, Millis } from "../../../base/types.ts";
+import { isCompacted, recordKeys } from "../../../base/wire/catalog.ts";
+import { COMPACT_EVERY_MS } from "../limits.ts";
+import type { OwnLog } from "../records/own-log.ts";
+import type { OwnedClusters } from "./owned-clusters.ts";
+
+export interface CompactionOptions {
+  readonly log: OwnLog;
+  readonly owned: OwnedClusters;
+  readonly firstStartedAt: Millis;
+}
+
+/** This pace keeps gossip's queues short. */
+const RECORDS_PER_ROUND = 20;
+const ROUND_MS: DurationMs = 100;
+
+export class Compaction {
+  readonly #o: CompactionOptions;
+  #dueAt: Millis = Number.POSITIVE_INFINITY;
+  /** The keys that remain to be published, and the last sequence number from before the first of them. */
+  #running: { readonly keys: string[]; readonly upTo: number } | null = null;
+
+  constructor(options: CompactionOptions) {
+    this.#o = options;
+  }
+
+  start(now: Millis): void {
+    const last = this.#o.log.newest(recordKeys.compaction)?.body;
+    const lastAt = last?.kind === "compaction" ? last.at : this.#o.firstStartedAt;
+    this.#dueAt = Math.min(lastAt, now) + COMPACT_EVERY_MS;
+  }
+
+  /** Compacts early, because peers keep the records that this hub has evicted. */
+  hasten(now: Millis): void {
+    if (this.#running === null) this.#dueAt = now;
+  }
+
+  nextDeadline(): Millis {
+    return this.#dueAt;
+  }
+
+  /** Returns true when a compaction has ended. */
+  tick(ctx: Context): boolean {
+    const { now } = ctx;
+    if (this.#dueAt > now) return false;
+    const { log } = this.#o;
+    // A key that changes meanwhile is published too, because a change of load leaves the stored record's number as it is.
+    this.#running ??= { keys: log.rumors().flatMap(({ key }) => (isCompacted(key) ? [key] : [])), upTo: log.lastSeq };
+    const { keys, upTo } = this.#running;
+    for (const key of keys.splice(0, RECORDS_PER_ROUND)) this.#republish(key, ctx);
+    this.#dueAt = now + (keys.length > 0 ? ROUND_MS : COMPACT_EVERY_MS);
+    if (keys.length > 0) return false;
+    this.#running = null;
+    const body = { kind: "compaction", from: log.firstSeq, upTo, at: now } as const;
+    log.publish({ key: recordKeys.compaction, body, priority: "normal", expiresAt: null, durable: true }, ctx);
+    return true;
+  }
+
+  #republish(key: string, ctx: Context): void {
+    const { log, owned } = this.#o;
+    const rumor = log.newest(key);
+    if (rumor?.body.kind === "cluster") owned.republish(rumor.body.clusterId, ctx);
+    else if (rumor) log.publish({ ...rumor, priority: "normal", durable: true }, ctx);
+  }
+}

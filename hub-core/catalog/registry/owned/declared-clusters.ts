@@ -1,0 +1,320 @@
+/**
+ * Registers, updates and removes clusters until the catalog matches the declarations. Every hub compares the two, and
+ * computes from the catalog whether a difference is its own to correct (SPEC/sites.md).
+ */
+import type { HubConfig } from "../../../base/config/hub-config.ts";
+import { canonical } from "../../../base/json/canonical-json.ts";
+import type { ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import { type Refusal, refused } from "../../../base/problem.ts";
+import {
+  type ClusterId,
+  DEFAULT_NAMESPACE,
+  type DurationMs,
+  type HubId,
+  type HubIdentity,
+  type Json,
+  type Millis,
+} from "../../../base/types.ts";
+import { asCarried, type ClusterRecord, OFFER_CHARS } from "../../../base/wire/catalog.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { placeOf } from "./cluster-place.ts";
+import type { ClusterTombstones } from "./cluster-tombstones.ts";
+import type { OwnedClusters } from "./owned-clusters.ts";
+import { hasRoom, nearestFirst } from "./placement.ts";
+import { type ClusterRegistration, checkSize, recordOf, validateRegistration } from "./registration.ts";
+
+/** The clusters that one version of a namespace declares. */
+export interface DeclaredSet {
+  readonly namespace: string;
+  readonly stamp: number;
+  readonly clusters: readonly ClusterRegistration[];
+}
+
+export interface DeclaredClustersOptions {
+  readonly self: HubIdentity;
+  readonly config: HubConfig;
+  readonly catalog: Catalog;
+  readonly owned: OwnedClusters;
+  readonly tombstones: ClusterTombstones;
+  draining(): boolean;
+}
+
+interface Wanted {
+  readonly cluster: ClusterRegistration;
+  readonly stamp: number;
+}
+
+/** Time for a declaration to reach every hub. After it, the others act in place of a hub that lacks it. */
+const SPREAD_MS: DurationMs = 5_000;
+/** A cluster that vanishes may be changing its owner, or was removed by a declaration that is still on its way. */
+const VANISHED_MS: DurationMs = 2_000;
+/** Differences that last, such as a cluster for which no hub has room, are examined again at this interval. */
+const RETRY_MS: DurationMs = 60_000;
+/** Each record that arrives is a reason to examine all differences again, so many of them need pauses. */
+const PAUSE_PER_CLUSTER_MS: DurationMs = 0.25;
+
+export class DeclaredClusters {
+  readonly #o: DeclaredClustersOptions;
+  #stamps: ReadonlyMap<string, number> = new Map();
+  #wanted: ReadonlyMap<ClusterId, Wanted> = new Map();
+  #stamp = 0;
+  /** The clusters whose record differs from the declarations, and since when. */
+  readonly #open = new Map<ClusterId, Millis>();
+  /** When the declarations last changed, or this hub became synced. */
+  #changedAt: Millis = Number.NEGATIVE_INFINITY;
+  #isSynced = false;
+  #seenVersion: number | null = null;
+  #seenHubs = -1;
+  #wakeAt: Millis = Number.POSITIVE_INFINITY;
+  #pausedUntil: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(options: DeclaredClustersOptions) {
+    this.#o = options;
+  }
+
+  /** The stamp of the newest declaration that this hub knows, or 0. */
+  get stamp(): number {
+    return this.#stamp;
+  }
+
+  /**
+   * Describes which addresses get the headers of which services, under the present version of the declaration. Empty if
+   * there is none, or if the text is too long. A short hash would let a caller find another address with the same one.
+   */
+  offerOf({ namespace = DEFAULT_NAMESPACE, services, endpoints }: ClusterRegistration | ClusterRecord): string {
+    const stamp = this.#stamps.get(namespace);
+    const lists = [services.map(({ name }) => name).sort(), endpoints.map(({ url }) => url).sort()];
+    const offer = JSON.stringify([namespace, stamp, ...lists]);
+    return stamp && offer.length <= OFFER_CHARS ? offer : "";
+  }
+
+  /** True if the cluster has left, and offered the same at that time. */
+  isReturning(cluster: ClusterRegistration): boolean {
+    const last = this.#o.catalog.claims.winner(cluster.clusterId)?.body;
+    return last?.kind === "tombstone" && last.offer !== "" && last.offer === this.offerOf(cluster);
+  }
+
+  set(sets: readonly DeclaredSet[], now: Millis): void {
+    const oldestFirst = sets.toSorted((a, b) => a.stamp - b.stamp);
+    this.#stamp = oldestFirst.at(-1)?.stamp ?? 0;
+    this.#stamps = new Map(sets.map(({ namespace, stamp }) => [namespace, stamp]));
+    this.#wanted = new Map(
+      oldestFirst.flatMap(({ clusters, stamp }) => clusters.map((cluster) => [cluster.clusterId, { cluster, stamp }])),
+    );
+    this.#startOver(now);
+  }
+
+  /** Until this call, a cluster that is missing may only not have arrived yet. */
+  synced(now: Millis): void {
+    if (this.#isSynced) return;
+    this.#isSynced = true;
+    this.#startOver(now);
+  }
+
+  /** Returns 409 if only an apply may register or remove the cluster. */
+  refusal(id: ClusterId): Refusal | null {
+    if (!this.#wanted.has(id) && !this.#o.catalog.cluster(id)?.record.declaredIn) return null;
+    const detail = `Cluster ${id} is declared in a sites file. To change or remove it, edit that file and run mpreg apply. To take it out of service, drain it. To add another cluster, choose another id.`;
+    return refused(409, "cluster_declared", detail, { cluster_id: id });
+  }
+
+  /** The clusters of the namespace that still have to be registered, updated or removed. */
+  pending(namespace: string): ClusterId[] {
+    return [...this.#open.keys()].filter(
+      (id) => (this.#wanted.get(id)?.cluster ?? this.#o.catalog.cluster(id)?.record)?.namespace === namespace,
+    );
+  }
+
+  /**
+   * False while a live hub knows a newer declaration, or a declared cluster is about to appear or go. One that stays
+   * missing counts too if a hub has failed, because that hub may have it, and it may well be serving.
+   */
+  isComplete(now: Millis): boolean {
+    const { catalog } = this.#o;
+    if (!this.#isSynced || this.#isBehind(({ state }) => state === "alive") || this.#awaitsClusters(now)) return false;
+    // New rules must not meet a standby that their declaration has removed.
+    if (now < this.#changedAt + 2 * SPREAD_MS && [...this.#open.keys()].some((id) => !this.#wanted.has(id)))
+      return false;
+    const isMissing = [...this.#open.keys()].some((id) => !catalog.cluster(id));
+    return !isMissing || ![...catalog.hubs()].some(({ state }) => state === "failed");
+  }
+
+  /** Returns the error that a registration of `cluster` would get. */
+  mistakeIn(cluster: ClusterRegistration, now: Millis): Refusal | null {
+    return validateRegistration(cluster, this.#o) ?? checkSize(this.recordFor(cluster, Number.MAX_SAFE_INTEGER, now));
+  }
+
+  /** Returns the record that `cluster` would get here. It keeps the drain and the window of the present record. */
+  recordFor(cluster: ClusterRegistration, stamp: number, now: Millis): ClusterRecord {
+    const { self, config, catalog, owned } = this.#o;
+    const { clusterId } = cluster;
+    const former = catalog.cluster(clusterId)?.record;
+    // Every hub must arrive at the same region for a cluster without a place, so its own region cannot be the default.
+    const home = former?.region ?? [...catalog.hubs()].find(({ tier }) => tier === "global")?.region;
+    const isPlaced = cluster.region !== undefined || cluster.coordinates !== undefined;
+    const record = recordOf(cluster, {
+      self: self.hubId,
+      ...placeOf(isPlaced ? cluster : { region: home }, former, this.#o),
+      incarnation: catalog.claims.highestIncarnation(clusterId) + 1,
+      known: owned.record(clusterId),
+      former,
+      // This is no request of a user, so it must not outrank a drain or a removal that this hub has not seen.
+      directedAt: former?.directedAt || catalog.claims.latestDirection(clusterId) + 1,
+      config: config.registry,
+      now,
+    });
+    // An edit of the sites file renews no token. It drops an expired one, whose agent may be gone for good.
+    const token = former?.declaredIn ? former.expiringToken : null;
+    return { ...record, declaredIn: stamp, expiringToken: token && token.expiresAt > now ? token : null };
+  }
+
+  /** Call after every change of the catalog. */
+  review(now: Millis): void {
+    const { catalog } = this.#o;
+    if (this.#stamp === 0 || catalog.version === this.#seenVersion) return;
+    const changed = this.#seenVersion === null ? null : catalog.changedSince(this.#seenVersion);
+    let hasNews = catalog.hubsVersion !== this.#seenHubs;
+    this.#seenVersion = catalog.version;
+    this.#seenHubs = catalog.hubsVersion;
+    for (const id of changed ?? [...this.#wanted.keys(), ...this.#open.keys(), ...catalog.sortedClusterIds()]) {
+      if (this.#matches(id)) hasNews = this.#open.delete(id) || hasNews;
+      else {
+        this.#open.set(id, this.#open.get(id) ?? now);
+        hasNews = true;
+      }
+    }
+    if (this.#open.size === 0) this.#wakeAt = Number.POSITIVE_INFINITY;
+    else if (hasNews) this.#wakeAt = Math.min(this.#wakeAt, Math.max(now, this.#pausedUntil));
+  }
+
+  nextDeadline(): Millis {
+    return this.#wakeAt;
+  }
+
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    if (this.#wakeAt > now) return;
+    this.review(now);
+    const times = [...new Set(this.#open.values())].flatMap((since) => [since + VANISHED_MS, since + SPREAD_MS]);
+    this.#wakeAt = Math.min(now + RETRY_MS, ...times.filter((at) => at > now));
+    this.#pausedUntil = now + Math.floor(this.#open.size * PAUSE_PER_CLUSTER_MS);
+    // Even a failed hub proves with its stamp that this hub's declarations are outdated.
+    if (!this.#isSynced || this.#isBehind(() => true)) return;
+    const claimed = new Map<HubId, number>();
+    // New clusters come before removals, so that a service whose clusters are replaced is never without one.
+    const mayRemove = !this.#awaitsClusters(now);
+    for (const [id, since] of this.#open) {
+      const view = this.#o.catalog.cluster(id);
+      const wanted = this.#wantedFor(id, view?.record);
+      if (wanted) this.#register(wanted, view, since, claimed, ctx);
+      else if (view && mayRemove) this.#remove(view, ctx);
+    }
+  }
+
+  #startOver(now: Millis): void {
+    this.#changedAt = now;
+    this.#open.clear();
+    this.#seenVersion = null;
+    this.review(now);
+  }
+
+  #matches(id: ClusterId): boolean {
+    const record = this.#o.catalog.cluster(id)?.record;
+    if (!record) return !this.#wanted.has(id);
+    if (record.declaredIn === 0) return !this.#wanted.has(id);
+    return record.declaredIn >= (this.#stamps.get(record.namespace) ?? 0);
+  }
+
+  /** An id that moves to another namespace is removed first, so that nothing of the old cluster is carried over. */
+  #wantedFor(id: ClusterId, record: ClusterRecord | undefined): Wanted | undefined {
+    const wanted = this.#wanted.get(id);
+    return record && record.namespace !== wanted?.cluster.namespace ? undefined : wanted;
+  }
+
+  #register(
+    { cluster, stamp }: Wanted,
+    view: ClusterView | undefined,
+    since: Millis,
+    claimed: Map<HubId, number>,
+    ctx: Context,
+  ): void {
+    const { now } = ctx;
+    const { self, owned } = this.#o;
+    const { clusterId } = cluster;
+    const isOwn = owned.has(clusterId);
+    const mayWait = view ? !this.#isLeftBehind(view.owner, now) : since > this.#changedAt && now < since + VANISHED_MS;
+    if (!isOwn && mayWait) return;
+    const record = this.recordFor(cluster, stamp, now);
+    if (view && definitionOf(view.record) === definitionOf(record)) {
+      if (isOwn) owned.restamp(clusterId, stamp, ctx);
+      return;
+    }
+    const owner = isOwn ? self.hubId : this.#placeFor(record, claimed, now);
+    if (owner !== self.hubId) return;
+    owned.register(record, ctx);
+    ctx.log("info", "declared_cluster_registered", { cluster_id: clusterId });
+  }
+
+  #remove({ owner, record }: ClusterView, ctx: Context): void {
+    const { self, catalog, owned, tombstones } = this.#o;
+    const isOrphan = catalog.directory.isGone(owner) || this.#isLeftBehind(owner, ctx.now);
+    const remover = isOrphan ? nearestFirst(this.#informedHubs(ctx.now), record.coordinates)[0]?.hubId : owner;
+    if (remover !== self.hubId || !tombstones.hasRoom) return;
+    owned.remove(record.clusterId, ctx);
+    ctx.notify({ kind: "removed", action: "cluster.undeclare", target: record.clusterId });
+  }
+
+  /** Chooses as a registration does. `claimed` counts the clusters that the other hubs are about to take. */
+  #placeFor({ region, coordinates }: ClusterRecord, claimed: Map<HubId, number>, now: Millis): HubId | undefined {
+    const { self, owned, draining } = this.#o;
+    const open = this.#informedHubs(now).filter((hub) =>
+      hub.hubId === self.hubId ? owned.hasRoom && !draining() : hasRoom(hub, claimed.get(hub.hubId)),
+    );
+    const near = open.filter((hub) => hub.region === region);
+    const chosen = nearestFirst(near.length > 0 ? near : open, coordinates)[0]?.hubId;
+    if (chosen !== undefined) claimed.set(chosen, (claimed.get(chosen) ?? 0) + 1);
+    return chosen;
+  }
+
+  #informedHubs(now: Millis): HubView[] {
+    return [...this.#o.catalog.hubs()].filter(
+      ({ hubId, state }) => state === "alive" && !this.#isLeftBehind(hubId, now),
+    );
+  }
+
+  /** A region gets no declarations while its regional hub is down, although its other hubs go on. */
+  #isLeftBehind(hubId: HubId, now: Millis): boolean {
+    const hub = this.#o.catalog.hub(hubId);
+    return now >= this.#changedAt + SPREAD_MS && (hub?.record?.sitesStamp ?? 0) < this.#stamp;
+  }
+
+  #isBehind(counts: (hub: HubView) => boolean): boolean {
+    for (const hub of this.#o.catalog.hubs())
+      if ((hub.record?.sitesStamp ?? 0) > this.#stamp && counts(hub)) return true;
+    return false;
+  }
+
+  #awaitsClusters(now: Millis): boolean {
+    for (const [id, since] of this.#open) {
+      const service = this.#wanted.get(id)?.cluster.services[0]?.name;
+      const offered = this.#o.catalog.cluster(id)?.record.services[0]?.name;
+      if (service !== undefined && service !== offered && now < since + SPREAD_MS) return true;
+    }
+    return false;
+  }
+}
+
+/** The fields that a declaration determines, as text. */
+export function definitionOf(record: ClusterRecord): string {
+  const { region, endpoints, healthCheck, checkOptions, ttlMs, deregisterAfterMs, jurisdiction, metadata } = record;
+  const services = record.services.map(({ name, version, tags, weight, capacity }) => [
+    name,
+    version,
+    tags,
+    weight,
+    capacity,
+  ]);
+  const place = [region, asCarried(record.coordinates), jurisdiction];
+  return canonical([place, endpoints, services, healthCheck, checkOptions, ttlMs, deregisterAfterMs, metadata] as Json);
+}

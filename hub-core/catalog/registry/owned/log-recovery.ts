@@ -1,0 +1,172 @@
+/**
+ * Recovers a hub's own log from its peers after a loss of storage. The hub temporarily omits its log from its version
+ * vector, so that anti-entropy sends it all surviving records. It then republishes them with higher sequence numbers.
+ */
+import type { Context } from "../../../base/machine/outbox.ts";
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
+import type { DurationMs, Millis } from "../../../base/types.ts";
+import { CANARY_STATES } from "../../../base/wire/canary-records.ts";
+import { type CanaryRecord, isUncarried, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
+import { isDurable, type OwnLog } from "../records/own-log.ts";
+import type { RecordStore } from "../records/record-store.ts";
+import type { OwnedClusters } from "./owned-clusters.ts";
+
+export interface LogRecoveryOptions {
+  readonly log: OwnLog;
+  readonly store: RecordStore;
+  readonly owned: OwnedClusters;
+  readonly metrics: Metrics;
+  /** Stays the same across restarts, and changes when the hub loses its storage. */
+  readonly replica: number;
+  readonly withdrawnTtlMs: DurationMs;
+  /** How long the hub requests its own log from its peers. */
+  readonly recoveryMs: DurationMs;
+  /** Called when that time is over. */
+  ended(now: Millis): void;
+}
+
+/** Maximum recovered records to buffer, which is more than a hub's own log can hold. */
+const MAX_ECHOES = 8_192;
+const GATHER_MS = 500;
+/** Peers may have no record to send, so the wait for the first batch is short. */
+const FIRST_BATCH_WITHIN_MS: DurationMs = 10_000;
+/**
+ * A sentinel deadline that makes the next tick start the recovery. The callback that detects the loss does not know the
+ * current time.
+ */
+const START_AT_NEXT_TICK = 0;
+
+export class LogRecovery {
+  readonly #o: LogRecoveryOptions;
+  /** The newest recovered record per key. Records beyond the limit arrive again later. */
+  readonly #echoes = new Map<string, Rumor>();
+  #dueAt: Millis = Number.POSITIVE_INFINITY;
+  #vouchAt: Millis = Number.POSITIVE_INFINITY;
+  #expectedUntil: Millis = 0;
+
+  constructor(options: LogRecoveryOptions) {
+    this.#o = options;
+  }
+
+  /** Starts the recovery, because a peer has records from before this hub lost its storage. */
+  remembered(): void {
+    if (this.#vouchAt === Number.POSITIVE_INFINITY) this.#vouchAt = START_AT_NEXT_TICK;
+  }
+
+  /** Until this time, a cluster that is missing may be about to return from the lost log, with its drain. */
+  get expectedUntil(): Millis {
+    return this.#echoes.size > 0 ? this.#dueAt : this.#expectedUntil;
+  }
+
+  nextDeadline(): Millis {
+    return Math.min(this.#dueAt, this.#vouchAt);
+  }
+
+  /**
+   * Buffers one of our records that a peer has and our log lacks. More usually follow, so they are restored in a batch.
+   */
+  echoed(rumor: Rumor, now: Millis): void {
+    this.#dueAt = Math.min(this.#dueAt, now + GATHER_MS);
+    this.#o.log.jump(rumor.seq);
+    // This is a placeholder from a peer with an older protocol version. Newer peers send or republish the real record.
+    if (isUncarried(rumor)) return;
+    const known = this.#echoes.get(rumor.key);
+    if (known ? known.seq < rumor.seq : this.#echoes.size < MAX_ECHOES) this.#echoes.set(rumor.key, rumor);
+  }
+
+  /** Called when a peer has this hub's own log up to sequence number `upTo`. */
+  numbered(upTo: number): void {
+    if (this.#o.log.jump(upTo) && this.#dueAt === Number.POSITIVE_INFINITY) this.#dueAt = 0;
+  }
+
+  /** Returns true if a batch of records was recovered. */
+  tick(ctx: Context): boolean {
+    const { now } = ctx;
+    const restored = this.#dueAt <= now;
+    if (restored) this.#recover(ctx);
+    // After a freeze or a jump of the clock, the peers have not had their time to send the records.
+    const wasInterrupted = now - this.#vouchAt > this.#o.recoveryMs;
+    if (this.#vouchAt === START_AT_NEXT_TICK || wasInterrupted) {
+      this.#vouchAt = now + this.#o.recoveryMs;
+      this.#expectedUntil = now + FIRST_BATCH_WITHIN_MS;
+      this.#o.store.vouchForOwn(false);
+    } else if (this.#vouchAt <= now) {
+      this.#vouchAt = Number.POSITIVE_INFINITY;
+      this.#o.store.vouchForOwn(true);
+      this.#o.ended(now);
+    }
+    return restored;
+  }
+
+  #recover(ctx: Context): void {
+    const echoes = [...this.#echoes.values()];
+    this.#echoes.clear();
+    if (echoes.length > 0) this.#expectedUntil = 0;
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    this.#o.metrics.count("registry_log_recoveries_total");
+    ctx.log("warn", "own_log_recovered_from_peers", { records: echoes.length });
+    const { log } = this.#o;
+    // Skip the hub record, which is always republished, and non-durable records, which are republished on their next
+    // change.
+    for (const rumor of log.rumors()) {
+      const { key, body, priority, expiresAt } = rumor;
+      if (!isDurable(key) || key === recordKeys.hub || !log.isDisputed(rumor)) continue;
+      log.publish({ key, body, priority, expiresAt, durable: true }, ctx);
+    }
+    for (const rumor of echoes) if (!log.newest(rumor.key)) this.#restore(rumor, ctx);
+  }
+
+  /** The hub may since have stored a later state of the canary, such as its stop, in another slot. */
+  #latestOf(lost: CanaryRecord): CanaryRecord {
+    const { namespace, service, number, state } = lost.run;
+    for (const { body } of this.#o.log.rumors()) {
+      if (body.kind !== "canary" || body.run.namespace !== namespace || body.run.service !== service) continue;
+      const order = body.run.number - number || CANARY_STATES.indexOf(body.run.state) - CANARY_STATES.indexOf(state);
+      if (order > 0) return { ...body, slot: lost.slot };
+    }
+    return lost;
+  }
+
+  #restore({ key, body, expiresAt }: Rumor, ctx: Context): void {
+    const { log, owned, withdrawnTtlMs } = this.#o;
+    switch (body.kind) {
+      case "hub":
+      case "links":
+      case "summary":
+      case "state-graves":
+      case "compaction":
+        return;
+      case "state":
+        // The new replica uses different CRDT actor ids, so restoring the old contribution counts nothing twice.
+        log.publish(
+          { key, body: { ...body, saidIn: this.#o.replica }, priority: "normal", expiresAt, durable: true },
+          ctx,
+        );
+        return;
+      case "tombstone":
+        log.publish({ key, body, priority: "urgent", expiresAt: null, durable: true }, ctx);
+        return;
+      case "canary":
+        log.publish({ key, body: this.#latestOf(body), priority: "urgent", expiresAt, durable: true }, ctx);
+        return;
+      case "incident":
+      case "alarms":
+      case "notification":
+      case "hub-state":
+      case "standings":
+      case "audit":
+        log.publish({ key, body, priority: "urgent", expiresAt, durable: true }, ctx);
+        return;
+      case "cluster":
+        if (owned.hasRoom) return owned.register(body, ctx);
+        break;
+      case "latency":
+      case "usage":
+      case "test":
+      case "withdrawn":
+        break;
+    }
+    const withdrawal = { key, body: { kind: "withdrawn", incarnation: 0 }, priority: "normal", durable: true } as const;
+    log.publish({ ...withdrawal, expiresAt: ctx.now + withdrawnTtlMs }, ctx);
+  }
+}

@@ -1,0 +1,53 @@
+/** Checks whether the other clusters can carry a cluster's load during its maintenance. */
+import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
+import type { ClusterId, Millis } from "../../../base/types.ts";
+import type { OfferedService } from "../../../base/wire/catalog.ts";
+import { carries } from "./owned-cluster.ts";
+
+export interface Shortfall {
+  readonly service: string;
+  /** Total demand and remaining capacity, both in concurrent requests. */
+  readonly demand: number;
+  readonly capacity: number;
+}
+
+export interface Window {
+  readonly startsAt: Millis;
+  readonly endsAt: Millis;
+}
+
+/**
+ * Returns the services that would lack capacity, including those that no other cluster offers. `reported` is the cluster's
+ * latest number of requests in flight, because the published one can be minutes old (REG-99).
+ */
+export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window, reported?: number): Shortfall[] {
+  const leaving = catalog.cluster(clusterId);
+  if (!leaving) return [];
+  const inFlight = reported ?? leaving.record.inFlight;
+  return leaving.record.services.flatMap(({ name }): Shortfall[] => {
+    const offering = [...catalog.clustersOffering(name)];
+    const others = offering.filter((other) => other !== leaving && stands(other, name, window));
+    if (others.some((other) => offered(other, name)?.capacity === null)) return [];
+    const capacity = others.reduce((sum, other) => sum + (offered(other, name)?.capacity ?? 0), 0);
+    const demand = [leaving, ...others].reduce((sum, cluster) => sum + (demandOn(cluster, name) ?? inFlight), 0);
+    return others.length === 0 || demand > capacity ? [{ service: name, demand: Math.ceil(demand), capacity }] : [];
+  });
+}
+
+function stands({ record, vouched }: ClusterView, service: string, window: Window): boolean {
+  const planned = record.maintenance;
+  const away = planned !== null && planned.startsAt < window.endsAt && window.startsAt < planned.endsAt;
+  return vouched && carries(record.state) && !away && record.services.some((s) => s.name === service && s.healthy);
+}
+
+function offered({ record }: ClusterView, service: string): OfferedService | undefined {
+  return record.services.find(({ name }) => name === service);
+}
+
+/** Returns the concurrent requests of a service: load × capacity, or null if it has no capacity. */
+function demandOn(cluster: ClusterView, service: string): number | null {
+  const entry = offered(cluster, service);
+  if (!entry) return 0;
+  if (entry.capacity === null) return null;
+  return Math.max(entry.load, cluster.record.load) * entry.capacity;
+}

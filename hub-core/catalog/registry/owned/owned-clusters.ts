@@ -1,0 +1,372 @@
+/** Manages the clusters that this hub owns (at most `maxClusters`): checks, heartbeats, publication and removal. */
+import type { HubConfig } from "../../../base/config/hub-config.ts";
+import { type CheckOutcome, type Context, MAX_CHECKS_AT_ONCE } from "../../../base/machine/outbox.ts";
+import type { Random } from "../../../base/random.ts";
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
+import { type ClusterId, type DurationMs, invariant, type Millis } from "../../../base/types.ts";
+import { type ClusterRecord, isGone, recordKeys } from "../../../base/wire/catalog.ts";
+import { LoadPacer } from "../health/load-pacer.ts";
+import { OverflowTraffic } from "../health/overflow-traffic.ts";
+import { hasSameEnds, type Trip } from "../health/round-trip.ts";
+import { MAX_OPINIONS_ASKED } from "../limits.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { withLatestRequest } from "../merged/latest-request.ts";
+import { endOfLifetime, startOfLifetime } from "../merged/lifetime.ts";
+import type { OwnLog } from "../records/own-log.ts";
+import type { ClusterTombstones } from "./cluster-tombstones.ts";
+import { expiringTokenOf, type UsedToken } from "./expiring-token.ts";
+import type { Opinion, OpinionExchange, OpinionRequest } from "./opinion-exchange.ts";
+import { type Announcement, type HeartbeatReport, OwnedCluster, type Surroundings } from "./owned-cluster.ts";
+
+export interface OwnedClustersOptions {
+  readonly config: HubConfig;
+  readonly log: OwnLog;
+  readonly catalog: Catalog;
+  readonly tombstones: ClusterTombstones;
+  readonly opinions: OpinionExchange;
+  readonly random: Random;
+  readonly metrics: Metrics;
+  /** Called when the number of clusters changes. */
+  counted(now: Millis): void;
+}
+
+/** After a start, the first checks are spread over this period. Adopted clusters are checked immediately. */
+export const FIRST_CHECKS_MS = 2_000;
+/** A timer that fires this late indicates a paused or overloaded hub, whose check timeouts are then unreliable. */
+const LATE_WAKE_MS: DurationMs = 250;
+
+export class OwnedClusters {
+  readonly #o: OwnedClustersOptions;
+  readonly #clusters = new Map<ClusterId, OwnedCluster>();
+  /** Our round-trip times to clusters that moved to other hubs, kept for their return. */
+  readonly #measured = new Map<ClusterId, Trip>();
+  readonly #overflowTraffic: OverflowTraffic;
+  readonly #pacer = new LoadPacer(() => this.size);
+  #lateAt: Millis = Number.NEGATIVE_INFINITY;
+  #checkToken = 0;
+  #changes = 0;
+  /** Cached `nextDeadline`; null when something has changed since. */
+  #wakeAt: Millis | null = null;
+
+  constructor(options: OwnedClustersOptions) {
+    this.#o = options;
+    this.#overflowTraffic = new OverflowTraffic(options.catalog);
+  }
+
+  get size(): number {
+    return this.#clusters.size;
+  }
+
+  /** Increases whenever a cluster is added or removed. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  get capacity(): number {
+    return this.#o.config.limits.maxClusters;
+  }
+
+  get hasRoom(): boolean {
+    return this.size < this.capacity;
+  }
+
+  has(id: ClusterId): boolean {
+    return this.#clusters.has(id);
+  }
+
+  record(id: ClusterId): ClusterRecord | undefined {
+    return this.#clusters.get(id)?.record;
+  }
+
+  inFlight(id: ClusterId): number | undefined {
+    return this.#clusters.get(id)?.inFlight;
+  }
+
+  *records(): IterableIterator<ClusterRecord> {
+    for (const { record } of this.#clusters.values()) yield record;
+  }
+
+  /**
+   * Restores a stored cluster at startup, even above a lowered limit. `hadLoad` means that the stored record had a
+   * non-zero load.
+   */
+  restore(record: ClusterRecord, hadLoad: boolean, ctx: Context): void {
+    const { config, random } = this.#o;
+    const cluster = OwnedCluster.restored(record, hadLoad, config, random, ctx.now, FIRST_CHECKS_MS);
+    this.#clusters.set(record.clusterId, cluster);
+    this.#counted(ctx.now);
+    if (cluster.record !== record) this.republish(record.clusterId, ctx);
+  }
+
+  /** Registers a new cluster or updates an existing one. */
+  register(record: ClusterRecord, ctx: Context): void {
+    const { now } = ctx;
+    const known = this.#clusters.get(record.clusterId);
+    if (known) known.replace(record, now);
+    invariant(known !== undefined || this.hasRoom, "a hub takes no more clusters than it may");
+    const cluster = known ?? this.#hold(this.#seenFromHere(record), now);
+    const settled = cluster.settle(now, this.#surroundings(now));
+    this.#publish(settled?.priority === "urgent" ? settled : { ...cluster.current(now), priority: "urgent" }, ctx);
+    this.#work(ctx);
+  }
+
+  /** Takes over a cluster from another hub by publishing it with a higher incarnation. */
+  take(offered: ClusterRecord, ctx: Context): void {
+    invariant(!this.has(offered.clusterId) && this.hasRoom, "a cluster is taken once, and only with room");
+    const record = withLatestRequest(offered, this.#o.catalog, this.#o.config.hub);
+    const incarnation = Math.max(record.incarnation, this.#o.catalog.claims.highestIncarnation(record.clusterId)) + 1;
+    // An orphan's last known state stays unverified until its first check or heartbeat.
+    const orphan = this.#o.catalog.cluster(record.clusterId)?.vouched !== true;
+    const askable = record.healthCheck !== null || record.ttlMs !== null;
+    const verified = !(orphan && askable);
+    const cluster = this.#hold(this.#seenFromHere({ ...record, incarnation, verified }), ctx.now);
+    this.#publish({ ...cluster.current(ctx.now), priority: "urgent" }, ctx);
+    this.#work(ctx);
+  }
+
+  heartbeat(id: ClusterId, report: HeartbeatReport, ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.heartbeat(report, ctx.now));
+  }
+
+  /** Checks a cluster early because it was reported unreachable. */
+  suspect(id: ClusterId, ctx: Context): void {
+    this.#clusters.get(id)?.suspect(ctx.now);
+    this.#o.metrics.count("registry_doubts_total", 1);
+    this.#work(ctx);
+  }
+
+  setDraining(id: ClusterId, draining: boolean, ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.setDraining(draining, this.#directionAt(id, ctx.now)));
+  }
+
+  setMaintenance(id: ClusterId, window: ClusterRecord["maintenance"], ctx: Context): void {
+    this.#change(id, ctx, (cluster) => cluster.setMaintenance(window, this.#directionAt(id, ctx.now)));
+  }
+
+  /** Publishes and stores the cluster's current record, although nothing has changed. */
+  republish(id: ClusterId, ctx: Context): void {
+    const cluster = this.#clusters.get(id);
+    if (cluster) this.#publish(cluster.current(ctx.now), ctx);
+    this.#wakeAt = null;
+  }
+
+  /** Notes that a newer declaration describes the cluster as it is. Unlike a registration, this leaves its checks alone. */
+  restamp(id: ClusterId, declaredIn: number, ctx: Context): void {
+    const cluster = this.#clusters.get(id);
+    invariant(cluster !== undefined, "only an owned cluster is changed");
+    cluster.record = { ...cluster.record, declaredIn };
+    this.republish(id, ctx);
+  }
+
+  tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
+    const cluster = this.#clusters.get(id);
+    if (!cluster) return;
+    const expiringToken = expiringTokenOf(cluster.record, used, ctx.now);
+    if (expiringToken?.expiresAt === cluster.record.expiringToken?.expiresAt) return;
+    cluster.record = { ...cluster.record, expiringToken };
+    this.republish(id, ctx);
+  }
+
+  /** Removes the cluster permanently. The tombstone also beats concurrent handovers and adoptions. */
+  remove(id: ClusterId, ctx: Context): void {
+    this.#drop(id, ctx.now);
+    this.#o.tombstones.publish(id, endOfLifetime(this.#o.catalog.claims.highestIncarnation(id)), ctx);
+  }
+
+  /**
+   * Takes the cluster back with a higher incarnation, because the winning claim lacks a client request that we
+   * accepted.
+   */
+  reclaim(id: ClusterId, ctx: Context): void {
+    const cluster = this.#clusters.get(id);
+    invariant(cluster !== undefined, "only an owned cluster is claimed again");
+    this.#publish(cluster.reclaim(this.#o.catalog.claims.highestIncarnation(id) + 1, ctx.now), ctx);
+  }
+
+  /** Withdraws our record, because another hub's claim has won. */
+  release(id: ClusterId, ctx: Context): void {
+    this.#drop(id, ctx.now);
+    const expiresAt = ctx.now + this.#o.config.registry.tombstoneTtlMs;
+    const incarnation = startOfLifetime(this.#o.catalog.claims.highestIncarnation(id));
+    const body = { kind: "withdrawn", incarnation } as const;
+    this.#o.log.publish({ key: recordKeys.cluster(id), body, priority: "normal", expiresAt, durable: true }, ctx);
+  }
+
+  checked(id: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
+    if (this.#o.opinions.checked(token, outcome, ctx)) return this.#work(ctx);
+    const cluster = this.#clusters.get(id);
+    if (!cluster?.checked(token, outcome, ctx.now, this.#lateAt)) return;
+    this.#o.metrics.count("registry_checks_total", 1, { outcome: outcome.kind });
+    this.#settle(cluster, ctx);
+    this.#work(ctx);
+  }
+
+  receive(message: OpinionRequest | Opinion, ctx: Context): void {
+    if (message.kind === "opinion-request") this.#o.opinions.requested(message, ctx.now);
+    else {
+      const cluster = this.#clusters.get(message.clusterId);
+      if (cluster?.secondOpinion?.answered(message.request, message.from, message, ctx.now)) this.#settle(cluster, ctx);
+    }
+    this.#work(ctx);
+  }
+
+  /** Call after a hub has failed or returned, which can stop or start the count of a cluster's downtime. */
+  hubsChanged(ctx: Context): void {
+    for (const cluster of this.#clusters.values()) if (cluster.record.state === "critical") this.#settle(cluster, ctx);
+  }
+
+  nextDeadline(): Millis {
+    if (this.#wakeAt !== null) return this.#wakeAt;
+    let next = this.#o.opinions.nextDeadline();
+    const slots = this.#freeSlots();
+    for (const cluster of this.#clusters.values()) {
+      // While all check slots are busy, the next check is started by a result and not by a timer.
+      next = Math.min(next, cluster.wakeAt(), slots > 0 ? cluster.checkDueAt : Number.POSITIVE_INFINITY);
+    }
+    this.#wakeAt = next;
+    return next;
+  }
+
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    if (this.nextDeadline() > now) return;
+    if (now - this.nextDeadline() > LATE_WAKE_MS) this.#lateAt = now;
+    this.#o.opinions.tick(now);
+    for (const cluster of [...this.#clusters.values()]) if (cluster.wakeAt() <= now) this.#settle(cluster, ctx);
+    this.#work(ctx);
+  }
+
+  /** Unlike a user's removal, this one yields to a concurrent adoption, drain or maintenance window. */
+  #deregister({ clusterId: id, incarnation }: ClusterRecord, ctx: Context): void {
+    this.#drop(id, ctx.now);
+    this.#o.tombstones.publish(id, incarnation, ctx);
+    this.#o.metrics.count("registry_clusters_deregistered_total");
+    ctx.log("info", "cluster_deregistered", { cluster_id: id });
+    ctx.notify({ kind: "removed", action: "cluster.deregister", target: id });
+  }
+
+  #surroundings(now: Millis): Surroundings {
+    return {
+      hubLateAt: this.#lateAt,
+      pacer: this.#pacer,
+      hasOverflow: (service) => this.#overflowTraffic.of(service, now),
+      mayDeregister: (record) => this.#o.tombstones.hasRoom && !this.#mayBeHidden(record),
+    };
+  }
+
+  /** True if a cluster that is silent here may well be running, behind a partition or in a private network. */
+  #mayBeHidden({ clusterId, homeHub, region }: ClusterRecord): boolean {
+    const { catalog, config } = this.#o;
+    const { directory } = catalog;
+    if (directory.isRemoved(region)) return false;
+    const isReachable = (): boolean => [...catalog.hubs()].some((hub) => hub.region === region && !isGone(hub.state));
+    if (region !== config.hub.region && (homeHub !== config.hub.hubId || !isReachable())) return true;
+    return [homeHub, ...catalog.claims.claimants(clusterId)].some((hub) => directory.stateOf(hub) === "failed");
+  }
+
+  #hold(record: ClusterRecord, now: Millis): OwnedCluster {
+    const { config, random } = this.#o;
+    const cluster = new OwnedCluster(record, config, random, now, 0);
+    this.#clusters.set(record.clusterId, cluster);
+    this.#counted(now);
+    return cluster;
+  }
+
+  /** Replaces the previous owner's round-trip time, which does not apply here, with our own if we have one. */
+  #seenFromHere(record: ClusterRecord): ClusterRecord {
+    const measured = this.#measured.get(record.clusterId);
+    return { ...record, checkRttMs: measured && hasSameEnds(measured, record) ? measured.checkRttMs : null };
+  }
+
+  #drop(id: ClusterId, now: Millis): void {
+    const cluster = this.#clusters.get(id);
+    if (!cluster) return;
+    const { checkRttMs, healthCheck, coordinates } = cluster.record;
+    this.#measured.delete(id);
+    if (checkRttMs !== null) this.#measured.set(id, { checkRttMs, healthCheck, coordinates });
+    for (const oldest of this.#measured.keys()) {
+      if (this.#measured.size <= this.capacity) break;
+      this.#measured.delete(oldest);
+    }
+    this.#clusters.delete(id);
+    this.#counted(now);
+  }
+
+  #counted(now: Millis): void {
+    this.#wakeAt = null;
+    this.#changes += 1;
+    this.#o.counted(now);
+  }
+
+  #directionAt(id: ClusterId, now: Millis): Millis {
+    return Math.max(now, this.#o.catalog.claims.latestDirection(id) + 1);
+  }
+
+  #change(id: ClusterId, ctx: Context, change: (cluster: OwnedCluster) => void): void {
+    const cluster = this.#clusters.get(id);
+    invariant(cluster !== undefined, "only an owned cluster is changed");
+    change(cluster);
+    this.#settle(cluster, ctx);
+  }
+
+  #settle(cluster: OwnedCluster, ctx: Context): void {
+    this.#wakeAt = null;
+    const before = cluster.record.state;
+    const announcement = cluster.settle(ctx.now, this.#surroundings(ctx.now));
+    if (cluster.isAbandoned(ctx.now)) return this.#deregister(cluster.record, ctx);
+    if (!announcement) return;
+    this.#publish(announcement, ctx);
+    if (announcement.record.state === before) return;
+    const { clusterId, state, reason } = announcement.record;
+    ctx.log("info", "cluster_state_changed", { cluster_id: clusterId, from: before, to: state, reason });
+    this.#o.metrics.count("registry_cluster_transitions_total", 1, { to: state });
+  }
+
+  #publish({ record, priority, durable }: Announcement, ctx: Context): void {
+    const key = recordKeys.cluster(record.clusterId);
+    this.#o.log.publish({ key, body: record, priority, expiresAt: null, durable }, ctx);
+  }
+
+  /** Starts due checks in the free slots, most overdue first. */
+  #work(ctx: Context): void {
+    this.#askForOpinions(ctx);
+    this.#wakeAt = null;
+    this.#o.opinions.start(this.#freeSlots(), ctx);
+    const slots = this.#freeSlots();
+    if (slots === 0) return;
+    const due = [...this.#clusters].filter(([, cluster]) => cluster.checkDueAt <= ctx.now);
+    due.sort(([idA, a], [idB, b]) => a.checkDueAt - b.checkDueAt || (idA < idB ? -1 : 1));
+    for (const [clusterId, cluster] of due.slice(0, slots)) {
+      const check = cluster.nextCheck;
+      invariant(check !== null, "only a cluster that can be asked is due for a check");
+      this.#checkToken += 1;
+      cluster.checkStarted(this.#checkToken, ctx.now);
+      ctx.check({ clusterId, token: this.#checkToken, ...check });
+    }
+  }
+
+  /** Asks first about clusters whose state waits for the answer, and then about those that have waited longest. */
+  #askForOpinions(ctx: Context): void {
+    let asking = 0;
+    const due = [];
+    for (const cluster of this.#clusters.values()) {
+      const opinion = cluster.secondOpinion;
+      if (opinion?.isAsking) asking += 1;
+      if (opinion && opinion.wantedSince !== null) due.push({ cluster, opinion, since: opinion.wantedSince });
+    }
+    due.sort((a, b) => Number(b.opinion.isHolding) - Number(a.opinion.isHolding) || a.since - b.since);
+    for (const { cluster, opinion } of due) {
+      if (asking >= (opinion.isHolding ? MAX_OPINIONS_ASKED : MAX_OPINIONS_ASKED / 2)) return;
+      const { record, nextCheck } = cluster;
+      opinion.asked(nextCheck && this.#o.opinions.ask(record, nextCheck, opinion.silentHub, ctx));
+      if (opinion.isAsking) asking += 1;
+      else this.#settle(cluster, ctx);
+    }
+  }
+
+  #freeSlots(): number {
+    let slots = MAX_CHECKS_AT_ONCE - this.#o.opinions.running;
+    for (const cluster of this.#clusters.values()) if (cluster.checkInFlight) slots -= 1;
+    return Math.max(0, slots);
+  }
+}

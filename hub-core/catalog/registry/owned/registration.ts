@@ -1,0 +1,177 @@
+/** Converts a cluster's registration to the record that its hub publishes. */
+import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
+import { type Refusal, refused } from "../../../base/problem.ts";
+import {
+  type ClusterId,
+  type Coordinates,
+  DEFAULT_NAMESPACE,
+  type DurationMs,
+  type HubId,
+  type HubIdentity,
+  type Json,
+  type Millis,
+  type RegionId,
+} from "../../../base/types.ts";
+import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
+import type { CheckOptions } from "../../../base/wire/check-options.ts";
+import { BY_CHECK } from "../health/cluster-health.ts";
+import { BY_PROBE, hasSameProbes } from "../health/endpoint-probe.ts";
+import { MAX_RECORD_BYTES } from "../limits.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { recordSize } from "../records/own-log.ts";
+import { carries } from "./owned-cluster.ts";
+
+export interface ClusterRegistration {
+  readonly clusterId: ClusterId;
+  readonly region?: RegionId | undefined;
+  readonly coordinates?: Coordinates | undefined;
+  readonly endpoints: readonly { readonly url: string; readonly weight?: number | undefined }[];
+  readonly services: readonly {
+    readonly name: string;
+    readonly version?: string | undefined;
+    readonly tags?: readonly string[] | undefined;
+    readonly weight?: number | undefined;
+    /** Maximum concurrent requests; unlimited if absent. */
+    readonly capacity?: number | undefined;
+    /** The initial health. For a known service, only false counts, and only while its cluster is out of use. */
+    readonly healthy?: boolean | undefined;
+  }[];
+  readonly healthCheck?:
+    | { readonly url: string; readonly intervalMs?: number | undefined; readonly timeoutMs?: number | undefined }
+    | undefined;
+  readonly checkOptions?: CheckOptions | undefined;
+  readonly ttlMs?: number | undefined;
+  /** Overrides `registry.deregister_after`. With 0, the cluster is never removed automatically. */
+  readonly deregisterAfterMs?: number | undefined;
+  readonly metadata?: Json | undefined;
+  readonly jurisdiction?: string | undefined;
+  readonly namespace?: string | undefined;
+  /** Only the socket of an agent sets it. */
+  readonly reportsReadiness?: boolean;
+}
+
+export const DEFAULT_WEIGHT = 1;
+
+export interface RegistrationContext {
+  readonly self: HubId;
+  /** The cluster's location, from the registration or by default. */
+  readonly region: RegionId;
+  readonly coordinates: Coordinates;
+  readonly incarnation: number;
+  /** The current record if this hub already owns the cluster. Its state and load are kept. */
+  readonly known: ClusterRecord | undefined;
+  /** The previous record from any owner. Draining, maintenance and failures survive a new registration. */
+  readonly former: ClusterRecord | undefined;
+  readonly directedAt: Millis;
+  readonly config: RegistryConfig;
+  readonly now: Millis;
+}
+
+/** Fills in defaults so that the timeout never exceeds the interval. */
+function checkTimes(
+  { intervalMs, timeoutMs }: NonNullable<ClusterRegistration["healthCheck"]>,
+  { healthCheckIntervalMs, healthCheckTimeoutMs }: RegistryConfig,
+): { readonly intervalMs: DurationMs; readonly timeoutMs: DurationMs } {
+  const interval = intervalMs ?? Math.max(healthCheckIntervalMs, timeoutMs ?? 0);
+  return { intervalMs: interval, timeoutMs: timeoutMs ?? Math.min(healthCheckTimeoutMs, interval) };
+}
+
+/** Builds the record. A new cluster starts as passing, because registering shows that it is alive. */
+export function recordOf(cluster: ClusterRegistration, context: RegistrationContext): ClusterRecord {
+  const { known, former, now, config } = context;
+  const isInUse = known !== undefined && carries(known.state);
+  const record: ClusterRecord = {
+    kind: "cluster",
+    clusterId: cluster.clusterId,
+    incarnation: context.incarnation,
+    homeHub: known?.homeHub ?? context.self,
+    region: context.region,
+    coordinates: context.coordinates,
+    endpoints: cluster.endpoints.map(({ url, weight }) => ({ url, weight: weight ?? DEFAULT_WEIGHT })),
+    services: cluster.services.map((service) => {
+      const before = known?.services.find(({ name }) => name === service.name);
+      const wasHealthy = former?.services.find(({ name }) => name === service.name)?.healthy ?? true;
+      return {
+        name: service.name,
+        version: service.version ?? null,
+        tags: service.tags ?? [],
+        weight: service.weight ?? DEFAULT_WEIGHT,
+        capacity: service.capacity ?? null,
+        load: before?.load ?? 0,
+        healthy: wasHealthy && (service.healthy !== false || (isInUse && before !== undefined)),
+        demand: before?.demand ?? 0,
+      };
+    }),
+    healthCheck: cluster.healthCheck
+      ? {
+          url: cluster.healthCheck.url,
+          ...checkTimes(cluster.healthCheck, config),
+        }
+      : null,
+    ttlMs: cluster.ttlMs ?? null,
+    namespace: cluster.namespace ?? DEFAULT_NAMESPACE,
+    jurisdiction: cluster.jurisdiction ?? null,
+    metadata: cluster.metadata ?? null,
+    state: known?.state ?? "passing",
+    reason: known?.reason ?? "registered",
+    stateSince: known?.stateSince ?? now,
+    rampUntil: known?.rampUntil ?? null,
+    load: known?.load ?? 0,
+    inFlight: known?.inFlight ?? 0,
+    checkRttMs: known?.checkRttMs ?? null,
+    maintenance: former?.maintenance ?? null,
+    draining: former?.draining ?? false,
+    directedAt: context.directedAt,
+    updatedAt: now,
+    verified: true,
+    registeredAt: context.directedAt,
+    deregisterAfterMs: cluster.deregisterAfterMs ?? null,
+    downMs: 0,
+    checkOptions: cluster.checkOptions ?? null,
+    checkViews: null,
+    declaredIn: 0,
+    reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,
+    expiringToken: null,
+  };
+  if (known || !former || !stillFails(former, record)) return record;
+  return { ...record, state: former.state, reason: former.reason, stateSince: former.stateSince };
+}
+
+/** True if another hub found the cluster down at an address that the new registration still has. */
+function stillFails(former: ClusterRecord, record: ClusterRecord): boolean {
+  if (former.state !== "critical" || former.healthCheck?.url !== record.healthCheck?.url) return false;
+  return former.reason.startsWith(BY_CHECK) || (former.reason.startsWith(BY_PROBE) && hasSameProbes(former, record));
+}
+
+// Validates a registration against the federation's hubs and regions, which the request schema cannot do.
+
+interface Surroundings {
+  readonly self: HubIdentity;
+  readonly config: HubConfig;
+  readonly catalog: Catalog;
+}
+
+export function validateRegistration({ clusterId, region }: ClusterRegistration, around: Surroundings): Refusal | null {
+  const { self, config, catalog } = around;
+  const isHub = clusterId === self.hubId || config.seeds.some(({ hubId }) => hubId === clusterId);
+  if (isHub || catalog.hub(clusterId)) {
+    return refused(409, "id_taken", `${clusterId} is already the id of a hub. Choose another cluster_id.`);
+  }
+  if (region === undefined) return null;
+  // A hub that has just started knows other regions only from the federation file.
+  const configured = [self, ...config.seeds, ...config.above].map((hub) => hub.region);
+  const regions = new Set([...configured, ...catalog.regions()]);
+  if (regions.has(region)) return null;
+  const known = [...regions].sort();
+  const detail = `No hub of the federation is in a region named ${region}. Known: ${known.join(", ")}. Omit the region to use that of the nearest hub.`;
+  return refused(422, "region_unknown", detail, { regions: known });
+}
+
+export function checkSize(record: ClusterRecord): Refusal | null {
+  const size = recordSize(recordKeys.cluster(record.clusterId), record);
+  if (size instanceof RangeError)
+    return refused(422, "record_invalid", `The registration cannot be stored: ${size.message}.`);
+  if (size <= MAX_RECORD_BYTES) return null;
+  const detail = `The registration takes ${size} bytes as stored; at most ${MAX_RECORD_BYTES} fit. Shorten its metadata or lists.`;
+  return refused(413, "record_too_large", detail, { limits: { max_record_bytes: MAX_RECORD_BYTES, used: size } });
+}

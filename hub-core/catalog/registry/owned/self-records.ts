@@ -1,0 +1,250 @@
+/**
+ * Publishes the records that describe this hub: its identity and load, its link measurements and its region's summary.
+ */
+import type { HubConfig } from "../../../base/config/hub-config.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import { Beat } from "../../../base/time/beat.ts";
+import type { GroupId, HubIdentity, Millis } from "../../../base/types.ts";
+import {
+  type HubRecord,
+  type Leadership,
+  type LinksRecord,
+  recordKeys,
+  type SummaryRecord,
+} from "../../../base/wire/catalog.ts";
+import { GLOBAL_GROUP } from "../../../base/wire/log.ts";
+import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import type { OwnLog } from "../records/own-log.ts";
+import { LinkTrips, linksRecord, type MeasuredLink, shouldPublish } from "./links-record.ts";
+import type { OwnedClusters } from "./owned-clusters.ts";
+import { sameSummary, summaryOf } from "./summary.ts";
+
+export interface SelfRecordsOptions {
+  readonly self: HubIdentity;
+  readonly incarnation: number;
+  readonly config: HubConfig;
+  readonly replica: number;
+  readonly softwareVersion: string;
+  readonly catalog: Catalog;
+  readonly log: OwnLog;
+  readonly owned: OwnedClusters;
+}
+
+/** A hub's memory of having met two logs of a group. */
+interface Split {
+  /** Names the alert. */
+  readonly id: number;
+  readonly isStopped: boolean;
+}
+
+/** Delay that combines a burst of registrations into one update of the hub record. */
+const COALESCE_MS = 500;
+const SUMMARY_SPACING_MS = 5_000;
+/** Minimum interval between republications that correct a peer's outdated replica id for this hub. */
+const CORRECTION_SPACING_MS = 5_000;
+
+export class SelfRecords {
+  readonly #o: SelfRecordsOptions;
+  readonly #beat: Beat;
+  #startedAt: Millis = 0;
+  #draining = false;
+  #leaving = false;
+  #cutOffSince: Millis | null = null;
+  #logs: HubRecord["logs"] = [];
+  /** Stored in the record's `logs` under names that no group can have, so that every build can read the record. */
+  #splits: HubRecord["logs"] = [];
+  #leads: readonly Leadership[] = [];
+  #sitesStamp = 0;
+  #hubAt: Millis = Number.POSITIVE_INFINITY;
+  #hubPublishedAt: Millis = Number.NEGATIVE_INFINITY;
+  #summaryAt: Millis = Number.POSITIVE_INFINITY;
+  #summarisedAt: Millis = Number.NEGATIVE_INFINITY;
+  #seenVersion = -1;
+  #links: LinksRecord | undefined;
+  readonly #trips = new LinkTrips();
+  #publishedHasRoom = true;
+
+  constructor(options: SelfRecordsOptions) {
+    this.#o = options;
+    this.#beat = new Beat(options.config.network.restMs);
+  }
+
+  get draining(): boolean {
+    return this.#draining || this.#leaving;
+  }
+
+  start(ctx: Context): void {
+    this.#startedAt = ctx.now;
+    const hub = this.#o.log.newest(recordKeys.hub)?.body;
+    if (hub?.kind === "hub") {
+      this.#draining = hub.draining;
+      this.#splits = hub.logs.filter(({ group }) => group.includes(" "));
+      // Even for a moment, a record without them would allow the parent to found another log.
+      this.#logs = hub.logs.filter((entry) => !this.#splits.includes(entry));
+    }
+    const links = this.#o.log.newest(recordKeys.links)?.body;
+    if (links?.kind === "links") {
+      this.#links = links;
+      this.#trips.know(links.links);
+    }
+    this.#publishHub(ctx);
+  }
+
+  /** "leaving" drains the hub too, but does not persist across a restart. The other values end it. */
+  setDraining(draining: boolean | "leaving", ctx: Context): void {
+    if (draining === this.#draining && !this.#leaving) return;
+    this.#leaving = draining === "leaving";
+    if (draining !== "leaving") this.#draining = draining;
+    this.#publishHub(ctx);
+  }
+
+  setCutOff(since: Millis | null, ctx: Context): void {
+    // Keep the original start time while the hub stays cut off.
+    if ((since === null) === (this.#cutOffSince === null)) return;
+    this.#cutOffSince = since;
+    this.#publishHub(ctx);
+  }
+
+  setLogs(logs: HubRecord["logs"], ctx: Context): void {
+    this.#logs = logs;
+    this.#publishHub(ctx);
+  }
+
+  splitOf(group: GroupId): Split | null {
+    const entry = this.#splits.find((each) => each.group.endsWith(scopeOf(group)));
+    return entry ? { id: entry.lineage, isStopped: entry.group.startsWith("stopped") } : null;
+  }
+
+  setSplit(group: GroupId, split: Split | null, ctx: Context): void {
+    const known = this.splitOf(group);
+    if (known?.id === split?.id && known?.isStopped === split?.isStopped) return;
+    const others = this.#splits.filter((each) => !each.group.endsWith(scopeOf(group)));
+    const name = `${split?.isStopped ? "stopped" : "split"} ${scopeOf(group)}`;
+    this.#splits = split ? [...others, { group: name, lineage: split.id }] : others;
+    this.#publishHub(ctx);
+  }
+
+  setSitesStamp(stamp: number, now: Millis): void {
+    this.#sitesStamp = stamp;
+    this.#hubAt = now;
+  }
+
+  /** Sets the groups that this hub currently coordinates. */
+  setLeads(leads: readonly Leadership[], ctx: Context): void {
+    if (leads.length === this.#leads.length && leads.every((each, i) => sameLeadership(each, this.#leads[i]))) return;
+    this.#leads = leads;
+    this.#seenVersion = -1;
+    this.#publishHub(ctx);
+  }
+
+  get leads(): readonly Leadership[] {
+    return this.#leads;
+  }
+
+  /**
+   * Schedules an update after the cluster count has changed. Becoming full or no longer full is published immediately.
+   */
+  counted(now: Millis): void {
+    const turned = this.#o.owned.hasRoom !== this.#publishedHasRoom;
+    this.#hubAt = Math.min(this.#hubAt, turned ? now : now + COALESCE_MS);
+  }
+
+  /**
+   * Republishes the hub record because a peer has an outdated replica id for us. The record may have reached that peer
+   * through an older hub, which drops fields that it does not know.
+   */
+  correctReplicaId(now: Millis): void {
+    this.#hubAt = Math.min(this.#hubAt, Math.max(now, this.#hubPublishedAt + CORRECTION_SPACING_MS));
+  }
+
+  setLinks(looked: readonly MeasuredLink[], ctx: Context): void {
+    const measured = this.#trips.of(looked);
+    if (!shouldPublish(this.#links, measured, ctx.now, this.#o.config.network.restMs > 0)) return;
+    this.#links = linksRecord(measured, ctx.now);
+    const { log } = this.#o;
+    log.publish({ key: recordKeys.links, body: this.#links, priority: "bulk", expiresAt: null, durable: true }, ctx);
+  }
+
+  /** Schedules a new region summary. Call after every catalog change. */
+  review(now: Millis): void {
+    const { self, catalog } = this.#o;
+    if (!this.#summarises(self) || catalog.version === this.#seenVersion) return;
+    this.#seenVersion = catalog.version;
+    const next = this.#summarisedAt + SUMMARY_SPACING_MS;
+    this.#summaryAt = Math.min(this.#summaryAt, next <= now ? now : this.#beat.from(next));
+  }
+
+  /** Only a regional hub or its acting coordinator publishes the region's summary. */
+  #summarises({ tier, parent }: HubIdentity): boolean {
+    return tier === "regional" || this.#leads.some((lead) => lead.parent === parent && lead.above !== null);
+  }
+
+  /** Publishes all of these records again with new sequence numbers. */
+  republish(ctx: Context): void {
+    this.#publishHub(ctx);
+    this.#links = undefined;
+    this.#summaryAt = Math.min(this.#summaryAt, ctx.now);
+  }
+
+  nextDeadline(): Millis {
+    return Math.min(this.#hubAt, this.#summaryAt);
+  }
+
+  tick(ctx: Context): void {
+    if (this.#hubAt <= ctx.now) this.#publishHub(ctx);
+    if (this.#summaryAt <= ctx.now) this.#publishSummary(ctx);
+  }
+
+  #publishHub(ctx: Context): void {
+    const { now } = ctx;
+    const { self, owned, log, incarnation, softwareVersion } = this.#o;
+    this.#publishedHasRoom = owned.hasRoom;
+    this.#hubPublishedAt = now;
+    this.#hubAt = Number.POSITIVE_INFINITY;
+    const body: HubRecord = {
+      kind: "hub",
+      protocol: NEWEST_VERSION,
+      tier: self.tier,
+      region: self.region,
+      coordinates: self.coordinates,
+      parent: self.parent,
+      address: self.address,
+      incarnation,
+      clusters: owned.size,
+      capacity: owned.capacity,
+      load: owned.capacity > 0 ? Math.round((100 * owned.size) / owned.capacity) / 100 : 1,
+      draining: this.draining,
+      softwareVersion,
+      startedAt: this.#startedAt,
+      cutOffSince: this.#cutOffSince,
+      replica: this.#o.replica,
+      logs: [...this.#logs, ...this.#splits],
+      leads: this.#leads,
+      leaving: this.#leaving,
+      sitesStamp: this.#sitesStamp,
+    };
+    // Do not store the record while leaving. Otherwise the hub would still be draining after its next start.
+    const durable = !this.#leaving;
+    log.publish({ key: recordKeys.hub, body, priority: "normal", expiresAt: null, durable }, ctx);
+  }
+
+  #publishSummary(ctx: Context): void {
+    this.#summaryAt = Number.POSITIVE_INFINITY;
+    this.#summarisedAt = ctx.now;
+    const { self, catalog, log } = this.#o;
+    const body = summaryOf(catalog, self.region, ctx.now);
+    const published = log.newest(recordKeys.summary)?.body;
+    if (published?.kind === "summary" && sameSummary(published satisfies SummaryRecord, body)) return;
+    log.publish({ key: recordKeys.summary, body, priority: "bulk", expiresAt: null, durable: false }, ctx);
+    this.#seenVersion = catalog.version;
+  }
+}
+
+function scopeOf(group: GroupId): string {
+  return group === GLOBAL_GROUP ? "global" : "region";
+}
+
+function sameLeadership(a: Leadership, b: Leadership | undefined): boolean {
+  return a.parent === b?.parent && a.term === b.term && a.above === b.above;
+}

@@ -1,0 +1,83 @@
+/**
+ * Determines which hub takes over a dead hub's duties. The result depends only on the catalog, so hubs with equal
+ * catalogs agree.
+ */
+import type { HubView } from "../../../base/machine/catalog-view.ts";
+import { type HubId, type HubIdentity, type RegionId, unreachable, upGroupOf } from "../../../base/types.ts";
+import { isGone } from "../../../base/wire/catalog.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { nearestTo } from "./placement.ts";
+
+export class Succession {
+  readonly #self: HubIdentity;
+  readonly #catalog: Catalog;
+
+  constructor(self: HubIdentity, catalog: Catalog) {
+    this.#self = self;
+    this.#catalog = catalog;
+  }
+
+  /** Returns the live regional or global hub nearest to a failed regional hub. */
+  proberOf(regional: HubView): HubId | undefined {
+    return nearestTo(
+      regional.coordinates,
+      this.#others(({ tier, hubId }) => tier !== "local" && hubId !== regional.hubId),
+    )?.hubId;
+  }
+
+  /**
+   * True if this hub replaces `parent`, either by election or, without a coordinator, as the live child with the lowest
+   * id.
+   */
+  actsFor(parent: HubId): boolean {
+    if (this.#self.parent !== parent) return false;
+    const { hubId } = this.#self;
+    const coordinator = this.#catalog.directory.coordinatorOf(parent);
+    if (coordinator) return coordinator.hubId === hubId;
+    return !this.#others((hub) => hub.parent === parent && hub.hubId < hubId).length;
+  }
+
+  isRegionGone(region: RegionId): boolean {
+    return this.#others((hub) => hub.region === region && hub.tier !== "global").length === 0;
+  }
+
+  /** Whether this hub decides who adopts the clusters of a hub that is gone. */
+  decidesFor(dead: HubView): boolean {
+    const { hubId, tier } = this.#self;
+    switch (dead.tier) {
+      case "local":
+        return this.#decidesFor(dead.parent, dead.region);
+      case "regional":
+        return this.#decidesFor(dead.hubId, dead.region);
+      case "global": {
+        if (tier !== "regional") return false;
+        const coordinator = this.#catalog.directory.coordinatorOf(dead.hubId);
+        if (coordinator) return coordinator.hubId === hubId;
+        const heir = nearestTo(
+          dead.coordinates,
+          this.#others((hub) => hub.tier === "regional"),
+        );
+        return heir?.hubId === hubId;
+      }
+      default:
+        return unreachable(dead.tier);
+    }
+  }
+
+  /**
+   * The region's coordinator decides. Without one, a surviving hub of the region decides, or else the hub that probes
+   * the region.
+   */
+  #decidesFor(regional: HubId | null, region: RegionId): boolean {
+    if (regional === null) return false;
+    const coordinator = this.#catalog.directory.coordinatorOf(regional);
+    if (coordinator) return coordinator.hubId === this.#self.hubId;
+    if (upGroupOf(this.#self) === region) return this.actsFor(regional);
+    const view = this.#catalog.hub(regional);
+    return view !== undefined && this.isRegionGone(region) && this.proberOf(view) === this.#self.hubId;
+  }
+
+  #others(which: (hub: HubView) => boolean): HubView[] {
+    return [...this.#catalog.hubs()].filter((hub) => !isGone(hub.state) && which(hub));
+  }
+}

@@ -1,0 +1,136 @@
+/** The local copy of one hub's log: the newest rumor per key, and the sequence number up to which it is complete. */
+import { isHistoryKey, isLasting, type Rumor } from "../../../base/wire/catalog.ts";
+import { MAX_AHEAD } from "../limits.ts";
+
+const NOTHING_AHEAD: ReadonlySet<number> = new Set();
+
+export class OriginLog {
+  readonly #byKey = new Map<string, Rumor>();
+  /** The rumors of `#byKey`, sorted by sequence number. */
+  readonly #ordered: Rumor[] = [];
+  /** Sequence numbers received beyond a gap. */
+  #ahead: Set<number> | null = null;
+  #completeUpTo = 0;
+  #lasting = 0;
+  #historic = 0;
+
+  /** Sequence number up to which all records that are not superseded have been received. */
+  get completeUpTo(): number {
+    return this.#completeUpTo;
+  }
+
+  /** Number of records, excluding eventual keys and audit records. */
+  get catalogSize(): number {
+    return this.#byKey.size - this.#lasting;
+  }
+
+  /** True if only audit records and incidents remain. */
+  get isSpent(): boolean {
+    return this.#byKey.size === this.#historic;
+  }
+
+  get hasGap(): boolean {
+    return (this.#ahead ?? NOTHING_AHEAD).size > 0;
+  }
+
+  /** The highest sequence number received, including those beyond a gap. */
+  get highest(): number {
+    let highest = this.#completeUpTo;
+    for (const seq of this.#ahead ?? NOTHING_AHEAD) highest = Math.max(highest, seq);
+    return highest;
+  }
+
+  seen(seq: number): boolean {
+    return seq <= this.#completeUpTo || (this.#ahead ?? NOTHING_AHEAD).has(seq);
+  }
+
+  newest(key: string): Rumor | undefined {
+    return this.#byKey.get(key);
+  }
+
+  at(seq: number): Rumor | undefined {
+    const found = this.#ordered[this.#firstAbove(seq - 1)];
+    return found?.seq === seq ? found : undefined;
+  }
+
+  rumors(): IterableIterator<Rumor> {
+    return this.#byKey.values();
+  }
+
+  put(rumor: Rumor): void {
+    const old = this.#byKey.get(rumor.key);
+    if (old) this.#take(old);
+    else this.#count(rumor.key, 1);
+    this.#byKey.set(rumor.key, rumor);
+    // This is almost always an append, so the splice is cheap.
+    this.#ordered.splice(this.#firstAbove(rumor.seq), 0, rumor);
+  }
+
+  drop(key: string): Rumor | undefined {
+    const rumor = this.#byKey.get(key);
+    if (!rumor) return undefined;
+    this.#byKey.delete(key);
+    this.#count(key, -1);
+    this.#take(rumor);
+    return rumor;
+  }
+
+  /** Marks `seq` as received. At most MAX_AHEAD numbers are tracked beyond a gap, and the rest are fetched again. */
+  see(seq: number): void {
+    if (this.seen(seq)) return;
+    if (seq !== this.#completeUpTo + 1) {
+      this.#ahead ??= new Set();
+      if (this.#ahead.size < MAX_AHEAD) this.#ahead.add(seq);
+      return;
+    }
+    this.#completeUpTo = seq;
+    this.#closeGap();
+  }
+
+  complete(upTo: number): void {
+    if (upTo <= this.#completeUpTo) return;
+    this.#completeUpTo = upTo;
+    for (const seq of this.#ahead ?? NOTHING_AHEAD) if (seq <= upTo) this.#ahead?.delete(seq);
+    this.#closeGap();
+  }
+
+  /** Marks the log as incomplete after `upTo`, but keeps its records. */
+  reopen(upTo: number): void {
+    this.#completeUpTo = Math.min(this.#completeUpTo, upTo);
+    this.#ahead = null;
+  }
+
+  /** Yields the rumors with a sequence number above `after`, in ascending order. */
+  *since(after: number): IterableIterator<Rumor> {
+    for (let i = this.#firstAbove(after); i < this.#ordered.length; i++) yield this.#ordered[i] as Rumor;
+  }
+
+  #count(key: string, by: 1 | -1): void {
+    if (isLasting(key)) this.#lasting += by;
+    if (isHistoryKey(key)) this.#historic += by;
+  }
+
+  #closeGap(): void {
+    while (this.#ahead?.delete(this.#completeUpTo + 1)) this.#completeUpTo += 1;
+    if (this.#ahead?.size === 0) this.#ahead = null;
+  }
+
+  #take({ seq }: Rumor): void {
+    const at = this.#firstAbove(seq - 1);
+    if (this.#ordered[at]?.seq === seq) this.#ordered.splice(at, 1);
+  }
+
+  /** Returns the index of the first rumor with a sequence number above `bound`. */
+  #firstAbove(bound: number): number {
+    const ordered = this.#ordered;
+    let low = 0;
+    let high = ordered.length;
+    if (high > 0 && (ordered[high - 1] as Rumor).seq <= bound) return high;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((ordered[middle] as Rumor).seq > bound) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+}

@@ -1,0 +1,301 @@
+/** This hub's origin log. Each change gets the next sequence number, is stored if durable, and is passed to gossip. */
+import type { Context, Outbox, StoredRecord } from "../../../base/machine/outbox.ts";
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
+import { type HubId, invariant, type Millis } from "../../../base/types.ts";
+import {
+  isStateKey,
+  isUncarried,
+  type Priority,
+  type RecordBody,
+  type Rumor,
+  recordBody,
+  recordKeys,
+  rumor as rumorCodec,
+  sinceOf,
+} from "../../../base/wire/catalog.ts";
+import { DecodeError, decode, encode } from "../../../base/wire/codec.ts";
+import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import { MAX_LATENCIES, MAX_TESTS } from "../limits.ts";
+import type { RecordStore } from "./record-store.ts";
+
+/** Sequence numbers are reserved in blocks, so that most changes need no extra storage write. */
+export const SEQ_BLOCK = 1_000;
+/** Sequence number of a record that is stored but not published. It is published after the next start. */
+const UNPUBLISHED = 0;
+/** Wire version used for records on disk. The previous build must be able to read it, so that a rollback works. */
+const STORED_VERSION = 3;
+/** Records with fields that this version lacks and a restart needs. They are stored in `SECOND_VERSION` too. */
+const STORED_TWICE: ReadonlySet<RecordBody["kind"]> = new Set(["cluster", "compaction"]);
+const SECOND_VERSION = 7;
+/**
+ * A new log starts at the sequence number `now / MS_PER_NUMBER`. No hub uses numbers that fast, so the new log starts
+ * above any log that the hub has lost.
+ */
+const MS_PER_NUMBER = 1;
+
+export interface OwnLogOptions {
+  readonly self: HubId;
+  readonly store: RecordStore;
+  readonly seqCeiling: number;
+  /** Stays the same across restarts, and changes when the hub loses its storage. */
+  readonly firstStartedAt: Millis;
+  readonly maxTombstones: number;
+  readonly maxWithdrawals: number;
+  readonly metrics: Metrics;
+  reserveSeq(upTo: number): void;
+  /** Called after as many evictions as the log may hold tombstones. */
+  evicted(now: Millis): void;
+}
+
+export interface Publication {
+  readonly key: string;
+  readonly body: RecordBody;
+  readonly priority: Priority;
+  readonly expiresAt: Millis | null;
+  /** False for records that are regenerated after a restart, such as loads and measurements. */
+  readonly durable: boolean;
+}
+
+export interface LatencyShortage {
+  readonly max_latencies: number;
+  readonly used: number;
+  /** Number of reported pairs that are not in the log yet. */
+  readonly wanted: number;
+}
+
+export class OwnLog {
+  readonly #o: OwnLogOptions;
+  /** The last sequence number used. */
+  #seq: number;
+  #ceiling: number;
+  #floor = 0;
+  #evictions = 0;
+
+  constructor(options: OwnLogOptions) {
+    this.#o = options;
+    this.#ceiling = options.seqCeiling;
+    this.#seq = Math.max(0, options.seqCeiling - 1);
+    if (this.#seq === 0) return;
+    options.store.completeOwn(this.#seq);
+    // Recompute the log's first sequence number, which `begin` derived from the clock. Skip logs from older builds,
+    // which did not use the clock.
+    const beforeFirst = numberAt(options.firstStartedAt);
+    if (this.#seq > beforeFirst) options.store.beginOwn(beforeFirst + 1);
+  }
+
+  get firstSeq(): number {
+    return this.#o.store.firstOwn;
+  }
+
+  get lastSeq(): number {
+    return this.#seq;
+  }
+
+  /**
+   * Skips past sequence numbers that peers have seen but this hub has forgotten. Returns false if it is already past
+   * them.
+   */
+  jump(upTo: number): boolean {
+    if (upTo <= Math.max(this.#seq, this.#floor)) return false;
+    this.#floor = upTo;
+    return true;
+  }
+
+  /**
+   * True if `seq` is at or below the floor. Before losing its storage, this hub may have used the number for another
+   * record.
+   */
+  isDisputed({ seq }: Rumor): boolean {
+    return seq <= this.#floor;
+  }
+
+  /**
+   * Starts an empty log at a sequence number derived from the clock, above any number that this hub used before. If a
+   * peer has our records with lower numbers, we know that we lost our storage.
+   */
+  begin(now: Millis): void {
+    if (this.#ceiling > 0) return;
+    this.#seq = numberAt(now);
+    this.#o.store.beginOwn(this.#seq + 1);
+  }
+
+  /** Loads the stored log after a restart and deletes the records that could not be decoded. */
+  restore(stored: readonly Rumor[], unreadable: readonly string[], ctx: Context): void {
+    for (const key of unreadable) ctx.log("error", "stored_record_unreadable", { key });
+    this.forget(unreadable, ctx);
+    this.#o.metrics.count("registry_stored_records_unreadable_total", unreadable.length);
+    for (const rumor of stored) if (rumor.seq !== UNPUBLISHED) this.#o.store.putOwn(rumor, ctx.now);
+    for (const rumor of stored) if (rumor.seq === UNPUBLISHED) this.publish({ ...rumor, durable: true }, ctx);
+  }
+
+  newest(key: string): Rumor | undefined {
+    return this.#o.store.newest(this.#o.self, key);
+  }
+
+  rumors(): Rumor[] {
+    return [...this.#o.store.rumorsOf(this.#o.self)];
+  }
+
+  /** Appends a record to the log. Returns false if the limit for this kind of record is reached. */
+  publish(publication: Publication, ctx: Context): boolean {
+    const { key, body, priority, expiresAt, durable } = publication;
+    const draft: Rumor = { origin: this.#o.self, seq: Number.MAX_SAFE_INTEGER, key, priority, expiresAt, body };
+    invariant(!isUncarried(draft), "a hub never publishes a record that its peers would reject");
+    if (!this.#makeRoom(draft, ctx)) return false;
+    if (isStateKey(key) && !this.#o.store.stateQuota.hasRoom(draft, this.newest(key))) return false;
+    const rumor: Rumor = { ...draft, seq: this.#next() };
+    this.#o.store.putOwn(rumor, ctx.now);
+    if (durable) ctx.persist({ table: "record", key, ...storedForm(rumor) });
+    ctx.notify({ kind: "rumor-applied", rumor, from: null, hops: 0 });
+    this.#o.metrics.count("registry_records_published_total", 1, { kind: body.kind });
+    return true;
+  }
+
+  /** Stores a record without publishing it. A null `body` reverts storage to the last published record. */
+  keep(key: string, body: RecordBody | null, out: Outbox): void {
+    const published = this.newest(key);
+    const draft = { origin: this.#o.self, seq: UNPUBLISHED, key, priority: "normal", expiresAt: null } as const;
+    const stands = body === null ? published : { ...draft, body };
+    out.persist({ table: "record", key, bytes: stands ? storedBytes(stands, STORED_VERSION) : null });
+  }
+
+  /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */
+  latencyShortage(keys: readonly string[]): LatencyShortage | null {
+    const used = this.rumors().filter(({ body }) => body.kind === "latency").length;
+    const wanted = [...new Set(keys)].filter((key) => this.newest(key)?.body.kind !== "latency").length;
+    return used + wanted > MAX_LATENCIES ? { max_latencies: MAX_LATENCIES, used, wanted } : null;
+  }
+
+  forget(keys: readonly string[], out: Outbox): void {
+    for (const key of keys) out.persist({ table: "record", key, bytes: null });
+  }
+
+  #next(): number {
+    this.#seq = Math.max(this.#seq, this.#floor) + 1;
+    if (this.#seq >= this.#ceiling) {
+      this.#ceiling = this.#seq + SEQ_BLOCK;
+      this.#o.reserveSeq(this.#ceiling);
+    }
+    invariant(this.#seq < this.#ceiling, "a number is reserved before it is used");
+    return this.#seq;
+  }
+
+  #makeRoom(draft: Rumor, ctx: Context): boolean {
+    const kind = limitedKindOf(draft);
+    const limit = kind && this.#limitOf(kind);
+    if (kind === null || limit === null || limitedKindOf(this.newest(draft.key)) === kind) return true;
+    const peers = this.rumors().filter((rumor) => limitedKindOf(rumor) === kind);
+    if (peers.length < limit) return true;
+    if (kind === "latency") return false;
+    const oldest = peers.reduce((first, rumor) => (rumor.seq < first.seq ? rumor : first));
+    this.#o.store.drop(this.#o.self, oldest.key, ctx.now);
+    this.forget([oldest.key], ctx);
+    this.#o.metrics.count("registry_records_displaced_total", 1, { kind });
+    if (kind !== "test" && ++this.#evictions % this.#o.maxTombstones === 0) this.#o.evicted(ctx.now);
+    return true;
+  }
+
+  #limitOf(kind: RecordBody["kind"]): number | null {
+    switch (kind) {
+      case "tombstone":
+        return this.#o.maxTombstones;
+      case "withdrawn":
+        return this.#o.maxWithdrawals;
+      case "latency":
+        return MAX_LATENCIES;
+      case "test":
+        return MAX_TESTS;
+      default:
+        return null;
+    }
+  }
+}
+
+function numberAt(now: Millis): number {
+  return Math.floor(now / MS_PER_NUMBER);
+}
+
+/** Returns null for an unconfirmed tombstone, which is never evicted. */
+function limitedKindOf(rumor: Rumor | undefined): RecordBody["kind"] | null {
+  return !rumor || (rumor.body.kind === "tombstone" && rumor.expiresAt === null) ? null : rumor.body.kind;
+}
+
+/**
+ * A build cannot read `newest` in a later version than its own, and then falls back to `bytes`. After a rollback, the
+ * previous build must find all fields that it knows in one of the two.
+ */
+function storedForm(rumor: Rumor): { bytes: Uint8Array<ArrayBuffer>; newest?: Uint8Array<ArrayBuffer> } {
+  const { body } = rumor;
+  const hasNewerFields = ["cluster", "tombstone", "audit", "canary"].includes(body.kind);
+  const version = hasNewerFields ? versionFor(body) : Math.max(SECOND_VERSION, sinceOf(body));
+  if (version > SECOND_VERSION) return { bytes: storedBytes(rumor, version - 1), newest: storedBytes(rumor, version) };
+  const bytes = storedBytes(rumor, STORED_VERSION);
+  return STORED_TWICE.has(body.kind) ? { bytes, newest: storedBytes(rumor, version) } : { bytes };
+}
+
+/** Returns the oldest version that loses nothing that a restart needs. The next check renews `checkViews`. */
+function versionFor(record: RecordBody): number {
+  const lasting = record.kind === "cluster" ? { ...record, checkViews: null } : record;
+  const whole = encode(recordBody, lasting, NEWEST_VERSION);
+  for (let version = SECOND_VERSION; version < NEWEST_VERSION; version++) {
+    const older = decode(recordBody, encode(recordBody, lasting, version), version) as RecordBody;
+    const reduced = encode(recordBody, older, NEWEST_VERSION);
+    if (whole.length === reduced.length && whole.every((byte, index) => byte === reduced[index])) return version;
+  }
+  return NEWEST_VERSION;
+}
+
+/** The protocol version goes first, so that a newer build reads what an older one stored. */
+function storedBytes(rumor: Rumor, version: number): Uint8Array<ArrayBuffer> {
+  const encoded = encode(rumorCodec, rumor, version);
+  const bytes = new Uint8Array(encoded.length + 1);
+  bytes[0] = version;
+  bytes.set(encoded, 1);
+  return bytes;
+}
+
+/** After a rollback, an older build may have replaced the record without its newest form. */
+function readEither({ bytes, newest }: StoredRecord): Rumor | DecodeError {
+  const rumor = readStored(bytes);
+  const whole = newest && readStored(newest);
+  if (!whole || whole instanceof DecodeError || rumor instanceof DecodeError) return rumor;
+  return whole.seq === rumor.seq ? whole : rumor;
+}
+
+/** The first byte of a stored record is its wire version. */
+export function readStored(bytes: Uint8Array): Rumor | DecodeError {
+  const version = bytes[0];
+  if (version === undefined) return new DecodeError("an empty record");
+  return decode(rumorCodec, bytes.subarray(1), version);
+}
+
+/** Decodes the stored log in sequence order. Also returns the keys of records that are corrupt or invalid. */
+export function readStoredLog(
+  stored: ReadonlyMap<string, StoredRecord>,
+  self: HubId,
+): readonly [rumors: readonly Rumor[], unreadable: readonly string[]] {
+  const rumors: Rumor[] = [];
+  const unreadable: string[] = [];
+  for (const [key, record] of stored) {
+    const rumor = readEither(record);
+    if (rumor instanceof DecodeError || rumor.origin !== self || rumor.key !== key || isUncarried(rumor))
+      unreadable.push(key);
+    else rumors.push(rumor);
+  }
+  return [rumors.sort((a, b) => a.seq - b.seq), unreadable];
+}
+
+/** Returns the record's encoded size, or the error that prevents encoding it. */
+export function recordSize(key: string, body: RecordBody): number | RangeError {
+  const probe: Rumor = { origin: "", seq: 0, key, priority: "normal", expiresAt: null, body };
+  try {
+    return encode(rumorCodec, probe, NEWEST_VERSION).length;
+  } catch (error) {
+    if (error instanceof RangeError) return error;
+    throw error;
+  }
+}
+
+const PASSING: ReadonlySet<string> = new Set([recordKeys.summary, recordKeys.stateGraves]);
+
+export const isDurable = (key: string): boolean => !PASSING.has(key) && !key.startsWith(recordKeys.test(""));

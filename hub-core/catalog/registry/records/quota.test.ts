@@ -1,0 +1,132 @@
+import { expect, test } from "vitest";
+import { Metrics } from "../../../base/telemetry/metrics.ts";
+import { MAX_AUDITED, TARGET_BYTES } from "../../../base/wire/audit-records.ts";
+import { type RecordBody, type Rumor, recordKeys } from "../../../base/wire/catalog.ts";
+import { MAX_AUDIT_BYTES, MAX_RECORD_BYTES_KEPT, MAX_STATE_BYTES, MAX_STATE_RECORDS } from "../limits.ts";
+import { RecordStore } from "./record-store.ts";
+import { clusterRecord } from "./records.test-helper.ts";
+
+const word = (value: string): RecordBody => ({
+  kind: "state",
+  contribution: {
+    actors: ["a~1"],
+    vector: [1],
+    cloud: [],
+    entries: [{ actor: 0, stamp: 1, slot: "lww", field: "", value: JSON.stringify(value) }],
+    tallies: [],
+  },
+  saidIn: 1,
+});
+
+const audited = (number: number, target = "k"): RecordBody => ({
+  kind: "audit",
+  number,
+  action: "state.put",
+  target,
+  subject: "ada",
+  role: null,
+  tokenId: null,
+  requestId: "",
+  at: 1,
+  until: 1,
+  count: 1,
+  unsettled: 0,
+});
+
+function replica(maxRecordsPerOrigin = 2) {
+  const metrics = new Metrics();
+  const listener = {
+    changed: () => {},
+    admits: () => true,
+    echoed: () => {},
+    numbered: () => {},
+    remembered: () => {},
+  };
+  const store = new RecordStore({ self: "self", maxRecordsPerOrigin, metrics, listener });
+  let seq = 0;
+  const apply = (key: string, body: RecordBody, origin = "a"): string => {
+    seq += 1;
+    const rumor: Rumor = { origin, seq, key, priority: "normal", expiresAt: null, body };
+    return store.apply(rumor, "peer", 0);
+  };
+  return { store, apply, metrics };
+}
+
+test("STATE-23: eventual keys and the catalog have separate quotas", () => {
+  const { store, apply } = replica();
+  for (let i = 0; i < 10; i++) expect(apply(recordKeys.state("1", `k${i}`), word("x"))).toBe("applied");
+  for (const id of ["c1", "c2"])
+    expect(apply(recordKeys.cluster(id), clusterRecord({ clusterId: id }))).toBe("applied");
+  expect(apply(recordKeys.cluster("c3"), clusterRecord({ clusterId: "c3" }))).toBe("rejected");
+  expect(apply(recordKeys.state("1", "another"), word("x"))).toBe("applied");
+  expect([store.catalogQuota.records, store.stateQuota.records]).toEqual([2, 11]);
+});
+
+test("STATE-23: at the quota a new record is rejected, but a smaller replacement is accepted", () => {
+  const { store, apply, metrics } = replica();
+  const large = word("x".repeat(20_000));
+  let taken = 0;
+  while (apply(recordKeys.state("1", `k${taken}`), large) === "applied") taken += 1;
+  expect(store.stateQuota.bytes).toBeLessThanOrEqual(MAX_STATE_BYTES);
+  expect(store.stateQuota.bytes).toBeGreaterThan(MAX_STATE_BYTES - 21_000);
+  expect(metrics.value("registry_rumors_rejected_total", { limit: "state" })).toBe(1);
+  expect(apply(recordKeys.state("1", "k0"), { kind: "state", contribution: null, saidIn: 1 })).toBe("applied");
+  expect(apply(recordKeys.state("1", "new"), large)).toBe("applied");
+  const small = replica();
+  for (let i = 0; i < MAX_STATE_RECORDS; i++) small.apply(recordKeys.state("1", `k${i}`), word(""));
+  expect(small.apply(recordKeys.state("1", "one more"), word(""))).toBe("rejected");
+  expect(small.store.stateQuota.records).toBe(MAX_STATE_RECORDS);
+});
+
+test("STATE-22: an older hub's placeholder for an eventual-key record is rejected", () => {
+  const { store, apply } = replica();
+  expect(apply(recordKeys.state("1", "k"), word("x"))).toBe("applied");
+  expect(apply(recordKeys.state("1", "k"), { kind: "withdrawn", incarnation: 0 })).toBe("rejected");
+  expect(apply(recordKeys.stateGraves, { kind: "withdrawn", incarnation: 0 })).toBe("rejected");
+  expect(store.newest("a", recordKeys.state("1", "k"))?.body.kind).toBe("state");
+  expect(store.completeTo("a")).toBe(1);
+});
+
+test("REG-6: at the catalog's size limit a larger record is rejected and a smaller one accepted", () => {
+  const { apply, store } = replica(Number.MAX_SAFE_INTEGER);
+  const heavy = (id: string, length: number) =>
+    clusterRecord({ clusterId: id, metadata: { text: "x".repeat(length) } });
+  let taken = 0;
+  while (apply(recordKeys.cluster(`c${taken}`), heavy(`c${taken}`, 8_000)) === "applied") taken += 1;
+  expect(taken).toBe(Math.floor(MAX_RECORD_BYTES_KEPT / (store.catalogQuota.bytes / taken)));
+  for (const id of ["c0", "c1"]) expect(apply(recordKeys.cluster(id), heavy(id, 0))).toBe("applied");
+  expect(apply(recordKeys.cluster("late"), heavy("late", 8_000))).toBe("applied");
+});
+
+test("AUDIT-4: audit records have their own quota, and each must use its slot's key", () => {
+  const { store, apply, metrics } = replica();
+  for (let i = 1; i <= 1_000; i++) expect(apply(recordKeys.audit(i), audited(i))).toBe("applied");
+  expect([store.auditQuota.records, store.catalogQuota.records]).toEqual([MAX_AUDITED, 0]);
+  expect(apply("audit/7", audited(8))).toBe("rejected");
+  expect(metrics.value("registry_rumors_rejected_total", { limit: "key" })).toBe(1);
+  expect(apply(recordKeys.cluster("c1"), clusterRecord({ clusterId: "c1" }))).toBe("applied");
+});
+
+test("AUDIT-3: a full audit quota skips and counts a record without leaving a gap", () => {
+  const { store, apply, metrics } = replica();
+  const target = "x".repeat(TARGET_BYTES);
+  const passedOver = () => metrics.value("registry_rumors_rejected_total", { limit: "audit" }) ?? 0;
+  for (let i = 0; passedOver() === 0; i++) {
+    const origin = `dead-${Math.floor(i / MAX_AUDITED)}`;
+    apply(recordKeys.audit(i), audited(i, target), origin);
+  }
+  expect(store.auditQuota.bytes).toBeLessThanOrEqual(MAX_AUDIT_BYTES);
+  const first = store.apply(rumorOf(1, recordKeys.audit(1), audited(1, target)), "peer", 0);
+  const second = store.apply(rumorOf(2, recordKeys.cluster("c1"), clusterRecord({ clusterId: "c1" })), "peer", 0);
+  expect([first, second, store.completeTo("late")]).toEqual(["stale", "applied", 2]);
+  expect(passedOver()).toBe(2);
+});
+
+const rumorOf = (seq: number, key: string, body: RecordBody): Rumor => ({
+  origin: "late",
+  seq,
+  key,
+  priority: "normal",
+  expiresAt: null,
+  body,
+});

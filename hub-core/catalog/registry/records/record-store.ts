@@ -1,0 +1,453 @@
+/** The replicated record store, with one log per origin and a version vector. `catalog.ts` interprets the records. */
+
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
+import { type HubId, type Millis, unreachable } from "../../../base/types.ts";
+import { CANARY_SLOTS } from "../../../base/wire/canary-records.ts";
+import {
+  type CompactionRecord,
+  isAuditKey,
+  isCompacted,
+  isHistoryKey,
+  isIncidentKey,
+  isLasting,
+  isStateKey,
+  type RecordBody,
+  type Rumor,
+  type RumorStore,
+  readStateKey,
+  recordKeys,
+  rumor as rumorCodec,
+  type VersionVector,
+} from "../../../base/wire/catalog.ts";
+import { INCIDENT_SLOTS } from "../../../base/wire/incident-records.ts";
+import { MAX_NOTIFICATIONS } from "../../../base/wire/notification-records.ts";
+import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import { ChangeJournal } from "../../view/change-journal.ts";
+import {
+  MAX_AUDIT_BYTES,
+  MAX_AUDIT_RECORDS,
+  MAX_INCIDENT_BYTES,
+  MAX_INCIDENT_RECORDS,
+  MAX_ORIGINS,
+  MAX_RECORD_BYTES_KEPT,
+  MAX_RECORDS,
+  MAX_STATE_BYTES,
+  MAX_STATE_RECORDS,
+} from "../limits.ts";
+import { OriginLog } from "./origin-log.ts";
+import { Quota } from "./quota.ts";
+import { sharedRumor } from "./shared-rumors.ts";
+import { VectorDigest } from "./vector-digest.ts";
+
+interface StoreListener {
+  /** Called when a record changes. `body` is null if it was removed. */
+  changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void;
+  /** Called when a peer sends one of our own records that our log lacks, which means that we lost our storage. */
+  echoed(rumor: Rumor, now: Millis): void;
+  /** Called when a peer has this hub's own log up to sequence number `upTo`. */
+  numbered(upTo: number): void;
+  /**
+   * Called when a peer's copy of our log ends before our first sequence number, which means that we lost our storage.
+   */
+  remembered(): void;
+}
+
+export interface StoreOptions {
+  readonly self: HubId;
+  readonly maxRecordsPerOrigin: number;
+  readonly metrics: Metrics;
+  readonly listener: StoreListener;
+}
+
+export class RecordStore implements RumorStore {
+  readonly #o: StoreOptions;
+  readonly #logs = new Map<HubId, OriginLog>();
+  readonly #digest = new VectorDigest();
+  readonly catalogQuota = new Quota({ records: MAX_RECORDS, bytes: MAX_RECORD_BYTES_KEPT });
+  readonly stateQuota = new Quota({ records: MAX_STATE_RECORDS, bytes: MAX_STATE_BYTES });
+  readonly auditQuota = new Quota({ records: MAX_AUDIT_RECORDS, bytes: MAX_AUDIT_BYTES });
+  readonly incidentQuota = new Quota({ records: MAX_INCIDENT_RECORDS, bytes: MAX_INCIDENT_BYTES });
+  /** For each log whose gaps were abandoned, the sequence number up to which it is really complete. */
+  readonly #givenUp = new Map<HubId, number>();
+  readonly #journal = new ChangeJournal<HubId>(JOURNAL_ENTRIES, 0);
+  /** Origins whose latest compaction has not been applied to our copy of their log. */
+  readonly #compacted = new Set<HubId>();
+  #version = 0;
+  #nextExpiry: Millis = Number.POSITIVE_INFINITY;
+  #vouchesForOwn = true;
+  #firstOwn = 0;
+
+  constructor(options: StoreOptions) {
+    this.#o = options;
+  }
+
+  get origins(): number {
+    return this.#logs.size;
+  }
+
+  /** Earliest time at which a record may expire. */
+  get nextExpiry(): Millis {
+    return this.#nextExpiry;
+  }
+
+  vector(): VersionVector {
+    const vector = new Map<HubId, number>();
+    for (const [origin, log] of this.#logs) if (log.completeUpTo > 0) vector.set(origin, log.completeUpTo);
+    if (!this.#vouchesForOwn) vector.delete(this.#o.self);
+    return vector;
+  }
+
+  completeTo(origin: HubId): number {
+    if (origin === this.#o.self && !this.#vouchesForOwn) return 0;
+    return this.#logs.get(origin)?.completeUpTo ?? 0;
+  }
+
+  digest(): readonly [number, number] {
+    return this.#digest.value;
+  }
+
+  covers(origin: HubId, seq: number, key: string): boolean {
+    const log = this.#logs.get(origin);
+    return log !== undefined && (log.seen(seq) || (log.newest(key)?.seq ?? 0) >= seq);
+  }
+
+  get(origin: HubId, seq: number): Rumor | undefined {
+    return this.#logs.get(origin)?.at(seq);
+  }
+
+  newest(origin: HubId, key: string): Rumor | undefined {
+    return this.#logs.get(origin)?.newest(key);
+  }
+
+  /** Increases with every change to any log. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** Returns the origins whose logs changed after `version`, or null if the journal does not reach back that far. */
+  changedSince(version: number): readonly HubId[] | null {
+    return this.#journal.since(version);
+  }
+
+  /** True if the store has any record of `origin` other than audit records and incidents. */
+  holds(origin: HubId): boolean {
+    return this.#logs.get(origin)?.isSpent === false;
+  }
+
+  hubs(): Iterable<HubId> {
+    return this.#logs.keys();
+  }
+
+  rumorsOf(origin: HubId): Iterable<Rumor> {
+    return this.#logs.get(origin)?.rumors() ?? [];
+  }
+
+  changesSince(
+    origin: HubId,
+    after: number,
+    maxBytes: number,
+    form: (rumor: Rumor) => Rumor = (rumor) => rumor,
+  ): { rumors: readonly Rumor[]; upTo: number; more: boolean } {
+    const log = this.#logs.get(origin);
+    if (!log) return { rumors: [], upTo: after, more: false };
+    if (origin === this.#o.self && after > 0 && after < this.#firstOwn) this.#o.listener.remembered();
+    // Do not report abandoned gaps as complete, because the peer may still get those records elsewhere.
+    const vouched = this.#givenUp.get(origin) ?? log.completeUpTo;
+    const rumors: Rumor[] = [];
+    let room = maxBytes;
+    for (const entry of log.since(after)) {
+      room -= rumorCodec.size(entry, NEWEST_VERSION);
+      // Always include the first record. Otherwise an oversized one would block the log forever.
+      if (room < 0 && rumors.length > 0) {
+        const upTo = (rumors.at(-1) as Rumor).seq;
+        // We cannot complete the peer's log beyond our own gap. It must fetch the rest from another hub.
+        return { rumors, upTo: Math.min(upTo, vouched), more: upTo <= vouched };
+      }
+      rumors.push(form(entry));
+    }
+    return { rumors, upTo: Math.max(after, vouched), more: false };
+  }
+
+  apply(rumor: Rumor, _from: HubId, now: Millis): "applied" | "stale" | "rejected" {
+    const { origin, seq, key } = rumor;
+    if (origin === this.#o.self) {
+      const log = this.#log(origin);
+      const unknown = this.#vouchesForOwn ? seq > log.completeUpTo : seq > (log.newest(key)?.seq ?? 0);
+      if (unknown) this.#o.listener.echoed(rumor, now);
+      return "stale";
+    }
+    if (!isKeyOf(key, rumor.body)) return this.#reject("key");
+    const log = this.#logs.get(origin) ?? this.#admit();
+    if (!log) return this.#reject("origins");
+    // A record from an abandoned gap is still accepted if it arrives later.
+    if (log.seen(seq) && seq <= (this.#givenUp.get(origin) ?? seq)) return "stale";
+    const known = log.newest(key);
+    if (known && known.seq >= seq) {
+      this.#see(origin, log, seq);
+      return "stale";
+    }
+    if (rumor.expiresAt !== null && rumor.expiresAt <= now) {
+      this.#see(origin, log, seq);
+      return this.drop(origin, key, now) ? "applied" : "stale";
+    }
+    if (isStateKey(key)) {
+      if (!this.stateQuota.hasRoom(rumor, known)) return this.#reject("state");
+    } else if (isHistoryKey(key)) {
+      if (!this.#quotaOf(key).hasRoom(rumor, known)) {
+        this.#reject(isAuditKey(key) ? "audit" : "incidents");
+        // Skip the record instead of leaving a gap. The history of dead hubs is kept, so space may never become free.
+        this.#see(origin, log, seq);
+        return "stale";
+      }
+    } else if (!this.catalogQuota.hasRoom(rumor, known) || (!known && log.catalogSize >= this.#o.maxRecordsPerOrigin)) {
+      return this.#reject("records");
+    }
+    if (rumor.body.kind === "compaction") this.#compacted.add(origin);
+    this.#put(origin, log, rumor, now);
+    this.#see(origin, log, seq);
+    return "applied";
+  }
+
+  completeUpTo(origin: HubId, upTo: number): void {
+    if (origin === this.#o.self) return this.#o.listener.numbered(upTo);
+    const log = this.#logs.get(origin) ?? this.#admit();
+    if (log) this.#complete(origin, log, upTo);
+  }
+
+  /** Adds one of our own records. Our log is by definition complete up to it. */
+  putOwn(rumor: Rumor, now: Millis): void {
+    const log = this.#log(rumor.origin);
+    this.#put(rumor.origin, log, rumor, now);
+    this.#complete(rumor.origin, log, rumor.seq);
+  }
+
+  /** Marks our own sequence numbers up to `upTo` as used. */
+  completeOwn(upTo: number): void {
+    this.#complete(this.#o.self, this.#log(this.#o.self), upTo);
+  }
+
+  /** The first sequence number of our log, or 0 if an older build began it. */
+  get firstOwn(): number {
+    return this.#firstOwn;
+  }
+
+  /** Sets the first sequence number of our log. Lower numbers predate a loss of storage. */
+  beginOwn(first: number): void {
+    this.#firstOwn = first;
+  }
+
+  /** While false, our own log is omitted from the version vector, so that peers send us their copies of it. */
+  vouchForOwn(vouches: boolean): void {
+    if (vouches === this.#vouchesForOwn) return;
+    this.#vouchesForOwn = vouches;
+    const { completeUpTo } = this.#log(this.#o.self);
+    if (vouches) this.#digest.moved(this.#o.self, 0, completeUpTo);
+    else this.#digest.moved(this.#o.self, completeUpTo, 0);
+  }
+
+  drop(origin: HubId, key: string, now: Millis): boolean {
+    const dropped = this.#logs.get(origin)?.drop(key);
+    if (!dropped) return false;
+    this.#quotaOf(key).dropped(dropped);
+    this.#changed(origin);
+    this.#o.listener.changed(origin, key, null, now);
+    return true;
+  }
+
+  /** Drops expired records unless `keep` returns true. Returns the keys dropped from this hub's own log. */
+  expire(now: Millis, keep: (rumor: Rumor) => boolean): string[] {
+    const own: string[] = [];
+    let next = Number.POSITIVE_INFINITY;
+    for (const [origin, log] of this.#logs) {
+      const expired: string[] = [];
+      for (const rumor of log.rumors()) {
+        if (rumor.expiresAt === null) continue;
+        if (rumor.expiresAt > now) next = Math.min(next, rumor.expiresAt);
+        else if (!keep(rumor)) expired.push(rumor.key);
+        else next = Math.min(next, now + KEPT_RECHECK_MS);
+      }
+      for (const key of expired) this.drop(origin, key, now);
+      if (origin === this.#o.self) own.push(...expired);
+    }
+    this.#nextExpiry = next;
+    return own;
+  }
+
+  /** True if `dropVoid` has work to do. */
+  get hasVoid(): boolean {
+    for (const origin of this.#compacted) if (this.#compactionOf(origin)) return true;
+    return false;
+  }
+
+  /** Drops the records that their origins have declared void (REG-101). */
+  dropVoid(now: Millis): void {
+    for (const origin of this.#compacted) {
+      const compaction = this.#compactionOf(origin);
+      if (!compaction) continue;
+      this.#compacted.delete(origin);
+      for (const { key, seq, body } of [...this.rumorsOf(origin)]) {
+        // Nobody would ever check or remove a cluster that its owner did not get back after losing its storage.
+        const from = body.kind === "cluster" ? 0 : compaction.from;
+        if (isCompacted(key) && seq >= from && seq <= compaction.upTo) this.drop(origin, key, now);
+      }
+    }
+  }
+
+  /** Returns the origin's latest compaction, once all the records that it published again have arrived. */
+  #compactionOf(origin: HubId): CompactionRecord | undefined {
+    const rumor = this.newest(origin, recordKeys.compaction);
+    const completeTo = this.#givenUp.get(origin) ?? this.completeTo(origin);
+    return rumor?.body.kind === "compaction" && completeTo >= rumor.seq ? rumor.body : undefined;
+  }
+
+  /** Treats a dead origin's log as complete, because no live hub can fill its gaps. */
+  giveUpGaps(origin: HubId): void {
+    const log = this.#logs.get(origin);
+    if (!log?.hasGap) return;
+    if (!this.#givenUp.has(origin)) this.#givenUp.set(origin, log.completeUpTo);
+    this.#complete(origin, log, log.highest);
+  }
+
+  /** Undoes `giveUpGaps`, so that the missing records are requested again. Returns false if no gaps were abandoned. */
+  reopen(origin: HubId): boolean {
+    const from = this.#givenUp.get(origin);
+    const log = this.#logs.get(origin);
+    this.#givenUp.delete(origin);
+    if (from === undefined || log === undefined) return false;
+    this.#digest.moved(origin, log.completeUpTo, from);
+    log.reopen(from);
+    this.#changed(origin);
+    return true;
+  }
+
+  /**
+   * Drops an origin's records except its audit records and incidents. Its version vector entry stays, so that peers do
+   * not resend them.
+   */
+  collect(origin: HubId, now: Millis): void {
+    const log = this.#logs.get(origin);
+    if (!log) return;
+    this.#compacted.delete(origin);
+    // If the hub returns, it publishes everything again, so its old gaps no longer matter.
+    this.#givenUp.delete(origin);
+    for (const { key } of [...log.rumors()]) if (!isHistoryKey(key)) this.drop(origin, key, now);
+  }
+
+  gapped(): HubId[] {
+    return [...this.#logs].filter(([, log]) => log.hasGap).map(([origin]) => origin);
+  }
+
+  #quotaOf(key: string): Quota {
+    if (isAuditKey(key)) return this.auditQuota;
+    if (isIncidentKey(key)) return this.incidentQuota;
+    return isStateKey(key) ? this.stateQuota : this.catalogQuota;
+  }
+
+  #log(origin: HubId): OriginLog {
+    let log = this.#logs.get(origin);
+    if (!log) {
+      log = new OriginLog();
+      this.#logs.set(origin, log);
+    }
+    return log;
+  }
+
+  /** Creates a log for a new origin, evicting an empty one if necessary. The caller adds it to `#logs`. */
+  #admit(): OriginLog | undefined {
+    if (this.#logs.size < MAX_ORIGINS) return new OriginLog();
+    for (const [origin, log] of this.#logs) {
+      if (!log.isSpent || origin === this.#o.self) continue;
+      for (const { key } of [...log.rumors()]) this.drop(origin, key, 0);
+      this.#digest.moved(origin, log.completeUpTo, 0);
+      this.#logs.delete(origin);
+      return new OriginLog();
+    }
+    return undefined;
+  }
+
+  #put(origin: HubId, log: OriginLog, given: Rumor, now: Millis): void {
+    const rumor = sharedRumor(given);
+    this.#logs.set(origin, log);
+    const before = log.newest(rumor.key);
+    const quota = this.#quotaOf(rumor.key);
+    if (before) quota.dropped(before);
+    quota.put(rumor);
+    log.put(rumor);
+    this.#changed(origin);
+    if (rumor.expiresAt !== null) this.#nextExpiry = Math.min(this.#nextExpiry, rumor.expiresAt);
+    this.#o.listener.changed(origin, rumor.key, rumor.body, now);
+  }
+
+  #see(origin: HubId, log: OriginLog, seq: number): void {
+    this.#logs.set(origin, log);
+    const before = log.completeUpTo;
+    log.see(seq);
+    if (log.completeUpTo !== before) this.#changed(origin);
+    if (log.completeUpTo !== before) this.#digest.moved(origin, before, log.completeUpTo);
+  }
+
+  #complete(origin: HubId, log: OriginLog, upTo: number): void {
+    this.#logs.set(origin, log);
+    const before = log.completeUpTo;
+    log.complete(upTo);
+    if (log.completeUpTo !== before) this.#changed(origin);
+    if (origin === this.#o.self && !this.#vouchesForOwn) return;
+    if (log.completeUpTo !== before) this.#digest.moved(origin, before, log.completeUpTo);
+  }
+
+  #changed(origin: HubId): void {
+    this.#version += 1;
+    this.#journal.add(this.#version, origin);
+  }
+
+  #reject(limit: string): "rejected" {
+    this.#o.metrics.count("registry_rumors_rejected_total", 1, { limit });
+    return "rejected";
+  }
+}
+
+/** Number of changes kept for `changedSince`. */
+const JOURNAL_ENTRIES = 1_024;
+const KEPT_RECHECK_MS = 60_000;
+
+/**
+ * True if the key matches the body. Withdrawals of eventual keys and audit records are invalid, because older hubs send
+ * them as placeholders.
+ */
+function isKeyOf(key: string, body: RecordBody): boolean {
+  switch (body.kind) {
+    case "hub":
+    case "links":
+    case "summary":
+    case "usage":
+    case "standings":
+    case "compaction":
+    case "alarms":
+      return key === recordKeys[body.kind];
+    case "cluster":
+    case "tombstone":
+      return key === recordKeys.cluster(body.clusterId);
+    case "hub-state":
+      return key === recordKeys.hubState(body.hubId);
+    case "latency":
+      return key === recordKeys.latency(body.from, body.to);
+    case "test":
+      return key === recordKeys.test(body.messageId);
+    case "incident":
+      return body.slot < INCIDENT_SLOTS && key === recordKeys.incident(body.slot);
+    case "notification":
+      return body.slot < MAX_NOTIFICATIONS && key === recordKeys.notification(body.slot);
+    case "canary":
+      return body.slot < CANARY_SLOTS && key === recordKeys.canary(body.slot);
+    case "withdrawn":
+      return !isLasting(key);
+    case "state":
+      return readStateKey(key) !== undefined;
+    case "state-graves":
+      return key === recordKeys.stateGraves;
+    case "audit":
+      return key === recordKeys.audit(body.number);
+    default:
+      return unreachable(body);
+  }
+}

@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+import { parseExactly } from "../../../base/json/exact-json.ts";
+import type { Json } from "../../../base/types.ts";
+import { type Rumor, recordKeys, rumor as rumorCodec } from "../../../base/wire/catalog.ts";
+import { decode, encode } from "../../../base/wire/codec.ts";
+import { NEWEST_VERSION } from "../../../base/wire/versions.ts";
+import { clusterRecord } from "./records.test-helper.ts";
+import { sharedRumor } from "./shared-rumors.ts";
+
+function rumor(metadata: Json, seq = 1): Rumor {
+  const body = clusterRecord({ metadata });
+  return { origin: "h", seq, key: recordKeys.cluster("c"), priority: "normal", expiresAt: null, body };
+}
+
+test("hubs that read the same record one after the other hold one copy of it", () => {
+  const bytes = encode(rumorCodec, rumor({ a: [1, { b: null }] }), NEWEST_VERSION);
+  const read = () => structuredClone(decode(rumorCodec, bytes, NEWEST_VERSION)) as Rumor;
+  const [first, second] = [read(), read()];
+  expect(first).not.toBe(second);
+  expect(sharedRumor(second)).toBe(sharedRumor(first));
+});
+
+test.each([
+  ["a newer one", rumor({ a: 1 }), rumor({ a: 1 }, 2)],
+  ["another value", rumor({ a: 1 }), rumor({ a: 2 })],
+  ["another order of names", rumor({ a: 1, b: 2 }), rumor({ b: 2, a: 1 })],
+  ["more digits than JavaScript keeps", rumor(parseExactly("[2.10]")), rumor(parseExactly("[2.1]"))],
+  ["a list for an object", rumor(["x"]), rumor({ 0: "x" })],
+])("a record that differs is never replaced by the one that is shared: %s", (_, one, other) => {
+  for (const each of [one, other, one]) expect(JSON.stringify(sharedRumor(each))).toBe(JSON.stringify(each));
+});

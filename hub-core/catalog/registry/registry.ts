@@ -1,0 +1,563 @@
+/**
+ * The registry state machine. It combines the replicated store, the catalog and this hub's own clusters. See README.md.
+ */
+
+import type { HubConfig } from "../../base/config/hub-config.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { CheckOutcome, Context, Notice, StoredOutcome, StoredRecord } from "../../base/machine/outbox.ts";
+import { adviceOn } from "../../base/machine/tombstones.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
+import type { Random } from "../../base/random.ts";
+import type { Metrics } from "../../base/telemetry/metrics.ts";
+import {
+  belongsTo,
+  type ClusterId,
+  type GroupId,
+  type HubId,
+  type HubIdentity,
+  type Millis,
+  type RegionId,
+  unreachable,
+} from "../../base/types.ts";
+import {
+  isCanaryKey,
+  isClusterKey,
+  isIncidentKey,
+  isNotificationKey,
+  isStateKey,
+  type Leadership,
+  type MemberState,
+  type Priority,
+  type RecordBody,
+  type Rumor,
+  type RumorStore,
+  recordKeys,
+} from "../../base/wire/catalog.ts";
+import { Adoption } from "./handover/adoption.ts";
+import { AssignmentReceiver } from "./handover/assignment-receiver.ts";
+import { Evacuation } from "./handover/evacuation.ts";
+import { HandBack } from "./handover/hand-back.ts";
+import { HubStatePublisher } from "./handover/hub-state-publisher.ts";
+import { OrphanRegionProber } from "./handover/orphan-region-prober.ts";
+import {
+  MAX_INCIDENT_BYTES,
+  MAX_INCIDENT_RECORDS,
+  maxRecordsPerOrigin,
+  maxTombstones,
+  maxWithdrawals,
+} from "./limits.ts";
+import { Catalog } from "./merged/catalog.ts";
+import { isChangingOwner } from "./merged/owner-change.ts";
+import { formAt, storeFor } from "./merged/store-view.ts";
+import { Upkeep } from "./merged/upkeep.ts";
+import { type Assign, type Assigned, Assignments } from "./owned/assignments.ts";
+import { ClusterTombstones } from "./owned/cluster-tombstones.ts";
+import { Compaction } from "./owned/compaction.ts";
+import { DeclaredClusters } from "./owned/declared-clusters.ts";
+import type { UsedToken } from "./owned/expiring-token.ts";
+import { LogRecovery } from "./owned/log-recovery.ts";
+import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
+import { isLoaded, withoutLoad } from "./owned/owned-cluster.ts";
+import { OwnedClusters } from "./owned/owned-clusters.ts";
+import { SelfRecords } from "./owned/self-records.ts";
+import { Succession } from "./owned/succession.ts";
+import { AuditRecords } from "./records/audit-records.ts";
+import { Confirmations } from "./records/confirmations.ts";
+import { NotificationRecords } from "./records/notification-records.ts";
+import { isDurable, type LatencyShortage, OwnLog, readStoredLog } from "./records/own-log.ts";
+import { RecordStore } from "./records/record-store.ts";
+import type { StateReader } from "./records/state-reader.ts";
+import { clusterAnswer, registryStatus } from "./requests/answers.ts";
+import { ClusterWrites } from "./requests/cluster-writes.ts";
+import { IdempotentWrites } from "./requests/idempotent-writes.ts";
+import { getService, listClusters, listServices } from "./requests/listing.ts";
+import type { RegistryRequest, WriteOptions } from "./requests/registry-requests.ts";
+import { usageOf } from "./usage.ts";
+
+export interface RegistryOptions {
+  readonly self: HubIdentity;
+  readonly incarnation: number;
+  readonly replica: number;
+  /** Sequence numbers below this may have been used before the restart. */
+  readonly seqCeiling: number;
+  readonly firstStartedAt: Millis;
+  /** This hub's stored records, by key. */
+  readonly storedRecords: ReadonlyMap<string, StoredRecord>;
+  readonly storedOutcomes: ReadonlyMap<string, StoredOutcome>;
+  readonly config: HubConfig;
+  /** The hubs that the configuration and storage name. */
+  readonly configured: readonly HubIdentity[];
+  /** The hubs that shared a group with this one before its start, and had not left. */
+  readonly formerPeers: readonly HubIdentity[];
+  readonly softwareVersion: string;
+  readonly random: Random;
+  readonly metrics: Metrics;
+  /** Receives the records of eventual keys. */
+  readonly states: StateReader;
+  /** Receives the records of usages and standings. `body` is null if one was dropped. */
+  readonly watchChanged?: (origin: HubId, key: string, body: RecordBody | null) => void;
+  /** Receives the records of incidents and alarms. `body` is null if one was dropped. */
+  incidentChanged?(origin: HubId, key: string, body: RecordBody | null): void;
+  canaryChanged?(origin: HubId, key: string, body: RecordBody | null): void;
+  /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
+  reserveSeq(upTo: number): void;
+}
+
+/** Time for a child to reconnect after its parent restarts. */
+const CHILD_GRACE_MS = 10_000;
+/** Anti-entropy rounds during which a hub that lost its log requests it from its peers. */
+const RECOVERY_ROUNDS = 3;
+
+export class Registry {
+  readonly #o: RegistryOptions;
+  readonly #catalog: Catalog;
+  readonly #store: RecordStore;
+  readonly #log: OwnLog;
+  readonly #owned: OwnedClusters;
+  /** The records that this hub publishes about itself. */
+  readonly selfRecords: SelfRecords;
+  readonly audits: AuditRecords;
+  readonly confirmations: Confirmations;
+  readonly notifications: NotificationRecords;
+  readonly declared: DeclaredClusters;
+  readonly #tombstones: ClusterTombstones;
+  readonly #compaction: Compaction;
+  readonly #assignments: Assignments;
+  readonly #opinions: OpinionExchange;
+  readonly #adoption: Adoption;
+  readonly #handBack: HandBack;
+  readonly #evacuation: Evacuation;
+  readonly #assignmentReceiver: AssignmentReceiver;
+  readonly #hubStatePublisher: HubStatePublisher;
+  readonly #orphanProber: OrphanRegionProber;
+  readonly #upkeep: Upkeep;
+  readonly idempotentWrites: IdempotentWrites;
+  readonly #recovery: LogRecovery;
+  readonly #stored: readonly Rumor[];
+  readonly #unreadable: readonly string[];
+  #seenDirectory = -1;
+
+  constructor(options: RegistryOptions) {
+    this.#o = options;
+    const { self, incarnation, config, metrics, random } = options;
+    const catalog = new Catalog(self, incarnation);
+    this.#catalog = catalog;
+    const store = new RecordStore({
+      self: self.hubId,
+      maxRecordsPerOrigin: maxRecordsPerOrigin(config),
+      metrics,
+      listener: {
+        changed: (...change) => this.#changed(...change),
+        echoed: (rumor, now) => this.#recovery.echoed(rumor, now),
+        numbered: (upTo) => this.#recovery.numbered(upTo),
+        remembered: () => this.#recovery.remembered(),
+      },
+    });
+    this.#store = store;
+    const log = new OwnLog({
+      self: self.hubId,
+      store,
+      seqCeiling: options.seqCeiling,
+      firstStartedAt: options.firstStartedAt,
+      maxTombstones: maxTombstones(config),
+      maxWithdrawals: maxWithdrawals(config),
+      metrics,
+      reserveSeq: (upTo) => options.reserveSeq(upTo),
+      evicted: (now) => this.#compaction.hasten(now),
+    });
+    this.#log = log;
+    this.audits = new AuditRecords(store, log);
+    this.notifications = new NotificationRecords(log);
+    const succession = new Succession(self, catalog);
+    this.confirmations = new Confirmations({
+      self: self.hubId,
+      census: () => this.census(),
+      holders: () => [tombstones, options.states.tombstones],
+      publish: (report, ctx) => this.publish(recordKeys.stateGraves, report, "bulk", null, ctx),
+    });
+    const tombstones: ClusterTombstones = new ClusterTombstones({
+      self: self.hubId,
+      config: config.registry,
+      catalog,
+      log,
+      succession,
+      confirmer: this.confirmations,
+      offerOf: (record) => this.declared.offerOf(record),
+    });
+    this.#tombstones = tombstones;
+    this.#opinions = new OpinionExchange({ self, catalog, metrics, nextHop: (to) => this.#assignments.nextHop(to) });
+    const owned = new OwnedClusters({
+      config,
+      log,
+      catalog,
+      tombstones,
+      opinions: this.#opinions,
+      random,
+      metrics,
+      counted: (now) => this.selfRecords.counted(now),
+    });
+    this.#owned = owned;
+    this.selfRecords = new SelfRecords({ ...options, catalog, log, owned });
+    this.#compaction = new Compaction({ log, owned, firstStartedAt: options.firstStartedAt });
+    const assignments = new Assignments(self, catalog.directory, metrics);
+    this.#assignments = assignments;
+    const draining = () => this.selfRecords.draining;
+    this.#adoption = new Adoption({ self, config, catalog, owned, assignments, succession, metrics, draining });
+    this.#handBack = new HandBack({ self, config, catalog, owned, assignments });
+    this.#evacuation = new Evacuation({ self, catalog, owned, assignments, metrics, draining });
+    this.#assignmentReceiver = new AssignmentReceiver({ self, catalog, owned, assignments, metrics, draining });
+    const { adoptAfterMs, tombstoneTtlMs } = config.registry;
+    this.#hubStatePublisher = new HubStatePublisher({
+      self,
+      catalog,
+      log,
+      succession,
+      configured: options.configured,
+      formerPeers: options.formerPeers,
+      childGraceMs: adoptAfterMs + CHILD_GRACE_MS,
+    });
+    this.#orphanProber = new OrphanRegionProber({
+      self,
+      catalog,
+      log,
+      succession,
+      pauseToleranceMs: config.membership.pauseToleranceMs,
+      refutationMs: config.network.restMs,
+      withdrawnTtlMs: tombstoneTtlMs,
+    });
+    this.#upkeep = new Upkeep({ self: self.hubId, config, store, catalog, log });
+    const recoveryMs = RECOVERY_ROUNDS * config.gossip.antiEntropyIntervalMs;
+    this.#recovery = new LogRecovery({
+      ...options,
+      log,
+      store,
+      owned,
+      withdrawnTtlMs: tombstoneTtlMs,
+      recoveryMs,
+      ended: (now) => this.#compaction.hasten(now),
+    });
+    const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining });
+    this.declared = declared;
+    const writes = new ClusterWrites({ self, config, catalog, owned, declared, tombstones, metrics, draining });
+    this.idempotentWrites = new IdempotentWrites({ catalog, writes, storedOutcomes: options.storedOutcomes });
+    [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId);
+  }
+
+  get catalog(): CatalogView {
+    return this.#catalog;
+  }
+
+  /** Returns the view of the store for gossip in `group`. */
+  storeFor(group: GroupId | null): RumorStore {
+    return storeFor(group, this.#o.self, this.#store, this.#catalog);
+  }
+
+  /** True if we have the log of `hub` at least up to its latest hub record. */
+  hasLogOf(hub: HubId): boolean {
+    const record = this.#store.newest(hub, recordKeys.hub);
+    return record !== undefined && this.#store.completeTo(hub) >= record.seq;
+  }
+
+  get draining(): boolean {
+    return this.selfRecords.draining;
+  }
+
+  get clustersOwned(): number {
+    return this.#owned.size;
+  }
+
+  /** Call after an accepted request of the cluster's agent. */
+  tokenUsed(id: ClusterId, used: UsedToken, ctx: Context): void {
+    this.#owned.tokenUsed(id, used, ctx);
+  }
+
+  get isCrowdedWithIncidents(): boolean {
+    const { records, bytes } = this.#store.incidentQuota;
+    return 3 * records > MAX_INCIDENT_RECORDS || 3 * bytes > MAX_INCIDENT_BYTES;
+  }
+
+  get logsVersion(): number {
+    return this.#store.version;
+  }
+  logsChangedSince(version: number): readonly HubId[] | null {
+    return this.#store.changedSince(version);
+  }
+
+  start(ctx: Context): void {
+    const { now } = ctx;
+    const { self, incarnation } = this.#o;
+    this.#catalog.directory.setMember(self, incarnation, "alive", now);
+    this.#log.begin(now);
+    const withoutLoads = this.#stored.map((rumor) =>
+      rumor.body.kind === "cluster" ? { ...rumor, body: withoutLoad(rumor.body) } : rumor,
+    );
+    this.#log.restore(withoutLoads, this.#unreadable, ctx);
+    this.selfRecords.start(ctx);
+    for (const { body } of this.#stored) {
+      if (body.kind === "cluster") this.#owned.restore(withoutLoad(body), isLoaded(body), ctx);
+    }
+    this.#tombstones.start(ctx);
+    this.#compaction.start(now);
+    this.#hubStatePublisher.start(now);
+    this.#settle(ctx);
+  }
+
+  /** Handles a membership change in one of this hub's groups. */
+  memberChanged(notice: Extract<Notice, { kind: "member-changed" }>, ctx: Context): void {
+    const { self } = this.#o;
+    if (notice.hub.hubId === self.hubId) return;
+    const { directory } = this.#catalog;
+    if (belongsTo(notice.group, self) && belongsTo(notice.group, notice.hub)) {
+      directory.setMember(notice.hub, notice.incarnation, notice.to, ctx.now);
+    } else directory.setGuest(notice.hub, notice.incarnation, notice.to, ctx.now);
+    this.#settle(ctx);
+  }
+
+  setRemovedRegions(removed: ReadonlySet<RegionId>, now: Millis): void {
+    this.#catalog.directory.setRemovedRegions(removed, now);
+  }
+
+  setLeads(leads: readonly Leadership[], ctx: Context): void {
+    this.selfRecords.setLeads(leads, ctx);
+    this.#settle(ctx);
+  }
+
+  /** Called when this hub leaves the group that it joined as an acting coordinator. */
+  guestsGone(ctx: Context): void {
+    this.#catalog.directory.forgetGuests(ctx.now);
+    this.#settle(ctx);
+  }
+
+  setDraining(draining: boolean | "leaving", ctx: Context): void {
+    this.selfRecords.setDraining(draining, ctx);
+    this.#settle(ctx);
+  }
+
+  /** True while this draining hub is still handing clusters to other hubs. */
+  get evacuates(): boolean {
+    return this.#evacuation.isUnderWay;
+  }
+
+  /** Call after gossip has added records to the store. */
+  rumorsApplied(ctx: Context): void {
+    this.#settle(ctx);
+  }
+
+  checked(clusterId: ClusterId, token: number, outcome: CheckOutcome, ctx: Context): void {
+    this.#owned.checked(clusterId, token, outcome, ctx);
+    this.#settle(ctx);
+  }
+
+  /** Reports the result of probing a hub outside our groups. */
+  probed(hubId: HubId, wasAnswered: boolean, ctx: Context): void {
+    this.#orphanProber.probed(hubId, wasAnswered, ctx);
+    this.#settle(ctx);
+  }
+
+  receive(_from: HubId, message: Assign | Assigned | OpinionRequest | Opinion, ctx: Context): void {
+    if (message.to !== this.#o.self.hubId) {
+      const next = { ...message, hops: message.hops + 1 };
+      if (next.kind === "assign" || next.kind === "assigned") this.#assignments.forward(next, ctx);
+      else this.#opinions.forward(next, ctx);
+      return;
+    }
+    switch (message.kind) {
+      case "assign":
+        this.#assignmentReceiver.accept(message, ctx);
+        break;
+      case "assigned": {
+        const taken = this.#assignments.answered(message, ctx.now);
+        this.#o.metrics.count("registry_clusters_assigned_total", taken.length);
+        break;
+      }
+      case "opinion-request":
+      case "opinion":
+        this.#owned.receive(message, ctx);
+        break;
+      default:
+        return unreachable(message);
+    }
+    this.#settle(ctx);
+  }
+
+  request(request: RegistryRequest, ctx: Context): Reply {
+    const reply = this.#answer(request, ctx);
+    if (reply.ok || reply.problem.code !== "cluster_unknown" || !("clusterId" in request)) return reply;
+    const records = {
+      catalog: this.#catalog,
+      store: this.#store,
+      withdrawnTtlMs: this.#o.config.registry.tombstoneTtlMs,
+    };
+    if (!isChangingOwner(request.clusterId, records, ctx.now)) return reply;
+    return refused(404, "cluster_unknown", reply.problem.detail, { changing_owner: true });
+  }
+
+  #answer(request: RegistryRequest, ctx: Context): Reply {
+    const { now } = ctx;
+    const catalog = this.#catalog;
+    switch (request.kind) {
+      case "registry-status":
+        return answered(registryStatus(catalog, (hub) => catalog.directory.childrenOf(hub)));
+      case "cluster-list":
+        return listClusters(catalog, this.#o.self, request, now);
+      case "cluster-get": {
+        const view = catalog.cluster(request.clusterId);
+        if (view) return answered(clusterAnswer(view, now, formAt(this.#o.self, catalog.hub(view.owner))));
+        const unknown = refused(404, "cluster_unknown", `No cluster "${request.clusterId}" is registered.`);
+        return this.idempotentWrites.whereSent(request.clusterId, now) ?? unknown;
+      }
+      case "hub-remove": {
+        const reply = this.once(request, () => this.#hubStatePublisher.remove(request.hubId, ctx), ctx);
+        this.#settle(ctx);
+        if (reply.ok) this.#o.states.takeOver(request.hubId, ctx);
+        return reply;
+      }
+      case "service-list":
+        return listServices(catalog, request);
+      case "service-get":
+        return getService(catalog, request.name);
+      default: {
+        const reply = this.idempotentWrites.answer(request, ctx);
+        this.#settle(ctx);
+        return reply;
+      }
+    }
+  }
+
+  /** Returns the state of every hub that is known to have existed. */
+  census(): ReadonlyMap<HubId, MemberState> {
+    return this.#catalog.directory.census(this.#o.configured);
+  }
+
+  /** True if the cluster is registered, or its tombstone is still kept. */
+  remembers(clusterId: string): boolean {
+    return this.#catalog.claims.highestIncarnation(clusterId) > 0;
+  }
+
+  /** Returns when a hub was last reported to have left, or 0. */
+  leftAt(hubId: HubId): Millis {
+    return this.#catalog.directory.leftAt(hubId);
+  }
+
+  /** Returns advice for the operator if tombstones fill half of their space and a failed hub holds them up. */
+  get backlog(): string | null {
+    if (!this.#tombstones.isCrowded && !this.#o.states.tombstones.isCrowded) return null;
+    const awaited = this.confirmations.awaited();
+    return awaited.failed.length > 0 ? adviceOn(awaited) : null;
+  }
+
+  /** Runs `act` at most once per idempotency key. Used for writes outside the registry. */
+  once(write: WriteOptions, act: () => Reply, ctx: Context): Reply {
+    return this.idempotentWrites.once(write, act, ctx);
+  }
+
+  /** Appends a record to this hub's log. Returns false if the limit for this kind of record is reached. */
+  publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean {
+    return this.#log.publish({ key, body, priority, expiresAt, durable: isDurable(key) }, ctx);
+  }
+
+  /** Returns the usage figures if these latency records would exceed the limit, otherwise null. */
+  latencyShortage(keys: readonly string[]): LatencyShortage | null {
+    return this.#log.latencyShortage(keys);
+  }
+
+  nextDeadline(): Millis {
+    return Math.min(
+      this.#catalog.hasLost || this.#store.hasVoid ? 0 : Number.POSITIVE_INFINITY,
+      this.#recovery.nextDeadline(),
+      this.#owned.nextDeadline(),
+      this.selfRecords.nextDeadline(),
+      this.#assignments.nextDeadline(),
+      this.#adoption.nextDeadline(),
+      Math.max(this.declared.nextDeadline(), this.#recovery.expectedUntil),
+      this.#handBack.nextDeadline(),
+      this.#evacuation.nextDeadline(),
+      this.#hubStatePublisher.nextDeadline(),
+      this.#orphanProber.nextDeadline(),
+      this.#upkeep.nextDeadline(),
+      this.#compaction.nextDeadline(),
+      this.#tombstones.nextDeadline(),
+      this.confirmations.nextDeadline(),
+    );
+  }
+
+  tick(ctx: Context): void {
+    if (this.#recovery.tick(ctx)) this.selfRecords.republish(ctx);
+    this.#owned.tick(ctx);
+    this.#assignments.tick(ctx);
+    this.#adoption.tick(ctx);
+    if (ctx.now >= this.#recovery.expectedUntil) this.declared.tick(ctx);
+    this.#handBack.tick(ctx);
+    this.#evacuation.tick(ctx);
+    this.#hubStatePublisher.tick(ctx);
+    this.#orphanProber.tick(ctx);
+    this.#tombstones.tick(ctx.now);
+    this.confirmations.tick(ctx);
+    this.#store.dropVoid(ctx.now);
+    this.#upkeep.tick(ctx);
+    if (this.#compaction.tick(ctx)) this.selfRecords.republish(ctx);
+    this.selfRecords.tick(ctx);
+    this.#settle(ctx);
+  }
+
+  /** Returns the registry's part of `/api/status`. */
+  status() {
+    const catalog = this.#catalog;
+    return {
+      catalog: {
+        hubs: [...catalog.hubs()].length,
+        clusters: catalog.clusterCount,
+        services: catalog.serviceCount,
+        version: catalog.version,
+        clusters_waiting_for_room: this.#adoption.waiting,
+      },
+      limits: usageOf({
+        owned: this.#owned,
+        store: this.#store,
+        tombstones: this.#tombstones,
+        idempotentWrites: this.idempotentWrites,
+      }),
+    };
+  }
+
+  #changed(origin: HubId, key: string, body: RecordBody | null, now: Millis): void {
+    if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
+    else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
+    if (isIncidentKey(key) || key === recordKeys.alarms) this.#o.incidentChanged?.(origin, key, body);
+    if (isCanaryKey(key)) this.#o.canaryChanged?.(origin, key, body);
+    if (key === recordKeys.usage || key === recordKeys.standings) this.#o.watchChanged?.(origin, key, body);
+    if (isNotificationKey(key)) this.notifications.changed(origin, key, body);
+    if (isClusterKey(key)) this.#tombstones.changed(origin, key, this.#store.newest(origin, key), now);
+  }
+
+  /** Lets all components react after a change. Each skips its work if its inputs are unchanged. */
+  #settle(ctx: Context): void {
+    const { now } = ctx;
+    this.#yieldLost(ctx);
+    if (this.#seenDirectory !== this.#catalog.directory.version) {
+      this.#seenDirectory = this.#catalog.directory.version;
+      this.confirmations.censusChanged(now);
+      this.#owned.hubsChanged(ctx);
+    }
+    this.#upkeep.review(ctx);
+    this.#hubStatePublisher.review(ctx);
+    this.#orphanProber.review(ctx);
+    this.#adoption.review(now);
+    this.declared.review(now);
+    this.#handBack.review(now);
+    this.#evacuation.review(now);
+    this.selfRecords.review(now);
+  }
+
+  #yieldLost(ctx: Context): void {
+    const { claims } = this.#catalog;
+    const { hubId } = this.#o.self;
+    for (const clusterId of this.#catalog.takeLost()) {
+      const rival = claims.winner(clusterId)?.origin ?? null;
+      const better = claims.shouldReclaim(hubId, clusterId);
+      if (better) this.#owned.reclaim(clusterId, ctx);
+      else this.#owned.release(clusterId, ctx);
+      ctx.log("info", better ? "cluster_claimed_again" : "cluster_withdrawn", { cluster_id: clusterId, rival });
+    }
+  }
+}

@@ -1,0 +1,86 @@
+/** Filtering and pagination. The cursor is an id, so it stays valid while clusters are added and removed. */
+import { covers } from "../../../base/namespaces.ts";
+import { MAX_PAGE, pageSize } from "../../../base/page-size.ts";
+import { answered, type Reply, refused } from "../../../base/problem.ts";
+import type { HubIdentity, Millis } from "../../../base/types.ts";
+import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import type { Catalog } from "../merged/catalog.ts";
+import { formAt } from "../merged/store-view.ts";
+import {
+  clusterAnswer,
+  type RegistryAnswers,
+  type ServiceDetail,
+  serviceAnswer,
+  serviceDetail,
+  withSecrets,
+} from "./answers.ts";
+import type { ClusterFilter } from "./registry-requests.ts";
+
+export function listClusters(
+  catalog: Catalog,
+  self: HubIdentity,
+  filter: ClusterFilter,
+  now: Millis,
+): Reply<RegistryAnswers["cluster-list"]> {
+  const { ids, next } = page(
+    filter.service === undefined
+      ? catalog.sortedClusterIds()
+      : [...catalog.clustersOffering(filter.service)].map(({ record }) => record.clusterId).sort(),
+    filter,
+    (id) => {
+      const record = catalog.cluster(id)?.record;
+      return record !== undefined && matches(record, filter);
+    },
+  );
+  const clusters = ids.flatMap((id) => {
+    const view = catalog.cluster(id);
+    if (!view) return [];
+    const answer = clusterAnswer(view, now, formAt(self, catalog.hub(view.owner)));
+    return [filter.withSecrets ? withSecrets(answer, view.record) : answer];
+  });
+  return answered({ clusters, next_cursor: next, catalog_version: catalog.version });
+}
+
+export function listServices(
+  catalog: Catalog,
+  asked: Pick<ClusterFilter, "cursor" | "limit">,
+): Reply<RegistryAnswers["service-list"]> {
+  const { ids, next } = page([...catalog.services()].sort(), { limit: MAX_PAGE, ...asked }, () => true);
+  const services = ids.map((name) => serviceAnswer(catalog, name));
+  return answered({ services, next_cursor: next, catalog_version: catalog.version });
+}
+
+export function getService(catalog: Catalog, name: string): Reply<ServiceDetail> {
+  const detail = serviceDetail(catalog, name);
+  if (detail.clusters > 0) return answered(detail);
+  return refused(404, "service_unknown", `No cluster offers a service named "${name}".`);
+}
+
+function page(
+  sorted: readonly string[],
+  { cursor, limit }: Pick<ClusterFilter, "cursor" | "limit">,
+  wanted: (id: string) => boolean,
+): { ids: string[]; next: string | null } {
+  const size = pageSize(limit);
+  const ids: string[] = [];
+  for (const id of sorted) {
+    if ((cursor !== undefined && id <= cursor) || !wanted(id)) continue;
+    if (ids.length === size) return { ids, next: ids.at(-1) ?? null };
+    ids.push(id);
+  }
+  return { ids, next: null };
+}
+
+function matches(record: ClusterRecord, filter: ClusterFilter): boolean {
+  const { service, region, state, tag, namespace, within = null } = filter;
+  if (!covers(within, record.namespace)) return false;
+  if (region !== undefined && record.region !== region) return false;
+  if (state !== undefined && record.state !== state) return false;
+  if (namespace !== undefined && record.namespace !== namespace) return false;
+  if (filter.agent_token !== undefined && record.expiringToken === null) return false;
+  // If a service is specified, that service must have the tag.
+  return (
+    tag === undefined ||
+    record.services.some(({ name, tags }) => (service === undefined || name === service) && tags.includes(tag))
+  );
+}

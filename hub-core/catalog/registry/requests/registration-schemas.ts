@@ -1,0 +1,146 @@
+/** API schemas for registrations and heartbeats, and their conversion to the registry's types. */
+import { z } from "zod";
+import { checkOptionsOf } from "../../../base/checks/options.ts";
+import { checkFields } from "../../../base/input/http-schemas.ts";
+import {
+  coordinatesSchema,
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  tagSchema,
+  versionSchema,
+} from "../../../base/input/schemas.ts";
+import { anyJson, boundedJson } from "../../../base/json/json-value.ts";
+import { isTunnel, tunnelUrl } from "../../../base/network/endpoint-address.ts";
+import { DEFAULT_NAMESPACE, type Json } from "../../../base/types.ts";
+import { MAX_ENDPOINTS, MAX_SERVICES, METADATA_BYTES } from "../../../base/wire/catalog.ts";
+import type { HeartbeatReport } from "../owned/owned-cluster.ts";
+import { type ClusterRegistration, DEFAULT_WEIGHT } from "../owned/registration.ts";
+
+const WEIGHT_MAX = 1_000_000;
+const CAPACITY_MAX = 1_000_000_000;
+const DAY_MS = 86_400_000;
+const LEAST_DEREGISTER_MS = 10_000;
+
+const fraction = z.number().min(0).max(1);
+const weight = z.int().min(0).max(WEIGHT_MAX).optional();
+
+const registeredUrl = z
+  .string()
+  .check((context) => {
+    if (isTunnel(context.value)) return;
+    const { data, error } = endpointUrlSchema.safeParse(context.value);
+    context.value = data ?? context.value;
+    for (const { message } of error?.issues ?? [])
+      context.issues.push({ code: "custom", message, input: context.value });
+  })
+  .meta({ format: "uri", maxLength: 2_048, description: "An address, or tunnel://endpoint-N for a tunnelled cluster" });
+
+const service = z.strictObject({
+  name: idSchema,
+  version: versionSchema.optional(),
+  tags: z.array(tagSchema).max(32).optional(),
+  weight: weight.meta({
+    description: `Relative share of clients among equally good clusters. Default: ${DEFAULT_WEIGHT}`,
+  }),
+  capacity: z.int().min(1).max(CAPACITY_MAX).optional().meta({ description: "Maximum number of concurrent requests" }),
+  healthy: z.boolean().optional().meta({
+    description:
+      "False keeps the service out of traffic until a heartbeat reports it healthy, unless it is already in use",
+  }),
+});
+
+export const registrationSchema = z
+  .strictObject({
+    cluster_id: idSchema,
+    region: idSchema.optional(),
+    coordinates: coordinatesSchema.optional(),
+    endpoints: z
+      .array(
+        z.strictObject({
+          url: registeredUrl,
+          weight: weight.meta({ description: `Relative share of the cluster's clients. Default: ${DEFAULT_WEIGHT}` }),
+        }),
+      )
+      .min(1)
+      .max(MAX_ENDPOINTS)
+      .refine(
+        (all) => all.every(({ url }, i) => url === tunnelUrl(i)) || !all.some(({ url }) => isTunnel(url)),
+        "the endpoints of a tunnel are tunnel://endpoint-1, tunnel://endpoint-2 and so on, and no others",
+      ),
+    services: z
+      .array(service)
+      .min(1)
+      .max(MAX_SERVICES)
+      .refine(
+        (offered) => new Set(offered.map(({ name }) => name)).size === offered.length,
+        "a service is named twice",
+      ),
+    health_check: z
+      .strictObject({ url: httpUrlSchema, ...checkFields })
+      .refine(({ method, body_contains }) => method !== "HEAD" || body_contains === undefined, {
+        path: ["body_contains"],
+        message: "cannot be found, because a response to HEAD has no body",
+      })
+      .refine(({ interval_ms, timeout_ms }) => (timeout_ms ?? 0) <= (interval_ms ?? Number.POSITIVE_INFINITY), {
+        path: ["timeout_ms"],
+        message: "must be at most interval_ms, so that checks do not overlap",
+      })
+      .optional(),
+    ttl_ms: z
+      .int()
+      .min(1_000)
+      .max(DAY_MS)
+      .optional()
+      .meta({ description: "The cluster becomes critical if it sends no heartbeat for this long" }),
+    deregister_after_ms: z
+      .int()
+      .min(0)
+      .max(30 * DAY_MS)
+      .refine((ms) => ms === 0 || ms >= LEAST_DEREGISTER_MS, `must be 0 for never, or at least ${LEAST_DEREGISTER_MS}`)
+      .optional()
+      .meta({ description: "The cluster is removed after it has been down for this long. 0 means never" }),
+    metadata: boundedJson(z.record(z.string(), anyJson), METADATA_BYTES)
+      .optional()
+      .meta({ type: "object", description: `At most ${METADATA_BYTES} bytes of JSON` }),
+    jurisdiction: idSchema.optional(),
+    namespace: idSchema.optional().meta({ description: `Default: ${DEFAULT_NAMESPACE}` }),
+  })
+  .meta({ id: "ClusterRegistration" });
+
+export const heartbeatSchema = z
+  .strictObject({
+    load: fraction.optional(),
+    in_flight: z.int().min(0).max(CAPACITY_MAX).optional(),
+    services: z
+      .record(idSchema, z.strictObject({ load: fraction.optional(), healthy: z.boolean().optional() }))
+      .refine((services) => Object.keys(services).length <= MAX_SERVICES, `at most ${MAX_SERVICES} services`)
+      .optional(),
+  })
+  .meta({ id: "Heartbeat" });
+
+export function registrationOf(body: z.output<typeof registrationSchema>): ClusterRegistration {
+  const { health_check } = body;
+  return {
+    clusterId: body.cluster_id,
+    region: body.region,
+    coordinates: body.coordinates,
+    endpoints: body.endpoints,
+    services: body.services,
+    healthCheck: health_check && {
+      url: health_check.url,
+      intervalMs: health_check.interval_ms,
+      timeoutMs: health_check.timeout_ms,
+    },
+    checkOptions: checkOptionsOf(health_check ?? {}) ?? undefined,
+    ttlMs: body.ttl_ms,
+    deregisterAfterMs: body.deregister_after_ms,
+    metadata: body.metadata as Json | undefined,
+    jurisdiction: body.jurisdiction,
+    namespace: body.namespace,
+  };
+}
+
+export function reportOf({ load, in_flight, services }: z.output<typeof heartbeatSchema>): HeartbeatReport {
+  return { load, inFlight: in_flight, services };
+}

@@ -1,0 +1,61 @@
+/** Validated requests from an edge to the registry. The answers have the format described in docs/reference/API.md. */
+import type { Namespaces } from "../../../base/namespaces.ts";
+import type { ClusterId, HubId, Millis, RegionId } from "../../../base/types.ts";
+import type { ClusterRecord, ClusterState } from "../../../base/wire/catalog.ts";
+import type { HeartbeatReport } from "../owned/owned-cluster.ts";
+import type { ClusterRegistration } from "../owned/registration.ts";
+
+/** Options common to all writes. */
+export interface WriteOptions {
+  readonly idempotencyKey?: string | undefined;
+  /** Set after a redirect. The hub then takes the cluster if it has capacity, even if another hub is nearer. */
+  readonly assigned?: boolean | undefined;
+  /** Number of redirects followed so far. */
+  readonly redirects?: number | undefined;
+  /** Makes a hub that is not synced yet answer 503 `hub_starting`, so that the edge can try another one. */
+  readonly onlyIfSynced?: boolean | undefined;
+}
+
+export interface ClusterFilter {
+  readonly service?: string | undefined;
+  readonly region?: RegionId | undefined;
+  readonly state?: ClusterState | undefined;
+  readonly tag?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly agent_token?: "expiring" | undefined;
+  readonly within?: Namespaces;
+  /** Includes the headers of checks. Only a backup may ask for them. */
+  readonly withSecrets?: true;
+  readonly cursor?: string | undefined;
+  readonly limit?: number | undefined;
+}
+
+interface OfCluster {
+  readonly clusterId: ClusterId;
+}
+
+export type RegistryRequest =
+  | { readonly kind: "registry-status" }
+  | ({ readonly kind: "cluster-list" } & ClusterFilter)
+  | ({ readonly kind: "cluster-get" } & OfCluster)
+  | { readonly kind: "service-list"; readonly cursor?: string | undefined; readonly limit?: number | undefined }
+  | { readonly kind: "service-get"; readonly name: string }
+  | { readonly kind: "hub-remove"; readonly hubId: HubId; readonly idempotencyKey?: string | undefined }
+  | ClusterWrite;
+
+export type ClusterWrite =
+  | ({
+      readonly kind: "cluster-register";
+      readonly cluster: ClusterRegistration;
+      /** The drain and maintenance window from a backup. They take effect together with the registration. */
+      readonly restored?: Pick<ClusterRecord, "draining" | "maintenance">;
+    } & WriteOptions)
+  | ({ readonly kind: "cluster-heartbeat" } & OfCluster & HeartbeatReport & WriteOptions)
+  | ({ readonly kind: "cluster-remove"; readonly isRestored?: true } & OfCluster & WriteOptions)
+  /** Reports the cluster as unreachable. Its owner checks it immediately, and only the check can change its state. */
+  | ({ readonly kind: "cluster-check" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-drain" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-undrain" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-maintenance-end" } & OfCluster & WriteOptions)
+  | ({ readonly kind: "cluster-maintenance"; readonly startsAt: Millis; readonly endsAt: Millis } & OfCluster &
+      WriteOptions);

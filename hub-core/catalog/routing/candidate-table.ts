@@ -1,0 +1,244 @@
+/**
+ * All clusters that offer one service, as parallel typed arrays sorted by cluster id. Load, state, ramp-up and weight
+ * are updated in place. A change of the set of clusters, their locations or their traits requires a rebuild.
+ */
+
+import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
+import { isTunnelled } from "../../base/network/endpoint-address.ts";
+import { hash32 } from "../../base/random.ts";
+import type { ClusterId, Coordinates, Millis } from "../../base/types.ts";
+import type { OfferedService } from "../../base/wire/catalog.ts";
+import { OVERFLOW_UP_TO, partKept } from "../view/fullness.ts";
+import { cellKey, cellOf } from "./great-circle.ts";
+import { STRATEGIES, type Strategy } from "./question.ts";
+import { stateRule } from "./rules.ts";
+import { effectiveLoad, type FixedTerms, fixedTerms, STRATEGY_WEIGHTS, sum, weigh } from "./score.ts";
+
+export interface Candidate {
+  readonly cluster: ClusterView;
+  readonly offered: OfferedService;
+}
+
+/** Attributes on which a route request can filter. Clusters that run the same release usually share them. */
+export interface Traits {
+  readonly version: string | null;
+  readonly tags: readonly string[];
+  readonly namespace: string;
+  readonly jurisdiction: string | null;
+  readonly isTunnelled: boolean;
+}
+
+export interface CandidateTable {
+  readonly service: string;
+  readonly size: number;
+  readonly candidates: Candidate[];
+  readonly rowOf: ReadonlyMap<ClusterId, number>;
+  readonly idHash: Uint32Array;
+  /** Distinct locations. Clusters in the same grid cell share one entry. */
+  readonly sites: readonly Coordinates[];
+  readonly siteOf: Int32Array;
+  readonly traits: readonly Traits[];
+  readonly traitsOf: Int32Array;
+  /**
+   * Per row: 0 if the cluster's state is usable, otherwise 1 + the index of the rule that removes it. Ignores
+   * maintenance windows.
+   */
+  readonly stateRule: Uint8Array;
+  /** Rows with a maintenance window. */
+  readonly windowed: readonly number[];
+  /** Sorted start and end times of all maintenance windows. Rule results stay valid between two of these times. */
+  readonly boundaries: readonly Millis[];
+  /** Per strategy and row: the sum of the score terms that do not depend on the client. */
+  readonly fixed: Readonly<Record<Strategy, Float32Array>>;
+  /** Weights for spreading traffic. `share` is weight × capacity, and `freeShare` is its unused part. */
+  readonly share: Float64Array;
+  readonly freeShare: Float64Array;
+  /** The configured score terms (cost, policy and tier), which do not depend on health or load. */
+  readonly standing: Float32Array;
+  /** In concurrent requests: the cluster's own demand (`asked`) and its spare capacity for spilled traffic (`room`). */
+  readonly asked: Float64Array;
+  readonly room: Float64Array;
+  /** Fraction of its own clients that the cluster keeps. */
+  readonly keeps: Float64Array;
+  /** Rows of clusters that spill clients because they are nearly full, ramping up or unavailable. */
+  readonly strained: Set<number>;
+  /** Start and end of the cluster's ramp-up; 0 if there is none. */
+  readonly rampFrom: Float64Array;
+  readonly rampUntil: Float64Array;
+}
+
+/**
+ * Rounds a number of concurrent requests to a multiple of 1/64, so that sums are exact in any order. Whole numbers
+ * would be too coarse for a capacity of 1.
+ */
+export function inFlight(requests: number): number {
+  return Math.round(Math.min(UNLIMITED, requests) * STEPS_PER_REQUEST) / STEPS_PER_REQUEST;
+}
+
+const STEPS_PER_REQUEST = 64;
+/** Capacity assumed for a cluster that declares none. */
+const UNSTATED_CAPACITY = 100;
+const UNLIMITED = 2 ** 30;
+/** Floor for the free fraction. Without it, traffic would oscillate between nearly full clusters. */
+const LEAST_FREE = 0.25;
+
+/** Builds the table of the clusters that offer `service`. Returns null if there are none. */
+export function buildCandidateTable(view: CatalogView, service: string): CandidateTable | null {
+  const candidates: Candidate[] = [];
+  for (const cluster of view.clustersOffering(service)) {
+    const candidate = candidateOf(cluster, service);
+    if (candidate) candidates.push(candidate);
+  }
+  if (candidates.length === 0) return null;
+  candidates.sort(byId);
+  const size = candidates.length;
+  const windows = candidates.map(({ cluster }) => cluster.record.maintenance);
+  const table: CandidateTable = {
+    service,
+    size,
+    candidates,
+    rowOf: new Map(candidates.map(({ cluster }, row) => [cluster.record.clusterId, row])),
+    idHash: Uint32Array.from(candidates, ({ cluster }) => hash32(cluster.record.clusterId)),
+    ...groupBySite(candidates),
+    ...groupByTraits(candidates),
+    stateRule: new Uint8Array(size),
+    windowed: windows.flatMap((window, row) => (window ? [row] : [])),
+    boundaries: [...new Set(windows.flatMap((window) => (window ? [window.startsAt, window.endsAt] : [])))].sort(
+      (a, b) => a - b,
+    ),
+    fixed: fixedColumns(size),
+    share: new Float64Array(size),
+    freeShare: new Float64Array(size),
+    standing: new Float32Array(size),
+    asked: new Float64Array(size),
+    room: new Float64Array(size),
+    keeps: new Float64Array(size),
+    strained: new Set(),
+    rampFrom: new Float64Array(size),
+    rampUntil: new Float64Array(size),
+  };
+  for (let row = 0; row < size; row++) writeRow(table, row, candidates[row] as Candidate);
+  return table;
+}
+
+/**
+ * Returns the cluster as a candidate for `service`, or null if it does not offer it. Service names are unique within a
+ * cluster.
+ */
+export function candidateOf(cluster: ClusterView, service: string): Candidate | null {
+  const offered = cluster.record.services.find(({ name }) => name === service);
+  return offered ? { cluster, offered } : null;
+}
+
+/** True if `b` can overwrite the row of `a` without rebuilding the table. */
+export function sameShape(a: Candidate, b: Candidate): boolean {
+  const { record: one } = a.cluster;
+  const { record: other } = b.cluster;
+  return (
+    one.coordinates.latitude === other.coordinates.latitude &&
+    one.coordinates.longitude === other.coordinates.longitude &&
+    one.maintenance?.startsAt === other.maintenance?.startsAt &&
+    one.maintenance?.endsAt === other.maintenance?.endsAt &&
+    traitsKey(a) === traitsKey(b)
+  );
+}
+
+/** Writes the columns of a row that can be updated in place. */
+export function writeRow(table: CandidateTable, row: number, candidate: Candidate): void {
+  const { cluster, offered } = candidate;
+  const { record } = cluster;
+  const terms = fixedTerms(cluster, offered);
+  const capacity = offered.capacity ?? UNSTATED_CAPACITY;
+  const share = offered.weight * capacity;
+  // If no demand was published, assume that it equals the load.
+  const demand = offered.demand || effectiveLoad(cluster, offered);
+  table.candidates[row] = candidate;
+  table.stateRule[row] = stateRule(candidate);
+  for (const strategy of STRATEGIES) table.fixed[strategy][row] = sum(weigh(terms, STRATEGY_WEIGHTS[strategy]));
+  table.share[row] = share;
+  table.freeShare[row] = share * Math.max(LEAST_FREE, 1 - demand);
+  table.standing[row] = terms.cost + terms.policy + terms.tier;
+  const serves = table.stateRule[row] === 0 && cluster.vouched;
+  const carried = serves ? 0 : effectiveLoad(cluster, offered);
+  table.asked[row] = inFlight(capacity * Math.max(demand, carried));
+  const isUnlimited = offered.capacity === null && demand === 0;
+  table.room[row] = isUnlimited ? UNLIMITED : inFlight(capacity * Math.max(0, OVERFLOW_UP_TO - demand));
+  table.keeps[row] = partKept(demand);
+  table.rampFrom[row] = record.rampUntil ? record.stateSince : 0;
+  table.rampUntil[row] = record.rampUntil ?? 0;
+  if (serves && table.keeps[row] === 1 && record.rampUntil === null) table.strained.delete(row);
+  else table.strained.add(row);
+}
+
+/** The terms that `fixed` is the sum of. */
+export function termsAt(table: CandidateTable, row: number, strategy: Strategy): FixedTerms {
+  const { cluster, offered } = table.candidates[row] as Candidate;
+  return weigh(fixedTerms(cluster, offered), STRATEGY_WEIGHTS[strategy]);
+}
+
+/** Copies the mutable columns, so that readers of the old table are not affected by updates. */
+export function copyTable(table: CandidateTable): CandidateTable {
+  return {
+    ...table,
+    candidates: [...table.candidates],
+    stateRule: table.stateRule.slice(),
+    fixed: mapColumns((strategy) => table.fixed[strategy].slice()),
+    share: table.share.slice(),
+    freeShare: table.freeShare.slice(),
+    standing: table.standing.slice(),
+    asked: table.asked.slice(),
+    room: table.room.slice(),
+    keeps: table.keeps.slice(),
+    strained: new Set(table.strained),
+    rampFrom: table.rampFrom.slice(),
+    rampUntil: table.rampUntil.slice(),
+  };
+}
+
+function byId(a: Candidate, b: Candidate): number {
+  return a.cluster.record.clusterId < b.cluster.record.clusterId ? -1 : 1;
+}
+
+function fixedColumns(size: number): Readonly<Record<Strategy, Float32Array>> {
+  return mapColumns(() => new Float32Array(size));
+}
+
+/** Strategies with identical weights share a column. */
+function mapColumns(column: (strategy: Strategy) => Float32Array): Readonly<Record<Strategy, Float32Array>> {
+  const best = column("best");
+  return { best, weighted: best, nearest: column("nearest"), least_loaded: column("least_loaded") };
+}
+
+function groupBySite(candidates: readonly Candidate[]): Pick<CandidateTable, "sites" | "siteOf"> {
+  const sites: Coordinates[] = [];
+  const indexOf = new Map<string, number>();
+  const siteOf = Int32Array.from(candidates, ({ cluster }) => {
+    const cell = cellOf(cluster.record.coordinates);
+    return interned(indexOf, cellKey(cell), () => sites.push(cell) - 1);
+  });
+  return { sites, siteOf };
+}
+
+function groupByTraits(candidates: readonly Candidate[]): Pick<CandidateTable, "traits" | "traitsOf"> {
+  const traits: Traits[] = [];
+  const indexOf = new Map<string, number>();
+  const traitsOf = Int32Array.from(candidates, (candidate) => {
+    const { namespace, jurisdiction } = candidate.cluster.record;
+    const { version, tags } = candidate.offered;
+    const own = { version, tags, namespace, jurisdiction, isTunnelled: isTunnelled(candidate.cluster.record) };
+    return interned(indexOf, traitsKey(candidate), () => traits.push(own) - 1);
+  });
+  return { traits, traitsOf };
+}
+
+function traitsKey({ cluster: { record }, offered }: Candidate): string {
+  return JSON.stringify([offered.version, record.namespace, record.jurisdiction, isTunnelled(record), ...offered.tags]);
+}
+
+function interned(indexOf: Map<string, number>, key: string, add: () => number): number {
+  const known = indexOf.get(key);
+  if (known !== undefined) return known;
+  const index = add();
+  indexOf.set(key, index);
+  return index;
+}

@@ -1,0 +1,79 @@
+/** Request types of the router. Routing is deterministic: the same request and catalog give the same answer. */
+import type { ClusterId, Coordinates, DurationMs, HubId } from "../../base/types.ts";
+import type { Side } from "./splits.ts";
+
+/** How the client's position was found, best first. */
+export const POSITION_SOURCES = ["query", "place", "request", "timezone", "region"] as const;
+export type PositionSource = (typeof POSITION_SOURCES)[number];
+
+export interface Position extends Coordinates {
+  readonly source: PositionSource;
+  /** An IATA code, city, region or hub id. Round-trip times reported from this place are used for the client. */
+  readonly place?: string;
+}
+
+/**
+ * - `best` uses all score terms.
+ * - `nearest` ignores load, cost and policy.
+ * - `least_loaded` ranks mainly by load and counts a tenth of the latency.
+ * - `weighted` is like `best` with a wider tie margin, so that weights and free capacity decide.
+ */
+export const STRATEGIES = ["best", "nearest", "least_loaded", "weighted"] as const;
+export type Strategy = (typeof STRATEGIES)[number];
+
+export const MAX_LIMIT = 50;
+export const MAX_EXCLUDED = 100;
+
+export interface RouteQuestion {
+  readonly service: string;
+  readonly position: Position;
+  /** The service must have all of these tags. */
+  readonly tags: readonly string[];
+  /** A semver range. Null accepts any service, including one without a version. */
+  readonly version: string | null;
+  /** Null means `DEFAULT_NAMESPACE`. */
+  readonly namespace: string | null;
+  /** Accept only clusters that declare exactly this jurisdiction. */
+  readonly jurisdiction: string | null;
+  readonly exclude: readonly ClusterId[];
+  /** True if the asker forwards the request itself, and may use tunnels. A client cannot reach a tunnelled cluster. */
+  readonly tunnels?: boolean;
+  /** The only cluster that a `single_active` service may use now, or null if there is none. Absent for other services. */
+  readonly active?: ClusterId | null;
+  /** Requests with the same key go to the same cluster while it remains among the best. */
+  readonly sticky: string | null;
+  /** The client's hash bucket, which selects its version in a traffic split. Edges of older builds omit it. */
+  readonly part?: number | null;
+  /** The part of the service's traffic split that the client is assigned to. The answering hub or edge fills it in. */
+  readonly side?: Side | null;
+  /** Number of clusters to return, including the chosen one. From 1 to `MAX_LIMIT`. */
+  readonly limit: number;
+  readonly maxAgeMs: DurationMs | null;
+  readonly explain: boolean;
+  readonly strategy: Strategy;
+  /** Unique id of the decision, and the hash key for spreading when there is no sticky key. Generated if null. */
+  readonly decisionId: string | null;
+}
+
+/** One externally reported round-trip time. */
+export interface LatencyObservation {
+  /** Position key, IATA code, region, hub or cluster. */
+  readonly from: string;
+  /** Location of `from`, or null if unknown. */
+  readonly coordinates: Coordinates | null;
+  /** Id of the destination hub or cluster. */
+  readonly to: string;
+  readonly rttMs: DurationMs;
+}
+
+export type RoutingRequest =
+  | { readonly kind: "route"; readonly question: RouteQuestion }
+  | { readonly kind: "paths"; readonly from: HubId; readonly to: HubId; readonly k: number }
+  | { readonly kind: "topology" }
+  | {
+      readonly kind: "latency-report";
+      readonly observations: readonly LatencyObservation[];
+      readonly idempotencyKey?: string | undefined;
+    }
+  /** The fastest response times that an edge has seen. They are upper bounds on the round-trip time. */
+  | { readonly kind: "latency-bounds"; readonly observations: readonly LatencyObservation[] };

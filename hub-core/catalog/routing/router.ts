@@ -1,0 +1,294 @@
+/** Answers routing requests from the current catalog with a cluster, a path through the hubs and the reason. */
+import type { LimitsConfig } from "../../base/config/hub-config.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
+import type { Random } from "../../base/random.ts";
+import type { Metrics } from "../../base/telemetry/metrics.ts";
+import {
+  type ClusterId,
+  type DurationMs,
+  type HubId,
+  type HubIdentity,
+  type Millis,
+  unreachable,
+} from "../../base/types.ts";
+import type { ActiveAnswer } from "./active.ts";
+import type { CandidateTable } from "./candidate-table.ts";
+import { type CountChosen, chosenCounter } from "./chosen-counter.ts";
+import { asOf } from "./data-age.ts";
+import { type Decision, decide } from "./decide.ts";
+import { pathTo } from "./dijkstra.ts";
+import type { Explanation } from "./explain.ts";
+import { hubIdsOf } from "./hub-graph.ts";
+import { slotAt } from "./latency-column.ts";
+import type { LatencyModel } from "./latency-model.ts";
+import type { LatencyReport } from "./latency-report.ts";
+import { answerPaths, answerTopology, type PathsAnswer, type TopologyAnswer } from "./paths.ts";
+import { positionOf } from "./position-of.ts";
+import type { LatencyObservation, Position, PositionSource, RouteQuestion, RoutingRequest } from "./question.ts";
+import { type Basis, RoutingTables } from "./routing-tables.ts";
+import { type Selection, selectionOf } from "./selection.ts";
+import { SharedOutcomes } from "./shared-outcomes.ts";
+import { sharesOf } from "./shares.ts";
+import type { SpillReason } from "./spill.ts";
+import { fallbacksOf, type SplitAnswer, splitOf } from "./splits.ts";
+import { hasOneTarget, type RouteTarget, targetOf } from "./targets.ts";
+
+/** A response time overrides a prediction only if it is lower by 20 % plus 2 ms, like health check timings (REG-48). */
+const SHORTER_PART = 0.8;
+const SHORTER_MS = 2;
+
+export interface RouteAnswer {
+  readonly decision_id: string;
+  readonly service: string;
+  readonly chosen: RouteTarget;
+  readonly alternatives: readonly RouteTarget[];
+  /** Hubs from the one nearest to the client to the cluster's hub. Empty if there is no path. */
+  readonly path: readonly HubId[];
+  /** Null if `path` is empty. */
+  readonly path_latency_ms: number | null;
+  readonly catalog_version: number;
+  readonly data_age_ms: number;
+  readonly position: { readonly latitude: number; readonly longitude: number; readonly source: PositionSource };
+  readonly selection: Selection;
+  /** Set if the client's preferred cluster could not take it. */
+  readonly spilled?: { readonly from: string; readonly because: SpillReason };
+  /** The version or tags that a traffic split assigned to this client, if the service has a split. */
+  readonly split?: SplitAnswer;
+  readonly explain?: Explanation;
+  /** Added by the edge for a `single_active` service. */
+  readonly active?: ActiveAnswer;
+}
+
+/** The part of an answer that many decisions share. Callers must not change it. */
+type Outcome = Pick<RouteAnswer, "chosen" | "alternatives" | "path" | "path_latency_ms" | "selection" | "spilled">;
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
+
+export interface RoutingAnswers {
+  /** `synced` is false while the hub has not caught up with the others since its start. */
+  route: RouteAnswer & { readonly synced: boolean };
+  paths: PathsAnswer;
+  topology: TopologyAnswer;
+  "latency-report": Pick<LatencyReport, "ignored"> & { readonly accepted: number; readonly catalog_version: number };
+  "latency-bounds": { readonly accepted: number };
+}
+
+/** A cluster's share of the clients, and their expected round-trip time. */
+export interface Share {
+  readonly to: ClusterId;
+  readonly part: number;
+  readonly ms: DurationMs;
+  /** The selection method (see `Selection`), which is the same for all shares of one answer. */
+  readonly by: "score" | "spread" | "room";
+}
+
+export interface RouterOptions {
+  readonly self: HubIdentity;
+  readonly catalog: CatalogView;
+  readonly config: Pick<LimitsConfig, "maxGraphCacheSize">;
+  readonly metrics: Metrics;
+  readonly random: Random;
+}
+
+/** Excludes latency reports, which the hub converts with `latencyRecords` and publishes. */
+export type RouterRequest = Exclude<RoutingRequest, { readonly kind: "latency-report" | "latency-bounds" }>;
+
+export class Router {
+  readonly #options: RouterOptions;
+  readonly #tables: RoutingTables;
+  readonly #outcomes = new SharedOutcomes<Outcome>();
+  readonly #countChosen: CountChosen;
+
+  constructor(options: RouterOptions) {
+    this.#options = options;
+    this.#countChosen = chosenCounter(options.metrics);
+    this.#tables = new RoutingTables(options.catalog, options.config.maxGraphCacheSize, options.metrics);
+  }
+
+  /** Cache statistics. The cache holds at most `maxGraphCacheSize` entries. */
+  get cached(): { readonly entries: number; readonly hits: number; readonly misses: number } {
+    return { entries: this.#tables.size, hits: this.#tables.hits, misses: this.#tables.misses };
+  }
+
+  get model(): LatencyModel {
+    return this.#tables.model();
+  }
+
+  request(request: RouterRequest, now: Millis): Reply {
+    const { catalog } = this.#options;
+    switch (request.kind) {
+      case "route":
+        return this.route(request.question, now);
+      case "paths":
+        return answerPaths(catalog, this.#tables.graph(), request.from, request.to, request.k);
+      case "topology":
+        return answerTopology(catalog, this.#tables.graph());
+      default:
+        return unreachable(request);
+    }
+  }
+
+  /**
+   * Chooses a cluster. Fails with 404 `service_unknown`, 503 `stale` or 503 `no_eligible_cluster` (always with an
+   * explanation). `heardAt` is the last time at which the catalog was known to be current, and affects only the data
+   * age.
+   */
+  route(question: RouteQuestion, now: Millis, heardAt: Millis = now): Reply<RouteAnswer> {
+    const { catalog } = this.#options;
+    const asked = this.#tables.basis(question, now);
+    const basis = this.#orOtherSide(asked, question, now);
+    if (!basis) {
+      return this.#refuse(404, "service_unknown", `no cluster offers ${question.service}`, {
+        service: question.service,
+      });
+    }
+    const { strategy, limit, sticky } = question;
+    const decisionId = question.decisionId ?? this.#drawId();
+    const decision = decide(basis.table, basis.ranking, { strategy, limit, sticky, decisionId }, now);
+    const age = now - this.#asOf(basis, decision?.ranked[0] ?? null, heardAt);
+    if (question.maxAgeMs !== null && age > question.maxAgeMs) {
+      return this.#refuse(503, "stale", `the routing data is ${age} ms old, which exceeds max_age_ms`, {
+        data_age_ms: age,
+      });
+    }
+    if (!decision) {
+      return this.#refuse(
+        503,
+        "no_eligible_cluster",
+        `${basis.table.size === 1 ? "1 cluster offers" : `${basis.table.size} clusters offer`} ${question.service}, but none is eligible`,
+        {
+          decision_id: decisionId,
+          catalog_version: catalog.version,
+          data_age_ms: age,
+          explain: this.#tables.explanation(basis, []),
+        },
+      );
+    }
+    const outcome = this.#outcome(basis, decision, question.position, sticky ?? decisionId);
+    const { chosen, alternatives, path, path_latency_ms, selection, spilled } = outcome;
+    const { latitude, longitude, source } = question.position;
+    this.#countChosen(chosen.latency_source);
+    const answer: Writable<RouteAnswer> = {
+      decision_id: decisionId,
+      service: question.service,
+      chosen,
+      alternatives,
+      path,
+      path_latency_ms,
+      catalog_version: catalog.version,
+      data_age_ms: age,
+      position: { latitude, longitude, source },
+      selection,
+    };
+    if (spilled) answer.spilled = spilled;
+    if (question.side) answer.split = splitOf(question.side, basis === asked);
+    if (question.explain) answer.explain = this.#tables.explanation(basis, decision.equal);
+    return answered(answer);
+  }
+
+  /**
+   * Returns the distribution of `route`'s choices over many clients without sticky keys. Empty if no cluster is
+   * eligible.
+   */
+  shares(question: RouteQuestion, now: Millis): Share[] {
+    const basis = this.#orOtherSide(this.#tables.basis(question, now), question, now);
+    if (!basis) return [];
+    const { table, latency, ranking } = basis;
+    const by = ranking.spill ? "room" : ranking.tied.length > 1 ? "spread" : "score";
+    return Array.from(sharesOf(table, ranking, now), ([row, part]) => {
+      const { cluster } = table.candidates[row] as CandidateTable["candidates"][number];
+      return { to: cluster.record.clusterId, part, ms: latency.expected[slotAt(table, latency, row)] as number, by };
+    });
+  }
+
+  /** Returns the observations that are clearly below the predicted round-trip time. */
+  shorter(bounds: readonly LatencyObservation[]): LatencyObservation[] {
+    const model = this.#tables.model();
+    return bounds.filter(({ from, coordinates, to, rttMs }) => {
+      const target = positionOf(to, this.#options.catalog);
+      if (!coordinates || !target) return false;
+      const client = model.client({ ...coordinates, source: "region", place: from });
+      const expected = model.measured(client, to) ?? model.predict(client, model.site(target)).ms;
+      return rttMs < expected * SHORTER_PART - SHORTER_MS;
+    });
+  }
+
+  /** Ignores the split instead of failing if the client's side has no eligible cluster. A stopped version comes last. */
+  #orOtherSide(asked: Basis | null, question: RouteQuestion, now: Millis): Basis | null {
+    if (!question.side || asked?.ranking.best.length !== 0) return asked;
+    for (const side of fallbacksOf(question.side.arms)) {
+      const others = this.#tables.basis({ ...question, side }, now);
+      if (others && others.ranking.best.length > 0) return others;
+    }
+    return this.#tables.basis({ ...question, side: null }, now);
+  }
+
+  /** Returns the same object for equal decisions where possible, and then freezes its `chosen`. */
+  #outcome(basis: Basis, decision: Decision, position: Position, key: string): Outcome {
+    const { ranked, spilled } = decision;
+    const cached = this.#outcomes.get(basis.id, decision);
+    if (cached) return cached;
+    const [chosen, ...alternatives] = ranked.map((row) => targetOf(basis, key, row));
+    if (!chosen) throw new Error("invariant broken: a decision names a cluster");
+    const outcome = {
+      chosen,
+      alternatives,
+      ...this.#pathTo(this.#lastHub(basis, ranked[0] as number), position),
+      selection: selectionOf(basis.table, decision),
+      ...(spilled && { spilled: spilledOf(basis, spilled) }),
+    };
+    const mayShare = ranked.every((row) => hasOneTarget(basis, row));
+    if (mayShare && this.#outcomes.add(basis.id, decision, outcome)) Object.freeze(chosen);
+    return outcome;
+  }
+
+  /**
+   * Returns when the chosen cluster's record was last known to be current. Without a choice, uses the stalest
+   * candidate.
+   */
+  #asOf({ table }: Basis, chosen: number | null, heardAt: Millis): Millis {
+    const { catalog, self } = this.#options;
+    const candidate = chosen === null ? undefined : table.candidates[chosen];
+    if (candidate) return asOf(catalog, self, candidate.cluster, heardAt);
+    return table.candidates.reduce((at, { cluster }) => Math.min(at, asOf(catalog, self, cluster, heardAt)), heardAt);
+  }
+
+  /**
+   * The path ends at the cluster's owner. For an adopted cluster it ends at the nearest hub, because the adopter may be
+   * far away.
+   */
+  #lastHub({ table }: Basis, row: number): HubId {
+    const { owner, record } = (table.candidates[row] as CandidateTable["candidates"][number]).cluster;
+    if (owner === record.homeHub) return owner;
+    return this.#tables.entryHub({ ...record.coordinates, source: "region" }) ?? owner;
+  }
+
+  #pathTo(last: HubId, position: Position): { path: readonly HubId[]; path_latency_ms: number | null } {
+    const graph = this.#tables.graph();
+    const from = graph.indexOf.get(this.#tables.entryHub(position) ?? "");
+    const to = graph.indexOf.get(last);
+    const path = from === undefined || to === undefined ? null : pathTo(graph.graph, this.#tables.tree(from), to);
+    return path ? { path: hubIdsOf(graph, path), path_latency_ms: path.ms } : { path: [], path_latency_ms: null };
+  }
+
+  #drawId(): string {
+    const { self, random } = this.#options;
+    return `${self.hubId}-${hex(random.uint32())}${hex(random.uint32())}`;
+  }
+
+  #refuse(status: number, code: string, detail: string, extra: Readonly<Record<string, unknown>>): Reply<never> {
+    this.#options.metrics.count("routing_decisions_total", 1, { outcome: code, source: "none" });
+    return refused(status, code, detail, extra);
+  }
+}
+
+function spilledOf(
+  { table }: Basis,
+  { from, because }: NonNullable<Decision["spilled"]>,
+): RouteAnswer["spilled"] & object {
+  return { from: (table.candidates[from] as CandidateTable["candidates"][number]).cluster.record.clusterId, because };
+}
+
+function hex(value: number): string {
+  return value.toString(16).padStart(8, "0");
+}

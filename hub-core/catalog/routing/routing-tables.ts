@@ -1,0 +1,257 @@
+/**
+ * Caches everything that routing derives from the catalog. Each value records its inputs and is recomputed when they
+ * change: a row when its cluster changes, a ranking when a row changes, and latencies and the graph when the network
+ * changes. A heartbeat therefore updates only one row. The cache is bounded by `max_graph_cache_size` and MAX_CELLS.
+ */
+import type { CatalogView, HubView } from "../../base/machine/catalog-view.ts";
+import type { Metrics } from "../../base/telemetry/metrics.ts";
+import type { Coordinates, HubId, Millis } from "../../base/types.ts";
+import { BoundedCache } from "./cache.ts";
+import type { CandidateTable } from "./candidate-table.ts";
+import { breadthOf, type Ranking, rank } from "./decide.ts";
+import { type PathTree, shortestPathTree } from "./dijkstra.ts";
+import { type DecisionInputs, type Explanation, explain } from "./explain.ts";
+import { cellKey, cellOf } from "./great-circle.ts";
+import { buildHubGraph, type HubGraph } from "./hub-graph.ts";
+import { buildLatencyColumn, columnKey, type LatencyColumn, vantageKey } from "./latency-column.ts";
+import { type ClientVantage, LatencyModel, type Site } from "./latency-model.ts";
+import type { Position, RouteQuestion, Strategy } from "./question.ts";
+import { constraintsKey, evaluateRules, type Verdicts } from "./rules.ts";
+import { ServiceTable } from "./service-table.ts";
+
+/** Maximum array elements in all cached tables, columns and rankings, at about 10 bytes each. */
+const MAX_CELLS = 4_000_000;
+const CELLS_PER_ROW = 10;
+/** Maximum locations whose kernel values are cached. Further ones are recomputed on each use. */
+const MAX_SITES = 4_096;
+/** Bounds of the cached explanations. Each keeps its table alive, and an edge keeps its JSON text. */
+const MAX_EXPLANATIONS = 256;
+const MAX_EXPLAINED_ROWS = 4_096;
+
+/** The inputs of a decision, with the ranking derived from them. */
+export interface Basis extends DecisionInputs {
+  readonly ranking: Ranking;
+  /** Identifies the ranking among all that this router has computed. */
+  readonly id: number;
+}
+
+interface Latest {
+  readonly question: RouteQuestion;
+  /** The catalog's version. */
+  readonly version: number;
+  readonly model: LatencyModel;
+  readonly basis: Basis;
+}
+
+type Cached =
+  | { readonly kind: "table"; readonly table: ServiceTable }
+  | { readonly kind: "column"; readonly column: LatencyColumn; readonly shape: number; readonly model: LatencyModel }
+  | {
+      readonly kind: "basis";
+      readonly basis: Omit<Basis, "table">;
+      readonly revision: number;
+      readonly model: LatencyModel;
+    }
+  | { readonly kind: "tree"; readonly tree: PathTree; readonly graph: HubGraph }
+  | { readonly kind: "entry"; readonly entry: number; readonly graph: HubGraph }
+  | { readonly kind: "client"; readonly client: ClientVantage; readonly model: LatencyModel };
+
+export class RoutingTables {
+  readonly #view: CatalogView;
+  readonly #metrics: Metrics;
+  readonly #cache: BoundedCache<Cached>;
+  readonly #explanations = new BoundedCache<Explanation>(MAX_EXPLANATIONS, MAX_EXPLAINED_ROWS);
+  readonly #sites = new Map<string, Site>();
+  #latest: Latest | null = null;
+  #model: LatencyModel | null = null;
+  #modelVersion = -1;
+  #revisions = 0;
+  #rankings = 0;
+  #graph: HubGraph | null = null;
+  #graphOf: LatencyModel | null = null;
+
+  constructor(view: CatalogView, maxEntries: number, metrics: Metrics) {
+    this.#view = view;
+    this.#metrics = metrics;
+    this.#cache = new BoundedCache(maxEntries, MAX_CELLS);
+  }
+
+  get size(): number {
+    return this.#cache.size;
+  }
+
+  get hits(): number {
+    return this.#cache.hits;
+  }
+
+  get misses(): number {
+    return this.#cache.misses;
+  }
+
+  /** Returns the same model object until the network changes or a report expires. */
+  model(): LatencyModel {
+    const { networkVersion, changedAt } = this.#view;
+    if (this.#model && this.#modelVersion === networkVersion && changedAt <= this.#model.validUntil) return this.#model;
+    const model = LatencyModel.of(this.#view, this.#model);
+    if (model.fingerprint !== this.#model?.fingerprint) this.#sites.clear();
+    this.#model = model;
+    this.#modelVersion = networkVersion;
+    this.#metrics.count("routing_rebuilds_total", 1, { of: "model" });
+    return model;
+  }
+
+  graph(): HubGraph {
+    const model = this.model();
+    if (this.#graph && this.#graphOf === model) return this.#graph;
+    this.#graph = buildHubGraph(this.#view, model);
+    this.#graphOf = model;
+    this.#metrics.count("routing_rebuilds_total", 1, { of: "graph" });
+    return this.#graph;
+  }
+
+  /**
+   * Returns the cached candidate table of a service. The table's rows are updated in place when the catalog changes,
+   * unless `lend` was called.
+   */
+  table(service: string): ServiceTable {
+    const key = `table/${service}`;
+    const cached = this.#cache.get(key);
+    if (cached?.kind === "table") return cached.table;
+    const table = new ServiceTable(this.#view, service, this.#metrics, () => ++this.#revisions);
+    this.#cache.set(key, { kind: "table", table }, CELLS_PER_ROW * (table.current()?.size ?? 0) + 1);
+    return table;
+  }
+
+  /** Returns the candidates and their ranking for a request, or null if no cluster offers the service. */
+  basis(question: RouteQuestion, now: Millis): Basis | null {
+    const { version } = this.#view;
+    const model = this.model();
+    const latest = this.#latest;
+    // A busy client repeats its question, and comparing two questions is much cheaper than building a cache key.
+    if (latest?.version === version && latest.model === model && isRankedAlike(latest.question, question))
+      if (isValid(latest.basis.verdicts, now)) return latest.basis;
+    const basis = this.#cachedBasis(question, model, now);
+    this.#latest = basis && { question, version, model, basis };
+    return basis;
+  }
+
+  #cachedBasis(question: RouteQuestion, model: LatencyModel, now: Millis): Basis | null {
+    const { service, position, strategy, limit } = question;
+    const source = this.table(service);
+    const table = source.current();
+    if (table === null) return null;
+    const breadth = breadthOf(limit);
+    const key = `basis/${service}/${strategy}/${breadth}/${columnKey(position, strategy)}/${constraintsKey(question)}`;
+    const cached = this.#cache.get(key);
+    if (cached?.kind === "basis" && cached.revision === source.revision && cached.model === model) {
+      const { id, verdicts, latency, ranking } = cached.basis;
+      if (isValid(verdicts, now)) return { table, id, verdicts, latency, strategy, ranking };
+    }
+    const latency = this.#column(source, table, position, strategy);
+    const verdicts = evaluateRules(table, question, now);
+    const basis = {
+      id: ++this.#rankings,
+      verdicts,
+      latency,
+      strategy,
+      ranking: rank(table, verdicts, latency, strategy, breadth),
+    };
+    const { best, tied, stickyTied } = basis.ranking;
+    const weight = best.length + tied.length + stickyTied.length + Math.ceil(table.size / 10);
+    this.#cache.set(key, { kind: "basis", basis, revision: source.revision, model }, weight);
+    return { table, ...basis };
+  }
+
+  /** Returns the explanation that all decisions with this ranking and these tied rows share. */
+  explanation(basis: Basis, equal: readonly number[]): Explanation {
+    // Tied rows are those below a cutoff score, so their number identifies them.
+    const key = `${basis.id}/${equal.length}`;
+    const cached = this.#explanations.get(key);
+    if (cached) return cached;
+    // The explanation reads the table lazily, so later updates must go to a copy.
+    this.table(basis.table.service).lend();
+    const explanation = explain(basis, equal);
+    this.#explanations.set(key, explanation, basis.table.size);
+    return explanation;
+  }
+
+  /** Returns the live hub with the lowest latency from the client, or null if there is none. */
+  entryHub(position: Position): HubId | null {
+    const graph = this.graph();
+    const key = `entry/${cellKey(cellOf(position))}`;
+    const cached = this.#cache.get(key);
+    const known = cached?.kind === "entry" && cached.graph === graph ? cached.entry : undefined;
+    const entry = known ?? this.#nearest(graph.hubs, position);
+    if (known === undefined) this.#cache.set(key, { kind: "entry", entry, graph });
+    return graph.hubs[entry]?.hubId ?? null;
+  }
+
+  /** Shortest paths from a node of `graph()`. */
+  tree(node: number): PathTree {
+    const graph = this.graph();
+    const key = `tree/${node}`;
+    const cached = this.#cache.get(key);
+    if (cached?.kind === "tree" && cached.graph === graph) return cached.tree;
+    const tree = shortestPathTree(graph.graph, node);
+    this.#cache.set(key, { kind: "tree", tree, graph }, graph.graph.nodes + 1);
+    return tree;
+  }
+
+  #column(source: ServiceTable, table: CandidateTable, position: Position, strategy: Strategy): LatencyColumn {
+    const model = this.model();
+    const key = `column/${table.service}/${columnKey(position, strategy)}`;
+    const cached = this.#cache.get(key);
+    if (cached?.kind === "column" && cached.shape === source.shape && cached.model === model) return cached.column;
+    const sites = source.sites(model, (cell) => this.#site(model, cell));
+    const column = buildLatencyColumn(table, sites, model, this.#client(model, position), strategy);
+    this.#metrics.count("routing_rebuilds_total", 1, { of: "column" });
+    const weight = column.terms.length + (column.slotOf?.length ?? 0) + 1;
+    this.#cache.set(key, { kind: "column", column, shape: source.shape, model }, weight);
+    return column;
+  }
+
+  #client(model: LatencyModel, position: Position): ClientVantage {
+    const key = `client/${vantageKey(position)}`;
+    const cached = this.#cache.get(key);
+    if (cached?.kind === "client" && cached.model === model) return cached.client;
+    const client = model.client(position);
+    this.#cache.set(key, { kind: "client", client, model }, model.places + 1);
+    return client;
+  }
+
+  /** Returns the index of the nearest hub, or -1 if there are no hubs. */
+  #nearest(hubs: readonly HubView[], position: Position): number {
+    const model = this.model();
+    const client = this.#client(model, position);
+    let nearest = -1;
+    let least = Infinity;
+    hubs.forEach(({ coordinates }, i) => {
+      const { ms } = model.predict(client, this.#site(model, cellOf(coordinates)));
+      if (ms < least) {
+        least = ms;
+        nearest = i;
+      }
+    });
+    return nearest;
+  }
+
+  #site(model: LatencyModel, cell: Coordinates): Site {
+    const known = this.#sites.get(cellKey(cell));
+    if (known) return known;
+    const site = model.site(cell);
+    if (this.#sites.size < MAX_SITES) this.#sites.set(cellKey(cell), site);
+    return site;
+  }
+}
+
+function isValid({ validFrom, validUntil }: Verdicts, now: Millis): boolean {
+  return now >= validFrom && now < validUntil;
+}
+
+function isRankedAlike(a: RouteQuestion, b: RouteQuestion): boolean {
+  const [here, there] = [a.position, b.position];
+  const isSamePlace =
+    here.latitude === there.latitude && here.longitude === there.longitude && here.place === there.place;
+  const isSameList = a.service === b.service && a.strategy === b.strategy && a.limit === b.limit;
+  return isSamePlace && isSameList && constraintsKey(a) === constraintsKey(b);
+}

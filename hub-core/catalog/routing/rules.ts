@@ -1,0 +1,153 @@
+/**
+ * Rules remove candidates and never affect scores. The first rule that removes a candidate is reported as the reason.
+ * Rules on traits are evaluated once per distinct set of traits, and rules on a cluster's state when its row is
+ * written. A decision therefore reads only two bytes per candidate.
+ */
+import { versionRange } from "../../base/input/version-range.ts";
+import { DEFAULT_NAMESPACE, invariant, type Millis } from "../../base/types.ts";
+import type { Candidate, CandidateTable, Traits } from "./candidate-table.ts";
+import type { RouteQuestion } from "./question.ts";
+import { effectiveLoad } from "./score.ts";
+import { isOn } from "./splits.ts";
+
+export type Constraints = Pick<
+  RouteQuestion,
+  "version" | "tags" | "namespace" | "jurisdiction" | "exclude" | "side" | "tunnels" | "active"
+>;
+
+/** The `service` rule is implicit, because a table contains only clusters that offer the service. */
+export const RULES = [
+  "service",
+  "version",
+  "tags",
+  "namespace",
+  "jurisdiction",
+  "tunnel",
+  "split",
+  "standby",
+  "health",
+  "drain",
+  "maintenance",
+  "capacity",
+  "excluded",
+] as const;
+export type RuleName = (typeof RULES)[number];
+
+/** 0 if the candidate is eligible, otherwise 1 + the index of the rule that removed it. */
+type Verdict = number;
+const ELIGIBLE: Verdict = 0;
+const MAINTENANCE = verdict("maintenance");
+const EXCLUDED = verdict("excluded");
+const HEALTH = verdict("health");
+const STANDBY = verdict("standby");
+
+/** The rule results for one set of constraints, and the period in which they are valid. */
+export interface Verdicts {
+  /** Indexed by set of traits. These results take precedence over `byState`. */
+  readonly byTraits: Uint8Array;
+  /** Indexed by row. */
+  readonly byState: Uint8Array;
+  readonly validFrom: Millis;
+  readonly validUntil: Millis;
+}
+
+/** Evaluates the rules. The state column is copied only for maintenance windows, excluded ids or standbys. */
+export function evaluateRules(table: CandidateTable, constraints: Constraints, now: Millis): Verdicts {
+  const { traits, windowed, boundaries } = table;
+  const next = boundaries.findIndex((at) => at > now);
+  const last = next < 0 ? boundaries.length - 1 : next - 1;
+  const untouched = windowed.length === 0 && constraints.exclude.length === 0 && constraints.active === undefined;
+  return {
+    byTraits: Uint8Array.from(traits, traitsRule(constraints)),
+    byState: untouched ? table.stateRule : statesWith(table, constraints, now),
+    validFrom: boundaries[last] ?? -Infinity,
+    validUntil: next < 0 ? Infinity : (boundaries[next] as Millis),
+  };
+}
+
+export function removedBy(table: CandidateTable, { byTraits, byState }: Verdicts, row: number): RuleName | null {
+  const rule = (byTraits[table.traitsOf[row] as number] as Verdict) || (byState[row] as Verdict);
+  return rule === ELIGIBLE ? null : (RULES[rule - 1] as RuleName);
+}
+
+/** Cache key for the rule results. */
+export function constraintsKey(constraints: Constraints): string {
+  const { version, tags, namespace, jurisdiction, exclude, side, tunnels = false, active } = constraints;
+  if ((version ?? jurisdiction ?? side ?? null) === null && tags.length + exclude.length === 0 && active === undefined)
+    return tunnels ? `${namespace ?? ""}+` : (namespace ?? "");
+  return JSON.stringify([
+    version,
+    [...tags].sort(),
+    namespace,
+    jurisdiction,
+    [...exclude].sort(),
+    side ?? null,
+    tunnels,
+    active === undefined ? [] : [active],
+  ]);
+}
+
+/** Evaluates the rules that depend only on the candidate's state and not on the request. */
+export function stateRule({ cluster, offered }: Pick<Candidate, "cluster" | "offered">): Verdict {
+  const { state } = cluster.record;
+  if (state === "critical" || !offered.healthy) return verdict("health");
+  if (state === "draining") return verdict("drain");
+  if (state === "maintenance") return MAINTENANCE;
+  return isFull(cluster, offered) ? verdict("capacity") : ELIGIBLE;
+}
+
+/** True if the candidate's state lets it serve, at least while it has room. */
+export function isEligible(candidate: Pick<Candidate, "cluster" | "offered">, active: Constraints["active"]): boolean {
+  const rule = stateRule(candidate);
+  if (active !== undefined) return candidate.cluster.record.clusterId === active && rule !== HEALTH;
+  return rule === ELIGIBLE || (rule === verdict("capacity") && candidate.offered.capacity !== 0);
+}
+
+/** A service without a declared capacity is never full. */
+function isFull(cluster: Candidate["cluster"], offered: Candidate["offered"]): boolean {
+  if (offered.capacity === null) return false;
+  return offered.capacity === 0 || effectiveLoad(cluster, offered) >= 1;
+}
+
+function traitsRule(constraints: Constraints): (traits: Traits) => Verdict {
+  const { version } = constraints;
+  const matches = version === null ? () => true : (versionRange(version) ?? (() => false));
+  const namespace = constraints.namespace ?? DEFAULT_NAMESPACE;
+  return (traits) => {
+    if (!matches(traits.version)) return verdict("version");
+    if (constraints.tags.some((tag) => !traits.tags.includes(tag))) return verdict("tags");
+    if (traits.namespace !== namespace) return verdict("namespace");
+    // Fail closed: a cluster that declares no jurisdiction matches none.
+    const elsewhere = constraints.jurisdiction !== null && traits.jurisdiction !== constraints.jurisdiction;
+    if (elsewhere) return verdict("jurisdiction");
+    if (traits.isTunnelled && !constraints.tunnels) return verdict("tunnel");
+    return constraints.side && !isOn(constraints.side, traits) ? verdict("split") : ELIGIBLE;
+  };
+}
+
+function statesWith(table: CandidateTable, { exclude, active }: Constraints, now: Millis): Uint8Array {
+  const states = table.stateRule.slice();
+  for (const row of table.windowed) {
+    const { maintenance } = (table.candidates[row] as Candidate).cluster.record;
+    invariant(maintenance !== null, "a windowed row has a window");
+    const open = now >= maintenance.startsAt && now < maintenance.endsAt;
+    const rule = states[row] as Verdict;
+    if (open && (rule === ELIGIBLE || rule > MAINTENANCE)) states[row] = MAINTENANCE;
+  }
+  if (active !== undefined) {
+    // Only the hubs may move clients, so the active cluster keeps them while it drains or is full.
+    const row = active === null ? undefined : table.rowOf.get(active);
+    const isFailing = row !== undefined && states[row] === HEALTH;
+    states.fill(STANDBY);
+    if (row !== undefined) states[row] = isFailing ? HEALTH : ELIGIBLE;
+  }
+  for (const id of exclude) {
+    const row = table.rowOf.get(id);
+    if (row !== undefined && states[row] === ELIGIBLE) states[row] = EXCLUDED;
+  }
+  return states;
+}
+
+function verdict(rule: RuleName): Verdict {
+  return 1 + RULES.indexOf(rule);
+}

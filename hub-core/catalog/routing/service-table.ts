@@ -1,0 +1,109 @@
+/** Keeps one service's candidate table in sync with the catalog by rewriting only the changed rows. */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { Metrics } from "../../base/telemetry/metrics.ts";
+import {
+  buildCandidateTable,
+  type Candidate,
+  type CandidateTable,
+  candidateOf,
+  copyTable,
+  sameShape,
+  writeRow,
+} from "./candidate-table.ts";
+import type { LatencyModel, Site } from "./latency-model.ts";
+
+export class ServiceTable {
+  readonly #view: CatalogView;
+  readonly #service: string;
+  readonly #metrics: Metrics;
+  readonly #nextRevision: () => number;
+  #table: CandidateTable | null = null;
+  #version = -1;
+  #revision = 0;
+  #shape = 0;
+  #lent = false;
+  #sites: { readonly fingerprint: string; readonly sites: readonly Site[] } | null = null;
+
+  constructor(view: CatalogView, service: string, metrics: Metrics, nextRevision: () => number) {
+    this.#nextRevision = nextRevision;
+    this.#view = view;
+    this.#service = service;
+    this.#metrics = metrics;
+  }
+
+  /** Returns the up-to-date table, or null if no cluster offers the service. */
+  current(): CandidateTable | null {
+    const { version } = this.#view;
+    if (version === this.#version) return this.#table;
+    const changed = this.#table === null ? null : this.#changedRows();
+    if (changed === null) this.#rebuild();
+    else if (changed.size > 0) this.#write(changed);
+    this.#version = version;
+    return this.#table;
+  }
+
+  /** Changes whenever a row changes. Unique across all tables of a router. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Changes whenever the table is rebuilt. */
+  get shape(): number {
+    return this.#shape;
+  }
+
+  /** Marks the table as shared with a reader, so that the next update goes to a copy. */
+  lend(): void {
+    this.#lent = true;
+  }
+
+  /** Returns the table's locations, prepared for `model`. */
+  sites(model: LatencyModel, siteAt: (cell: CandidateTable["sites"][number]) => Site): readonly Site[] {
+    if (this.#sites?.fingerprint !== model.fingerprint) {
+      this.#sites = { fingerprint: model.fingerprint, sites: this.#table?.sites.map(siteAt) ?? [] };
+    }
+    return this.#sites.sites;
+  }
+
+  /**
+   * Returns the candidates that changed since the last update, by row. Returns null if a rebuild is needed, because the
+   * journal is too short or a change cannot be applied in place.
+   */
+  #changedRows(): ReadonlyMap<number, Candidate> | null {
+    const table = this.#table;
+    const ids = table && this.#view.changedSince(this.#version);
+    if (!ids) return null;
+    const changed = new Map<number, Candidate>();
+    for (const id of ids) {
+      const row = table.rowOf.get(id);
+      const cluster = this.#view.cluster(id);
+      const candidate = cluster ? candidateOf(cluster, this.#service) : null;
+      if (row === undefined && candidate === null) continue;
+      if (row === undefined || candidate === null) return null;
+      const held = table.candidates[row] as Candidate;
+      if (held.cluster === candidate.cluster) continue;
+      if (!sameShape(held, candidate)) return null;
+      changed.set(row, candidate);
+    }
+    return changed;
+  }
+
+  #write(changed: ReadonlyMap<number, Candidate>): void {
+    if (this.#table === null) return;
+    if (this.#lent) this.#table = copyTable(this.#table);
+    this.#lent = false;
+    for (const [row, candidate] of changed) writeRow(this.#table, row, candidate);
+    this.#metrics.count("routing_rows_written_total", changed.size);
+    this.#revision = this.#nextRevision();
+  }
+
+  #rebuild(): void {
+    this.#table = buildCandidateTable(this.#view, this.#service);
+    this.#sites = null;
+    this.#lent = false;
+    this.#metrics.count("routing_rebuilds_total", 1, { of: "table" });
+    this.#metrics.count("routing_rows_written_total", this.#table?.size ?? 0);
+    this.#revision = this.#nextRevision();
+    this.#shape = this.#revision;
+  }
+}

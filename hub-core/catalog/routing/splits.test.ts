@@ -1,0 +1,67 @@
+import { expect, test } from "vitest";
+import type { Splits } from "../../base/config/hub-config.ts";
+import type { RouteAnswer } from "./router.ts";
+import { onItsSide, partOf } from "./splits.ts";
+import { clusterView, hubView, MemoryCatalog } from "./testing/memory-catalog.ts";
+import { plainQuestion } from "./testing/question.ts";
+import { routerOver } from "./testing/router.ts";
+
+const PARIS = { latitude: 48.85, longitude: 2.35 };
+const CLIENTS = Array.from({ length: 2_000 }, (_, i) => `client-${i}`);
+
+function world(splits: Splits) {
+  const hub = hubView({ hubId: "h", at: PARIS });
+  const catalog = new MemoryCatalog().putHub(hub);
+  const put = (id: string, version: string, record: object = {}) =>
+    catalog.putCluster(clusterView(id, { owner: "h", at: PARIS, service: { version }, record }));
+  put("old", "1.9.0");
+  put("new", "2.0.1");
+  const router = routerOver(catalog, hub);
+  const ask = (client: string, more: object = {}): RouteAnswer => {
+    const question = { ...plainQuestion("api", PARIS), part: partOf("api", client), ...more };
+    const reply = router.route(onItsSide(question, splits), 1);
+    if (!reply.ok) throw new Error(reply.problem.detail);
+    return reply.value;
+  };
+  return { put, ask, on: (id: string) => CLIENTS.filter((client) => ask(client).chosen.cluster_id === id) };
+}
+
+const canary = (share: number): Splits => ({ api: [{ version: "^2", tags: [], share }] });
+
+test("ROUTE-63: one client in twenty is sent to the new version, the others to the old one, and each stays where it is", () => {
+  const { on, ask } = world(canary(0.05));
+  const few = on("new");
+  expect(few.length / CLIENTS.length).toBeCloseTo(0.05, 1);
+  expect(on("old").length + few.length).toBe(CLIENTS.length);
+  const more = new Set(world(canary(0.2)).on("new"));
+  expect(more.size).toBeGreaterThan(2 * few.length);
+  expect(few.filter((client) => !more.has(client))).toEqual([]);
+  expect(ask(few[0] as string).split).toEqual({ version: "^2", share: 0.05, kept: true });
+  expect(ask(on("old")[0] as string).split).toEqual({ share: 0.95, kept: true });
+});
+
+test("ROUTE-63: the explanation names the split, and a request for a version bypasses it", () => {
+  const { ask, on } = world(canary(0.05));
+  const client = on("old")[0] as string;
+  const filtered = ask(client, { explain: true }).explain?.candidates.filter(({ eligible }) => !eligible);
+  expect(filtered).toEqual([{ cluster_id: "new", eligible: false, filtered_by: "split" }]);
+  const own = ask(client, { version: "2.x" });
+  expect([own.chosen.cluster_id, own.split]).toEqual(["new", undefined]);
+});
+
+test("ROUTE-64: when all of one side are down, its clients go to the other, and the answer says so", () => {
+  const { ask, on, put } = world(canary(0.05));
+  const client = on("new")[0] as string;
+  put("new", "2.0.1", { state: "critical" });
+  expect(ask(client)).toMatchObject({ chosen: { cluster_id: "old" }, split: { version: "^2", kept: false } });
+});
+
+test("ROUTE-63: weights of several versions divide the clients between them", () => {
+  const arms = [
+    { version: "1.x", tags: [], share: 0.7 },
+    { version: "2.x", tags: [], share: 0.3 },
+  ];
+  const { on } = world({ api: arms });
+  expect(on("old").length / CLIENTS.length).toBeCloseTo(0.7, 1);
+  expect(on("new").length / CLIENTS.length).toBeCloseTo(0.3, 1);
+});

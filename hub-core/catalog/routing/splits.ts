@@ -1,0 +1,127 @@
+/**
+ * Traffic splits, which send a share of a service's clients to one version or tag. A hash of the client selects its
+ * arm, so the client stays there, even when the arm's share grows.
+ */
+import type { Arm, Splits } from "../../base/config/hub-config.ts";
+import { versionRange } from "../../base/input/version-range.ts";
+import type { ClusterView } from "../../base/machine/catalog-view.ts";
+import { hash32 } from "../../base/random.ts";
+import { DEFAULT_NAMESPACE } from "../../base/types.ts";
+import type { Traits } from "./candidate-table.ts";
+import type { RouteQuestion } from "./question.ts";
+
+/**
+ * A client's assignment in a traffic split. Each arm names a version or tags. If `arm` is null, the client goes to the
+ * clusters that match none.
+ */
+export interface Side {
+  readonly arms: readonly Arm[];
+  readonly arm: number | null;
+}
+
+const PARTS = 10_000;
+/** A smaller side of a split is a rounding error. */
+const LEAST_SHARE = 1e-9;
+/** Names the clusters without a version among those that a canary has replaced. */
+export const NO_VERSION = "(none)";
+
+/**
+ * Hashes a client into a bucket from 0 to 9999, which is too coarse to identify it. Returns null for an anonymous
+ * client.
+ */
+export function partOf(service: string, client: string | null): number | null {
+  return client === null ? null : hash32(`${service}/${client}`) % PARTS;
+}
+
+export function canaryKey({ namespace, service }: { readonly namespace: string; readonly service: string }): string {
+  return `${namespace}/${service}`;
+}
+
+/** A configured split applies to the service in all namespaces. A canary replaces it in its own. */
+export function armsOf(splits: Splits, namespace: string, service: string): readonly Arm[] | undefined {
+  // Most federations have no split, and building the key would cost them time in every decision.
+  for (const _ in splits)
+    return splits[canaryKey({ namespace, service })] ?? (Object.hasOwn(splits, service) ? splits[service] : undefined);
+  return undefined;
+}
+
+export function hasRunningCanary(splits: Splits): boolean {
+  return Object.values(splits).some(([first]) => first?.canary === "running");
+}
+
+/** `wanted` is a range, or the exact name of a version that is no number, such as a commit's hash. */
+export function hasVersion(wanted: string, offered: string | null): boolean {
+  return wanted === (offered ?? NO_VERSION) || versionRange(wanted)?.(offered) === true;
+}
+
+/** Assigns the client to a part of the service's traffic split, unless the request specifies a version or tags. */
+export function onItsSide(question: RouteQuestion, splits: Splits): RouteQuestion {
+  const { namespace, service, version, tags, decisionId } = question;
+  const arms = armsOf(splits, namespace ?? DEFAULT_NAMESPACE, service);
+  if (version !== null || tags.length > 0 || !arms) return question;
+  const part = question.part ?? partOf(service, decisionId);
+  if (part === null) return question;
+  let upTo = 0;
+  const arm = arms.findIndex(({ share }) => {
+    upTo += share;
+    return part < Math.round(upTo * PARTS);
+  });
+  return { ...question, side: { arms, arm: arm < 0 ? null : arm } };
+}
+
+/** True if a cluster's version and tags match the part of the traffic split that the client was assigned to. */
+export function isOn({ arms, arm }: Side, traits: Pick<Traits, "version" | "tags">): boolean {
+  const found = arms.findIndex(({ version, tags }) => {
+    if (version !== null && !hasVersion(version, traits.version)) return false;
+    return tags.every((tag) => traits.tags.includes(tag));
+  });
+  return found === (arm ?? -1);
+}
+
+/** The sides that have clients, with their shares. */
+export function sidesOf(arms: readonly Arm[]): { readonly side: Side; readonly share: number }[] {
+  const rest = { side: { arms, arm: null }, share: 1 - arms.reduce((sum, { share }) => sum + share, 0) };
+  const sides = arms.map(({ share }, arm) => ({ side: { arms, arm }, share }));
+  return [...sides, rest].filter(({ share }) => share >= LEAST_SHARE);
+}
+
+/** True for the arm of a version that a finished canary has left without clients. */
+export function isReplaced({ canary, share }: Arm): boolean {
+  return canary === "promoted" && share === 0;
+}
+
+/** The sides to try if a client's own has no eligible cluster. A hotfix comes before the version that was replaced. */
+export function fallbacksOf(arms: readonly Arm[]): Side[] {
+  const others = notStopped(arms);
+  return [...(arms.some(isReplaced) ? [{ arms, arm: null }] : []), ...(others ? [others] : [])];
+}
+
+/** The side of all clusters that no canary has stopped, or null if none has. */
+function notStopped(arms: readonly Arm[]): Side | null {
+  const stopped = arms.filter(({ canary }) => canary === "stopped");
+  return stopped.length > 0 ? { arms: stopped, arm: null } : null;
+}
+
+/** True if a canary has stopped the version with which the cluster offers the service. */
+export function isStopped(splits: Splits, { record }: ClusterView, service: string): boolean {
+  const side = notStopped(armsOf(splits, record.namespace, service) ?? []);
+  const offered = side && record.services.find(({ name }) => name === service);
+  return offered ? !isOn(side, offered) : false;
+}
+
+/** The client's part of a traffic split, as it appears in a route response. */
+export interface SplitAnswer {
+  readonly version?: string;
+  readonly tags?: readonly string[];
+  /** Fraction of the clients that the split sends to this version or these tags. */
+  readonly share: number;
+  /** False if no eligible cluster has this version or these tags, so that the split was ignored for this client. */
+  readonly kept: boolean;
+}
+
+export function splitOf({ arms, arm }: Side, kept: boolean): SplitAnswer {
+  const own = arm === null ? undefined : arms[arm];
+  if (!own) return { share: Math.round((1 - arms.reduce((sum, { share }) => sum + share, 0)) * PARTS) / PARTS, kept };
+  const { version, tags, share } = own;
+  return { ...(version !== null && { version }), ...(tags.length > 0 && { tags }), share, kept };
+}

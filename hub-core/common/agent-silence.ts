@@ -1,7 +1,0 @@
-/** What hubs and agents assume about an agent that is silent. */
-import type { DurationMs } from "./types.ts";
-
-/** Begins the reason of a cluster whose TTL has expired. */
-export const NO_HEARTBEAT = "no heartbeat";
-/** After an outage of the hubs, an agent of any release needs at most a failed attempt of 10 s and a pause of 30 s. */
-export const RECONNECTED_WITHIN_MS: DurationMs = 45_000;

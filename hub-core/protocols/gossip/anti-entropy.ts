@@ -1,0 +1,124 @@
+/**
+ * Anti-entropy guarantees convergence when the broadcast tree loses rumors. Two hubs compare a digest, then their
+ * version vectors, and send only the missing ranges (Demers 1987; Scuttlebutt, van Renesse 2008). It runs when a link
+ * opens, and with one random peer per interval.
+ */
+import type { Context, Outbox } from "../../base/machine/outbox.ts";
+import type { HubId, Millis } from "../../base/types.ts";
+import type { GroupState } from "./group-state.ts";
+import type { GossipMessageOf } from "./messages.ts";
+import { IDS_PER_MESSAGE, pages } from "./pages.ts";
+import type { Peer } from "./peer.ts";
+import type { Plumtree } from "./plumtree.ts";
+import type { Transmitter } from "./transmitter.ts";
+import { compare, compareToPage, type Difference, pageOf } from "./version-vectors.ts";
+
+const JITTER = 0.1;
+
+export class AntiEntropy {
+  readonly #state: GroupState;
+  readonly #transmitter: Transmitter;
+  readonly #plumtree: Plumtree;
+  #nextAt: Millis = Number.POSITIVE_INFINITY;
+  #lastAt: Millis | null = null;
+
+  constructor(state: GroupState, transmitter: Transmitter, plumtree: Plumtree) {
+    this.#state = state;
+    this.#transmitter = transmitter;
+    this.#plumtree = plumtree;
+  }
+
+  /** Time of the last anti-entropy exchange with a peer, or null if there was none. */
+  get lastAt(): Millis | null {
+    return this.#lastAt;
+  }
+
+  nextDeadline(): Millis {
+    return this.#nextAt;
+  }
+
+  peerUp(peer: Peer, ctx: Context): void {
+    if (this.#nextAt === Number.POSITIVE_INFINITY) {
+      const { random, config, beat } = this.#state;
+      this.#nextAt = beat.from(ctx.now + random.float() * config.antiEntropyIntervalMs);
+    }
+    // Only the hub with the lower id starts, because the exchange repairs both sides.
+    if (this.#state.self.hubId < peer.hubId) this.#begin(peer, ctx);
+  }
+
+  peerLeft(): void {
+    if (this.#state.peers.size === 0) this.#nextAt = Number.POSITIVE_INFINITY;
+  }
+
+  tick(ctx: Context): void {
+    if (this.#nextAt > ctx.now) return;
+    const { random, config, beat } = this.#state;
+    this.#nextAt = beat.from(ctx.now + random.jitter(config.antiEntropyIntervalMs, JITTER));
+    this.compare(ctx);
+  }
+
+  /** Starts an exchange with the preferred hub if it is a peer, and otherwise with a random peer. */
+  compare(out: Outbox, preferred: HubId | null = null): void {
+    const { random, peers } = this.#state;
+    const peer = (preferred !== null && peers.get(preferred)) || random.pick([...peers.values()]);
+    if (peer) this.#begin(peer, out);
+  }
+
+  #begin(peer: Peer, out: Outbox): void {
+    const [first, second] = this.#state.store.digest();
+    this.#state.counters.add("anti_entropy_runs");
+    this.#transmitter.send(peer, { kind: "gossip-digest", first, second }, out);
+  }
+
+  receiveDigest(peer: Peer, { first, second }: GossipMessageOf<"gossip-digest">, ctx: Context): void {
+    this.#lastAt = ctx.now;
+    const ours = this.#state.store.digest();
+    if (ours[0] !== first || ours[1] !== second) this.#sendPage(peer, null, ctx);
+  }
+
+  receiveVector(peer: Peer, page: GossipMessageOf<"gossip-vector">, ctx: Context): void {
+    this.#lastAt = ctx.now;
+    this.#settle(peer, compareToPage(this.#state.store.vector(), page), ctx);
+    if (page.through !== null) this.#transmitter.send(peer, { kind: "gossip-vector-next", after: page.through }, ctx);
+  }
+
+  receiveNext(peer: Peer, { after }: GossipMessageOf<"gossip-vector-next">, out: Outbox): void {
+    this.#sendPage(peer, after, out);
+  }
+
+  receiveAdvance(peer: Peer, { entries }: GossipMessageOf<"gossip-advance">, ctx: Context): void {
+    this.#settle(peer, compare(this.#state.store.vector(), entries), ctx);
+  }
+
+  receiveWant(peer: Peer, { entries }: GossipMessageOf<"gossip-want">, ctx: Context): void {
+    for (const { origin, upTo } of entries) peer.ranges.add(origin, upTo);
+    this.#transmitter.pump(peer, ctx);
+  }
+
+  receiveRange(peer: Peer, range: GossipMessageOf<"gossip-range">, ctx: Context): void {
+    const { origin, after, upTo } = range;
+    let previous = after;
+    let rejected = false;
+    for (const { rumor, hops } of range.rumors) {
+      if (rumor.origin !== origin || rumor.seq <= previous) continue;
+      const arrival = { rumor, hops, previous: rumor.seq <= upTo ? previous : null, by: "anti-entropy" } as const;
+      if (this.#plumtree.accept(peer, arrival, ctx) === "rejected") rejected = true;
+      else this.#state.counters.add("anti_entropy_rumors");
+      previous = rumor.seq;
+    }
+    const { store } = this.#state;
+    const completeTo = store.completeTo(origin);
+    if (!rejected && completeTo >= after && completeTo < upTo) store.completeUpTo(origin, upTo);
+  }
+
+  #sendPage(peer: Peer, after: HubId | null, out: Outbox): void {
+    const page = pageOf(this.#state.store.vector(), after, IDS_PER_MESSAGE);
+    this.#transmitter.send(peer, { kind: "gossip-vector", ...page }, out);
+  }
+
+  #settle(peer: Peer, { theyLack, weLack }: Difference, ctx: Context): void {
+    for (const { origin, upTo } of theyLack) peer.ranges.add(origin, upTo);
+    for (const entries of pages(weLack)) this.#transmitter.send(peer, { kind: "gossip-want", entries }, ctx);
+    this.#transmitter.pump(peer, ctx);
+  }
+}

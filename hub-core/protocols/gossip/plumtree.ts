@@ -1,0 +1,293 @@
+/**
+ * Plumtree (Leitão 2007, §3): pushes rumors to eager peers, announces their ids to lazy peers, and grafts a link when
+ * an announced rumor does not arrive.
+ */
+import type { Context, Outbox } from "../../base/machine/outbox.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { Rumor } from "../../base/wire/catalog.ts";
+import type { GroupState } from "./group-state.ts";
+import { fromLoadUpdate } from "./load-updates.ts";
+import type { GossipMessageOf } from "./messages.ts";
+import { pages } from "./pages.ts";
+import type { Peer } from "./peer.ts";
+import type { RecentRumor } from "./recent-rumors.ts";
+import { encodedBytes, expired, type RumorId } from "./rumor-id.ts";
+import type { Queued } from "./send-queue.ts";
+import type { Transmitter } from "./transmitter.ts";
+
+/**
+ * `duplicate`: we already had this update. `stale`: we have a newer one for its key. `rejected`: the store refused it,
+ * so it does not count as seen.
+ */
+export type Acceptance = "applied" | "duplicate" | "stale" | "rejected";
+
+export interface Arrival extends Pick<Queued, "rumor" | "hops" | "previous"> {
+  readonly by: "push" | "anti-entropy";
+}
+
+const MIN_GRAFT_WAIT_MS: DurationMs = 20;
+const MAX_GRAFT_WAIT_MS: DurationMs = 2_000;
+/** Sequence numbers start at 1, so a graft for 0 makes the link eager without requesting a rumor. */
+const NOTHING_YET = 0;
+export class Plumtree {
+  readonly #state: GroupState;
+  readonly #transmitter: Transmitter;
+  #flushAt: Millis = Number.POSITIVE_INFINITY;
+  #flushedAt: Millis = Number.NEGATIVE_INFINITY;
+  #announceAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(state: GroupState, transmitter: Transmitter) {
+    this.#state = state;
+    this.#transmitter = transmitter;
+  }
+
+  // ── Broadcasting ───────────────────────────────────────────────────────────────────────────────────────────────────
+
+  /** Broadcasts a rumor that is already stored: our own, or one relayed from this hub's other group. */
+  publish(rumor: Rumor, hops: number, except: HubId | null, ctx: Context): void {
+    const { recent, missing, order, trees } = this.#state;
+    if (recent.get(rumor)) return;
+    trees.root(rumor.origin);
+    const holders = [...missing.arrived(rumor)];
+    if (except !== null) holders.push(except);
+    const previous = this.#claimFor(rumor);
+    order.passed(rumor.origin, rumor.seq);
+    const entry = recent.add(rumor, hops, null, holders, ctx.now, hops < this.#state.config.hopLimit);
+    this.#forward(rumor, entry, previous, ctx);
+  }
+
+  /** Applies a rumor from a peer and forwards it if it is new. */
+  accept(peer: Peer, { rumor, hops, previous, by }: Arrival, ctx: Context): Acceptance {
+    const { now } = ctx;
+    const { store, recent, missing, order, counters } = this.#state;
+    counters.add("rumors_received");
+    const announcers = missing.arrived(rumor);
+    const known = recent.get(rumor);
+    if (known) {
+      recent.heldBy(known.key, peer.hubId);
+      counters.add("duplicates");
+      return "duplicate";
+    }
+    const held = store.get(rumor.origin, rumor.seq) !== undefined;
+    const outcome = store.apply(rumor, peer.hubId, now);
+    // The store also returns "stale" for a rumor that it does not accept from this peer. Treat that as a rejection.
+    if (outcome === "rejected" || (outcome === "stale" && !store.covers(rumor.origin, rumor.seq, rumor.key))) {
+      counters.add("rejected");
+      return "rejected";
+    }
+    order.passed(rumor.origin, rumor.seq);
+    const spreads = outcome === "applied" && hops < this.#state.config.hopLimit;
+    const entry = recent.add(rumor, hops, peer.hubId, [peer.hubId].concat(announcers), now, spreads);
+    this.#complete(rumor, previous);
+    if (outcome === "stale") {
+      counters.add("duplicates");
+      return held ? "duplicate" : "stale";
+    }
+    if (by === "push") this.#state.trees.delivered(rumor.origin, peer.hubId);
+    this.#observe(rumor, now);
+    ctx.notify({ kind: "rumor-applied", rumor, from: peer.hubId, hops });
+    this.#forward(rumor, entry, previous, ctx);
+    return "applied";
+  }
+
+  #forward(rumor: Rumor, entry: RecentRumor, previous: number | null, ctx: Context): void {
+    const { now } = ctx;
+    const { hops, holders } = entry;
+    const { config, counters, peers, trees } = this.#state;
+    if (expired(rumor, now)) return;
+    if (hops >= config.hopLimit) return counters.add("hop_limited");
+    const bytes = encodedBytes(rumor);
+    if (bytes > this.#transmitter.maxRumorBytes) {
+      counters.add("oversized");
+      return ctx.log("warn", "gossip_rumor_oversized", { origin: rumor.origin, key: rumor.key, bytes });
+    }
+    this.#state.pacing.countRumor(now);
+    for (const peer of peers.values()) {
+      if (holders.includes(peer.hubId)) continue;
+      if (trees.isChild(rumor.origin, peer.hubId)) this.#queue(peer, { rumor, hops: hops + 1, previous, bytes }, now);
+      else this.#announceLater(peer, entry, now);
+    }
+  }
+
+  #queue(peer: Peer, queued: Parameters<Peer["queue"]["push"]>[0], now: Millis): void {
+    if (peer.queue.push(queued)) this.#state.counters.add("dropped");
+    this.#flushAt = Math.min(this.#flushAt, this.#state.pacing.pushAt(queued.rumor.priority, this.#flushedAt, now));
+  }
+
+  #announceLater(peer: Peer, rumor: RecentRumor, now: Millis): void {
+    peer.announceLater(rumor);
+    const delay = this.#state.pacing.announceDelayMs(rumor.priority);
+    // Jitter the delay. If two hubs are about to announce a rumor to each other, the later one can then skip it.
+    if (this.#announceAt > now + 2 * delay) this.#announceAt = now + delay * (1 + this.#state.random.float());
+  }
+
+  /**
+   * Returns the predecessor to send with a rumor, or null if an earlier stored rumor is still unpublished. That happens
+   * when a batch is reordered by priority.
+   */
+  #claimFor({ origin, seq }: RumorId): number | null {
+    const { order, store } = this.#state;
+    const previous = order.previousOf(origin, seq, store.completeTo(origin));
+    if (previous === null) return null;
+    const next = store.changesSince(origin, previous, 1).rumors[0];
+    return next === undefined || next.seq >= seq ? previous : null;
+  }
+
+  /** Advances the version vector to this rumor if we have everything up to its predecessor. See `LogOrder`. */
+  #complete({ origin, seq }: RumorId, previous: number | null): void {
+    if (previous === null) return;
+    const completeTo = this.#state.store.completeTo(origin);
+    if (completeTo >= previous && completeTo < seq) this.#state.store.completeUpTo(origin, seq);
+  }
+
+  #observe({ body }: Rumor, now: Millis): void {
+    const { counters } = this.#state;
+    if (body.kind === "test") counters.arrived(body.startedAt, now);
+    // Skip unverified adopted clusters, whose `updatedAt` comes from the previous owner and would inflate the latency.
+    else if ("updatedAt" in body && !(body.kind === "cluster" && !body.verified)) counters.arrived(body.updatedAt, now);
+  }
+
+  // ── Incoming messages ──────────────────────────────────────────────────────────────────────────────────────────────
+
+  receivePush(peer: Peer, rumors: GossipMessageOf<"gossip-push">["rumors"], ctx: Context): void {
+    const { trees } = this.#state;
+    const redundant = new Set<HubId>();
+    for (const { rumor, hops, gap } of rumors) {
+      const outcome = this.accept(peer, { rumor, hops, previous: gap > 0 ? rumor.seq - gap : null, by: "push" }, ctx);
+      if (outcome === "duplicate" && trees.redundant(rumor.origin, peer.hubId)) redundant.add(rumor.origin);
+    }
+    if (redundant.size > 0) this.#prune(peer, [...redundant], ctx);
+  }
+
+  /** An update that does not fit our copy of the record counts as an announcement, and is requested at once. */
+  receiveLoads(peer: Peer, message: GossipMessageOf<"gossip-loads">, ctx: Context): void {
+    const { store, missing } = this.#state;
+    const rumors = message.updates.flatMap(({ update, hops, gap }) => {
+      const rumor = fromLoadUpdate(update, store);
+      if (rumor) return [{ rumor, hops, gap }];
+      missing.announced(update, peer.hubId, ctx.now);
+      return [];
+    });
+    this.receivePush(peer, rumors, ctx);
+  }
+
+  receiveHave(peer: Peer, message: GossipMessageOf<"gossip-have">, now: Millis): void {
+    const { recent, missing } = this.#state;
+    for (const { origin, seqs } of message.origins) {
+      for (const seq of seqs) {
+        const id = { origin, seq };
+        const known = recent.get(id);
+        if (known) recent.heldBy(known.key, peer.hubId);
+        else if (!this.#covered(id)) missing.announced(id, peer.hubId, now + this.#graftWait(origin));
+      }
+    }
+  }
+
+  receiveGraft(peer: Peer, message: GossipMessageOf<"gossip-graft">, now: Millis): void {
+    const { config, recent, store, trees } = this.#state;
+    for (const { origin, seq } of message.ids) {
+      trees.graft(origin, peer.hubId);
+      const rumor = store.get(origin, seq);
+      const hops = recent.get({ origin, seq })?.hops ?? 0;
+      const bytes = rumor ? encodedBytes(rumor) : Number.POSITIVE_INFINITY;
+      if (!rumor || hops >= config.hopLimit || bytes > this.#transmitter.maxRumorBytes) continue;
+      this.#queue(peer, { rumor, hops: hops + 1, previous: null, bytes, whole: true }, now);
+    }
+  }
+
+  receivePrune(peer: Peer, message: GossipMessageOf<"gossip-prune">): void {
+    for (const origin of message.origins) this.#state.trees.prune(origin, peer.hubId);
+  }
+
+  // ── Tree maintenance ───────────────────────────────────────────────────────────────────────────────────────────────
+
+  /**
+   * Grafts all lazy links of the trees in which the lost peer was our parent. Otherwise the next rumor would wait for
+   * an announcement.
+   */
+  peerLeft(hubId: HubId, out: Outbox): void {
+    const orphaned = [...this.#state.trees.leave(hubId)].flatMap(([origin, lazy]) =>
+      lazy.map((substitute) => ({ origin, seq: NOTHING_YET, substitute })),
+    );
+    for (const [substitute, ids] of Map.groupBy(orphaned, (each) => each.substitute)) {
+      const peer = this.#state.peers.get(substitute);
+      if (peer) this.#graft(peer, ids, out);
+    }
+  }
+
+  #prune(peer: Peer, redundant: readonly HubId[], out: Outbox): void {
+    for (const origins of pages(redundant)) {
+      this.#state.counters.add("prunes");
+      this.#transmitter.send(peer, { kind: "gossip-prune", origins }, out);
+    }
+  }
+
+  #graft(peer: Peer, wanted: readonly RumorId[], out: Outbox): void {
+    for (const page of pages(wanted)) {
+      const ids = page.map(({ origin, seq }) => ({ origin, seq }));
+      for (const { origin } of ids) this.#state.trees.graft(origin, peer.hubId);
+      this.#state.counters.add("grafts");
+      this.#transmitter.send(peer, { kind: "gossip-graft", ids }, out);
+    }
+  }
+
+  #covered({ origin, seq }: RumorId): boolean {
+    const { store } = this.#state;
+    return store.completeTo(origin) >= seq || store.get(origin, seq) !== undefined;
+  }
+
+  /**
+   * Delay before a graft. The rumor may still arrive along its tree, so allow two round trips of the slowest eager
+   * link.
+   */
+  #graftWait(origin: HubId): DurationMs {
+    let slowest = 0;
+    for (const peer of this.#state.peers.values()) {
+      if (this.#state.trees.isEager(origin, peer.hubId)) slowest = Math.max(slowest, peer.roundTripMs);
+    }
+    const wait = 2 * this.#state.pacing.pushSpacingMs("normal") + 2 * slowest;
+    return Math.min(MAX_GRAFT_WAIT_MS, Math.max(MIN_GRAFT_WAIT_MS, wait)) * (1 + this.#state.random.float());
+  }
+
+  // ── Timers ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  nextDeadline(): Millis {
+    return Math.min(this.#flushAt, this.#announceAt, this.#state.missing.nextDue);
+  }
+
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    if (this.#flushAt <= now) this.flush(ctx);
+    if (this.#announceAt <= now) this.#announce(ctx);
+    if (this.#state.missing.nextDue <= now) this.#askForMissing(ctx);
+  }
+
+  flush(ctx: Context): void {
+    this.#flushAt = Number.POSITIVE_INFINITY;
+    this.#flushedAt = ctx.now;
+    for (const peer of this.#state.peers.values()) this.#transmitter.pump(peer, ctx);
+  }
+
+  #announce(ctx: Context): void {
+    this.#announceAt = Number.POSITIVE_INFINITY;
+    for (const peer of this.#state.peers.values()) {
+      const ripe: RecentRumor[] = [];
+      for (const rumor of peer.takeAnnouncements()) {
+        if (ctx.now >= rumor.at + this.#state.pacing.headStartMs(rumor.priority)) ripe.push(rumor);
+        else this.#announceLater(peer, rumor, ctx.now);
+      }
+      if (ripe.length > 0) this.#transmitter.announce(peer, ripe, ctx);
+    }
+  }
+
+  #askForMissing(ctx: Context): void {
+    const { missing, peers } = this.#state;
+    const timeout = (announcer: HubId): DurationMs =>
+      Math.max(MIN_GRAFT_WAIT_MS, 2 * (peers.get(announcer)?.roundTripMs ?? 0));
+    const due = missing.due(ctx.now, (id) => this.#covered(id), timeout);
+    for (const [announcer, ids] of Map.groupBy(due, (each) => each.announcer)) {
+      const peer = peers.get(announcer);
+      if (peer) this.#graft(peer, ids, ctx);
+    }
+  }
+}

@@ -1,0 +1,272 @@
+/**
+ * Sends queued data to peers within their flow-control windows, and handles acknowledgements in both directions. Rumors
+ * are sent by priority, followed by anti-entropy ranges.
+ */
+import type { Context, Outbox } from "../../base/machine/outbox.ts";
+import type { Millis } from "../../base/types.ts";
+import { PRIORITIES, type Rumor, type RumorStore } from "../../base/wire/catalog.ts";
+import { MAX_RUMORS } from "../../base/wire/gossip-messages.ts";
+import { LOAD_UPDATES_SINCE } from "../../base/wire/versions.ts";
+import type { GroupState } from "./group-state.ts";
+import { toLoadUpdate } from "./load-updates.ts";
+import type { GossipMessage, GossipMessageOf } from "./messages.ts";
+import { ACK_DELAY_MS } from "./pacing.ts";
+import { pages } from "./pages.ts";
+import type { Peer } from "./peer.ts";
+import type { Ack } from "./receive-window.ts";
+import { encodedBytes, expired, keyOf, type RumorId, type RumorKey } from "./rumor-id.ts";
+import type { Queued } from "./send-queue.ts";
+
+/** Upper bound on a message's size without its rumors: a 128-byte id and a few numbers. */
+const MESSAGE_OVERHEAD = 256;
+/** Estimated sizes of a message header, an announced id and a load update, for flow control. */
+const HEADER_BYTES = 32;
+const ID_BYTES = 12;
+const LOAD_UPDATE_BYTES = 64;
+/** An acknowledgement is sent immediately once this many messages are unacknowledged. */
+const ACK_MESSAGES = 16;
+/** The same holds once bulk rumors fill this part of the sender's window, so that they never block other traffic. */
+const ACK_WINDOW_PART = 1 / 4;
+
+type Numbered = GossipMessageOf<"gossip-push" | "gossip-loads" | "gossip-have" | "gossip-range">;
+
+export class Transmitter {
+  readonly #state: GroupState;
+  /** Cached `nextDeadline`; null when something has changed since. */
+  #wakeAt: Millis | null = null;
+
+  constructor(state: GroupState) {
+    this.#state = state;
+  }
+
+  /** Size of the largest rumor that fits into one message. */
+  get maxRumorBytes(): number {
+    return this.#state.config.maxMessageBytes - MESSAGE_OVERHEAD;
+  }
+
+  get batchSize(): number {
+    return Math.min(this.#state.config.batchSize, MAX_RUMORS);
+  }
+
+  send(peer: Peer, message: GossipMessage, out: Outbox): boolean {
+    const sent = out.send(peer.hubId, message);
+    if (sent) this.#state.counters.add("messages_sent");
+    return sent;
+  }
+
+  pump(peer: Peer, ctx: Context): void {
+    if (!ctx.connected(peer.hubId)) return;
+    while (peer.queue.size > 0 && this.#pushNext(peer, ctx)) {}
+    peer.isBackedUp = peer.queue.size > 0;
+    this.#sendRanges(peer, ctx);
+  }
+
+  #sendRanges(peer: Peer, ctx: Context): void {
+    while (peer.sending.admits("range") && this.#rangeNext(peer, ctx)) {}
+  }
+
+  /** Announces rumor ids until the peer's window is full. Repair rounds or anti-entropy cover the rest. */
+  announce(peer: Peer, announcements: readonly RumorId[], ctx: Context): void {
+    for (const page of pages(announcements)) {
+      if (!peer.sending.admits("urgent")) return;
+      const origins = [...Map.groupBy(page, ({ origin }) => origin)].map(([origin, ids]) => ({
+        origin,
+        seqs: ids.map(({ seq }) => seq),
+      }));
+      const header = this.#number(peer, page.length * ID_BYTES, page.map(keyOf), ctx.now);
+      this.send(peer, { kind: "gossip-have", ...header, origins }, ctx);
+    }
+  }
+
+  // ── Acknowledgements ───────────────────────────────────────────────────────────────────────────────────────────────
+
+  arrived(peer: Peer, message: Numbered, ctx: Context): void {
+    const { beat, config, pacing } = this.#state;
+    const { unacknowledged } = peer;
+    const bulkBytes = bulkBytesOf(message);
+    this.#wakeAt = null;
+    peer.receiving.arrived(message.number);
+    unacknowledged.messages += 1;
+    if (bulkBytes > 0) unacknowledged.bulkBytes += bulkBytes;
+    else if ("rumors" in message) unacknowledged.rumors += message.rumors.length;
+    const isMuch =
+      unacknowledged.messages >= ACK_MESSAGES ||
+      unacknowledged.rumors >= this.batchSize ||
+      unacknowledged.bulkBytes >= ACK_WINDOW_PART * config.maxInFlightBytes;
+    // Hibernating hubs use HTTP requests as links. An immediate ack travels in the response, but a delayed one costs
+    // another request.
+    if (isMuch || beat.rests) this.acknowledge(peer, ctx);
+    else peer.ackAt = Math.min(peer.ackAt, ctx.now + pacing.ackDelayMs(bulkBytes > 0 ? "bulk" : "normal"));
+  }
+
+  acknowledge(peer: Peer, out: Outbox): void {
+    this.send(peer, { kind: "gossip-ack", ack: this.#ackFor(peer) }, out);
+  }
+
+  confirmed(peer: Peer, ack: Ack, ctx: Context): void {
+    this.#wakeAt = null;
+    for (const key of peer.sending.acknowledged(ack)) this.#state.recent.heldBy(key, peer.hubId);
+    if (ack.upTo <= peer.sending.lastNumber) peer.ranges.acknowledged(ack.upTo);
+    // Rumors that only wait for their batch stay queued. Otherwise every incoming message would split a batch.
+    if (peer.isBackedUp) this.pump(peer, ctx);
+    else if (ctx.connected(peer.hubId)) this.#sendRanges(peer, ctx);
+  }
+
+  /** Sends delayed acknowledgements that are due, and asks peers for overdue ones. */
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    if (this.nextDeadline() > now) return;
+    this.#wakeAt = null;
+    for (const peer of this.#state.peers.values()) {
+      if (peer.ackAt <= now) this.acknowledge(peer, ctx);
+      if (this.#askAt(peer) > now) continue;
+      peer.askedAt = now;
+      this.send(peer, { kind: "gossip-sent", number: peer.sending.lastNumber }, ctx);
+    }
+  }
+
+  nextDeadline(): Millis {
+    if (this.#wakeAt !== null) return this.#wakeAt;
+    let next = Number.POSITIVE_INFINITY;
+    for (const peer of this.#state.peers.values()) next = Math.min(next, peer.ackAt, this.#askAt(peer));
+    this.#wakeAt = next;
+    return next;
+  }
+
+  /** Invalidates the cached deadline after a peer was added or removed, or its round-trip time changed. */
+  peersChanged(): void {
+    this.#wakeAt = null;
+  }
+
+  #askAt(peer: Peer): Millis {
+    const { config, pacing } = this.#state;
+    const timeout = Math.max(config.intervalMs, pacing.ackDelayMs("bulk") + ACK_DELAY_MS + 4 * peer.roundTripMs);
+    return Math.max(peer.sending.oldestSentAt, peer.askedAt) + timeout;
+  }
+
+  #ackFor(peer: Peer): Ack {
+    this.#wakeAt = null;
+    peer.ackAt = Number.POSITIVE_INFINITY;
+    peer.unacknowledged = { messages: 0, rumors: 0, bulkBytes: 0 };
+    return peer.receiving.ack;
+  }
+
+  /** Assigns the next message number and piggybacks our latest acknowledgement. */
+  #number(peer: Peer, bytes: number, rumors: readonly RumorKey[], now: Millis): { number: number; ack: Ack } {
+    const number = peer.sending.nextNumber();
+    peer.sending.sending(number, bytes + HEADER_BYTES, rumors, now);
+    return { number, ack: this.#ackFor(peer) };
+  }
+
+  // ── Rumors ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #pushNext(peer: Peer, ctx: Context): boolean {
+    const batch = this.#takeBatch(peer, ctx.now);
+    if (batch.length === 0) return false;
+    const keys = batch.map(({ rumor }) => keyOf(rumor));
+    const updates = this.#asLoadUpdates(peer, batch);
+    if (updates) {
+      const header = this.#number(peer, updates.length * LOAD_UPDATE_BYTES, keys, ctx.now);
+      this.send(peer, { kind: "gossip-loads", ...header, updates }, ctx);
+    } else {
+      const bytes = batch.reduce((sum, each) => sum + each.bytes, 0);
+      const rumors = batch.map((each) => ({ rumor: each.rumor, hops: each.hops, gap: gapOf(each) }));
+      this.send(peer, { kind: "gossip-push", ...this.#number(peer, bytes, keys, ctx.now), rumors }, ctx);
+    }
+    this.#state.counters.add("rumors_sent", batch.length);
+    return true;
+  }
+
+  /**
+   * Returns null if the batch must be sent whole. That includes batches within a region, whose hubs often share an isolate
+   * and therefore decode a whole record only once.
+   */
+  #asLoadUpdates(peer: Peer, batch: readonly Queued[]): GossipMessageOf<"gossip-loads">["updates"] | null {
+    if (peer.protocol < LOAD_UPDATES_SINCE || peer.region === this.#state.self.region) return null;
+    const updates = batch.flatMap((each) => {
+      const update = each.whole ? null : toLoadUpdate(each.rumor);
+      return update ? [{ update, hops: each.hops, gap: gapOf(each) }] : [];
+    });
+    return updates.length === batch.length ? updates : null;
+  }
+
+  #takeBatch(peer: Peer, now: Millis): Queued[] {
+    const batch: Queued[] = [];
+    let bytes = 0;
+    for (const priority of PRIORITIES) {
+      while (batch.length < this.batchSize && peer.sending.admits(priority, bytes)) {
+        const head = peer.queue.peek(priority);
+        if (!head) break;
+        if (bytes > 0 && bytes + head.bytes > this.maxRumorBytes) return batch;
+        peer.queue.take(priority);
+        if (expired(head.rumor, now)) continue;
+        batch.push(head);
+        bytes += head.bytes;
+      }
+    }
+    return batch;
+  }
+
+  // ── Ranges ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+
+  #rangeNext(peer: Peer, ctx: Context): boolean {
+    const request = peer.ranges.next();
+    if (!request) return false;
+    const { origin, after } = request;
+    const changes = this.#state.store.changesSince(origin, after, this.maxRumorBytes);
+    const { rumors, upTo, next, more } = cut(changes, after, this.batchSize, this.maxRumorBytes);
+    if (next <= after) {
+      if (changes.more || changes.rumors.length > 0) this.#oversized(origin, ctx);
+      peer.ranges.abandon(origin);
+      return true;
+    }
+    const bytes = rumors.reduce((sum, rumor) => sum + encodedBytes(rumor), 0);
+    const header = this.#number(peer, bytes, rumors.map(keyOf), ctx.now);
+    const spread = rumors.map((rumor) => ({ rumor, hops: (this.#state.recent.get(rumor)?.hops ?? 0) + 1 }));
+    this.send(peer, { kind: "gossip-range", ...header, origin, after, upTo, rumors: spread }, ctx);
+    peer.ranges.sent(origin, next, more, header.number);
+    this.#state.counters.add("anti_entropy_bytes", bytes);
+    this.#state.counters.add("rumors_sent", rumors.length);
+    return true;
+  }
+
+  #oversized(origin: string, out: Outbox): void {
+    this.#state.counters.add("oversized");
+    out.log("warn", "gossip_rumor_oversized", { origin, limit: this.maxRumorBytes });
+  }
+}
+
+/** Returns 0 unless the message pushes nothing but bulk rumors. */
+function bulkBytesOf(message: Numbered): number {
+  if (message.kind === "gossip-loads") return message.updates.length * LOAD_UPDATE_BYTES;
+  if (message.kind !== "gossip-push" || message.rumors.some(({ rumor }) => rumor.priority !== "bulk")) return 0;
+  return message.rumors.reduce((sum, { rumor }) => sum + encodedBytes(rumor), 0);
+}
+
+function gapOf({ rumor, previous }: Queued): number {
+  return previous === null ? 0 : rumor.seq - previous;
+}
+
+interface Cut {
+  readonly rumors: readonly Rumor[];
+  /** The receiver may advance its version vector to this number. It never exceeds our own entry. */
+  readonly upTo: number;
+  /** The sequence number after which the next message continues. */
+  readonly next: number;
+  readonly more: boolean;
+}
+
+/**
+ * Takes at most `count` rumors. The range stops before an oversized rumor, so that the receiver never counts that rumor
+ * as delivered.
+ */
+function cut(changes: ReturnType<RumorStore["changesSince"]>, after: number, count: number, maxBytes: number): Cut {
+  const oversized = changes.rumors.findIndex((rumor) => encodedBytes(rumor) > maxBytes);
+  const fitting = oversized < 0 ? changes.rumors : changes.rumors.slice(0, oversized);
+  const rumors = fitting.slice(0, count);
+  const last = rumors.at(-1)?.seq ?? after;
+  if (rumors.length === changes.rumors.length) {
+    return { rumors, upTo: changes.upTo, next: Math.max(last, changes.upTo), more: changes.more };
+  }
+  return { rumors, upTo: Math.min(last, changes.upTo), next: last, more: true };
+}

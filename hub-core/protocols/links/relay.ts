@@ -1,0 +1,139 @@
+/**
+ * Relays consensus messages between group members that have no working link. Links are limited
+ * (`max_connections_per_node`) and can fail, but members can communicate as long as the group's graph stays connected.
+ */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { Metrics } from "../../base/telemetry/metrics.ts";
+import type { DurationMs, GroupId, HubId, Millis } from "../../base/types.ts";
+import { DecodeError, decode, encode } from "../../base/wire/codec.ts";
+import { consensusMessages, traceMessages } from "../../base/wire/consensus-messages.ts";
+import { type Message, type MessageOf, message as messageCodec, messageSince } from "../../base/wire/messages.ts";
+import { type LinkGraph, nextHops } from "./next-hops.ts";
+
+/**
+ * The destination's version is unknown, so relayed messages use this fixed one. Newer message kinds need a direct link.
+ */
+const RELAYED_VERSION = 2;
+/** Hop limit that stops forwarding loops. */
+const MAX_HOPS = 6;
+/**
+ * Maximum extra delay of a relayed path. A relayed message this soon after a direct one does not indicate a broken
+ * link.
+ */
+export const DETOUR_MS: DurationMs = 500;
+
+export interface RelayOptions {
+  readonly self: HubId;
+  readonly catalog: CatalogView;
+  readonly metrics: Metrics;
+  /** Returns this hub's overlay neighbours in the group. */
+  readonly neighbours: (group: GroupId) => readonly HubId[];
+  /** Returns the group's live members, each with the links that it is expected to have. */
+  readonly backbone: (group: GroupId) => LinkGraph;
+}
+
+type Relayable = MessageOf<keyof typeof consensusMessages | keyof typeof traceMessages>;
+
+const isRelayable = (message: Message): message is Relayable =>
+  message.kind in consensusMessages || message.kind in traceMessages;
+
+interface Sender {
+  readonly now: Millis;
+  send(to: HubId, message: Message): boolean;
+  connected(to: HubId): boolean;
+  /** True if the link to the peer is open but a reply on it is overdue. */
+  silent(to: HubId): boolean;
+}
+
+export class Relay {
+  readonly #o: RelayOptions;
+  /** Rotates among the possible relays, because our knowledge of other hubs' links may be stale. */
+  #turn = 0;
+  /** Time of the last consensus message received directly from each peer. */
+  readonly #heardAt = new Map<HubId, Millis>();
+  /** Linked peers that reach us through relays, which suggests that our messages on the link do not arrive. */
+  readonly #oneWay = new Set<HubId>();
+
+  constructor(options: RelayOptions) {
+    this.#o = options;
+  }
+
+  /** Sends the message directly or through a relay. Returns false if no path is known. */
+  send(group: GroupId, to: HubId, message: Message, ctx: Sender): boolean {
+    const linked = ctx.connected(to);
+    const silent = linked && ctx.silent(to);
+    if (messageSince(message.kind) > RELAYED_VERSION) return linked && ctx.send(to, message);
+    if (linked && !silent && !this.#oneWay.has(to)) return ctx.send(to, message);
+    const bytes = encode(messageCodec, message, RELAYED_VERSION);
+    const relayed = { kind: "group-relay", group, from: this.#o.self, to, hops: 1, message: bytes } as const;
+    const passed = this.#pass(relayed, null, ctx);
+    if (!linked || (silent && passed)) return passed;
+    // Also try the direct link. If all links seem silent, the fault is probably our own.
+    return ctx.send(to, message) || passed;
+  }
+
+  /** Records a consensus message received directly from a peer. */
+  heard(from: HubId, now: Millis): void {
+    this.#heardAt.set(from, now);
+    this.#oneWay.delete(from);
+  }
+
+  /** Resets a peer's state after its link has closed or been replaced. */
+  forget(hubId: HubId): void {
+    this.#heardAt.delete(hubId);
+    this.#oneWay.delete(hubId);
+  }
+
+  /** Returns the inner message if it is addressed to this hub. Otherwise forwards it and returns null. */
+  receive(by: HubId, relayed: MessageOf<"group-relay">, ctx: Sender): { from: HubId; message: Relayable } | null {
+    if (relayed.to === this.#o.self) {
+      const message = decode(messageCodec, relayed.message, RELAYED_VERSION);
+      const fits =
+        !(message instanceof DecodeError) &&
+        isRelayable(message) &&
+        message.group === relayed.group &&
+        relayed.from !== this.#o.self;
+      if (!fits) {
+        this.#o.metrics.count("federation_frames_rejected_total", 1, { reason: "relayed" });
+        return null;
+      }
+      this.#detoured(relayed.from, ctx);
+      return { from: relayed.from, message };
+    }
+    const next = { ...relayed, hops: relayed.hops + 1 };
+    const linked = ctx.connected(relayed.to);
+    const passed = (!linked || ctx.silent(relayed.to)) && relayed.hops < MAX_HOPS && this.#pass(next, by, ctx);
+    if (linked && !passed) ctx.send(relayed.to, next);
+    return null;
+  }
+
+  /**
+   * Marks the link to `from` as one-way if the peer reaches us only through relays. A linked peer does that only when
+   * our messages do not arrive.
+   */
+  #detoured(from: HubId, ctx: Sender): void {
+    const heardAt = this.#heardAt.get(from) ?? Number.NEGATIVE_INFINITY;
+    if (ctx.connected(from) && ctx.now - heardAt > DETOUR_MS) this.#oneWay.add(from);
+  }
+
+  #pass(relayed: MessageOf<"group-relay">, cameBy: HubId | null, ctx: Sender): boolean {
+    const relays = this.#o
+      .neighbours(relayed.group)
+      .filter((hubId) => hubId !== cameBy && hubId !== relayed.from && ctx.connected(hubId) && !ctx.silent(hubId));
+    const backbone = this.#o.backbone(relayed.group);
+    const avoid = [this.#o.self, cameBy, relayed.from];
+    const journey = { to: relayed.to, candidates: relays, avoid, hopsLeft: MAX_HOPS - relayed.hops + 1 };
+    // Published links reflect failures. But a link is published only after it was measured, which can take minutes.
+    const choice = nextHops(this.#publishedLinks(backbone), journey) ?? nextHops(backbone, journey) ?? relays;
+    this.#turn += 1;
+    const next = choice[this.#turn % choice.length];
+    if (next === undefined) return false;
+    this.#o.metrics.count("consensus_messages_relayed_total", 1, { group: relayed.group });
+    return ctx.send(next, relayed);
+  }
+
+  #publishedLinks(members: LinkGraph): LinkGraph {
+    const records = [...this.#o.catalog.links()].filter(({ origin }) => members.has(origin));
+    return new Map(records.map(({ origin, record }) => [origin, record.links.map(({ peer }) => peer)]));
+  }
+}

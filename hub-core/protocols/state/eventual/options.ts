@@ -1,0 +1,20 @@
+/** The dependencies that the hub provides to `EventualState`. */
+import type { HubConfig } from "../../../base/config/hub-config.ts";
+import type { CatalogView } from "../../../base/machine/catalog-view.ts";
+import type { Context } from "../../../base/machine/outbox.ts";
+import type { Confirmer } from "../../../base/machine/tombstones.ts";
+import type { Metrics } from "../../../base/telemetry/metrics.ts";
+import type { HubId, Millis } from "../../../base/types.ts";
+import type { Priority, RecordBody } from "../../../base/wire/catalog.ts";
+
+export interface EventualOptions {
+  readonly self: HubId;
+  /** The replica id, which changes when the hub loses its storage. */
+  readonly replica: number;
+  readonly config: HubConfig;
+  readonly metrics: Metrics;
+  readonly catalog: CatalogView;
+  readonly confirmer: Confirmer;
+  /** Publishes a record in this hub's origin log. Returns false if the log is full. */
+  publish(key: string, body: RecordBody, priority: Priority, expiresAt: Millis | null, ctx: Context): boolean;
+}

@@ -1,0 +1,165 @@
+/** Handles client writes to eventual keys: checks the limits and publishes this hub's updated contribution. */
+import type { Context } from "../../../base/machine/outbox.ts";
+import { adviceOn } from "../../../base/machine/tombstones.ts";
+import { answered, type Refusal, type Reply, refused } from "../../../base/problem.ts";
+import type { Json, Millis } from "../../../base/types.ts";
+import { recordKeys } from "../../../base/wire/catalog.ts";
+import { type Contribution, MAX_CONTRIBUTION_BYTES } from "../../../base/wire/state-records.ts";
+import { type Actor, actorOf, type Dot } from "../clocks/dot.ts";
+import type { HybridLogicalClock } from "../clocks/hybrid-logical-clock.ts";
+import type {
+  EventualContent,
+  EventualDelete,
+  EventualOp,
+  EventualPut,
+  EventualValue,
+  StateAnswers,
+} from "../requests.ts";
+import { EMPTY, join, type KeyState, withVectorEntry } from "../types/key-state.ts";
+import { type KeyType, removeAll } from "../types/key-type.ts";
+import { piecesOf } from "./content.ts";
+import { fingerprint, sizeOf, toContribution } from "./contribution.ts";
+import { type EventualKey, joinSources } from "./eventual-key.ts";
+import type { KeyTable } from "./key-table.ts";
+import { MAX_READ_BYTES } from "./limits.ts";
+import { deltaOf, isRefusal, parseOp, validateKey } from "./operations.ts";
+import type { EventualOptions } from "./options.ts";
+import { read, stamped } from "./reading.ts";
+
+export class Writer {
+  readonly #options: EventualOptions;
+  readonly #table: KeyTable;
+  readonly #clock: HybridLogicalClock;
+  readonly #actor: Actor;
+
+  constructor(options: EventualOptions, table: KeyTable, clock: HybridLogicalClock) {
+    this.#options = options;
+    this.#table = table;
+    this.#clock = clock;
+    this.#actor = actorOf(options.self, options.replica);
+  }
+
+  put({ key, op }: EventualPut, ctx: Context): Reply<EventualValue> {
+    const { config } = this.#options;
+    const wanted = parseOp(op);
+    if (isRefusal(wanted)) return wanted;
+    const mistake = validateKey(key, config.state) ?? this.#checkKeyLimit(key);
+    if (mistake) return mistake;
+    const state = this.#table.get(key)?.state ?? EMPTY;
+    const isNew = read(key, state, config.state) === undefined;
+    const delta = deltaOf({ key, state, config: config.state, dot: this.#dotsAfter(state, ctx.now) }, wanted);
+    if (isRefusal(delta)) return delta;
+    const refusal = this.#publishState(key, delta, ctx);
+    if (refusal) return refusal;
+    const after = this.#table.get(key)?.state ?? EMPTY;
+    return answered(read(key, after, config.state) ?? nothingLeft(key, wanted, after), isNew ? 201 : 200);
+  }
+
+  delete({ key }: EventualDelete, ctx: Context): Reply<StateAnswers["state-eventual-delete"]> {
+    const { config } = this.#options;
+    const mistake = validateKey(key, config.state);
+    if (mistake) return mistake;
+    const found = this.#table.get(key);
+    if (!found || found.isDead) return keyUnknown(key);
+    const refusal = this.#publishState(key, removeAll(found.state, this.#dotsAfter(found.state, ctx.now)()), ctx);
+    return refusal ?? answered({ key, value: null, ...stamped(key, found.state) });
+  }
+
+  /**
+   * Replaces a key with its content from a backup (STATE-40). Each piece is published like the contribution of a hub
+   * that is gone.
+   */
+  restore({ key, content }: EventualContent, ctx: Context): Reply<null> {
+    // The key may be older than a strategy that forbids eventual writes to its prefix.
+    const config = { ...this.#options.config.state, strategies: [] };
+    const mistake = validateKey(key, config) ?? this.#checkKeyLimit(key);
+    if (mistake) return mistake;
+    const found = this.#table.get(key);
+    const state = found?.state ?? EMPTY;
+    const seed = fingerprint(JSON.stringify([key, content]), state);
+    const dot = this.#dotsAfter(state, ctx.now);
+    const pieces = piecesOf(content, seed, () => dot().stamp);
+    if (pieces.some(({ contribution }) => (sizeOf(contribution) ?? Infinity) > MAX_CONTRIBUTION_BYTES))
+      return refused(413, "value_too_large", `A value or field name of ${key} is too large for an eventual key.`);
+    const refusal = found?.isDead === false && this.#publishState(key, removeAll(state, dot()), ctx);
+    if (refusal) return refusal;
+    for (const { replica, contribution } of pieces)
+      if (!this.#publish(recordKeys.state(replica.toString(36), key), contribution, ctx)) return noRoom();
+    return answered(null);
+  }
+
+  /** Returns a source of dots that follow all writes to the key, even if their timestamps lie in the future. */
+  #dotsAfter({ context }: KeyState, now: Millis): () => Dot {
+    let stamp = context.newest;
+    return () => {
+      stamp = Math.max(stamp + 1, this.#clock.tick(now));
+      return { actor: this.#actor, stamp };
+    };
+  }
+
+  /**
+   * Publishes a contribution, which must include this hub's previous one. Both the previous contribution plus `delta`
+   * and the full merged state qualify, so the smaller of them is used.
+   */
+  #publishState(key: string, delta: KeyState, ctx: Context): Refusal | null {
+    const { self, replica } = this.#options;
+    const recordKey = recordKeys.state(replica.toString(36), key);
+    const found = this.#table.get(key);
+    const before = found?.source(self, recordKey);
+    const whole = join(found?.state ?? EMPTY, delta);
+    if (readBytes(whole) > MAX_READ_BYTES && readBytes(whole) > readBytes(found?.state ?? EMPTY))
+      return tooLarge("max_read_bytes", MAX_READ_BYTES, readBytes(whole));
+    const candidates = [join(before ? joinSources([before]) : EMPTY, delta), whole]
+      .map((state) => toContribution(withVectorEntry(state, this.#actor, delta.context.newest)))
+      .map((contribution) => ({ contribution, bytes: sizeOf(contribution) ?? Number.POSITIVE_INFINITY }));
+    const { contribution, bytes } = candidates.reduce((least, each) => (each.bytes < least.bytes ? each : least));
+    if (bytes > MAX_CONTRIBUTION_BYTES) return tooLarge("max_contribution_bytes", MAX_CONTRIBUTION_BYTES, bytes);
+    return this.#publish(recordKey, contribution, ctx) ? null : noRoom();
+  }
+
+  #publish(recordKey: string, contribution: Contribution, ctx: Context): boolean {
+    const body = { kind: "state", contribution, saidIn: this.#options.replica } as const;
+    return this.#options.publish(recordKey, body, "normal", null, ctx);
+  }
+
+  #checkKeyLimit(key: string): Refusal | null {
+    const { maxKeys } = this.#options.config.state;
+    if (this.#table.get(key) || this.#table.size < maxKeys) return null;
+    const deleted = [...this.#table.all()].filter(({ isDead }) => isDead).length;
+    const advice =
+      deleted > 0
+        ? `${deleted} of them are deleted. ${adviceOn(this.#options.confirmer.awaited())} You can also`
+        : "Delete some, or";
+    const detail = `This hub has reached its limit of ${maxKeys} eventual keys. ${advice} raise state.max_keys.`;
+    return refused(507, "capacity_exhausted", detail, { limits: { max_keys: maxKeys, used: this.#table.size } });
+  }
+}
+
+export function keyUnknown(key: string): Refusal {
+  return refused(404, "key_unknown", `There is no eventual key ${JSON.stringify(key)}.`);
+}
+
+/** Approximate size of a key's readable field names and values. */
+function readBytes({ entries }: KeyState): number {
+  let bytes = 0;
+  for (const { field, value } of entries.values()) bytes += field.length + value.length;
+  return bytes;
+}
+
+const EMPTIES: Readonly<Record<KeyType, Json>> = { map: {}, set: [], counter: 0, mv: null, lww: null };
+
+/** The reply to a write that removed the last element, which also deletes the key. */
+function nothingLeft(key: string, { type }: EventualOp, state: EventualKey["state"]): EventualValue {
+  return { key, type, value: EMPTIES[type], ...stamped(key, state) };
+}
+
+function tooLarge(limit: string, max: number, used: number): Refusal {
+  const detail = "The key would exceed its size limit. Remove something from it, or use several keys.";
+  return refused(507, "capacity_exhausted", detail, { limits: { [limit]: max, used } });
+}
+
+function noRoom(): Refusal {
+  const detail =
+    "This hub's quota for eventual state is used up (state_records or state_bytes in the status). Remove keys.";
+  return refused(507, "capacity_exhausted", detail);
+}

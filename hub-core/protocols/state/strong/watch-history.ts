@@ -1,0 +1,98 @@
+/**
+ * The recent changes in order, so that watchers can resume from a revision. A revision is kept or evicted as a whole.
+ */
+import { invariant } from "../../../base/types.ts";
+import { MAX_CHANGE_BYTES, MAX_CHANGES } from "./limits.ts";
+import { type StoredKey, utf8Bytes } from "./stored-key.ts";
+
+export interface Change {
+  readonly revision: number;
+  readonly key: string;
+  /** The new version of the key, or null for a deletion. */
+  readonly put: StoredKey | null;
+}
+
+/** Estimated memory per change, in addition to its key and value. */
+const CHANGE_OVERHEAD = 64;
+/** Placeholder for an evicted change, so that its value can be garbage-collected. */
+const FORGOTTEN: Change = { revision: 0, key: "", put: null };
+
+export class WatchHistory {
+  /** Entries before index `#first` have been evicted. */
+  #changes: Change[];
+  #first = 0;
+  #bytes: number;
+  #forgotten: number;
+
+  /** `forgotten` is the highest revision whose changes are no longer available. */
+  constructor(forgotten = 0, changes: readonly Change[] = []) {
+    this.#forgotten = forgotten;
+    this.#changes = [...changes];
+    this.#bytes = changes.reduce((sum, change) => sum + sizeOf(change), 0);
+  }
+
+  get size(): number {
+    return this.#changes.length - this.#first;
+  }
+
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get forgotten(): number {
+    return this.#forgotten;
+  }
+
+  add(change: Change): void {
+    if (change.revision <= this.#forgotten) return;
+    invariant(change.revision >= (this.#changes.at(-1)?.revision ?? 0), "revisions never go back");
+    this.#changes.push(change);
+    this.#bytes += sizeOf(change);
+    while (this.size > MAX_CHANGES || this.#bytes > MAX_CHANGE_BYTES) this.#forgetOldest();
+  }
+
+  /** Returns the changes after `revision`, or null if some of them have been evicted. */
+  since(revision: number): Iterable<Change> | null {
+    if (revision < this.#forgotten) return null;
+    return this.#from(this.#firstAfter(revision));
+  }
+
+  [Symbol.iterator](): IterableIterator<Change> {
+    return this.#from(this.#first);
+  }
+
+  /**
+   * Evicts the oldest revision. This can be the revision being added if it alone exceeds the limits, as when a lease
+   * with many keys expires.
+   */
+  #forgetOldest(): void {
+    const revision = this.#changes[this.#first]?.revision as number;
+    while (this.#changes[this.#first]?.revision === revision) {
+      this.#bytes -= sizeOf(this.#changes[this.#first] as Change);
+      this.#changes[this.#first++] = FORGOTTEN;
+    }
+    this.#forgotten = revision;
+    if (this.#first < MAX_CHANGES) return;
+    this.#changes = this.#changes.slice(this.#first);
+    this.#first = 0;
+  }
+
+  *#from(first: number): Generator<Change> {
+    for (let at = first; at < this.#changes.length; at++) yield this.#changes[at] as Change;
+  }
+
+  #firstAfter(revision: number): number {
+    let low = this.#first;
+    let high = this.#changes.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((this.#changes[middle] as Change).revision <= revision) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+}
+
+function sizeOf({ key, put }: Change): number {
+  return CHANGE_OVERHEAD + (put?.bytes ?? utf8Bytes(key));
+}

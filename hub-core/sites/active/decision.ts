@@ -1,0 +1,159 @@
+/** The global group's decision about one service, which is stored as a strong key, and the changes that it can go through. */
+import { z } from "zod";
+import { idSchema } from "../../base/input/schemas.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
+import type { ActiveChange } from "./answers.ts";
+
+/** The rest of the key is `NAMESPACE/SERVICE`. */
+export const ACTIVE_PREFIX = "mpreg/active/";
+
+export interface Change extends ActiveChange {
+  /** The epoch that the new cluster gets. */
+  readonly epoch: number;
+  /** True if the change goes ahead although the new cluster is not healthy. */
+  readonly is_forced: boolean;
+  readonly skips_promotion: boolean;
+  /** The cluster whose agent has reported that it can promote, and the version of the decision that it replaced. */
+  readonly ready?: { readonly cluster_id: ClusterId; readonly version: number };
+}
+
+export interface Decision {
+  /** Null from the end of the old leases until the promotion has succeeded. */
+  readonly cluster_id: ClusterId | null;
+  readonly epoch: number;
+  /** The longest lease that any hub may have taken in this epoch. */
+  readonly lease_ms: DurationMs;
+  readonly previous: ClusterId | null;
+  readonly since: string | null;
+  readonly reason: string;
+  /** No lease is renewed while this is set. */
+  readonly change: Change | null;
+  /** The epoch in which the latest change first failed to promote. It names the alert that its success ends. */
+  readonly stuck_in: number | null;
+  /** The Idempotency-Key of the last `promote`. */
+  readonly request: string | null;
+  /** True from a rename of the service until the agent of the active cluster offers the new name. */
+  readonly awaits_agent?: boolean | undefined;
+  readonly refusal?: string | undefined;
+  /** The saved epoch, if the cluster was chosen by a restore. */
+  readonly restored_from?: number | undefined;
+}
+
+export type Changing = Decision & { readonly change: Change };
+export type Wanted = Pick<Change, "to" | "reason"> &
+  Partial<Pick<Change, "epoch" | "is_automatic" | "is_forced" | "skips_promotion">>;
+
+/** The part of a decision that a restore reads from a backup. */
+export const savedDecisionSchema = z.object({
+  cluster_id: idSchema.nullable(),
+  epoch: z.int().min(0),
+  since: z.iso.datetime().nullish(),
+  change: z.object({ to: idSchema, skips_promotion: z.boolean().optional() }).nullable(),
+});
+export type SavedDecision = z.output<typeof savedDecisionSchema>;
+
+export const UNDECIDED: Decision = {
+  cluster_id: null,
+  epoch: 0,
+  lease_ms: 0,
+  previous: null,
+  since: null,
+  reason: "no cluster has been chosen yet",
+  change: null,
+  stuck_in: null,
+  request: null,
+};
+
+export function isChanging(decision: Decision): decision is Changing {
+  return decision.change !== null;
+}
+
+/** An epoch for a service whose last one is not known. A change takes seconds, so epochs rise more slowly than this. */
+export function epochByClock(now: Millis): number {
+  return Math.floor(now / 1_000);
+}
+
+/** Stops the renewal of leases. It replaces a change that is under way. */
+export function begun(decision: Decision, wanted: Wanted, now: Millis): Changing {
+  const change: Change = {
+    is_automatic: false,
+    is_forced: false,
+    skips_promotion: false,
+    ...wanted,
+    epoch: Math.max(decision.epoch + 1, wanted.epoch ?? 0),
+    phase: "waiting",
+    started_at: isoTime(now),
+    attempt: 0,
+    error: null,
+  };
+  return {
+    ...decision,
+    change,
+    refusal: undefined,
+    restored_from: undefined,
+    stuck_in: decision.cluster_id === null ? decision.stuck_in : null,
+  };
+}
+
+/** Only allowed while the old cluster is still named, because a promotion cannot be undone. */
+export function cancelled(decision: Changing): Decision {
+  return { ...decision, change: null };
+}
+
+/** Starts the next attempt to promote. Only allowed once the old leases have ended. */
+export function attempted({ change, ...decision }: Changing): Changing {
+  return {
+    ...decision,
+    cluster_id: null,
+    previous: decision.cluster_id ?? decision.previous,
+    epoch: change.epoch,
+    change: { ...change, phase: "promoting", attempt: change.attempt + 1 },
+  };
+}
+
+export function failed({ change, ...decision }: Changing, error: string): Changing {
+  return { ...decision, stuck_in: decision.stuck_in ?? change.epoch, change: { ...change, phase: "retrying", error } };
+}
+
+/** Only allowed once the old leases have ended. */
+export function completed({ change, ...decision }: Changing, leaseMs: DurationMs, now: Millis): Decision {
+  return {
+    ...decision,
+    cluster_id: change.to,
+    previous: decision.cluster_id ?? decision.previous,
+    epoch: change.epoch,
+    lease_ms: leaseMs,
+    since: isoTime(now),
+    reason: change.reason,
+    change: null,
+  };
+}
+
+/** Returns `present` itself if the backup has nothing later. */
+export function restored(present: Decision, saved: SavedDecision, now: Millis): Decision {
+  // A change that was under way has probably been completed since, and a promotion may be repeated.
+  const to = saved.change?.to ?? saved.cluster_id;
+  if (to === null) return present;
+  const chosen = present.change?.to ?? present.cluster_id;
+  const hasReached = (present.change?.epoch ?? present.epoch) >= Math.max(1, saved.epoch);
+  const epoch = Math.max(saved.epoch + 1, epochByClock(now));
+  const direct = { reason: "a backup was restored", is_forced: true, skips_promotion: true };
+  if (chosen === null && hasReached) return present;
+  if (chosen !== null && knowsBetter(present, saved, hasReached))
+    return hasReached ? present : begun(present, { ...direct, to: chosen, ...present.change, epoch }, now);
+  const skips_promotion = saved.change === null || saved.change.skips_promotion === true;
+  return { ...begun(present, { ...direct, to, epoch, skips_promotion }, now), restored_from: saved.epoch };
+}
+
+/** A new federation counts its epochs from 1 again, so they alone do not show which decision is the later one. */
+function knowsBetter(present: Decision, saved: SavedDecision, hasReached: boolean): boolean {
+  const { cluster_id, epoch, previous, since, change, restored_from } = present;
+  // A rename changes the id and perhaps the epoch of a decision, but not its time.
+  if (since !== null && since === saved.since) return true;
+  if (epoch === saved.epoch && cluster_id === saved.cluster_id) return true;
+  if (restored_from !== undefined) return restored_from >= saved.epoch || (change?.epoch ?? epoch) === saved.epoch;
+  const isFirstChoice = epoch === 1 && previous === null && change === null;
+  if (isFirstChoice) return saved.cluster_id === null && hasReached;
+  return hasReached || Date.parse(change?.started_at ?? since ?? "") > Date.parse(saved.since ?? "");
+}

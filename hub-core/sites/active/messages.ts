@@ -1,0 +1,50 @@
+/** The request to a promotion webhook, and the notifications about a change. */
+import type { Post } from "../../base/machine/outbox.ts";
+import { hash32 } from "../../base/random.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
+import { PROMOTION_TIMEOUT_MS, type Promotion } from "../declaration/declaration.ts";
+import { type Announcement, type PostOutcome, UNANSWERED } from "../notifications/index.ts";
+import type { Changing, Decision } from "./decision.ts";
+import { type ServiceName, serviceKey } from "./lease.ts";
+
+/** A new leader announces a change again in case the old one did not, but only while the first copy is remembered. */
+const ANNOUNCED_WITHIN_MS: DurationMs = 600_000;
+
+/** A new leader repeats an attempt with the same id. */
+export function promotionPost(name: ServiceName, { previous, change }: Changing, hook: Promotion, now: Millis): Post {
+  const { to: cluster_id, epoch, attempt } = change;
+  const data = { namespace: name.namespace, service: name.service, cluster_id, previous, epoch, attempt };
+  const service = [1, 2].map((salt) => hash32(serviceKey(name), salt).toString(36)).join("");
+  return {
+    id: `promote_${service}_${epoch}_${attempt}`,
+    url: hook.url ?? "",
+    body: JSON.stringify({ type: "service.promote", timestamp: isoTime(now), data }),
+    signingSecret: hook.secret ?? null,
+    timeoutMs: hook.timeout_ms ?? PROMOTION_TIMEOUT_MS,
+  };
+}
+
+/** Returns null for success. The body is not shown, because error pages often repeat the secret URL. */
+export function errorOf(outcome: PostOutcome): string | null {
+  if (outcome.kind !== "answered") return UNANSWERED[outcome.kind];
+  return outcome.status >= 200 && outcome.status < 300 ? null : `the webhook answered with status ${outcome.status}`;
+}
+
+export function announcementsOf(name: ServiceName, decision: Decision, now: Millis): Announcement[] {
+  const { namespace, service } = name;
+  const { cluster_id, previous, epoch, since, reason, change, stuck_in } = decision;
+  const about = { namespace, subject: `service/${service}/active`, path: "/console/" };
+  const stuck = { ...about, id: `promotion/${stuck_in}/${service}`, severity: "critical" } as const;
+  if (change?.phase === "retrying" && change.attempt === 1) {
+    const summary = `The promotion of ${change.to} for ${service} failed: ${change.error}.`;
+    const impact = `${service} gets no requests until a retry succeeds, or until you run mpreg services promote.`;
+    return [{ ...stuck, phase: "opened", summary, impact }];
+  }
+  if (change || since === null || now - Date.parse(since) > ANNOUNCED_WITHIN_MS) return [];
+  const summary = `${cluster_id} is now the active cluster of ${service}, because ${reason}.`;
+  const impact = `All requests go to ${cluster_id} with the epoch ${epoch}, and they do not return by themselves.`;
+  if (stuck_in !== null) return [{ ...stuck, phase: "ended", summary, impact }];
+  if (previous === null) return [];
+  return [{ ...about, id: `active/${epoch}/${service}`, phase: "notice", severity: "warning", summary, impact }];
+}

@@ -1,0 +1,85 @@
+/** The answers of the routes under /api/sites. None of them contains a secret. */
+
+import type { ClusterId, RegionId } from "../../base/types.ts";
+import type { ClusterState } from "../../base/wire/catalog.ts";
+import type { ActiveService } from "../active/answers.ts";
+import type { Declaration, Revived, ServiceRules, Site, SiteVersion } from "../declaration/declaration.ts";
+import type { Consequences } from "../what-if/index.ts";
+
+export interface Change {
+  readonly action: "add" | "change" | "remove";
+  readonly kind: "namespace" | "site" | "service" | "cluster" | "receiver";
+  /** A host, the name of a namespace, a service or a receiver, or the id of a cluster. */
+  readonly name: string;
+  /** The values are text for people. Null means that the field is not set. */
+  readonly fields: readonly { readonly field: string; readonly from: string | null; readonly to: string | null }[];
+}
+
+/** A service without a healthy cluster, and the hosts that work now and would depend on it. */
+export interface Unserved {
+  readonly service: string;
+  readonly hosts: readonly string[];
+  readonly reasons: readonly string[];
+}
+
+/** A new or changed cluster whose check failed when the edge tried it. */
+export interface Failing {
+  readonly cluster_id: ClusterId;
+  readonly reason: string;
+}
+
+export interface Applied {
+  readonly namespace: string;
+  /** The version that is in force after the call. */
+  readonly version: number;
+  readonly changed: boolean;
+  readonly dry_run: boolean;
+  readonly changes: readonly Change[];
+  /** Null unless this is a dry run that is small enough to simulate. */
+  readonly moves: Consequences["moves"] | null;
+  readonly unserved: readonly Unserved[];
+  readonly revived: readonly Revived[];
+  /** The hosts that have a site now, and would have none. */
+  readonly dropped_hosts: readonly string[];
+  readonly failing: readonly Failing[];
+  /** The clusters that hubs had not yet registered, updated or removed when the call returned. */
+  readonly pending: readonly ClusterId[];
+}
+
+export interface Exported {
+  /** 0 if nothing was ever applied. */
+  readonly version: number;
+  readonly declaration: Declaration;
+}
+
+export interface SiteVersions {
+  readonly namespace: string;
+  /** The newest comes first. */
+  readonly versions: readonly SiteVersion[];
+}
+
+export const SITE_STATES = ["up", "degraded", "down"] as const;
+export type SiteState = (typeof SITE_STATES)[number];
+
+export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | "public"> {
+  readonly namespace: string;
+  readonly state: SiteState;
+  readonly healthy: number;
+  readonly clusters: readonly {
+    readonly cluster_id: ClusterId;
+    readonly region: RegionId;
+    readonly state: ClusterState;
+    readonly reason: string;
+    readonly healthy: boolean;
+    /** True if some visitors get this cluster first. */
+    readonly serving: boolean;
+    readonly declared: boolean;
+  }[];
+  /** Set for a `single_active` service, which is down unless its active cluster is healthy and a quorum confirms it. */
+  readonly active?: ActiveService | undefined;
+}
+
+export interface SiteList {
+  readonly sites: readonly (Omit<Site, "when_down"> & { readonly namespace: string; readonly state: SiteState })[];
+  readonly services: readonly ListedService[];
+}

@@ -1,0 +1,54 @@
+/** Lists sites and their services, with the health that the catalog shows. */
+import type { Splits } from "../../base/config/hub-config.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { ActiveService } from "../active/answers.ts";
+import type { Declaration, DeclaredService } from "../declaration/declaration.ts";
+import { isServed, serversOf } from "../serving/serving.ts";
+import type { ListedService, SiteList, SiteState } from "./answers.ts";
+
+type ActiveOf = (namespace: string, service: string) => ActiveService | undefined;
+
+export function listSites(
+  declarations: readonly Declaration[],
+  catalog: CatalogView,
+  splits: Splits,
+  activeOf: ActiveOf,
+): SiteList {
+  const lists = declarations.map(({ namespace, sites, services }) => {
+    const listed = new Map(
+      services.map((service) => [service.name, listService(service, namespace, catalog, splits, activeOf)]),
+    );
+    const withStates = sites.map(({ hosts, service, paths }) => {
+      const states = [service, ...paths.map((path) => path.service)].map((name) => listed.get(name)?.state);
+      const state: SiteState =
+        states[0] === "down" ? "down" : states.every((each) => each === "up") ? "up" : "degraded";
+      return { namespace, hosts, service, paths, state };
+    });
+    return { sites: withStates, services: [...listed.values()] };
+  });
+  return { sites: lists.flatMap(({ sites }) => sites), services: lists.flatMap(({ services }) => services) };
+}
+
+function listService(
+  service: DeclaredService,
+  namespace: string,
+  catalog: CatalogView,
+  splits: Splits,
+  activeOf: ActiveOf,
+): ListedService {
+  const { name, affinity } = service;
+  const active = activeOf(namespace, name);
+  const leased = active?.lacks_quorum ? null : active?.cluster_id;
+  const servers = serversOf({ catalog, splits, activeOf: () => leased }, namespace, name);
+  const clusters = servers
+    .map(({ id, cluster, isHealthy, serves }) => {
+      const { region, state, reason, declaredIn } = cluster.record;
+      return { cluster_id: id, region, state, reason, healthy: isHealthy, serving: serves, declared: declaredIn > 0 };
+    })
+    .sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
+  const healthy = clusters.filter((cluster) => cluster.healthy).length;
+  const isWhole = healthy === clusters.length && service.clusters.every(({ id }) => catalog.cluster(id));
+  const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
+  const state = !isServed(servers) ? "down" : isWhole && !isLastResort ? "up" : "degraded";
+  return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
+}

@@ -1,0 +1,290 @@
+/** Works out what an apply would do, and the transaction that does it. Nothing is written here. */
+
+import type { Caller } from "../../base/caller.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { answered, type Refusal, type Reply, refused } from "../../base/problem.ts";
+import { hash32 } from "../../base/random.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import type { ClusterId, Millis } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
+import type { KeyValues } from "../../base/wire/key-values.ts";
+import type { TransactionWrite } from "../../base/wire/log.ts";
+import { definitionOf } from "../../catalog/registry/index.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
+import type { ActiveClusters } from "../active/active-clusters.ts";
+import { ACTIVE_PREFIX } from "../active/decision.ts";
+import { serviceKey } from "../active/lease.ts";
+import type { Canaries } from "../canary/index.ts";
+import { type Declaration, emptyDeclaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
+import { clustersOf, type Declarations } from "../store/declarations.ts";
+import { type Head, keptVersions, type Packed, pack, partsIn, unpack, writesOf } from "../store/stored-form.ts";
+import type { Active, Supposition } from "../what-if/index.ts";
+import type { Change, Unserved } from "./answers.ts";
+import { excess, hostConflict, idConflict, shortage, tooNew } from "./conflicts.ts";
+import { differenceOf } from "./difference.ts";
+import { isUntried } from "./outlook.ts";
+import { type Judgement, judge, type Risk } from "./risks.ts";
+import { withEarlierSecrets, withStoredSecrets } from "./secrets.ts";
+
+/** A namespace as a backup holds it, with the values of its headers. */
+export interface SavedDeclaration {
+  readonly version: number;
+  readonly declaration: Declaration;
+  readonly marks?: Head["marks"] | undefined;
+}
+
+export interface PlanRequest {
+  readonly namespace: string;
+  readonly wanted:
+    | { readonly kind: "apply"; readonly declaration: Declaration }
+    /** Without a version, the one before the current one. */
+    | { readonly kind: "rollback"; readonly version?: number | undefined }
+    | ({ readonly kind: "restore" } & SavedDeclaration);
+  /** The clusters that may get requests although a decision has kept them from clients. */
+  readonly allow?: readonly ClusterId[] | undefined;
+  /** The URLs of edges, in addition to the addresses of hubs. */
+  readonly edges: readonly string[];
+  /** Random. It is used if the namespace has none yet. */
+  readonly cookieKey: string;
+  /** The same in every retry of a call. */
+  readonly request: string;
+}
+
+export interface SitesWrite {
+  readonly namespace: string;
+  readonly version: number;
+  /** The write fails with 412 `prefix_changed` if a declaration or an active cluster has changed since this revision. */
+  readonly revision: number;
+  readonly writes: readonly TransactionWrite[];
+}
+
+/** `risks`, `newChecks` and `write` contain secrets, and must not leave the edge. */
+export interface Plan {
+  readonly version: number;
+  readonly changes: readonly Change[];
+  readonly risks: readonly Risk[];
+  /** The edge stores nothing unless all of these are allowed. */
+  readonly revived: readonly Revived[];
+  readonly droppedHosts: readonly string[];
+  /** Hosts that may be mistyped. They count as unserved if they have visitors. */
+  readonly typos: readonly Unserved[];
+  /** The clusters with a check that no hub has run yet. */
+  readonly newChecks: readonly ClusterRecord[];
+  readonly supposition: Supposition;
+  /** Null if nothing changes. */
+  readonly write: SitesWrite | null;
+}
+
+const MAX_SUBJECT = 256;
+const KEY_REUSED = refused(
+  422,
+  "idempotency_key_reused",
+  "This Idempotency-Key was already used for a different change. Use a new key for a new change.",
+);
+
+export type PlanParts = Pick<HubParts, "known" | "links" | "registry" | "self"> & {
+  readonly active: ActiveClusters;
+  readonly canaries: Canaries;
+  readonly declarations: Declarations;
+};
+
+/** `keyValues` is this hub's replica of the global group, which must be confirmed as current. */
+export function planOf(
+  hub: PlanParts,
+  keyValues: KeyValues,
+  asked: PlanRequest,
+  caller: Caller | undefined,
+  now: Millis,
+): Reply<Plan> {
+  const { namespace } = asked;
+  const { declarations, registry } = hub;
+  const { catalog } = registry;
+  const { head, declaration: present = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};
+  const version = head?.versions[0].version ?? 0;
+  const unchanged = answered({
+    version,
+    changes: [],
+    risks: [],
+    revived: [],
+    droppedHosts: [],
+    typos: [],
+    newChecks: [],
+    supposition: suppositionOf([], [], hub),
+    write: null,
+  });
+  const first = head?.versions.find(({ request }) => request.key === asked.request);
+  if (first) return first.request.fingerprint === fingerprintOf(asked) ? unchanged : KEY_REUSED;
+  const resolved = resolve(asked, head, present, keyValues, catalog, caller);
+  if (!resolved.ok) return resolved;
+  const wanted = resolved.value;
+  const changes = differenceOf(present, wanted);
+  if (changes.length === 0) return unchanged;
+  const packed = pack(wanted);
+  const refusal = refusalOf(hub, asked, { wanted, present, packed }, caller, now);
+  if (refusal) return refusal;
+  const recordsOf = (declaration: Declaration): ClusterRecord[] =>
+    clustersOf(declaration).map((cluster) => registry.declared.recordFor(cluster, 0, now));
+  const records = recordsOf(wanted);
+  const judgement = judge({
+    present: { declaration: present, records: recordsOf(present) },
+    wanted: { declaration: wanted, records },
+    catalog,
+    splits: hub.canaries.splits,
+    remembered: head?.marks ?? [],
+    allow: asked.allow ?? [],
+    isRollback: asked.wanted.kind === "rollback",
+    decisionOf: (service) => hub.active.decisionOf({ namespace, service }, now),
+  });
+  const { risks, revived, droppedHosts, typos, remembered } = judgement;
+  const marks = asked.wanted.kind === "restore" && !head ? (asked.wanted.marks ?? []) : remembered;
+  const next = { ...nextHead(hub, asked, { wanted, packed, head }, caller, now), ...(marks.length > 0 && { marks }) };
+  return answered({
+    version,
+    changes,
+    risks,
+    revived,
+    droppedHosts,
+    typos,
+    newChecks: records.filter((record) => record.healthCheck && isUntried(record, catalog)),
+    supposition: {
+      ...suppositionOf(changes, underFormerNames(records, judgement), hub),
+      singleActive: { namespace, services: activesOf(hub, wanted, judgement) },
+    },
+    write: {
+      namespace,
+      version: next.versions[0].version,
+      revision: keyValues.revision,
+      writes: [
+        ...writesOf(keyValues.secrets(), next, packed.parts, next.versions),
+        ...decisionWrites(hub, namespace, judgement, now),
+      ],
+    },
+  });
+}
+
+/** They are part of the apply's transaction, so that no hub ever knows a new name without its decision. */
+function decisionWrites(
+  { active }: PlanParts,
+  namespace: string,
+  { decisions }: Judgement,
+  now: Millis,
+): TransactionWrite[] {
+  return [...decisions].flatMap(([service, decision]): TransactionWrite[] => {
+    const [name, value] = [{ namespace, service }, JSON.stringify(decision)];
+    if (value === JSON.stringify(active.decisionOf(name, now))) return [];
+    return [{ kind: "put", key: `${ACTIVE_PREFIX}${serviceKey(name)}`, value, lease: null, newHolder: false }];
+  });
+}
+
+/** The traffic was counted under the present names, so a simulation must keep them. */
+function underFormerNames(records: readonly ClusterRecord[], { formerNames }: Judgement): ClusterRecord[] {
+  return records.map((record) => ({
+    ...record,
+    services: record.services.map((service) => ({ ...service, name: formerNames.get(service.name) ?? service.name })),
+  }));
+}
+
+function activesOf({ active }: PlanParts, wanted: Declaration, { actives, formerNames }: Judgement): Active[] {
+  return singleActiveIn(wanted).map((declared) => ({
+    ...active.describe({ namespace: wanted.namespace, service: declared.name, declared }),
+    service: formerNames.get(declared.name) ?? declared.name,
+    cluster_id: actives.get(declared.name) ?? null,
+  }));
+}
+
+function resolve(
+  { namespace, wanted }: PlanRequest,
+  head: Head | undefined,
+  present: Declaration,
+  keyValues: KeyValues,
+  catalog: CatalogView,
+  caller: Caller | undefined,
+): Reply<Declaration> {
+  if (wanted.kind === "restore") return answered(wanted.declaration);
+  if (wanted.kind === "apply") return withStoredSecrets(wanted.declaration, present, caller);
+  const versions = head?.versions ?? [];
+  const found = wanted.version === undefined ? versions[1] : versions.find(({ version }) => version === wanted.version);
+  const parts = found && partsIn(keyValues.secrets(), namespace, found);
+  if (parts) return withEarlierSecrets(unpack(parts), present, catalog, caller);
+  const kept = versions.map(({ version }) => version);
+  const missing = wanted.version === undefined ? "no earlier version" : `no version ${wanted.version}`;
+  const detail = `The namespace ${namespace} has ${missing}. Kept versions: ${kept.join(", ") || "none"}.`;
+  return refused(404, "version_unknown", detail, { versions: kept });
+}
+
+function refusalOf(
+  hub: PlanParts,
+  asked: PlanRequest,
+  { wanted, present, packed }: { readonly wanted: Declaration; readonly present: Declaration; readonly packed: Packed },
+  caller: Caller | undefined,
+  now: Millis,
+): Refusal | null {
+  const { declarations, registry } = hub;
+  const { catalog } = registry;
+  const others = declarations.all().filter(({ head }) => head.namespace !== asked.namespace);
+  const edges = [...asked.edges, ...[hub.self, ...hub.known()].map(({ address }) => address)];
+  const visible = caller?.namespaces ?? null;
+  // A restore must not fail because a region is gone, or because the hubs that had room are not back yet.
+  const isRestored = asked.wanted.kind === "restore";
+  const refusal =
+    excess(wanted, packed, others) ??
+    tooNew(wanted, catalog, hub.links) ??
+    hostConflict(wanted, others, edges, visible) ??
+    idConflict(wanted, others, catalog, visible) ??
+    (isRestored ? null : shortage(wanted, present, catalog));
+  if (refusal) return refusal;
+  for (const cluster of clustersOf(wanted)) {
+    const mistake = registry.declared.mistakeIn(isRestored ? { ...cluster, region: undefined } : cluster, now);
+    if (mistake)
+      return {
+        ...mistake,
+        problem: { ...mistake.problem, detail: `Cluster ${cluster.clusterId}: ${mistake.problem.detail}` },
+      };
+  }
+  return null;
+}
+
+function nextHead(
+  { registry }: PlanParts,
+  asked: PlanRequest,
+  { wanted, packed, head }: { readonly wanted: Declaration; readonly packed: Packed; readonly head: Head | undefined },
+  caller: Caller | undefined,
+  now: Millis,
+): Head {
+  const { namespace, wanted: source, cookieKey } = asked;
+  const earlier = head?.versions ?? [];
+  const saved = source.kind === "restore" ? source : null;
+  const stamps = [...registry.catalog.hubs()].map(({ record }) => record?.sitesStamp ?? 0);
+  const current = {
+    version: Math.max((earlier[0]?.version ?? 0) + 1, saved?.version ?? 0),
+    // The clock keeps stamps rising when the global group is founded again, while a region still has its copies.
+    stamp: Math.max(Math.floor(now), Math.max(registry.declared.stamp, ...stamps) + 1),
+    applied_at: isoTime(now),
+    applied_by: caller?.subject.slice(0, MAX_SUBJECT) ?? "",
+    restores: source.kind === "rollback" ? (source.version ?? earlier[1]?.version ?? null) : null,
+    request: { key: asked.request, fingerprint: fingerprintOf(asked) },
+    sites: wanted.sites.length,
+    services: wanted.services.length,
+    clusters: wanted.services.reduce((sum, { clusters }) => sum + clusters.length, 0),
+    json_bytes: packed.json_bytes,
+    packed_bytes: packed.packed_bytes,
+  };
+  return { namespace, cookie_key: head?.cookie_key ?? cookieKey, versions: keptVersions(current, earlier) };
+}
+
+function fingerprintOf({ wanted }: PlanRequest): number {
+  return hash32(JSON.stringify(wanted));
+}
+
+function suppositionOf(
+  changes: readonly Change[],
+  records: readonly ClusterRecord[],
+  { registry }: PlanParts,
+): Supposition {
+  const remove = changes.flatMap(({ action, kind, name }) => (action === "remove" && kind === "cluster" ? [name] : []));
+  const put = records.filter((record) => {
+    const present = registry.catalog.cluster(record.clusterId)?.record;
+    return !present || definitionOf(present) !== definitionOf(record);
+  });
+  return { fail: [], drain: [], add: [], remove, put };
+}

@@ -1,0 +1,123 @@
+/** The requests about sites, and their answers. */
+import type { Caller } from "../../base/caller.ts";
+import type { ReplyContext } from "../../base/machine/outbox.ts";
+import { covers, type Namespaces } from "../../base/namespaces.ts";
+import type { SiteHosts } from "../../base/network/site-hosts.ts";
+import { answered, type Reply } from "../../base/problem.ts";
+import { type ClusterId, unreachable } from "../../base/types.ts";
+import { type GroupRevision, SECRET_PREFIX } from "../../base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../../base/wire/log.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
+import { ACTIVE_PREFIX } from "../active/decision.ts";
+import { emptyDeclaration } from "../declaration/declaration.ts";
+import type { Exported, SiteList, SiteVersions } from "./answers.ts";
+import { hostsOf } from "./conflicts.ts";
+import { listSites } from "./listing.ts";
+import { originsOf } from "./origins.ts";
+import { type Plan, type PlanParts, type PlanRequest, planOf, type SavedDeclaration, type SitesWrite } from "./plan.ts";
+import { withoutSecrets } from "./secrets.ts";
+
+/** Any hub answers these from what it knows, also without a quorum. */
+type LocalRequest =
+  | { readonly kind: "sites-list"; readonly namespace?: string | undefined; readonly within?: Namespaces }
+  | { readonly kind: "site-hosts" }
+  | { readonly kind: "sites-export"; readonly namespace: string }
+  | { readonly kind: "sites-versions"; readonly namespace: string }
+  | { readonly kind: "sites-progress"; readonly namespace: string };
+
+/** These need a member of the global group, and its quorum. They carry secrets. */
+export type GlobalRequest =
+  | ({ readonly kind: "sites-plan" } & PlanRequest)
+  | ({
+      readonly kind: "sites-write";
+      readonly action: PlanRequest["wanted"]["kind"];
+      readonly idempotencyKey: string;
+    } & SitesWrite)
+  | { readonly kind: "sites-backup" };
+
+export type SitesRequest = LocalRequest | GlobalRequest;
+
+export interface SitesAnswers {
+  "sites-list": SiteList;
+  "site-hosts": SiteHosts;
+  "sites-export": Exported;
+  "sites-versions": SiteVersions;
+  "sites-progress": { readonly version: number; readonly pending: readonly ClusterId[] };
+  "sites-plan": Plan;
+  "sites-write": GroupRevision;
+  "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
+}
+
+type SitesParts = PlanParts & Pick<HubParts, "agreement" | "catchUp" | "now">;
+
+export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
+  return request.kind === "sites-plan" || request.kind === "sites-write" || request.kind === "sites-backup";
+}
+
+/** Replies now or in a later step. */
+export function askGlobalGroup(
+  hub: SitesParts,
+  id: string,
+  request: GlobalRequest,
+  caller: Caller | undefined,
+  ctx: ReplyContext,
+): void {
+  if (request.kind === "sites-write") {
+    const { revision: since, writes, idempotencyKey } = request;
+    const prefixes = [SECRET_PREFIX, `${ACTIVE_PREFIX}${request.namespace}/`];
+    const conditions = prefixes.map((prefix) => ({ kind: "unchanged", prefix, since }) as const);
+    const transaction = { kind: "state-transaction", group: GLOBAL_GROUP, conditions, writes, idempotencyKey } as const;
+    return hub.agreement.writeSecrets(
+      id,
+      request.action === "restore" ? { ...transaction, isRestored: true } : transaction,
+      ctx,
+    );
+  }
+  hub.agreement.readSecrets(id, ctx, (keyValues) => {
+    // The step that confirms the read may also have applied a new declaration.
+    hub.declarations.read(hub.now);
+    if (request.kind === "sites-plan") return planOf(hub, keyValues, request, caller, hub.now);
+    const declarations = hub.declarations.all().map(({ head, declaration }) => ({
+      version: head.versions[0].version,
+      declaration,
+      ...(head.marks && { marks: head.marks }),
+    }));
+    return answered({ declarations });
+  });
+}
+
+export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<SitesAnswers[LocalRequest["kind"]]> {
+  const { catchUp, declarations, now, registry } = hub;
+  const visible = declarations
+    .all()
+    .map(({ declaration }) => declaration)
+    .filter(({ namespace }) => covers("within" in request ? (request.within ?? null) : null, namespace));
+  if (request.kind === "site-hosts") {
+    const hosts = Object.fromEntries(visible.map((declaration) => [declaration.namespace, hostsOf(declaration)]));
+    const hubs = hub.known().map(({ hubId, address, coordinates }) => ({ id: hubId, url: address, coordinates }));
+    return answered({ hosts, origins: originsOf(visible, registry.catalog), hubs, synced: catchUp.done(now) });
+  }
+  if (request.kind === "sites-list") {
+    const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
+    return answered(
+      listSites(asked, registry.catalog, hub.canaries.splits, (namespace, service) =>
+        hub.active.of(namespace, service),
+      ),
+    );
+  }
+  const { namespace } = request;
+  const { head, declaration = emptyDeclaration(namespace) } = declarations.of(namespace) ?? {};
+  const version = head?.versions[0].version ?? 0;
+  switch (request.kind) {
+    case "sites-export":
+      return answered({ version, declaration: withoutSecrets(declaration) });
+    case "sites-progress":
+      return answered({ version, pending: registry.declared.pending(namespace) });
+    case "sites-versions": {
+      const versions = (head?.versions ?? []).map(({ stamp, request, json_bytes, packed_bytes, ...shown }) => shown);
+      return answered({ namespace, versions });
+    }
+    default:
+      return unreachable(request);
+  }
+}

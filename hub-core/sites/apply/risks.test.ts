@@ -1,0 +1,196 @@
+import { beforeEach, describe, expect, test } from "vitest";
+import { HubWorld } from "../../hub/hub-world.test-helper.ts";
+import type { Declaration, DeclaredCluster, DeclaredService } from "../declaration/declaration.ts";
+import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
+
+type Wanted = Parameters<Applier["plan"]>[1];
+
+const WEB = { namespace: "default", service: "web" };
+const ROLLBACK = { kind: "rollback" } as const;
+const a = cluster("a", "east", { version: "1.0.0" });
+const b = cluster("b", "east", { version: "2.0.0" });
+const swapped = (one: DeclaredCluster, other: DeclaredCluster): DeclaredCluster[] => [
+  { ...one, endpoints: other.endpoints },
+  { ...other, endpoints: one.endpoints },
+];
+
+let world: HubWorld;
+let api: Applier;
+
+beforeEach(() => {
+  world = new HubWorld([{ id: "g", region: "east", tier: "global", parent: null }]);
+  api = new Applier(world);
+  world.run(5_000);
+});
+
+/** The host belongs to the first service. */
+function file(first: DeclaredService, ...others: DeclaredService[]): Declaration {
+  return { ...declaration([first, ...others]), sites: [{ hosts: ["shop.example"], service: first.name, paths: [] }] };
+}
+
+function objections(wanted: Wanted): string[] {
+  const { revived } = answerOf(api.plan("g", wanted));
+  return revived.flatMap(({ cluster_id, hold, allowed }) => (allowed ? [] : [`${cluster_id} ${hold}`])).sort();
+}
+
+function accept(wanted: Wanted): void {
+  expect(objections(wanted)).toEqual([]);
+  api.apply("g", wanted);
+}
+
+describe("after a promotion from a to b", () => {
+  const single = (name: string, clusters = [a, b]) => service(name, clusters, { failover: "single_active" });
+  const promote = (name: string, clusterId: string): void => {
+    const options = { force: false, skipPromotion: false, idempotencyKey: `key ${world.now}` };
+    answerOf(api.ask("g", { kind: "active-promote", ...WEB, service: name, clusterId, ...options }));
+  };
+  const settled = (): string => {
+    world.run(6_000);
+    const { leases } = answerOf(api.ask("g", { kind: "active-leases" }));
+    return leases.map((each) => `${each.service} ${each.cluster_id}@${each.epoch}`).join();
+  };
+  const renamed = [a, b].map((each) => ({ ...each, id: `new-${each.id}` }));
+
+  beforeEach(() => {
+    accept(file(service("web", [a])));
+    accept(file(single("web")));
+    promote("web", "b");
+    expect(settled()).toBe("web b@2");
+  });
+
+  test("SITE-18: the decision follows a rename of the service and its clusters, and the rollback of that", () => {
+    accept(file(single("shop", renamed)));
+    expect(settled()).toBe("shop new-b@2");
+    promote("shop", "new-a");
+    accept(ROLLBACK);
+    expect(settled()).toBe("web a@3");
+  });
+
+  test("SITE-18: a service that is removed, and added under other names after a restart, keeps its decision", () => {
+    accept(declaration([]));
+    world.restart("g");
+    world.run(5_000);
+    expect(objections(file(service("shop", renamed)))).toEqual(["new-a standby"]);
+    accept(file(single("shop", renamed)));
+    expect(settled()).toBe("shop new-b@2");
+  });
+
+  test("SITE-18: a host that moves to other servers gets a higher epoch", () => {
+    const other = single("other", [cluster("c", "east")]);
+    accept(file(single("web"), other));
+    accept(file(other));
+    expect(settled()).toBe("other c@3");
+    accept(file(single("third", [cluster("d", "east")])));
+    expect(settled()).toBe("third d@4");
+  });
+
+  test("SITE-18: a rename that was planned before a promotion is planned again", () => {
+    const plan = answerOf(api.plan("g", file(single("shop"))));
+    promote("web", "a");
+    const written = api.write("g", plan);
+    world.run(100);
+    expect(written()).toMatchObject({ problem: { code: "prefix_changed" } });
+  });
+
+  test("SITE-17: every edit that leads back to a is refused", () => {
+    const respelled = { ...a, id: "c", endpoints: [{ url: "https://A.example:443/" }] };
+    expect(objections(ROLLBACK)).toEqual(["a standby"]);
+    expect(objections(file(service("web", [{ ...a, priority: 1 }, b])))).toEqual(["a standby"]);
+    expect(objections(file(single("web", [a])))).toEqual(["a standby"]);
+    expect(objections(file(single("shop", [a])))).toEqual(["a standby"]);
+    expect(objections(file(single("web", swapped(a, b))))).toEqual(["a standby", "b standby"]);
+    expect(objections(file(service("plain", [respelled]), single("web")))).toEqual(["c standby"]);
+    accept(file(service("web", [b])));
+    expect(objections(file(service("web", [a, b])))).toEqual(["a standby"]);
+  });
+
+  test("SITE-17: a rollback does not undo a move of the active cluster, unless the new address fails", () => {
+    const at = (...urls: string[]) =>
+      file({
+        ...single("web", [a, { ...b, endpoints: urls.map((url) => ({ url })) }]),
+        check: { path: "/" },
+        automatic_failover: false,
+      });
+    accept(at("https://b.example", "https://second.example"));
+    accept(at("https://b.example"));
+    accept(ROLLBACK);
+    accept(at("https://moved.example"));
+    expect(objections(ROLLBACK)).toEqual(["b standby"]);
+    world.answerCheck = () => ({ kind: "refused" });
+    world.run(20_000);
+    accept(ROLLBACK);
+  });
+
+  test("SITE-18: the agent of a standby that offers a new name first is not promoted for that", () => {
+    const register = ({ id: clusterId, endpoints }: DeclaredCluster) =>
+      answerOf(
+        api.ask("g", { kind: "cluster-register", cluster: { clusterId, endpoints, services: [{ name: "shop" }] } }),
+      );
+    accept(file(single("shop", [])));
+    register(a);
+    world.run(120_000);
+    register(b);
+    expect(settled()).toBe("shop b@2");
+    answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "b" }));
+    expect(settled()).toBe("shop a@3");
+  });
+
+  test("SITE-17: an id does not pass to another server of the service, also in two steps", () => {
+    accept(file(single("web", renamed)));
+    expect(objections(file(single("web", swapped(a, b))))).toEqual(["a standby", "b standby"]);
+  });
+
+  test("SITE-17: a service may be allowed to use the standby, but that does not cover the primary's host", () => {
+    const reports = service("reports", [{ ...a, id: "c" }]);
+    api.allow = ["c"];
+    accept(file(single("web"), reports));
+    api.allow = [];
+    accept(file(single("web"), { ...reports, affinity: "cookie" }));
+    expect(objections(file(reports, single("web")))).toEqual(["c standby"]);
+  });
+
+  test("SITE-17: the active cluster may move, but a forced wrong address must not cause a failover", () => {
+    const moved = { ...b, endpoints: [{ url: "https://typo.example" }] };
+    expect(answerOf(api.plan("g", file(single("web", [a, moved]))))).toMatchObject({
+      revived: [],
+      risks: [{ fallback: [{ cluster_id: "a", allowed: false }] }],
+    });
+  });
+});
+
+test("SITE-17: a stopped version stays stopped through renames, exchanges and a removal, until it is updated", () => {
+  accept(file(service("web", [a, b])));
+  answerOf(api.ask("g", { kind: "canary-stop", id: "stop", version: "2.0.0", ...WEB }));
+  expect(objections(file(service("shop", [a, b])))).toEqual(["b stopped"]);
+  expect(objections(file(service("web", [b])))).toEqual(["b stopped"]);
+  expect(objections(file(service("web", swapped(a, b))))).toEqual(["a stopped"]);
+  expect(objections(file(service("web", [a, { ...b, version: undefined }])))).toEqual(["b stopped"]);
+  expect(objections(file(service("web", [b, a], { failover: "single_active" })))).toEqual(["b stopped"]);
+  expect(objections(file(service("web", [a, { ...b, id: "c" }])))).toEqual([]);
+  accept(file(service("shop", [a])));
+  expect(objections(file(service("shop", [a, b])))).toEqual(["b stopped"]);
+  accept(file(service("shop", [a, { ...b, version: "2.0.1" }])));
+});
+
+test("SITE-17: a rename ends neither a running canary nor a drain", () => {
+  accept(file(service("web", [a, b])));
+  const plan = { version: "2.0.0", steps: [5, 100], everyMs: 1_000, minRequests: 9, slowMs: null };
+  answerOf(api.ask("g", { kind: "canary-start", id: "run", ...plan, ...WEB }));
+  answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "a" }));
+  expect(objections(file(service("shop", [a, b])))).toEqual(["b trial"]);
+  expect(objections(file(service("web", [{ ...a, id: "c" }, b])))).toEqual(["c drained"]);
+});
+
+test("SITE-6: a plan names a host that loses its site, also while that is down, unless a wildcard takes it over", () => {
+  const web = service("web", [a]);
+  const planFor = (host: string) =>
+    answerOf(api.plan("g", { ...file(web), sites: [{ hosts: [host], service: "web", paths: [] }] }));
+  accept(file(web));
+  expect(["shpo.example", "elsewhere.example", "*.example"].map(planFor)).toMatchObject([
+    { droppedHosts: ["shop.example"], typos: [{ hosts: ["shop.example"] }] },
+    { droppedHosts: ["shop.example"], typos: [] },
+    { droppedHosts: [], typos: [] },
+  ]);
+  answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "a" }));
+  expect(planFor("shpo.example")).toMatchObject({ droppedHosts: ["shop.example"], typos: [{ service: "web" }] });
+});

@@ -1,0 +1,218 @@
+/** Judges an apply by comparing who serves each host before and after it. */
+
+import { nearestOf } from "../../base/config/edit-distance.ts";
+import type { Splits } from "../../base/config/hub-config.ts";
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { ClusterId } from "../../base/types.ts";
+import type { ClusterRecord } from "../../base/wire/catalog.ts";
+import { clustersServing } from "../../catalog/view/service-health.ts";
+import { candidatesOf } from "../active/candidates.ts";
+import type { Decision } from "../active/decision.ts";
+import { type Declaration, type Revived, singleActiveIn } from "../declaration/declaration.ts";
+import { isServed, type Server, type ServingState } from "../serving/serving.ts";
+import type { Mark } from "../store/stored-form.ts";
+import type { Unserved } from "./answers.ts";
+import { hostsOf } from "./conflicts.ts";
+import { exchangesOf, marksOf, type Revival, recalled, remembered, revivalsOf } from "./holds.ts";
+import { inheritedBy } from "./inheritance.ts";
+import { catalogWith, type Flow, flowsOf, isUntried, type Outlook, outlookOf } from "./outlook.ts";
+
+/** The service keeps no cluster that is known to be healthy. It is safe if one of `untried` passes a check. */
+export interface Risk extends Unserved {
+  readonly untried: readonly ClusterRecord[];
+  /** The clusters that get the requests if none passes. */
+  readonly fallback: readonly Revived[];
+}
+
+/** A declaration, with the records of its clusters. */
+interface Version {
+  readonly declaration: Declaration;
+  readonly records: readonly ClusterRecord[];
+}
+
+export interface Edit {
+  readonly present: Version;
+  readonly wanted: Version;
+  readonly catalog: CatalogView;
+  readonly splits: Splits;
+  readonly remembered: readonly Mark[];
+  readonly allow: readonly ClusterId[];
+  readonly isRollback: boolean;
+  decisionOf(service: string): Decision;
+}
+
+export interface Judgement {
+  readonly risks: Risk[];
+  readonly revived: Revived[];
+  readonly droppedHosts: string[];
+  readonly typos: Unserved[];
+  /** The decision of each wanted `single_active` service, and the cluster that would be active. */
+  readonly decisions: ReadonlyMap<string, Decision>;
+  readonly actives: Actives;
+  readonly remembered: Mark[];
+  /** The present name of each service that the edit renames. */
+  readonly formerNames: ReadonlyMap<string, string>;
+}
+
+type Actives = ReadonlyMap<string, ClusterId | null>;
+type Catalog = ServingState["catalog"];
+
+/** The edge asks all regions about the visitors of each. */
+const MAX_TYPOS = 5;
+const MAX_COMPARED_HOSTS = 100;
+
+export function judge(edit: Edit): Judgement {
+  const { present, wanted, catalog, decisionOf } = edit;
+  const flows = flowsOf(present.declaration, wanted.declaration);
+  // The catalog may not show the last apply yet.
+  const old = catalogWith(catalog, present.records, "passing");
+  const next = catalogWith(catalog, wanted.records, "passing");
+  const governed = new Set(singleActiveIn(present.declaration).map(({ name }) => name));
+  const oldActives = activesOf(present.declaration, old, decisionOf, "cluster");
+  const before = outlook(edit, old, oldActives);
+  const now = outlook(edit, catalog, oldActives);
+  const earlier = recalled(edit.remembered, now, governed);
+  const marks = [...marksOf(before, governed), ...earlier];
+  const decisions = decisionsOf(edit, next, flows, marks, governed);
+  const inherited = (service: string): Decision => decisions.get(service) as Decision;
+  const actives = activesOf(wanted.declaration, next, inherited, "cluster");
+  const after = outlook(edit, next, actives);
+  const shown = marksOf(after, new Set(decisions.keys()));
+  const revivedIn = (view: Catalog): Revived[] => {
+    // Both ends of a change that is under way must stay the servers that they are.
+    const found = (["cluster", "target"] as const).flatMap((end) => {
+      const was = outlook(edit, old, activesOf(present.declaration, old, decisionOf, end));
+      const kept = undisturbed(edit, was, view, activesOf(wanted.declaration, view, inherited, end));
+      return revivalsOf(was, outlook(edit, view, kept), flows, [...marksOf(was, governed), ...earlier]);
+    });
+    const distinct = new Map([...exchangesOf(marks, shown), ...found].map((revival) => [revival.cluster_id, revival]));
+    return [...distinct.values()].map((revival) => ({ ...revival, allowed: isAskedFor(revival, edit, after) }));
+  };
+  const revived = marks.length > 0 ? revivedIn(next) : [];
+  const isRevived = (id: ClusterId): boolean => revived.some(({ cluster_id }) => cluster_id === id);
+  const fallback = marks.length > 0 ? revivedIn(catalogWith(catalog, wanted.records, "critical")) : [];
+  const working = flows.filter(({ from }) => isServed(now.get(from) ?? []));
+  const targets = activesOf(wanted.declaration, next, inherited, "target");
+  const risks = [...Map.groupBy(working, ({ to }) => to)].flatMap(([service, inflows]): Risk[] => {
+    if (service === undefined) return [];
+    const doubt = doubtAbout(after.get(service) ?? [], targets.get(service), catalog);
+    const others = fallback.filter((each) => each.service === service && !isRevived(each.cluster_id));
+    return doubt ? [{ service, hosts: hostsIn(inflows), ...doubt, fallback: others }] : [];
+  });
+  // A site that is down for a moment, as during a failover, still has its visitors.
+  const dropped = flows.filter(({ to }) => to === undefined);
+  const lifted = [...after.values()].flat().filter(({ id }) => isRevived(id));
+  return {
+    risks,
+    revived,
+    droppedHosts: hostsIn(dropped),
+    typos: edit.isRollback ? [] : typosIn(edit, dropped),
+    decisions,
+    actives,
+    formerNames: formerNamesOf(edit, flows),
+    remembered: remembered(marks, shown, lifted),
+  };
+}
+
+/** It covers the services of both declarations, because routes and `/proxy` reach agents' clusters without one. */
+function outlook({ present, wanted, splits }: Edit, catalog: Catalog, actives: Actives): Outlook {
+  const services = new Set(
+    [wanted, present].flatMap(({ declaration }) => declaration.services.map(({ name }) => name)),
+  );
+  const state: ServingState = { catalog, splits, activeOf: (_, service) => actives.get(service) };
+  return outlookOf(state, wanted.declaration.namespace, [...services]);
+}
+
+/** `end` selects the old or the new cluster of a change. A service without a decision gets its first candidate. */
+function activesOf(
+  declaration: Declaration,
+  catalog: Catalog,
+  decisionOf: Edit["decisionOf"],
+  end: "cluster" | "target",
+): Actives {
+  return new Map(
+    singleActiveIn(declaration).map((service) => {
+      const { cluster_id, change } = decisionOf(service.name);
+      const decided = end === "target" ? (change?.to ?? cluster_id) : (cluster_id ?? change?.to);
+      return [service.name, decided ?? candidatesOf(catalog, declaration.namespace, service)[0]?.id ?? null];
+    }),
+  );
+}
+
+function decisionsOf(
+  { wanted: { declaration }, decisionOf }: Edit,
+  next: Catalog,
+  flows: readonly Flow[],
+  marks: readonly Mark[],
+  governed: ReadonlySet<string>,
+): Map<string, Decision> {
+  const past = { marks, governed, decisionOf };
+  return new Map(
+    singleActiveIn(declaration).map(({ name: service }) => {
+      const clusters = clustersServing(next, declaration.namespace, service).map(({ record }) => record);
+      const sources = flows.filter(({ to }) => to === service).map(({ from }) => from);
+      return [service, inheritedBy({ service, clusters, sources }, past)];
+    }),
+  );
+}
+
+/** Leaves out the services whose active cluster the edit removes or breaks, because the hubs then promote any standby. */
+function undisturbed({ wanted: { declaration } }: Edit, before: Outlook, next: Catalog, actives: Actives): Actives {
+  const kept = new Map(actives);
+  for (const { name, automatic_failover = true } of singleActiveIn(declaration)) {
+    const id = actives.get(name);
+    const servers = before.get(name) ?? [];
+    const was = servers.find(({ hold }) => hold !== "standby");
+    const will = clustersServing(next, declaration.namespace, name).find(({ record }) => record.clusterId === id);
+    const isBroken = will?.record.state === "critical" && was?.cluster.record.state !== "critical";
+    const isRemoved = !will && (was !== undefined || servers.length === 0);
+    if (automatic_failover && (isBroken || isRemoved)) kept.delete(name);
+  }
+  return kept;
+}
+
+/** A rollback that leaves nothing but the replaced version has no other purpose than to return to it. */
+function isAskedFor({ cluster_id, service, hold }: Revival, { allow, isRollback }: Edit, after: Outlook): boolean {
+  const versions = new Set(after.get(service)?.map(({ version }) => version));
+  return allow.includes(cluster_id) || (isRollback && hold === "replaced" && versions.size === 1);
+}
+
+/** Returns null if a cluster that is meant to serve is known to work. */
+function doubtAbout(
+  servers: readonly Server[],
+  active: ClusterId | null | undefined,
+  catalog: CatalogView,
+): Pick<Risk, "reasons" | "untried"> | null {
+  const meant = servers.filter(({ id, serves, hold }) => (active ? id === active : serves || hold === null));
+  const untried = meant.map(({ cluster }) => cluster.record).filter((record) => isUntried(record, catalog));
+  const known = meant.filter(({ cluster }) => !untried.includes(cluster.record));
+  if (known.some(({ serves, isHealthy }) => serves || isHealthy)) return null;
+  const none = active ? `its active cluster ${active} would be removed, so promote another first` : "it has no cluster";
+  const reasons = known.map(({ id, cluster }) => `${id}: ${cluster.record.reason}`);
+  return { untried, reasons: meant.length > 0 ? reasons : [none] };
+}
+
+/** The dropped hosts in whose place a similar one appears. */
+function typosIn({ present, wanted }: Edit, dropped: readonly Flow[]): Unserved[] {
+  const known = new Set(hostsOf(present.declaration));
+  const added = hostsOf(wanted.declaration)
+    .filter((host) => !known.has(host))
+    .slice(0, MAX_COMPARED_HOSTS);
+  const typos = hostsIn(dropped)
+    .slice(0, MAX_COMPARED_HOSTS)
+    .flatMap((host) => {
+      const [similar, flow] = [nearestOf(host, added), dropped.find(({ hosts }) => hosts.has(host))];
+      const reasons = [`its site has visitors, and the file has ${similar} instead`];
+      return similar && flow ? [{ service: flow.from, hosts: [host], reasons }] : [];
+    });
+  return typos.slice(0, MAX_TYPOS);
+}
+
+function formerNamesOf({ present, wanted }: Edit, flows: readonly Flow[]): Map<string, string> {
+  const [old, next] = [present, wanted].map(({ declaration }) => new Set(declaration.services.map(({ name }) => name)));
+  return new Map(flows.flatMap(({ from, to }) => (to && !old?.has(to) && !next?.has(from) ? [[to, from]] : [])));
+}
+
+function hostsIn(flows: readonly Flow[]): string[] {
+  return [...new Set(flows.flatMap(({ hosts }) => [...hosts]))];
+}

@@ -1,0 +1,93 @@
+/** Finds values of a declaration that are valid alone but not together. The paths also fit the sites file. */
+
+import { nearestOf } from "../../base/config/edit-distance.ts";
+import type { Contradiction } from "../../base/config/read-file.ts";
+import type { Path } from "../../base/config/schema-walk.ts";
+import { isHttp } from "../../base/network/endpoint-address.ts";
+import type { Declaration, DeclaredCheck, DeclaredCluster, DeclaredService, Site } from "./declaration.ts";
+import { failoverContradictions } from "./failover.ts";
+import { receiverContradictions } from "./receivers.ts";
+
+type Named = readonly [name: string, path: Path];
+
+export function declarationContradictions(declaration: Omit<Declaration, "pages">): Contradiction[] {
+  const { sites, services, notifications = [] } = declaration;
+  const receivers = notifications.map(({ name }, i): Named => [name, ["notifications", i, "name"]]);
+  const hosts = sites.flatMap(({ hosts }, i) => hosts.map((host, j): Named => [host, ["sites", i, "hosts", j]]));
+  const names = services.map(({ name }, i): Named => [name, ["services", i, "name"]]);
+  const ids = services.flatMap(({ clusters }, i) =>
+    clusters.map(({ id }, j): Named => [id, ["services", i, "clusters", j, "id"]]),
+  );
+  const known = new Set(services.map(({ name }) => name));
+  return [
+    ...repeated("host", hosts, "a host belongs to one site"),
+    ...repeated("service", names, "list all its clusters in one entry"),
+    ...repeated("cluster", ids, "give it another id, also if one server runs both services"),
+    ...sites.flatMap((site, i) => siteContradictions(site, ["sites", i], known)),
+    ...services.flatMap((service, i) => serviceContradictions(service, ["services", i])),
+    ...services.flatMap((service, i) => failoverContradictions(service, ["services", i])),
+    ...repeated("receiver", receivers, "give it another name"),
+    ...notifications.flatMap(receiverContradictions),
+  ];
+}
+
+function repeated(kind: string, all: readonly Named[], advice: string): Contradiction[] {
+  const seen = new Set<string>();
+  return all.flatMap(([name, path]) => {
+    const isRepeated = seen.has(name);
+    seen.add(name);
+    const message = `the ${kind} ${name} is declared twice: ${advice}`;
+    return isRepeated ? [{ path, expected: `each ${kind} once`, message }] : [];
+  });
+}
+
+function siteContradictions({ service, paths }: Site, at: Path, known: ReadonlySet<string>): Contradiction[] {
+  const prefixes = paths.map(({ prefix }, i): Named => [prefix, [...at, "paths", i, "prefix"]]);
+  const used: Named[] = [
+    [service, [...at, "service"]],
+    ...paths.map(({ service }, i): Named => [service, [...at, "paths", i, "service"]]),
+  ];
+  const unknown = used
+    .filter(([name]) => !known.has(name))
+    .map(([name, path]) => ({
+      path,
+      expected: "the name of a declared service",
+      message: `the service ${name} is not declared: add it to services, also if agents register its clusters`,
+      nearest: () => nearestOf(name, [...known]),
+    }));
+  return [...repeated("prefix", prefixes, "a prefix leads to one service"), ...unknown];
+}
+
+function serviceContradictions({ check, clusters }: DeclaredService, at: Path): Contradiction[] {
+  const found = clusters.flatMap(({ check, endpoints }, i) =>
+    check ? checkContradictions(check, [...at, "clusters", i, "check"], [endpoints]) : [],
+  );
+  if (!check) return found;
+  const checked = clusters.filter((cluster) => !cluster.check).map(({ endpoints }) => endpoints);
+  if (check.url !== undefined && checked.length > 1) {
+    const message = "one URL cannot tell which of the service's clusters is down: give a path, such as /health";
+    found.push({ path: [...at, "check"], expected: "a path", message });
+  }
+  return [...found, ...checkContradictions(check, [...at, "check"], checked)];
+}
+
+/** `checked` holds the endpoints of each cluster to which the check applies. */
+export function checkContradictions(
+  { path, url, method, host, headers, status, body_contains, interval_ms, timeout_ms }: DeclaredCheck,
+  at: Path,
+  checked: readonly DeclaredCluster["endpoints"][],
+): Contradiction[] {
+  const found: Contradiction[] = [];
+  const expect = (expected: string, reason: string): number =>
+    found.push({ path: at, expected, message: `the check needs ${expected}${reason}` });
+  if ((path === undefined) === (url === undefined)) expect("either a path or a url", "");
+  else if (path !== undefined && checked.some((endpoints) => !endpoints.some(({ url }) => isHttp(url))))
+    expect("a url", ", because the cluster has no HTTP endpoint from which to request a path");
+  if (url !== undefined && !isHttp(url) && (method ?? host ?? headers ?? status ?? body_contains) !== undefined)
+    expect("an HTTP url", ", because it describes a request or a response");
+  if (method === "HEAD" && body_contains !== undefined)
+    expect("another method than HEAD", ", because body_contains reads the body");
+  if ((timeout_ms ?? 0) > (interval_ms ?? Number.POSITIVE_INFINITY))
+    expect("a timeout of at most its interval", ", so that checks do not overlap");
+  return found;
+}

@@ -1,0 +1,208 @@
+/**
+ * Every key of the sites file, under its name in the API. The file writes `NAME_ms` as the duration `NAME`, and
+ * `NAME_bytes` as the size `NAME_size`. The meanings are the rows of docs/reference/SITES-FILE.md.
+ */
+import { z } from "zod";
+import { literal } from "../../base/config/literal-text.ts";
+import { seconds, withUnit } from "../../base/config/units.ts";
+import {
+  checkFields,
+  checkPathSchema,
+  prefixSchema,
+  requestHeadersSchema,
+  siteHostSchema,
+  statusSchema,
+} from "../../base/input/http-schemas.ts";
+import {
+  coordinatesSchema,
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  offerFields,
+  prioritySchema,
+} from "../../base/input/schemas.ts";
+import { DEFAULT_NAMESPACE } from "../../base/types.ts";
+import { LIMITS, PROMOTION_TIMEOUT_MS, RECEIVER_TYPES } from "./declaration.ts";
+import { type FileForm, mapping, plain, secret, type Values } from "./key.ts";
+import { secretUrlSchema } from "./receivers.ts";
+
+const DAY_MS = 86_400_000;
+const GIB = 1_024 ** 3;
+const EDGES = { edges: true } as const;
+const FILE_ONLY = { fileOnly: true } as const;
+
+const range = (least: number, most: number): z.ZodInt => z.int().min(least).max(most);
+const pageName = z.string().min(1).max(256);
+
+export const CHECK = {
+  path: plain(checkPathSchema.optional(), "Replaces the path of the cluster's first HTTP endpoint."),
+  url: plain(httpUrlSchema.optional(), "The whole address. A check needs either `path` or `url`."),
+  method: plain(checkFields.method, "The request's method.", { otherwise: "`GET`" }),
+  host: plain(checkFields.host, "The `Host` header, for an application that answers only under its own name.", {
+    otherwise: "the URL's host",
+  }),
+  headers: secret(checkFields.headers, "[Headers](#headers-and-secrets) to send.", { sentTo: "the checked URLs" }),
+  status: plain(checkFields.status, "The statuses that pass.", {
+    otherwise: "200 to 399",
+    file: {
+      schema: (list) => z.union([statusSchema, list], "a status such as 200, or a list such as [200, 204]"),
+      read: (status) => status && [status].flat(),
+    },
+  }),
+  body_contains: plain(
+    literal(checkFields.body_contains.unwrap(), "with variables").optional(),
+    "A text of up to 256 characters that the response must contain. Letter case matters.",
+  ),
+  interval_ms: plain(checkFields.interval_ms, "The time between checks.", {
+    otherwise: "`registry.health_check_interval`",
+  }),
+  timeout_ms: plain(checkFields.timeout_ms, "The time for one check, at most `interval`.", {
+    otherwise: "`registry.health_check_timeout`",
+  }),
+};
+
+export const SHORT_CHECK = {
+  schema: (long: z.ZodType, url: z.ZodURL = httpUrlSchema): z.ZodType =>
+    z.union([url, checkPathSchema, long], "a path such as /health, a URL, or a mapping with path or url"),
+  read: (check: unknown): unknown =>
+    typeof check === "string" ? { [check.startsWith("/") ? "path" : "url"]: check } : check,
+};
+const check = mapping(CHECK, SHORT_CHECK).optional();
+
+const ENDPOINT = {
+  url: plain(endpointUrlSchema, "The address, which can also stand alone as the entry."),
+  weight: plain(offerFields.weight, "The endpoint's share of the cluster's requests."),
+};
+const endpoint = mapping(ENDPOINT, {
+  schema: (long) => z.union([endpointUrlSchema, long], `a URL, or a mapping of ${Object.keys(ENDPOINT).join(", ")}`),
+  read: (url) => (typeof url === "string" ? { url } : url),
+  write: ({ url, ...more }: Values) => (Object.keys(more).length === 0 ? url : undefined),
+});
+
+const coordinates = mapping({
+  latitude: plain(coordinatesSchema.shape.latitude, "Degrees north."),
+  longitude: plain(coordinatesSchema.shape.longitude, "Degrees east."),
+});
+
+export const CLUSTER = {
+  id: plain(idSchema, "The cluster's unique name.", { identifies: "in the file" }),
+  // Its position is stored in `coordinates`, so that a new list of cities moves no cluster.
+  place: plain(z.string().min(1).max(128).optional(), "A city, an airport or a cloud region."),
+  coordinates: plain(coordinates.optional(), "The position, instead of `place`.", { otherwise: "that of its hub" }),
+  region: plain(idSchema.optional(), "The cluster's region.", { otherwise: "that of the nearest hub" }),
+  endpoints: plain(z.array(endpoint).min(1).max(16), "Where clients and the proxy reach the cluster."),
+  tunnel: plain(z.boolean().optional(), "The agent carries the traffic. A sites file refuses `true`.", FILE_ONLY),
+  check: plain(check, "The [check](#checks) that hubs run.", { otherwise: "that of its service" }),
+  version: plain(offerFields.version, "The application's version, such as `2.4.0`."),
+  tags: plain(offerFields.tags, "Labels by which clients can choose clusters."),
+  weight: plain(offerFields.weight, "The relative share of clients among equally good clusters."),
+  capacity: plain(offerFields.capacity, "Its limit of concurrent requests, for [previews](../guides/PREVIEWS.md)."),
+  priority: plain(prioritySchema.optional(), "It gets visitors only when all lower numbers are full or down.", {
+    otherwise: "0",
+  }),
+  ttl: plain(seconds(3, 86_400).optional(), "The time without a heartbeat until the cluster is critical.", FILE_ONLY),
+  deregister_after: plain(seconds(0, 2_592_000).optional(), "Downtime until it is removed. 0 means never.", FILE_ONLY),
+  namespace: plain(idSchema.optional(), "The cluster's namespace. A sites file accepts only its own.", FILE_ONLY),
+  jurisdiction: plain(idSchema.optional(), "The legal area in which the cluster runs, such as `eu`."),
+};
+
+const promotion = mapping({
+  type: plain(z.enum(["webhook", "agent"]), "Calls a webhook, or runs the command of the new cluster's agent."),
+  url: secret(secretUrlSchema.optional(), "The webhook's URL.", { sentTo: "its own URL" }),
+  secret: secret(z.string().max(256).optional(), "The webhook's signing secret."),
+  timeout_ms: plain(range(1_000, 600_000).optional(), "The time limit of one attempt.", {
+    otherwise: withUnit(PROMOTION_TIMEOUT_MS, "milliseconds"),
+  }),
+});
+
+/** An application that was written without MPREG in mind must not run into these defaults. */
+export const SERVICE = {
+  name: plain(idSchema, "Agents, Consul and Kubernetes can add clusters under this name.", {
+    edges: true,
+    identifies: "in its list",
+  }),
+  affinity: plain(z.enum(["none", "cookie"]).default("none"), "`cookie` keeps a visitor on one usable cluster.", EDGES),
+  drain_time_ms: plain(range(0, DAY_MS).default(600_000), "How long a draining cluster keeps its visitors.", EDGES),
+  // Long polls usually end within 30 to 90 seconds.
+  timeout_ms: plain(
+    range(100, 3_600_000).default(120_000),
+    "The time until a response must begin. It must exceed the application's long polls.",
+    EDGES,
+  ),
+  // Large bodies are streamed, so a `git push` costs no memory. The application has its own limit.
+  max_request_bytes: plain(range(1_024, 5 * GIB).default(5 * GIB), "The largest request body.", EDGES),
+  request_headers: secret(requestHeadersSchema.default({}), "Added to each request of a site, but to no check.", {
+    edges: true,
+    sentTo: "the service's clusters",
+  }),
+  public: plain(
+    z.boolean().default(false),
+    "With `true`, `/proxy` adds `request_headers` too, and uses [tunnels](TUNNELS.md) and private networks.",
+    EDGES,
+  ),
+  failover: plain(
+    z.enum(["nearest", "single_active"]).optional(),
+    "With `nearest`, visitors go to the best cluster that is healthy. With `single_active`, all requests go to [one cluster](../guides/SINGLE-ACTIVE.md), and the next three keys apply.",
+    { edges: true, otherwise: "`nearest`", file: { read: (rule) => (rule === "nearest" ? undefined : rule) } },
+  ),
+  failover_after_ms: plain(
+    range(0, DAY_MS).optional(),
+    "How long the active cluster may be failing, drained or missing before a healthy standby replaces it. A change takes at least one lease, which is 4s with the profile `responsive`, 30s with `economy`, and otherwise 10s.",
+    { otherwise: "4s with `responsive`, 1m with `economy`, otherwise 10s" },
+  ),
+  automatic_failover: plain(z.boolean().optional(), "With `false`, only `mpreg services promote` fails over.", {
+    otherwise: "`true`",
+  }),
+  promotion: plain(promotion.optional(), "A [step](#promotion) that must succeed before a standby gets requests."),
+  check: plain(check, "The [check](#checks) of each entry of `clusters` that has none of its own."),
+  clusters: plain(z.array(mapping(CLUSTER)).max(100).default([]), "The service's [clusters](#clusters)."),
+};
+
+const path = mapping({
+  prefix: plain(prefixSchema, "`/api` matches `/api` and `/api/users`, but not `/apiary` or `/API`.", {
+    identifies: "in its list",
+  }),
+  service: plain(idSchema, "The service that gets these requests."),
+  strip: plain(z.boolean().default(false), "With `true`, the service gets the path without the prefix."),
+});
+
+const whenDown = mapping({
+  page: plain(pageName, "An HTML file in UTF-8 or UTF-16, relative to the sites file, with its own styles and images."),
+});
+
+export const SITE = {
+  hosts: plain(z.array(siteHostSchema).min(1).max(100), "Host names. Each belongs to one site in the federation.", {
+    edges: true,
+    identifies: "in its list",
+  }),
+  service: plain(idSchema, "The service that gets every request which no entry of `paths` matches.", EDGES),
+  paths: plain(z.array(path).max(100).default([]), "Prefixes for other services. The longest one wins.", EDGES),
+  when_down: plain(whenDown.optional(), "Sent with 503 when no cluster can answer, instead of a plain page.", EDGES),
+};
+
+export const RECEIVER = {
+  name: plain(idSchema, "The receiver's unique name.", { identifies: "in its list" }),
+  type: plain(z.enum(RECEIVER_TYPES), "Its [type](../guides/NOTIFICATIONS.md#types).", { identifies: "in its list" }),
+  url: secret(secretUrlSchema.optional(), "Where messages are sent. Optional for `pagerduty`.", {
+    sentTo: "its own URL",
+  }),
+  secret: secret(z.string().max(256).optional(), "The signing secret of a webhook, or PagerDuty's integration key."),
+};
+
+const OPTIONAL_LIST: FileForm = { schema: (list) => list.optional(), read: (list = []) => list };
+
+export const TOP_LEVEL = {
+  namespace: plain(idSchema.default(DEFAULT_NAMESPACE), "The [namespace](../operation/SECURITY.md#namespaces).", EDGES),
+  sites: plain(z.array(mapping(SITE)).max(2_000), "The [sites](#sites).", { file: OPTIONAL_LIST }),
+  services: plain(z.array(mapping(SERVICE)).max(LIMITS.services), "Must have every service that a site names.", {
+    file: OPTIONAL_LIST,
+  }),
+  pages: plain(
+    z.record(pageName, literal(z.string(), "without variables")).default({}),
+    "HTML by name. `when_down.page` uses an entry instead of the file of that name. Variables are not filled in here.",
+    EDGES,
+  ),
+  notifications: plain(z.array(mapping(RECEIVER)).max(10).optional(), "The [receivers](#receivers) of messages.", {
+    file: { read: (list?: unknown[]) => (list?.length ? list : undefined) },
+  }),
+};

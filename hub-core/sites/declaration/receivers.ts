@@ -1,0 +1,35 @@
+/** The URL and the secret that each type of receiver needs. */
+import { z } from "zod";
+import type { Contradiction } from "../../base/config/read-file.ts";
+import { KEPT_SECRET, type Receiver } from "./declaration.ts";
+
+/** Standard Webhooks asks for a key of at least 24 bytes, which are 32 characters of base64. */
+const SIGNING_SECRET = /^(whsec_)?([A-Za-z0-9+/]{4}){8,}([A-Za-z0-9+/]{2}(==)?|[A-Za-z0-9+/]{3}=?)?$/;
+
+const isWebAddress = (text: string): boolean => /^https?:\/\/\S+$/i.test(text) && URL.canParse(text);
+
+export const secretUrlSchema = z
+  .string()
+  .max(2_048)
+  .refine((url) => url === KEPT_SECRET || isWebAddress(url), "a URL that begins with https:// or http://");
+
+export const SIGNING_SECRET_EXPECTED =
+  "a secret of at least 24 bytes in base64, with or without whsec_. Run openssl rand -base64 32";
+
+export function isSigningSecret(secret = ""): boolean {
+  return secret === KEPT_SECRET || SIGNING_SECRET.test(secret);
+}
+
+/** No message contains a URL or a secret. */
+export function receiverContradictions({ name, type, url, secret }: Receiver, index: number): Contradiction[] {
+  const found: Contradiction[] = [];
+  const expect = (key: string, expected: string): number =>
+    found.push({ path: ["notifications", index, key], expected, message: `the receiver ${name} needs ${expected}` });
+  if (type !== "pagerduty" && url === undefined) expect("url", "a url");
+  if (type === "webhook") {
+    if (!isSigningSecret(secret)) expect("secret", SIGNING_SECRET_EXPECTED);
+  } else if (type === "pagerduty") {
+    if (!/^[!-~]+$/.test(secret ?? "")) expect("secret", "PagerDuty's integration key (the routing_key) as its secret");
+  } else if (secret !== undefined) expect("secret", `no secret, because the url of ${type} contains one`);
+  return found;
+}

@@ -1,0 +1,21 @@
+/** JSON Schemas of the configuration files, for completion and validation in editors. */
+import { z } from "zod";
+import { federationFileSchema } from "../../base/config/federation-file.ts";
+import type { FileKind } from "../../base/config/file-kind.ts";
+import { nodeFileSchema } from "../../base/config/node-file.ts";
+import { clusterFileSchema } from "./cluster-file.ts";
+import { sitesFileSchema } from "./sites-file.ts";
+
+const SCHEMAS: Readonly<Record<FileKind, z.ZodType>> = {
+  node: nodeFileSchema,
+  federation: federationFileSchema,
+  cluster: clusterFileSchema,
+  sites: sitesFileSchema,
+};
+
+export const FILE_KINDS = Object.keys(SCHEMAS) as FileKind[];
+
+/** Returns the JSON Schema of a file kind. It accepts more than the parser, because it cannot express every rule. */
+export function jsonSchemaOf(kind: FileKind): object {
+  return z.toJSONSchema(SCHEMAS[kind], { io: "input", unrepresentable: "any" });
+}

@@ -1,0 +1,79 @@
+/** The file of `mpreg register`: a cluster file, a cluster's description alone, or the body of `POST /api/clusters`. */
+import { z } from "zod";
+import { MAX_ERRORS, type Parsed } from "../../base/config/config-error.ts";
+import { readFile } from "../../base/config/read-file.ts";
+import { schemaErrors } from "../../base/config/schema-errors.ts";
+import type { Environment } from "../../base/config/variables.ts";
+import { readYaml, topLevelKeys } from "../../base/config/yaml-source.ts";
+import { checkFields } from "../../base/input/http-schemas.ts";
+import {
+  endpointUrlSchema,
+  httpUrlSchema,
+  idSchema,
+  offerFields,
+  strictCoordinatesSchema,
+} from "../../base/input/schemas.ts";
+import { clusterSchema, withoutTunnel } from "./cluster-description.ts";
+import { clusterFileContradictions, clusterFileSchema, registrationIn } from "./cluster-file.ts";
+
+/** `services` may be missing in each format, because `--service` can name them. */
+const services = clusterFileSchema.shape.services.optional();
+const wholeFile = clusterFileSchema.extend({ services });
+const descriptionAlone = clusterSchema.extend({ services });
+
+/**
+ * This schema only converts values to their types, and finds unknown keys. The values are left to the edge, which may
+ * run a release with different rules.
+ */
+const apiBody = z.strictObject({
+  cluster_id: idSchema,
+  region: idSchema,
+  coordinates: strictCoordinatesSchema,
+  endpoints: z.array(z.strictObject({ url: endpointUrlSchema, weight: z.number() })),
+  services: z.array(z.strictObject({ name: idSchema, ...offerFields, healthy: z.boolean() })),
+  health_check: z.strictObject({ url: httpUrlSchema, ...checkFields }),
+  ttl_ms: z.number(),
+  deregister_after_ms: z.number(),
+  jurisdiction: idSchema,
+  namespace: idSchema,
+});
+
+const AGENT_KEYS = ["health", "load", "edges", "token", "token_file", "agent"];
+
+/** Returns the body of `POST /api/clusters`. */
+export function readRegistration(text: string, env: Environment): Parsed<unknown> {
+  const keys = topLevelKeys(text);
+  if (keys.includes("cluster")) {
+    const read = readFile(text, env, "cluster", wholeFile, [], ({ services = [], ...rest }) => [
+      ...withoutTunnel(rest.cluster, ["cluster"]),
+      ...clusterFileContradictions({ ...rest, services }),
+    ]);
+    return read.ok ? { ok: true, value: registrationIn(read.value.cluster, read.value.services ?? []) } : read;
+  }
+  if (keys.includes("cluster_id") || !keys.includes("id")) return readApiBody(text, env);
+  const read = readFile(text, env, "cluster", descriptionAlone, [], ({ services = [], ...cluster }) => [
+    ...withoutTunnel(cluster, []),
+    ...clusterFileContradictions({ cluster, services }, []),
+  ]);
+  return read.ok ? { ok: true, value: registrationIn(read.value, read.value.services ?? []) } : read;
+}
+
+/** The keys of a valid file that only an agent acts on. */
+export function agentKeysIn(text: string): string[] {
+  const file = readYaml(text, null, z.unknown()).value as { readonly services?: unknown } | null;
+  const parts = [file, ...(Array.isArray(file?.services) ? file.services : [])];
+  return AGENT_KEYS.filter((key) => parts.some((part) => Object.hasOwn(part ?? {}, key)));
+}
+
+function readApiBody(text: string, env: Environment): Parsed<unknown> {
+  const source = readYaml(text, env, apiBody);
+  // `metadata` is not in the schema, so that its values stay exactly as they are written.
+  const known = apiBody.extend({ metadata: z.unknown() });
+  const issues = known.safeParse(source.value).error?.issues.filter(({ code }) => code === "unrecognized_keys") ?? [];
+  const errors = [
+    ...source.errors,
+    ...source.unusable.map(({ error }) => error),
+    ...schemaErrors(known, issues.slice(0, MAX_ERRORS), source.value, { source, overrides: [] }),
+  ];
+  return errors.length > 0 ? { ok: false, errors: errors.slice(0, MAX_ERRORS) } : { ok: true, value: source.value };
+}

@@ -1,0 +1,107 @@
+/** The sites file, which declares the sites, services and clusters of one namespace. */
+
+import type { z } from "zod";
+import type { Parsed } from "../../base/config/config-error.ts";
+import { type Contradiction, readFile } from "../../base/config/read-file.ts";
+import type { Environment } from "../../base/config/variables.ts";
+import { declarationContradictions } from "../declaration/contradictions.ts";
+import type { Declaration } from "../declaration/declaration.ts";
+import { pageContradictions } from "../declaration/declaration-schema.ts";
+import { fileSchemaOf, fromFile } from "../declaration/file-form.ts";
+import { TOP_LEVEL } from "../declaration/keys.ts";
+import { clusterContradictions, type WrittenCluster, withoutTunnel, withPosition } from "./cluster-description.ts";
+
+/** The parts of a file that are examined as they are written. */
+interface Input {
+  readonly sites?: unknown;
+  readonly services?: readonly { name: string; check?: unknown; clusters?: readonly WrittenCluster[] }[];
+  readonly pages?: Declaration["pages"];
+}
+
+export const sitesFileSchema = fileSchemaOf(TOP_LEVEL) as z.ZodType<Input>;
+
+export interface SitesFile {
+  readonly declaration: Declaration;
+  readonly warnings: readonly string[];
+}
+
+export type Page = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly reason: string };
+
+/** `readPage` returns the text of a file that `when_down.page` names. It is called once for each name. */
+export function parseSitesFile(text: string, env: Environment, readPage: (name: string) => Page): Parsed<SitesFile> {
+  const files = new Map<string, Page>();
+  const pageNamed = (name: string): Page => {
+    const page = files.get(name) ?? readPage(name);
+    files.set(name, page);
+    return page;
+  };
+  const read = readFile(text, env, "sites", sitesFileSchema, [], (input) => contradictions(input, pageNamed));
+  if (!read.ok) return read;
+  return { ok: true, value: { declaration: declarationOf(read.value, pageNamed), warnings: warnings(read.value) } };
+}
+
+function declarationOf(input: Input, pageNamed: (name: string) => Page): Declaration {
+  const declaration = fromFile(TOP_LEVEL, input);
+  const { sites, services, pages } = declaration;
+  const used = new Set(sites.flatMap(({ when_down }) => when_down?.page ?? []));
+  const htmlOf = (name: string): string => {
+    if (Object.hasOwn(pages, name)) return pages[name] ?? "";
+    const page = pageNamed(name);
+    // git may check a file out with other line ends, which is no change.
+    return page.ok ? page.text.replaceAll("\r\n", "\n") : "";
+  };
+  return {
+    ...declaration,
+    services: services.map((service) => ({ ...service, clusters: service.clusters.map(withPosition) })),
+    pages: Object.fromEntries([...used].map((name) => [name, htmlOf(name)])),
+  };
+}
+
+function contradictions(input: Input, pageNamed: (name: string) => Page): Contradiction[] {
+  const declaration = declarationOf(input, pageNamed);
+  const found = declarationContradictions(declaration);
+  // A file that was cut off must not remove a site.
+  if (input.sites === undefined && input.services === undefined) {
+    const message = "the file declares nothing. To remove everything from the namespace, write services: []";
+    found.push({ path: [], expected: "sites and services", message });
+  }
+  for (const [i, { clusters = [] }] of (input.services ?? []).entries()) {
+    for (const [j, cluster] of clusters.entries()) {
+      const at = ["services", i, "clusters", j];
+      found.push(...clusterContradictions(cluster, at), ...withoutTunnel(cluster, at));
+      if ((cluster.namespace ?? declaration.namespace) === declaration.namespace) continue;
+      const message = `this file declares the namespace ${declaration.namespace}: move ${cluster.id} to the file of ${cluster.namespace}`;
+      found.push({ path: [...at, "namespace"], expected: declaration.namespace, message });
+    }
+  }
+  // A file that cannot be read counts as empty, and the reason replaces that message.
+  for (const wrong of pageContradictions(declaration)) {
+    const name = declaration.sites[Number(wrong.path[1])]?.when_down?.page ?? "";
+    const page = Object.hasOwn(input.pages ?? {}, name) ? null : pageNamed(name);
+    found.push(page?.ok === false ? { ...wrong, message: page.reason } : wrong);
+  }
+  return found;
+}
+
+/** One warning for each kind of problem, however many clusters have it. */
+function warnings({ services = [] }: Input): string[] {
+  const all = services.flatMap(({ check, clusters = [] }) => clusters.map((cluster) => ({ check, ...cluster })));
+  const about = (named: readonly string[], text: string): string[] =>
+    named.length === 0
+      ? []
+      : [`${named.slice(0, 3).join(", ")}${named.length > 3 ? ` and ${named.length - 3} more` : ""}: ${text}`];
+  return [
+    ...about(
+      all.filter(({ check }) => check === undefined).map(({ id }) => id),
+      "without a check, a failure is noticed only when a request fails. Give the service one, such as check: /health",
+    ),
+    ...about(
+      all.filter(({ ttl, deregister_after }) => ttl !== undefined || deregister_after).map(({ id }) => id),
+      "ttl and deregister_after have no effect, because declared clusters need no heartbeat and never expire",
+    ),
+    ...about(
+      services.filter(({ check, clusters = [] }) => check && clusters.length === 0).map(({ name }) => name),
+      "the check has no effect, because it applies only to clusters in this file. Agents bring their own",
+    ),
+  ];
+}

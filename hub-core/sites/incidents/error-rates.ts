@@ -1,0 +1,217 @@
+/**
+ * Detects a clear rise of errors in the requests that this hub's edges report, separately for each service and cluster.
+ * It uses the CUSUM test (Page 1954, "Continuous inspection schemes"): each request adds its log-likelihood ratio of
+ * "raised error rate" against "usual error rate" to a score that never falls below zero.
+ */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
+import { type ErrorAlarm, MAX_ERROR_ALARMS } from "../../base/wire/incident-records.ts";
+import { isUnexplained } from "./faults.ts";
+
+/** Requests since the last report. `clusterId` is null if no cluster answered, and `failed` counts visitors' 5xx. */
+export interface Counted {
+  readonly namespace: string;
+  readonly service: string;
+  readonly clusterId: ClusterId | null;
+  readonly requests: number;
+  readonly failed: number;
+  readonly failovers: number;
+}
+
+type Source = Pick<Counted, "namespace" | "service" | "clusterId">;
+
+type Run = Pick<ErrorAlarm, "since" | "requests" | "failed">;
+
+interface Series {
+  readonly source: Source;
+  score: number;
+  /** The requests since the score was last zero. */
+  run: Run;
+  /** False once the run has reached the threshold. */
+  isUsual: boolean;
+  /** The reports since the last success. The report with that success counts too, unless it would usually have a failure. */
+  streak: Run;
+  /** The requests outside of alarms. Older ones are weighted down. */
+  usual: { requests: number; failed: number };
+  alarm: ErrorAlarm | null;
+  /** The time at which the alarm ends, unless there are further errors. */
+  clearAt: Millis;
+  mutedUntil: Millis;
+}
+
+/** At the usual rate, fewer than one in e¹⁴ requests reaches this score. */
+const THRESHOLD = 14;
+/**
+ * A proxy ejects a cluster after five failures in a row, and then sends too few requests for the score. One more
+ * failure therefore raises the alarm.
+ */
+const STREAK = 6;
+/** The usual rate is learned within these bounds. A service that always fails more often has an incident. */
+const USUAL_RATE = { least: 0.01, most: 0.05 };
+const RAISED_RATE = { least: 0.1, timesUsual: 4 };
+/** The usual rate reflects about this many recent requests. */
+const MEMORY = 10_000;
+/** A restarted process fails all its open requests at once, which is not a rise. */
+const LEAST_DURATION_MS: DurationMs = 500;
+/** An alarm ends after its score has been zero for this long. */
+export const CALM_MS: DurationMs = 10_000;
+/** An alarm also ends after this long without a failure, because too few requests may arrive to lower the score. */
+export const QUIET_MS: DurationMs = 600_000;
+/** Edges learn of a recovery late, and report their last failures later still. */
+const MUTE_MS: DurationMs = 10_000;
+/** At the limit, a series without recent errors makes room. */
+export const MAX_SERIES = 2_048;
+const NO_REQUESTS: Run = { since: 0, requests: 0, failed: 0 };
+
+export class ErrorRates {
+  readonly #catalog: CatalogView;
+  readonly #series = new Map<string, Series>();
+  readonly #raised = new Set<Series>();
+
+  constructor(catalog: CatalogView) {
+    this.#catalog = catalog;
+  }
+
+  get size(): number {
+    return this.#series.size;
+  }
+
+  get isRaised(): boolean {
+    return this.#raised.size > 0;
+  }
+
+  /** Continues the alarms that were raised before a restart. */
+  restore(alarms: readonly ErrorAlarm[], now: Millis): void {
+    for (const alarm of alarms) {
+      const series = this.#seriesOf(alarm);
+      if (series) this.#raise(series, alarm, now);
+    }
+  }
+
+  /** Returns true if the rows have raised an alarm. */
+  count(rows: readonly Counted[], now: Millis): boolean {
+    const before = this.#raised.size;
+    for (const row of withUnanswered(rows)) {
+      const series = row.failed > 0 || row.clusterId !== null ? this.#seriesOf(row) : this.#series.get(keyOf(row));
+      if (series) this.#add(series, row, now);
+    }
+    return this.#raised.size > before;
+  }
+
+  nextDeadline(): Millis {
+    let next = Number.POSITIVE_INFINITY;
+    for (const { clearAt } of this.#raised) next = Math.min(next, clearAt);
+    return next;
+  }
+
+  /** The next review ends these alarms. If the errors go on, they raise new ones. */
+  withdraw(isOver: (alarm: ErrorAlarm) => boolean): void {
+    for (const series of this.#raised) if (series.alarm && isOver(series.alarm)) series.clearAt = 0;
+  }
+
+  /** Ends the alarms that are over, and returns the others. */
+  review(now: Millis): ErrorAlarm[] {
+    for (const series of this.#raised) {
+      if (series.clearAt > now && isUnexplained(this.#catalog, series.source)) continue;
+      Object.assign(series, {
+        score: 0,
+        streak: NO_REQUESTS,
+        alarm: null,
+        mutedUntil: series.clearAt > now ? now + MUTE_MS : 0,
+      });
+      this.#raised.delete(series);
+    }
+    return [...this.#raised].flatMap(({ alarm }) => alarm ?? []);
+  }
+
+  #add(series: Series, { requests, failed }: Counted, now: Millis): void {
+    if (failed > 0 && !isUnexplained(this.#catalog, series.source)) {
+      Object.assign(series, { score: 0, streak: NO_REQUESTS, mutedUntil: now + MUTE_MS });
+    }
+    if (now < series.mutedUntil) return;
+    const { score, usual, streak } = series;
+    const report = { since: now, requests, failed };
+    const run = score === 0 ? report : extended(series.run, report);
+    const usualRate = usual.failed / usual.requests;
+    const unbounded = score + evidenceOf(requests, failed, usualRate);
+    series.run = run;
+    series.isUsual = (score === 0 || series.isUsual) && unbounded < THRESHOLD;
+    if (failed === requests && streak.failed > 0) series.streak = extended(streak, report);
+    else series.streak = requests * usualRate < 1 ? report : NO_REQUESTS;
+    // The upper bound lets an alarm end equally fast, however long it has lasted.
+    series.score = Math.min(THRESHOLD, Math.max(0, unbounded));
+    const hasLasted = ({ since }: Run): boolean => failed > 0 && now - since >= LEAST_DURATION_MS;
+    if (series.alarm) {
+      if (series.score === 0) series.clearAt = Math.min(series.clearAt, now + CALM_MS);
+      else if (failed > 0) series.clearAt = now + QUIET_MS;
+    } else if (unbounded >= THRESHOLD && hasLasted(run)) this.#raise(series, run, now);
+    else if (series.streak.failed >= STREAK && hasLasted(series.streak)) this.#raise(series, series.streak, now);
+    else if (series.score === 0 && series.isUsual) {
+      // Learn only from a run that has ended below the threshold, so that a rise cannot become the usual rate.
+      const weight = MEMORY / (MEMORY + run.requests);
+      usual.requests = usual.requests * weight + run.requests;
+      usual.failed = usual.failed * weight + run.failed;
+    }
+  }
+
+  #raise(series: Series, run: Run, now: Millis): void {
+    if (this.#raised.size === MAX_ERROR_ALARMS) return;
+    Object.assign(series, { score: THRESHOLD, alarm: { ...series.source, ...run }, clearAt: now + QUIET_MS });
+    this.#raised.add(series);
+  }
+
+  #seriesOf({ namespace, service, clusterId }: Source): Series | undefined {
+    const source = { namespace, service, clusterId };
+    const key = keyOf(source);
+    if (!this.#series.has(key) && (this.#series.size < MAX_SERIES || this.#evict())) {
+      const run = NO_REQUESTS;
+      const usual = { requests: 1 / USUAL_RATE.least, failed: 1 };
+      this.#series.set(key, {
+        source,
+        score: 0,
+        run,
+        isUsual: true,
+        streak: run,
+        usual,
+        alarm: null,
+        clearAt: 0,
+        mutedUntil: 0,
+      });
+    }
+    return this.#series.get(key);
+  }
+
+  #evict(): boolean {
+    for (const [key, { score, alarm }] of this.#series) if (score === 0 && !alarm) return this.#series.delete(key);
+    return false;
+  }
+}
+
+export function keyOf({ namespace, service, clusterId }: Source): string {
+  return `${namespace}/${service}/${clusterId ?? ""}`;
+}
+
+function extended(run: Run, { requests, failed }: Run): Run {
+  return { since: run.since, requests: run.requests + requests, failed: run.failed + failed };
+}
+
+function evidenceOf(requests: number, failed: number, learnedRate: number): number {
+  const usual = Math.min(USUAL_RATE.most, Math.max(USUAL_RATE.least, learnedRate));
+  const raised = Math.max(RAISED_RATE.least, RAISED_RATE.timesUsual * usual);
+  return failed * Math.log(raised / usual) + (requests - failed) * Math.log((1 - raised) / (1 - usual));
+}
+
+/** Sums the rows by series. Requests that no cluster answered are judged against all requests of their service. */
+function withUnanswered(rows: readonly Counted[]): Iterable<Counted> {
+  const sums = new Map<string, Counted>();
+  const add = (row: Counted): void => {
+    const { requests = 0, failed = 0 } = sums.get(keyOf(row)) ?? {};
+    sums.set(keyOf(row), { ...row, requests: requests + row.requests, failed: failed + row.failed });
+  };
+  for (const row of rows) {
+    if (row.requests === 0) continue;
+    add(row);
+    if (row.clusterId !== null) add({ ...row, clusterId: null, failed: 0 });
+  }
+  return sums.values();
+}

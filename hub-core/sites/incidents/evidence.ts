@@ -1,0 +1,167 @@
+/** Collects what an incident records besides its faults: the affected services, prior changes and sample decisions. */
+
+import type { Splits } from "../../base/config/hub-config.ts";
+import { cutToBytes } from "../../base/input/cut-to-bytes.ts";
+import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import type { AuditRecord } from "../../base/wire/audit-records.ts";
+import { type AffectedService, DETAIL_BYTES, type Fault, type PriorChange } from "../../base/wire/incident-records.ts";
+import type { MadeDecision } from "../../catalog/replay/index.ts";
+import { onItsSide } from "../../catalog/routing/index.ts";
+import { clustersServing } from "../../catalog/view/service-health.ts";
+import type { ActiveService } from "../active/answers.ts";
+import { type ServingState, serversOf } from "../serving/serving.ts";
+
+export interface Sources {
+  readonly catalog: CatalogView;
+  /** The latest audit records of all hubs. */
+  audited(): Iterable<readonly [HubId, AuditRecord]>;
+  splits(): Splits;
+  /** Undefined unless the service is `single_active`. */
+  active(namespace: string, service: string): ActiveService | undefined;
+}
+
+type Service = Pick<AffectedService, "namespace" | "name">;
+
+const LOOK_BACK_MS: DurationMs = 30 * 60_000;
+/** A fault may show before the hub that made the change has answered, and their clocks differ. */
+const LOOK_AHEAD_MS: DurationMs = 1_000;
+const MAX_DECISIONS = 3;
+
+const OF_CLUSTER: Readonly<Record<string, string>> = {
+  "cluster.drain": "was drained",
+  "cluster.undrain": "was undrained",
+  "cluster.maintenance": "got a maintenance window",
+  "cluster.maintenance_end": "left its maintenance window",
+  "cluster.remove": "was removed",
+};
+const OF_HUB: Readonly<Record<string, string>> = {
+  "hub.drain": "was drained",
+  "hub.undrain": "was undrained",
+  "hub.shutdown": "was shut down",
+  "hub.remove": "was removed",
+};
+const OF_SITES: Readonly<Record<string, string>> = {
+  "sites.apply": "A sites file was applied",
+  "sites.rollback": "The sites were rolled back",
+  "sites.restore": "The sites were restored",
+};
+
+/** Returns the services that the faults name, followed by those with a cluster in a lost region. */
+export function servicesOf(faults: readonly Fault[], catalog: CatalogView): Service[] {
+  const named = faults.flatMap(({ namespace, services }) =>
+    services.map((name) => ({ namespace: namespace ?? "", name })),
+  );
+  const regions = faults.filter(({ kind }) => kind === "region").map(({ name }) => name);
+  const clusters =
+    regions.length === 0 ? [] : [...catalog.clusters()].filter(({ record }) => regions.includes(record.region));
+  return [
+    ...named,
+    ...clusters.flatMap(({ record: { namespace, services } }) => services.map(({ name }) => ({ namespace, name }))),
+  ];
+}
+
+/** A change of the active cluster counts as done unless its promotion fails, because requests wait for it. */
+export function servingIn({ catalog, splits, active }: Sources): ServingState {
+  const activeOf: ServingState["activeOf"] = (namespace, service) => {
+    const { change, cluster_id } = active(namespace, service) ?? {};
+    return change?.error === null ? change.to : cluster_id;
+  };
+  return { catalog, splits: splits(), activeOf };
+}
+
+export function withRemaining(
+  { namespace, name }: Service,
+  faults: readonly Fault[],
+  sources: Sources,
+): AffectedService {
+  const isAutomatic = sources.active(namespace, name)?.automatic_failover;
+  const remaining = serversOf(servingIn(sources), namespace, name)
+    .filter(({ cluster, isHealthy }) => isHealthy && !isTouched(cluster, faults))
+    .filter(({ hold }) => hold !== "stopped" && (hold !== "standby" || isAutomatic))
+    .map(({ id }) => id);
+  return { namespace, name, remaining: remaining.sort().slice(0, 3) };
+}
+
+/** Returns the changes before `beganAt` that concern these services or the whole federation, newest first. */
+export function changesBefore(beganAt: Millis, services: readonly Service[], sources: Sources): PriorChange[] {
+  const clusters = new Map(
+    services
+      .flatMap(({ namespace, name }) => clustersServing(sources.catalog, namespace, name))
+      .map(({ record }) => [record.clusterId, record]),
+  );
+  const changes: PriorChange[] = [];
+  const add = (change: PriorChange): void => {
+    if (change.at < beganAt - LOOK_BACK_MS || change.at > beganAt + LOOK_AHEAD_MS) return;
+    const [target, summary] = [cutToBytes(change.target, DETAIL_BYTES), cutToBytes(change.summary, DETAIL_BYTES)];
+    changes.push({ ...change, target, summary });
+  };
+  for (const [hubId, { action, target, subject, at, until, count }] of sources.audited()) {
+    if (count === 0) continue;
+    const change = { at: until <= beganAt ? until : at, action, target: target || hubId, by: subject, namespace: null };
+    const cluster = clusters.get(target);
+    if (Object.hasOwn(OF_CLUSTER, action) && (cluster || !sources.catalog.cluster(target)))
+      add({ ...change, namespace: cluster?.namespace ?? "", summary: `Cluster ${target} ${OF_CLUSTER[action]}.` });
+    else if (Object.hasOwn(OF_HUB, action)) add({ ...change, summary: `Hub ${change.target} ${OF_HUB[action]}.` });
+    else if (Object.hasOwn(OF_SITES, action) && services.some(({ namespace }) => namespace === target))
+      add({ ...change, namespace: target, summary: `${OF_SITES[action]} in the namespace ${target}.` });
+    else if (action === "proposal.create" && target === "mpreg/config")
+      for (const described of configChanges(services, sources.splits()))
+        add({ ...change, action: "config.set", ...described });
+  }
+  for (const { clusterId, namespace, registeredAt, services: offered } of clusters.values()) {
+    const versions = offered.flatMap(({ name, version }) => (version === null ? [] : `${name} ${version}`));
+    const summary = `Cluster ${clusterId} was registered${versions.length > 0 ? ` with ${versions.join(", ")}` : ""}.`;
+    add({ at: registeredAt, action: "cluster.register", target: clusterId, by: "", namespace, summary });
+  }
+  return changes.sort((a, b) => b.at - a.at || (a.summary < b.summary ? -1 : 1));
+}
+
+/** The audit log has no values, so this describes the splits that the change has left. */
+function configChanges(services: readonly Service[], splits: Splits): Pick<PriorChange, "summary" | "namespace">[] {
+  const described = services
+    .filter(({ name }) => Object.hasOwn(splits, name))
+    .map(({ namespace, name }) => {
+      const arms = (splits[name] ?? []).map(
+        ({ share, version, tags }) => `${Math.round(share * 10_000) / 100} % to ${version ?? tags.join("+")}`,
+      );
+      return { namespace, summary: `The configuration was changed. The split of ${name} sends ${arms.join(" and ")}.` };
+    });
+  return described.length > 0 ? described : [{ namespace: null, summary: "The configuration was changed." }];
+}
+
+/** Asks where a client goes who is next to a cluster that the incident touches. */
+export function sampleQuestions(
+  incidentId: string,
+  faults: readonly Fault[],
+  services: readonly Service[],
+  sources: Sources,
+): MadeDecision["question"][] {
+  // The router does not choose the cluster of a `single_active` service.
+  const routed = services.filter(({ namespace, name }) => !sources.active(namespace, name));
+  const clients = routed.flatMap(({ namespace, name }) =>
+    clustersServing(sources.catalog, namespace, name)
+      .filter((cluster) => isTouched(cluster, faults))
+      .map(({ record }) => ({ namespace, service: name, record })),
+  );
+  return clients.slice(0, MAX_DECISIONS).map(({ namespace, service, record }, index) => {
+    const decisionId = `${incidentId}-${index + 1}`;
+    const question = {
+      service,
+      namespace,
+      position: { ...record.coordinates, source: "query", place: record.region },
+      ...({ tags: [], version: null, jurisdiction: null, exclude: [], sticky: null, maxAgeMs: null } as const),
+      limit: 3,
+      explain: true,
+      strategy: "best",
+      decisionId,
+    } as const;
+    return { ...onItsSide(question, sources.splits()), decisionId };
+  });
+}
+
+function isTouched({ record }: ClusterView, faults: readonly Fault[]): boolean {
+  return faults.some(({ kind, name, clusterId }) =>
+    kind === "region" ? name === record.region : clusterId === record.clusterId,
+  );
+}

@@ -1,0 +1,41 @@
+/** Decides which faults have one cause (INC-5). */
+import type { DurationMs, Millis } from "../../base/types.ts";
+import type { Fault, Report } from "../../base/wire/incident-records.ts";
+import { hurtsVisitors, subjectOf } from "./faults.ts";
+
+/** The clusters of a lost region are found dead only after their adoption, and one by one. */
+const REGION_REACH_MS: DurationMs = 300_000;
+
+/**
+ * True if `fault` belongs to the open incident. Faults that begin within `windowMs` of each other count as
+ * simultaneous.
+ */
+export function belongsTo(fault: Fault, incident: Pick<Report, "beganAt" | "faults">, windowMs: DurationMs): boolean {
+  const isNear = (at: Millis): boolean => Math.abs(fault.since - at) <= windowMs;
+  const isSimultaneous = isNear(incident.beganAt);
+  return incident.faults.some((known) => {
+    const isCurrent = known.end === null || fault.since <= known.end.at + windowMs;
+    if (subjectOf(known) === subjectOf(fault)) return isCurrent;
+    // A lost region never hides in an incident that was announced as something smaller.
+    if (fault.namespace === null) return known.namespace === null && isSimultaneous;
+    if (known.kind === "region") {
+      const isSoonAfter = fault.since >= known.since - windowMs && fault.since <= known.since + REGION_REACH_MS;
+      return fault.region === known.name && (known.end === null ? isSoonAfter : isCurrent || isSoonAfter);
+    }
+    if (known.namespace !== fault.namespace || !isCurrent) return false;
+    if (fault.clusterId !== null && fault.clusterId === known.clusterId) return true;
+    const sharesService = fault.services.some((name) => known.services.includes(name));
+    const sharesRegion = fault.region === known.region;
+    switch (fault.kind) {
+      case "service":
+        return sharesService || (isSimultaneous && sharesRegion);
+      case "cluster":
+        if (known.kind === "service") return sharesService && known.end === null;
+        return known.kind === "cluster" && isSimultaneous && (sharesService || sharesRegion);
+      default:
+        // Errors of one cluster are not explained by the failure of another.
+        if (fault.clusterId !== null) return sharesService && known.kind === "errors" && isSimultaneous;
+        return sharesService && (isSimultaneous || hurtsVisitors(known));
+    }
+  });
+}

@@ -1,0 +1,241 @@
+/**
+ * Opens, extends and ends incidents. One hub does this for the whole federation. Its input is the replicated records
+ * alone, so the next hub in line continues without a handover and without a quorum.
+ */
+import type { HubView } from "../../base/machine/catalog-view.ts";
+import type { Context } from "../../base/machine/outbox.ts";
+import { hash32 } from "../../base/random.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
+import { type Codec, encode } from "../../base/wire/codec.ts";
+import {
+  affectedService,
+  type Fault,
+  fault as faultCodec,
+  priorChange,
+  type Report,
+} from "../../base/wire/incident-records.ts";
+import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import { keepDecisions } from "../../catalog/replay/index.ts";
+import { changesBefore, type Sources, sampleQuestions, servicesOf, withRemaining } from "./evidence.ts";
+import { causesFirst, type Found, findFaults, hurtsVisitors, outcomeOf, type Scene, subjectOf } from "./faults.ts";
+import { belongsTo } from "./grouping.ts";
+import type { Ledger } from "./ledger.ts";
+
+export interface RecorderOptions {
+  readonly ledger: Ledger;
+  readonly sources: Sources;
+  /** Faults that begin within this time of each other count as simultaneous. */
+  windowMs(): DurationMs;
+}
+
+/** A report that was written in this step. `before` is null if it opened the incident. */
+export interface Revision {
+  readonly id: string;
+  readonly before: Report | null;
+}
+
+interface Draft extends Revision {
+  readonly beganAt: Millis;
+  /** The listed faults, and those that have just joined. */
+  readonly faults: Fault[];
+  /** The subjects of the faults that exist now. */
+  readonly current: Set<string>;
+}
+
+/** A new fault waits this long for others with the same cause. */
+const GATHER_MS: DurationMs = 300;
+/** It waits longer while hubs are failing, because their region may turn out to be the cause. */
+const GATHER_IN_DOUBT_MS: DurationMs = 1_500;
+/** A cluster's record is missing for a moment when it changes its owner. */
+const LINGER_MS: DurationMs = 2_000;
+/** Alarms of failed hubs expire without any event. */
+const RECHECK_MS: DurationMs = 30_000;
+/** Beyond this number, further faults join the newest incident. It leaves half of the slots to ended ones. */
+const MAX_OPEN = 256;
+/** Together with the decisions and the tally, these limits keep a record within a frame. */
+const BYTES = { faults: 6_144, services: 2_048, changes: 2_048 };
+/** More faults than this never fit into a report. */
+const MAX_DRAFTED = 256;
+
+export class Recorder {
+  readonly #o: RecorderOptions;
+  /** Since when a fault has belonged to no incident. */
+  #gatheringSince: Millis | null = null;
+  /** Since when each open incident has had no fault. */
+  #faultlessSince = new Map<string, Millis>();
+  #dueAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(options: RecorderOptions) {
+    this.#o = options;
+  }
+
+  nextDeadline(): Millis {
+    return this.#dueAt;
+  }
+
+  /** Call while another hub records. */
+  rest(): void {
+    this.#gatheringSince = null;
+    this.#faultlessSince.clear();
+    this.#dueAt = Number.POSITIVE_INFINITY;
+  }
+
+  review(scene: Scene, ctx: Context): Revision[] {
+    this.#dueAt = Number.POSITIVE_INFINITY;
+    const drafts = this.#draft(findFaults(scene), scene);
+    const faultlessSince = this.#faultlessSince;
+    this.#faultlessSince = new Map();
+    return drafts.filter((draft) => {
+      const report = this.#reportOf(draft, faultlessSince.get(draft.id) ?? scene.now, scene);
+      if (draft.before && changingPartOf(report) === changingPartOf(draft.before)) return false;
+      this.#o.ledger.write(draft.id, { report: { ...report, revision: report.revision + 1 } }, ctx);
+      return true;
+    });
+  }
+
+  /** Assigns each fault to an open incident, or to a new one once the faults are gathered. */
+  #draft(found: readonly Found[], scene: Scene): Draft[] {
+    const { now } = scene;
+    const windowMs = this.#o.windowMs();
+    const drafts: Draft[] = this.#o.ledger.open().map(({ id, report }) => ({
+      id,
+      before: report,
+      beganAt: report.beganAt,
+      faults: [...report.faults],
+      current: new Set(),
+    }));
+    const listing = new Map<string, Draft>();
+    for (const draft of drafts.toReversed())
+      for (const fault of draft.faults) if (!fault.end) listing.set(subjectOf(fault), draft);
+    let isGathering = false;
+    for (const fault of found) {
+      if (fault.kind === "errors") this.#wakeAt(now + RECHECK_MS);
+      let draft = listing.get(subjectOf(fault));
+      if (!draft && fault.notBefore > now) {
+        this.#wakeAt(fault.notBefore);
+        continue;
+      }
+      // A consequence waits for its cause, so that it does not join an older incident first.
+      if (!draft && isGathering) continue;
+      draft ??=
+        drafts.find((each) => belongsTo(fault, each, windowMs)) ?? (drafts.length >= MAX_OPEN ? drafts[0] : undefined);
+      if (!draft) {
+        isGathering = !this.#isGathered(fault, scene);
+        if (isGathering) continue;
+        draft = {
+          id: this.#idFor(fault),
+          before: null,
+          beganAt: Math.min(fault.since, now),
+          faults: [],
+          current: new Set(),
+        };
+        drafts.unshift(draft);
+      }
+      join(draft, fault);
+    }
+    if (!isGathering) this.#gatheringSince = null;
+    return drafts;
+  }
+
+  #isGathered({ kind }: Fault, { catalog, now }: Scene): boolean {
+    const isInDoubt = ({ hubId, state, tier }: HubView): boolean =>
+      state === "suspect" ||
+      (state === "failed" && tier !== "local" && now - catalog.hubSince(hubId) < GATHER_IN_DOUBT_MS);
+    this.#gatheringSince ??= now;
+    const waitMs = kind !== "region" && [...catalog.hubs()].some(isInDoubt) ? GATHER_IN_DOUBT_MS : GATHER_MS;
+    if (now >= this.#gatheringSince + waitMs) return true;
+    this.#wakeAt(this.#gatheringSince + waitMs);
+    return false;
+  }
+
+  /** Hubs that record the same fault choose the same id, also on both sides of a partition (INC-7). */
+  #idFor(fault: Found): string {
+    const name = `${subjectOf(fault)} ${fault.occurrence}`;
+    for (let salt = 0; ; salt += 2) {
+      const id = [salt, salt + 1]
+        .map((each) => hash32(name, each).toString(16).padStart(8, "0"))
+        .join("")
+        .slice(0, 12);
+      if (!this.#o.ledger.get(id)) return id;
+    }
+  }
+
+  #reportOf(draft: Draft, faultlessSince: Millis, { catalog, now, self }: Scene): Report {
+    const { id, before, beganAt, current } = draft;
+    const { sources } = this.#o;
+    const at = Math.max(now, beganAt);
+    const all = draft.faults.map((fault) => {
+      const outcome = fault.end || current.has(subjectOf(fault)) ? null : outcomeOf(fault, catalog);
+      return outcome ? { ...fault, end: { at, outcome } } : fault;
+    });
+    const faults = fitting(all.toSorted(weightiestFirst(all)), faultCodec, BYTES.faults);
+    const listed = new Set(faults.map(subjectOf));
+    const unlisted = Math.max(before?.unlisted ?? 0, [...current].filter((subject) => !listed.has(subject)).length);
+    const hasGrown = all.length > (before?.faults.length ?? 0);
+    const named = [...(before?.services ?? []), ...(hasGrown ? servicesOf(faults, catalog) : [])];
+    const distinct = [...new Map(named.map((service) => [`${service.namespace}/${service.name}`, service])).values()];
+    const affected = distinct.slice(0, MAX_DRAFTED).map((service) => withRemaining(service, faults, sources));
+    const services = fitting(affected, affectedService, BYTES.services);
+
+    const isFaultless = current.size === 0 && faults.every(({ end }) => end !== null);
+    const isOver = isFaultless && now >= faultlessSince + LINGER_MS;
+    if (isFaultless && !isOver) {
+      this.#faultlessSince.set(id, faultlessSince);
+      this.#wakeAt(faultlessSince + LINGER_MS);
+    }
+    // The evidence is collected once, because later changes replace it.
+    const evidence = before ?? {
+      revision: 0,
+      changes: fitting(changesBefore(beganAt, services, sources), priorChange, BYTES.changes),
+      kept: keepDecisions(catalog, self.hubId, sampleQuestions(id, faults, services, sources), now),
+    };
+    return {
+      ...evidence,
+      beganAt,
+      endedAt: isOver ? Math.max(faultlessSince, beganAt) : null,
+      faults,
+      unlisted,
+      services,
+    };
+  }
+
+  #wakeAt(at: Millis): void {
+    this.#dueAt = Math.min(this.#dueAt, at);
+  }
+}
+
+function changingPartOf({ endedAt, faults, unlisted, services }: Report): string {
+  return JSON.stringify([endedAt, faults, unlisted, services]);
+}
+
+/** A listed fault keeps its start and its first observations, because later ones may be of another hub. */
+function join({ faults, current }: Draft, { occurrence: _, notBefore: __, ...fault }: Found): void {
+  const subject = subjectOf(fault);
+  current.add(subject);
+  const index = faults.findIndex((each) => subjectOf(each) === subject);
+  const known = faults[index];
+  if (known)
+    faults[index] = { ...known, end: null, seen: fault.seen.length > known.seen.length ? fault.seen : known.seen };
+  else if (faults.length < MAX_DRAFTED || fault.kind !== "cluster") faults.push(fault);
+}
+
+/** If not all faults fit, the list keeps the cause and one fault that shows that visitors are affected. */
+function weightiestFirst(faults: readonly Fault[]): (a: Fault, b: Fault) => number {
+  const ordered = faults.toSorted(causesFirst);
+  const first = [
+    ordered[0],
+    ordered.find((fault) => hurtsVisitors(fault) && !fault.end) ?? ordered.find(hurtsVisitors),
+  ];
+  const isLater = (fault: Fault): number => Number(!first.includes(fault));
+  return (a, b) => isLater(a) - isLater(b) || causesFirst(a, b);
+}
+
+/** Returns the longest start of the list that takes at most `bytes`. */
+function fitting<T>(items: readonly T[], codec: Codec<T>, bytes: number): T[] {
+  let room = bytes;
+  const count = items.findIndex((item) => {
+    room -= encode(codec, item, NEWEST_VERSION).length;
+    return room < 0;
+  });
+  return items.slice(0, count < 0 ? MAX_DRAFTED : Math.min(count, MAX_DRAFTED));
+}

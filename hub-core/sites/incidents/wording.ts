@@ -1,0 +1,123 @@
+/** Describes an incident in sentences, for notifications, the command line and the console. */
+import type { DurationMs } from "../../base/types.ts";
+import type { AffectedService, Fault, Report, TallyRow } from "../../base/wire/incident-records.ts";
+import { causesFirst, hurtsVisitors } from "./faults.ts";
+
+const MOST_NAMED = 3;
+const UNITS = [
+  ["days", 86_400_000],
+  ["h", 3_600_000],
+  ["min", 60_000],
+] as const;
+const ENDINGS = {
+  recovered: "recovered",
+  removed: "was removed",
+  drained: "was drained",
+  failed_over: "was taken out of service",
+} as const;
+
+/** Returns the fault that explains the others. */
+export function causeOf({ faults }: Pick<Report, "faults">): Fault {
+  return faults.toSorted(causesFirst)[0] as Fault;
+}
+
+export function summaryOf(report: Report): string {
+  const cause = causeOf(report);
+  const named = (kind: Fault["kind"]): string[] =>
+    report.faults.filter((fault) => fault.kind === kind).map(({ name }) => name);
+  const evidence = cause.seen[0] ? ` (${cause.seen[0].detail})` : "";
+  const clusters = named("cluster");
+  const failed =
+    clusters.length === 1
+      ? `cluster ${clusters[0]}`
+      : `${report.unlisted > 0 ? "at least " : ""}${clusters.length} clusters`;
+  switch (cause.kind) {
+    case "region": {
+      const consequences = [
+        ...(clusters.length > 0 ? [`${failed} failed`] : []),
+        ...named("quorum").map((group) => `the group ${group} lost its quorum`),
+      ];
+      return `${[`${titled("Region", named("region"))} became unreachable`, ...consequences].join(", and ")}.`;
+    }
+    case "quorum":
+      return `The group ${cause.name} lost its quorum${evidence}.`;
+    case "cluster":
+      return clusters.length === 1
+        ? `Cluster ${cause.name} failed${evidence}.`
+        : `${titled("Cluster", clusters)} failed.`;
+    case "errors":
+      return `Errors of the service ${cause.name} rose${cause.clusterId ? ` at cluster ${cause.clusterId}` : ""}${evidence}.`;
+    case "service":
+      return `${titled("Service", named("service"))} had no healthy cluster left${evidence}.`;
+  }
+}
+
+/** Describes what visitors notice now, or for an ended incident what they have noticed. */
+export function impactOf({ faults, services, endedAt }: Report, tally: readonly TallyRow[]): string {
+  if (endedAt !== null) {
+    const { requests, failed } = totalOf(tally);
+    if (requests === 0) return "No requests were counted during that time.";
+    return `${failed === 0 ? "None" : failed.toLocaleString("en")} of ${requests.toLocaleString("en")} requests failed during that time.`;
+  }
+  const current = (kind: Fault["kind"]): string[] =>
+    faults.filter((fault) => fault.kind === kind && !fault.end).map(({ name }) => name);
+  const names = (list: readonly AffectedService[]): string => listed(list.map(({ name }) => name));
+  if (current("service").length > 0)
+    return `Visitors of ${listed(current("service"))} get errors, because no healthy cluster is left to serve them.`;
+  if (current("errors").length > 0) return `Some visitors of ${listed(current("errors"))} get errors.`;
+  const stranded = services.filter(({ remaining }) => remaining.length === 0);
+  if (stranded.length > 0)
+    return `Visitors of ${names(stranded)} may get errors, because no other cluster can take over.`;
+  const refusal = current("quorum").length > 0 ? ", but changes that need a quorum are refused" : "";
+  if (services.length === 0) return `Visitors notice nothing${refusal}.`;
+  const others = services.length === 1 ? listed(services[0]?.remaining ?? [], "or") : "other clusters";
+  return `Visitors of ${names(services)} can be served by ${others}${refusal}.`;
+}
+
+export function resolutionOf(report: Report): string | null {
+  if (report.endedAt === null) return null;
+  const { kind, name, clusterId, end } = causeOf(report);
+  const after = `after ${spoken(report.endedAt - report.beganAt)}`;
+  const outcome = end?.outcome ?? "recovered";
+  const peers = report.faults.filter((fault) => fault.kind === kind);
+  if (kind === "quorum") return `The group ${name} regained its quorum ${after}.`;
+  if (kind === "errors") {
+    const reason = outcome !== "recovered" && clusterId ? `, when cluster ${clusterId} ${ENDINGS[outcome]}` : "";
+    return `The errors of the service ${name} ended ${after}${reason}.`;
+  }
+  const noun = { region: "Region", cluster: "Cluster", service: "Service" }[kind];
+  if (peers.length === 1) return `${noun} ${name} ${ENDINGS[outcome]} ${after}.`;
+  const haveRecovered = peers.every((fault) => fault.end?.outcome === "recovered");
+  const all = titled(
+    noun,
+    peers.map((fault) => fault.name),
+  );
+  return `${all} ${haveRecovered ? "recovered" : "recovered or were taken out of service"} ${after}.`;
+}
+
+export function severityOf({ faults }: Pick<Report, "faults">): "critical" | "warning" {
+  return faults.some(hurtsVisitors) ? "critical" : "warning";
+}
+
+export function totalOf(rows: readonly TallyRow[]): Pick<TallyRow, "requests" | "failed" | "failovers"> {
+  const sum = (field: "requests" | "failed" | "failovers"): number =>
+    rows.reduce((total, row) => total + row[field], 0);
+  return { requests: sum("requests"), failed: sum("failed"), failovers: sum("failovers") };
+}
+
+function titled(noun: string, names: readonly string[]): string {
+  return `${noun}${names.length > 1 ? "s" : ""} ${listed(names)}`;
+}
+
+/** `a, b and c`, or `a, b, c and 4 more`. */
+function listed(names: readonly string[], conjunction = "and"): string {
+  const distinct = [...new Set(names)];
+  const more = distinct.length - MOST_NAMED;
+  const parts = more > 0 ? [...distinct.slice(0, MOST_NAMED), `${more} more`] : distinct;
+  return parts.length > 1 ? `${parts.slice(0, -1).join(", ")} ${conjunction} ${parts.at(-1)}` : parts.join("");
+}
+
+function spoken(ms: DurationMs): string {
+  const [unit, size] = UNITS.find(([, each]) => ms >= 2 * each) ?? ["s", 1_000];
+  return `${Math.round(ms / size)} ${unit}`;
+}

@@ -1,0 +1,229 @@
+/** Publishes announced notifications, sends those for which it is this hub's turn, and publishes the results. */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import type { Context, Post } from "../../base/machine/outbox.ts";
+import { covers } from "../../base/namespaces.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
+import type { Metrics } from "../../base/telemetry/metrics.ts";
+import type { DurationMs, HubId, HubIdentity, Millis } from "../../base/types.ts";
+import type { Notification } from "../../base/wire/notification-records.ts";
+import type { Receiver } from "../declaration/declaration.ts";
+import { type Announcement, announced, eventsFor } from "./announce.ts";
+import type { NotificationList, NotificationTest } from "./answers.ts";
+import { Copies, type NotificationLog, queueOf } from "./copies.ts";
+import { FORMATS, postOf } from "./formats.ts";
+import { sendersOf, turnOf } from "./queue.ts";
+import { deliveryOf, type NotificationRequest, receiverOf } from "./requests.ts";
+import { afterAttempt, type PostOutcome } from "./responses.ts";
+import { TokenWatch } from "./token-watch.ts";
+
+/** The receivers of one namespace, and the stamp of their declaration. */
+export interface Audience {
+  readonly namespace: string;
+  readonly stamp: number;
+  readonly receivers: readonly Receiver[];
+}
+
+export interface NotificationsOptions {
+  readonly self: HubIdentity;
+  readonly catalog: CatalogView;
+  readonly log: NotificationLog;
+  readonly metrics: Metrics;
+  /** Returns the same array until a declaration changes. */
+  audiences(): readonly Audience[];
+  isSynced(now: Millis): boolean;
+}
+
+interface PostingContext extends Context {
+  post(post: Post): void;
+}
+
+/** The time that a hub waits for a declaration that it lacks, before it passes the turn to another region. */
+const DECLARATION_WITHIN_MS: DurationMs = 2_000;
+/** The platform lets six connections wait for a response. */
+const MAX_POSTS_AT_ONCE = 5;
+const MAX_LISTED = 500;
+const NEVER: Millis = Number.POSITIVE_INFINITY;
+
+export class Notifications {
+  readonly #o: NotificationsOptions;
+  readonly #tokens: TokenWatch;
+  #merged: { readonly version: number; readonly copies: Copies } | null = null;
+  /** When this hub first saw the current revision of each pending notification. */
+  #seen = new Map<string, { readonly revision: number; readonly at: Millis }>();
+  /** The unanswered posts, by notification id. A restart forgets them, so they are sent again. */
+  readonly #posts = new Map<string, { readonly sent: Notification; readonly type: Receiver["type"] }>();
+  /** The earliest time for the next post to each receiver that was used recently. */
+  readonly #freeAt = new Map<string, Millis>();
+  #reviewed: { readonly log: number; readonly catalog: number; readonly audiences: unknown } | null = null;
+  #nextAt: Millis = NEVER;
+
+  constructor(options: NotificationsOptions) {
+    this.#o = options;
+    this.#tokens = new TokenWatch({
+      ...options,
+      self: options.self.hubId,
+      announced: () => this.#copies.newest.values(),
+      announce: (event, ctx) => this.announce(event, ctx),
+    });
+  }
+
+  /** Any number of hubs may announce the same event, also repeatedly. */
+  announce(event: Announcement, ctx: Context): void {
+    for (const audience of this.#o.audiences())
+      if (audience.namespace === (event.namespace ?? audience.namespace)) this.#announceTo(audience, event, ctx);
+  }
+
+  nextDeadline(): Millis {
+    return this.#nextAt;
+  }
+
+  /** Runs in every step, and costs a few comparisons while nothing is pending. */
+  review(ctx: PostingContext): void {
+    const { log, catalog, audiences, isSynced } = this.#o;
+    this.#tokens.review(ctx);
+    const last = this.#reviewed;
+    const isSame = last?.catalog === catalog.version && last.audiences === audiences() && ctx.now < this.#nextAt;
+    if (last?.log === log.version && (isSame || this.#seen.size === 0)) return;
+    this.#nextAt = NEVER;
+    // A hub that has just started may not know yet that another has delivered a notification.
+    if (!isSynced(ctx.now)) return;
+    this.#settleOwnCopies(ctx);
+    const senders = sendersOf(catalog.hubs());
+    this.#noteArrivals(ctx.now);
+    for (const [queue, at] of this.#freeAt) if (at <= ctx.now) this.#freeAt.delete(queue);
+    const waiting = new Set([...this.#copies.newest.values()].filter(({ id }) => this.#seen.has(id)).map(queueOf));
+    // A change that serving publishes leads to another review.
+    this.#reviewed = { log: log.version, catalog: catalog.version, audiences: audiences() };
+    for (const queue of waiting) this.#nextAt = Math.min(this.#nextAt, this.#serve(queue, senders, ctx));
+  }
+
+  posted(id: string, outcome: PostOutcome, ctx: Context): void {
+    const post = this.#posts.get(id);
+    if (!post) return;
+    this.#posts.delete(id);
+    this.#reviewed = null;
+    const { sent, type } = post;
+    const result = afterAttempt(sent, type, outcome);
+    this.#freeAt.set(queueOf(sent), ctx.now + FORMATS[type].gapMs);
+    this.#publish(result, ctx);
+    const { namespace, receiver, state, detail } = result;
+    this.#o.metrics.count("notifications_attempts_total", 1, { result: state === "pending" ? "retried" : state });
+    if (state === "delivered") ctx.log("info", "notification_delivered", { id, namespace, receiver });
+    else ctx.log("warn", "notification_failed", { id, namespace, receiver, detail, is_retried: state === "pending" });
+  }
+
+  request(request: NotificationRequest, ctx: Context): Reply<NotificationList | NotificationTest> {
+    const asked = this.#o.audiences().filter(({ namespace }) => namespace === (request.namespace ?? namespace));
+    if (request.kind === "notifications-test") return this.#test(asked[0], request, ctx);
+    const visible = asked.filter(({ namespace }) => covers(request.within ?? null, namespace));
+    const names = new Set(visible.map(({ namespace }) => namespace));
+    const deliveries = [...this.#copies.newest.values()].filter(({ namespace }) => names.has(namespace));
+    return answered({
+      receivers: visible.flatMap(({ namespace, receivers }) =>
+        receivers.map((each) => receiverOf(namespace, each, this.#queue(namespace, each))),
+      ),
+      deliveries: deliveries
+        .sort((a, b) => b.at - a.at)
+        .slice(0, MAX_LISTED)
+        .map(deliveryOf),
+    });
+  }
+
+  #test(
+    audience: Audience | undefined,
+    { namespace, name, eventId }: Extract<NotificationRequest, { kind: "notifications-test" }>,
+    ctx: Context,
+  ): Reply<NotificationTest> {
+    const declared = audience?.receivers ?? [];
+    const receivers = declared.filter((each) => each.name === (name ?? each.name));
+    if (!audience || receivers.length === 0) {
+      const known = declared.map((each) => each.name).join(", ");
+      const detail = known
+        ? `The namespace ${namespace} has no receiver ${name}. Its receivers are ${known}.`
+        : `The namespace ${namespace} has no receivers. Add notifications to its sites file, and apply it.`;
+      return refused(404, "receiver_unknown", detail);
+    }
+    const event = { id: eventId, namespace, phase: "test", subject: "test", severity: "warning" } as const;
+    const summary = `This is a test of the notifications for the namespace ${namespace}.`;
+    const text = { summary, impact: "Nothing has failed, and visitors notice nothing.", path: "/console/" };
+    this.#announceTo({ ...audience, receivers }, { ...event, ...text }, ctx);
+    const all = receivers.flatMap((each) => this.#queue(namespace, each));
+    return answered({ event_id: eventId, deliveries: all.filter((each) => each.eventId === eventId).map(deliveryOf) });
+  }
+
+  get #copies(): Copies {
+    const { log, self } = this.#o;
+    if (this.#merged?.version !== log.version)
+      this.#merged = { version: log.version, copies: new Copies(log, self.hubId) };
+    return this.#merged.copies;
+  }
+
+  #queue(namespace: string, { name }: Receiver): readonly Notification[] {
+    return this.#copies.queues.get(queueOf({ namespace, receiver: name })) ?? [];
+  }
+
+  #announceTo({ namespace, stamp, receivers }: Audience, event: Announcement, ctx: Context): void {
+    for (const receiver of receivers) {
+      const to = { namespace, receiver: receiver.name, stamp };
+      const earlier = this.#queue(namespace, receiver);
+      const changed = eventsFor(receiver, event, earlier).flatMap((each) => announced(each, to, earlier, ctx.now));
+      for (const each of changed) this.#publish(each, ctx);
+    }
+  }
+
+  #publish(changed: Notification, ctx: Context): void {
+    const { slot, displaced } = this.#copies.slotFor(changed.id);
+    if (displaced?.state === "pending") this.#o.metrics.count("notifications_dropped_total");
+    this.#o.log.publish(slot, { ...changed, revision: changed.revision + 1, updatedAt: ctx.now }, ctx);
+  }
+
+  /** Copies the result of another hub, so that this hub sends nothing again if it restarts alone. */
+  #settleOwnCopies(ctx: Context): void {
+    const { own, newest } = this.#copies;
+    for (const { slot, notification } of own) {
+      const result = newest.get(notification.id) ?? notification;
+      if (notification.state === "pending" && result.state !== "pending") this.#o.log.publish(slot, result, ctx);
+    }
+  }
+
+  #noteArrivals(now: Millis): void {
+    const pending = [...this.#copies.newest.values()].filter(({ state }) => state === "pending");
+    this.#seen = new Map(
+      pending.map(({ id, revision }) => {
+        const known = this.#seen.get(id);
+        return [id, known?.revision === revision ? known : { revision, at: now }];
+      }),
+    );
+  }
+
+  /** Takes one step for a receiver if it is this hub's turn. Returns when to look again. */
+  #serve(queue: string, senders: readonly HubId[], ctx: PostingContext): Millis {
+    const { now } = ctx;
+    const { self, audiences, metrics } = this.#o;
+    const isBusy = [...this.#posts.values()].some(({ sent }) => queueOf(sent) === queue);
+    if (isBusy || this.#posts.size >= MAX_POSTS_AT_ONCE || !senders.includes(self.hubId)) return NEVER;
+    const seenAt = ({ id }: Notification): Millis => this.#seen.get(id)?.at ?? now;
+    const turn = turnOf(this.#copies.queues.get(queue) ?? [], (each) => seenAt(each) + each.waitMs, now);
+    if (turn.kind === "wait") return turn.until;
+    const next = turn.notification;
+    if (senders[next.unanswered % senders.length] !== self.hubId) return NEVER;
+    const audience = audiences().find(({ namespace }) => namespace === next.namespace);
+    const receiver = audience?.receivers.find(({ name }) => name === next.receiver);
+    if (turn.kind === "close") {
+      if (next.state === "failed") metrics.count("notifications_dropped_total");
+      this.#publish(next, ctx);
+    } else if ((audience?.stamp ?? 0) < next.stamp) {
+      if (now < seenAt(next) + DECLARATION_WITHIN_MS) return seenAt(next) + DECLARATION_WITHIN_MS;
+      this.#publish(afterAttempt(next, "webhook", { kind: "outdated" }), ctx);
+    } else if (!receiver) {
+      this.#publish({ ...next, state: "skipped", detail: "the receiver was removed" }, ctx);
+    } else {
+      const freeAt = this.#freeAt.get(queue);
+      if (freeAt !== undefined) return freeAt;
+      this.#posts.set(next.id, { sent: next, type: receiver.type });
+      ctx.post(postOf(next, receiver, self.address));
+      return NEVER;
+    }
+    return now;
+  }
+}

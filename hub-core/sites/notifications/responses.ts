@@ -1,0 +1,58 @@
+/** Decides from a receiver's response whether a notification is delivered, refused for good, or tried again. */
+import { type Backoff, delayOf } from "../../base/time/backoff.ts";
+import type { DurationMs } from "../../base/types.ts";
+import type { Notification } from "../../base/wire/notification-records.ts";
+import type { Receiver } from "../declaration/declaration.ts";
+
+export type PostOutcome =
+  /** `text` is the start of the body. `retryAfterMs` is 0 without that header. */
+  | { readonly kind: "answered"; readonly status: number; readonly retryAfterMs: DurationMs; readonly text: string }
+  | { readonly kind: keyof typeof UNANSWERED };
+
+export const UNANSWERED = {
+  timeout: "the receiver did not respond in time",
+  unreachable:
+    "cannot connect to the receiver. Check its host name, port and certificate, and whether its address is private",
+  forbidden: "the address is private or a bare IP address. Private addresses require proxy.private_endpoints",
+  outdated: "the sending hub does not have the newest sites file yet",
+} as const;
+
+const RETRY: Backoff = { firstMs: 1_000, longestMs: 60_000 };
+const LONGEST_RETRY_AFTER_MS: DurationMs = 3_600_000;
+
+export function afterAttempt(sent: Notification, type: Receiver["type"], outcome: PostOutcome): Notification {
+  const tried = { ...sent, attempts: sent.attempts + 1, waitMs: delayOf(RETRY, sent.attempts) };
+  // Somebody waits for the result of a test.
+  const unlessFinal = sent.phase === "test" ? "failed" : "pending";
+  if (outcome.kind !== "answered")
+    return { ...tried, state: unlessFinal, unanswered: sent.unanswered + 1, detail: UNANSWERED[outcome.kind] };
+  const { text, retryAfterMs } = outcome;
+  // The older connectors of Teams report errors in the body of a 200.
+  const status = Number((type === "teams" && /returned HTTP error (\d{3})/i.exec(text)?.[1]) || outcome.status);
+  if (status >= 200 && status < 300) return { ...tried, state: "delivered", detail: `status ${status}` };
+  // Other bodies are not shown, because error pages often repeat the secret URL.
+  const code = type === "slack" && /^[a-z]{1,16}(_[a-z]{1,16}){1,5}$/.test(text) ? ` ${text}` : "";
+  const askedMs = Math.max(retryAfterMs, type === "discord" ? discordWaitMs(text) : 0);
+  return {
+    ...tried,
+    state: isFinal(type, status) ? "failed" : unlessFinal,
+    waitMs: Math.ceil(Math.min(Math.max(tried.waitMs, askedMs), LONGEST_RETRY_AFTER_MS)),
+    detail: `status ${status}${code}${adviceFor(status)}`,
+  };
+}
+
+/** A proxy in front of a team's own webhook may answer 404 or 403 while the application is down. */
+function isFinal(type: Receiver["type"], status: number): boolean {
+  if (type === "webhook") return [400, 410, 413, 422].includes(status);
+  return status < 500 && status !== 408 && status !== 429;
+}
+
+function discordWaitMs(text: string): DurationMs {
+  return 1_000 * Number(/"retry_after":\s*(\d+(\.\d+)?)/.exec(text)?.[1] ?? 0);
+}
+
+function adviceFor(status: number): string {
+  if (status < 400) return ". Redirects are not followed, so give the final URL";
+  if (status === 429) return ". The receiver limits the rate";
+  return status < 500 ? ". Check the receiver's URL and secret" : "";
+}

@@ -1,0 +1,172 @@
+/** The declarations that a hub knows from the logs of its groups. A coordinator also copies them into its region's log. */
+
+import type { ReplyContext } from "../../base/machine/outbox.ts";
+import { hash32 } from "../../base/random.ts";
+import type { DurationMs, GroupId, Millis } from "../../base/types.ts";
+import type { SecretKeys } from "../../base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../../base/wire/log.ts";
+import { type ClusterRegistration, registrationOf } from "../../catalog/registry/index.ts";
+import type { Consensus } from "../../protocols/consensus/index.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
+import type { Declaration } from "../declaration/declaration.ts";
+import { atEdges } from "../declaration/key.ts";
+import { SERVICE, SITE, TOP_LEVEL } from "../declaration/keys.ts";
+import { registrationsOf } from "../declaration/registrations.ts";
+import type { Audience } from "../notifications/index.ts";
+import type { SiteRules } from "./feed.ts";
+import { type Head, headKey, headsIn, partsIn, stampOf, unpack, writesOf } from "./stored-form.ts";
+
+export interface Declared {
+  readonly head: Head;
+  readonly declaration: Declaration;
+}
+
+/** The rules of all namespaces. The digest depends on no secret. */
+export interface AllRules {
+  readonly digest: string;
+  readonly rules: readonly SiteRules[];
+}
+
+interface Replica {
+  readonly keys: SecretKeys;
+  readonly heads: ReadonlyMap<string, Head>;
+}
+
+/** Time for a copy to be committed, and the pause after a failure, such as a group without space. */
+const COPY_WITHIN_MS: DurationMs = 10_000;
+
+export class Declarations {
+  readonly #hub: Pick<HubParts, "agreement" | "catchUp" | "registry">;
+  readonly #replicas = new Map<GroupId, Replica>();
+  readonly #declared = new Map<string, Declared>();
+  #rules: AllRules = rulesOf([]);
+  #audiences: readonly Audience[] = [];
+  /** Groups whose stored commit index may not cover their newest declaration. */
+  readonly #unsealed = new Set<GroupId>();
+  /** The earliest time for the next copy, or Infinity while the region has everything. */
+  #copyAt: Millis = Number.POSITIVE_INFINITY;
+
+  constructor(hub: Pick<HubParts, "agreement" | "catchUp" | "registry">) {
+    this.#hub = hub;
+  }
+
+  get rules(): AllRules {
+    return this.#rules;
+  }
+
+  get audiences(): readonly Audience[] {
+    return this.#audiences;
+  }
+
+  of(namespace: string): Declared | undefined {
+    return this.#declared.get(namespace);
+  }
+
+  /** In the order of their namespaces. */
+  all(): Declared[] {
+    return [...this.#declared.values()].sort((a, b) => (a.head.namespace < b.head.namespace ? -1 : 1));
+  }
+
+  /** Runs in every step, and costs a few comparisons while nothing changes. */
+  review(ctx: ReplyContext): void {
+    const { agreement, catchUp, registry } = this.#hub;
+    this.read(ctx.now);
+    if (catchUp.done(ctx.now)) registry.declared.synced(ctx.now);
+    const isSealing = this.#seal(ctx.now);
+    if (this.#handDown(ctx.now) || isSealing) agreement.catalogChanged(ctx);
+  }
+
+  /** Takes over the versions that are newer than the known ones. A log that is replayed or replaced undoes nothing. */
+  read(now: Millis): void {
+    const { agreement, registry } = this.#hub;
+    let hasNews = false;
+    for (const { group, state } of agreement.all()) {
+      const keys = state.keyValues.secrets();
+      if (keys === this.#replicas.get(group)?.keys) continue;
+      const heads = headsIn(keys);
+      this.#replicas.set(group, { keys, heads });
+      if (heads.size > 0) this.#unsealed.add(group);
+      this.#copyAt = 0;
+      for (const [namespace, head] of heads) {
+        const isNewer = stampOf(head) > stampOf(this.of(namespace)?.head);
+        const parts = isNewer ? partsIn(keys, namespace, head.versions[0]) : null;
+        if (!parts) continue;
+        this.#declared.set(namespace, { head, declaration: unpack(parts) });
+        hasNews = true;
+      }
+    }
+    if (!hasNews) return;
+    const all = this.all();
+    this.#rules = rulesOf(all);
+    this.#audiences = all.map(({ head, declaration: { namespace, notifications = [] } }) => ({
+      namespace,
+      stamp: stampOf(head),
+      receivers: notifications,
+    }));
+    const sets = all.map(({ head, declaration }) => ({
+      namespace: head.namespace,
+      stamp: stampOf(head),
+      clusters: clustersOf(declaration),
+    }));
+    registry.declared.set(sets, now);
+    registry.selfRecords.setSitesStamp(registry.declared.stamp, now);
+  }
+
+  /**
+   * A replica stores the commit index only with the next entry. Without one, a hub that restarts without a quorum would
+   * not know that the last apply was committed.
+   */
+  #seal(now: Millis): boolean {
+    let hasProposed = false;
+    for (const group of this.#unsealed) {
+      const consensus = this.#hub.agreement.of(group);
+      if (!consensus?.raft.leadership?.settled) continue;
+      consensus.propose({ kind: "lapse" }, now + COPY_WITHIN_MS, () => undefined);
+      this.#unsealed.delete(group);
+      hasProposed = true;
+    }
+    return hasProposed;
+  }
+
+  /** Copies one namespace at a time in one transaction, oldest first, so that the highest stamp arrives last. */
+  #handDown(now: Millis): boolean {
+    if (now < this.#copyAt) return false;
+    const target = this.#hub.agreement.all().find(({ group }) => group !== GLOBAL_GROUP);
+    const [source, copy] = [this.#replicas.get(GLOBAL_GROUP), target && this.#replicas.get(target.group)];
+    if (!source || !copy || !target?.raft.leadership?.settled) return false;
+    const [head] = [...source.heads.values()]
+      .filter((each) => stampOf(each) > stampOf(copy.heads.get(each.namespace)))
+      .sort((a, b) => stampOf(a) - stampOf(b));
+    const parts = head && partsIn(source.keys, head.namespace, head.versions[0]);
+    this.#copyAt = parts ? now + COPY_WITHIN_MS : Number.POSITIVE_INFINITY;
+    if (head && parts) copyInto(target, copy.keys, head, parts, this.#copyAt);
+    return Boolean(parts);
+  }
+}
+
+/** The condition keeps a delayed copy from replacing a newer one. */
+function copyInto(target: Consensus, keys: SecretKeys, head: Head, parts: readonly string[], deadline: Millis): void {
+  const key = headKey(head.namespace);
+  const conditions = [{ kind: "version", key, version: keys.get(key)?.version ?? 0 } as const];
+  target.propose(
+    { kind: "transaction", conditions, writes: writesOf(keys, head, parts, []) },
+    deadline,
+    () => undefined,
+  );
+}
+
+export function clustersOf(declaration: Declaration): ClusterRegistration[] {
+  return registrationsOf(declaration).map((body) => registrationOf(body as Parameters<typeof registrationOf>[0]));
+}
+
+function rulesOf(all: readonly Declared[]): AllRules {
+  const stamps = all.map(({ head }) => stampOf(head));
+  const rules = all.map(({ head, declaration }) => ({
+    ...atEdges(TOP_LEVEL, declaration),
+    version: head.versions[0].version,
+    cookie_key: head.cookie_key,
+    sites: declaration.sites.map((site) => atEdges(SITE, site)),
+    services: declaration.services.map((service) => atEdges(SERVICE, service)),
+  }));
+  return { digest: `${Math.max(0, ...stamps).toString(36)}-${hash32(stamps.join()).toString(36)}`, rules };
+}

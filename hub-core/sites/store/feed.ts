@@ -1,0 +1,49 @@
+/** The call with which a site Worker follows a region. Only peers may make it, because its answer contains secrets. */
+import type { Splits } from "../../base/config/index.ts";
+import type { DurationMs } from "../../base/types.ts";
+import type { SliceUpdate } from "../../catalog/mirror/index.ts";
+import type { ServiceRules } from "../declaration/declaration.ts";
+import type { AtEdges } from "../declaration/key.ts";
+import type { SITE, TOP_LEVEL } from "../declaration/keys.ts";
+import type { TrafficBatch } from "../traffic/batches.ts";
+
+export const FEED_PATH = "/peer/sites";
+
+export interface FeedRequest {
+  readonly protocol_version: number;
+  /** The rules and the sections that the caller already has. */
+  readonly rules_digest: string | null;
+  readonly digests: readonly string[];
+  /** Clusters that failed a visitor's request, which their hubs should check now. */
+  readonly unreachable: readonly { readonly cluster_id: string; readonly hub_id: string }[];
+  /** The edge takes it only if it answers with 200. */
+  readonly traffic?: TrafficBatch | undefined;
+}
+
+export interface SiteRules extends AtEdges<typeof TOP_LEVEL> {
+  /** Rises with every change of the namespace's declaration. */
+  readonly version: number;
+  /** Signs affinity cookies. It is made at the first `apply`, so that rotating other keys moves no visitor. */
+  readonly cookie_key: string;
+  readonly sites: readonly AtEdges<typeof SITE>[];
+  readonly services: readonly ServiceRules[];
+}
+
+/** The sections hold the clusters of every service that a site uses. */
+export interface FeedAnswer extends SliceUpdate {
+  readonly hub_id: string;
+  readonly catalog_version: number;
+  readonly rules_digest: string;
+  /** Absent if the caller has them. */
+  readonly rules?: readonly SiteRules[] | undefined;
+  readonly splits: Splits;
+  readonly proxy: {
+    readonly max_attempts: number;
+    readonly retry_budget: number;
+    readonly private_endpoints: boolean;
+  };
+  /** The pause between the calls that failures and waiting visitors cause. Older site Workers keep it after every call. */
+  readonly wait_ms: DurationMs;
+  /** The value of `proxy.site_freshness`, or null for its default. Older edges omit it. */
+  readonly freshness_ms?: DurationMs | null;
+}

@@ -1,0 +1,42 @@
+/** Finds the services with `failover: single_active` in the rules of all namespaces. Every route asks, so it is cached. */
+import { DEFAULT_NAMESPACE } from "../../base/types.ts";
+import type { SiteRules } from "./feed.ts";
+
+/** The names of such services, by namespace. */
+type SingleActive = ReadonlyMap<string, ReadonlySet<string>>;
+
+const known = new WeakMap<readonly SiteRules[], SingleActive>();
+
+export function singleActiveNames(rules: readonly SiteRules[]): SingleActive {
+  const cached = known.get(rules);
+  if (cached) return cached;
+  const found = new Map<string, ReadonlySet<string>>();
+  for (const { namespace, services } of rules) {
+    const names = services.filter(({ failover }) => failover === "single_active").map(({ name }) => name);
+    if (names.length > 0) found.set(namespace, new Set(names));
+  }
+  known.set(rules, found);
+  return found;
+}
+
+export function isSingleActive(rules: readonly SiteRules[], namespace: string | null, service: string): boolean {
+  const names = singleActiveNames(rules).get(namespace ?? DEFAULT_NAMESPACE);
+  return names?.has(service) ?? false;
+}
+
+/**
+ * The rules for a site Worker that knows no leases. Its `single_active` services get names that no cluster can offer, so
+ * that it answers with `when_down`.
+ */
+export function withoutSingleActive(all: readonly SiteRules[]): SiteRules[] {
+  return all.map((rules) => {
+    const named = (name: string): string =>
+      isSingleActive(all, rules.namespace, name) ? `${name} (single_active)` : name;
+    const sites = rules.sites.map((site) => ({
+      ...site,
+      service: named(site.service),
+      paths: site.paths.map((path) => ({ ...path, service: named(path.service) })),
+    }));
+    return { ...rules, sites, services: rules.services.map((service) => ({ ...service, name: named(service.name) })) };
+  });
+}

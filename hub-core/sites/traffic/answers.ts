@@ -1,0 +1,103 @@
+/** The answer of `GET /api/traffic`, made from the parts of all hubs. */
+import type { Figures } from "../../base/machine/traffic-rows.ts";
+import { isoTime } from "../../base/time/iso-time.ts";
+import type { ClusterId, DurationMs, HubId, RegionId } from "../../base/types.ts";
+import { percentileOf, requestsOf, type STATUS_CLASSES, type Step, sumOf } from "./figures.ts";
+import { grouped, offerKey, type SeriesPart, type TrafficPart, type TrafficQuery } from "./parts.ts";
+import { type Uptime, watchedMs } from "./uptime.ts";
+
+export interface TrafficFigures {
+  readonly requests: number;
+  readonly statuses: Readonly<Record<(typeof STATUS_CLASSES)[number], number>>;
+  readonly failovers: number;
+  /** Null if there were no requests. */
+  readonly latency_ms: { readonly p50: DurationMs; readonly p95: DurationMs; readonly p99: DurationMs } | null;
+}
+
+interface Group extends TrafficFigures {
+  readonly namespace: string;
+  /** Steps without traffic are left out. `errors` are responses with a 5xx status. */
+  readonly trend: readonly { readonly at: string; readonly requests: number; readonly errors: number }[];
+}
+
+export interface Traffic {
+  readonly since: string;
+  readonly until: string;
+  readonly step: Step;
+  /** The hubs that did not answer. The requests that they counted are not included. */
+  readonly missing: readonly { readonly region: RegionId; readonly hub_id: HubId }[];
+  readonly total: TrafficFigures;
+  /** Steps without traffic are left out. */
+  readonly points: readonly (TrafficFigures & { readonly at: string })[];
+  /** The most frequent origin comes first. */
+  readonly origins: readonly { readonly from: string; readonly requests: number }[];
+  readonly sites: readonly (Group & { readonly site: string })[];
+  readonly services: readonly (Group & { readonly service: string })[];
+  readonly clusters: readonly (Group & {
+    readonly service: string;
+    readonly cluster_id: ClusterId;
+    readonly uptime: Uptime | null;
+  })[];
+}
+
+export function trafficOf(query: TrafficQuery, all: TrafficPart, missing: Traffic["missing"]): Traffic {
+  const total = sumOf(all.series);
+  const ofSites = all.series.filter(({ site }) => site !== "");
+  return {
+    since: isoTime(query.since),
+    until: isoTime(query.until),
+    step: query.step,
+    missing,
+    total: summary(total),
+    points: grouped(all.points, ({ at }) => at).map((own) => ({ at: isoTime(own[0].at), ...summary(sumOf(own)) })),
+    origins: Object.entries(total.origins)
+      .map(([from, requests]) => ({ from, requests }))
+      .sort((a, b) => b.requests - a.requests || (a.from < b.from ? -1 : 1)),
+    sites: grouped(ofSites, ({ namespace, site }) => `${namespace} ${site}`).map((own) => {
+      const [{ namespace, site }] = own;
+      return { namespace, site, ...groupOf(own) };
+    }),
+    services: grouped(all.series, ({ namespace, service }) => `${namespace} ${service}`).map((own) => {
+      const [{ namespace, service }] = own;
+      return { namespace, service, ...groupOf(own) };
+    }),
+    clusters: clustersOf(all, query.site !== undefined),
+  };
+}
+
+/** Lists the clusters that had requests. Unless the query is about one site, it also lists those that were only watched. */
+function clustersOf({ series, uptimes }: TrafficPart, isOfSite: boolean): Traffic["clusters"] {
+  const served = series.filter(({ cluster }) => cluster !== "");
+  return grouped([...served, ...uptimes], offerKey).flatMap((own) => {
+    const [{ namespace, service, cluster }] = own;
+    const counted = own.filter((part) => "trend" in part);
+    // Several hubs watch each cluster. The one that has missed the least is the best witness.
+    const [uptime = null] = own
+      .flatMap((part) => ("uptime" in part ? [part.uptime] : []))
+      .sort((a, b) => watchedMs(b) - watchedMs(a));
+    if (isOfSite && counted.length === 0) return [];
+    return [{ namespace, service, cluster_id: cluster, ...groupOf(counted), uptime }];
+  });
+}
+
+function groupOf(series: readonly SeriesPart[]): Omit<Group, "namespace"> {
+  const steps = series.flatMap(({ trend }) => trend);
+  const trend = grouped(steps, ([at]) => at).map((own) => ({
+    at: isoTime(own[0][0]),
+    requests: own.reduce((sum, [, requests]) => sum + requests, 0),
+    errors: own.reduce((sum, [, , errors]) => sum + errors, 0),
+  }));
+  return { ...summary(sumOf(series)), trend };
+}
+
+function summary(figures: Figures): TrafficFigures {
+  const requests = requestsOf(figures);
+  const [informational = 0, successful = 0, redirected = 0, rejected = 0, failed = 0] = figures.statuses;
+  const ms = (percent: number): DurationMs => percentileOf(figures, percent);
+  return {
+    requests,
+    statuses: { "1xx": informational, "2xx": successful, "3xx": redirected, "4xx": rejected, "5xx": failed },
+    failovers: figures.failovers,
+    latency_ms: requests === 0 ? null : { p50: ms(50), p95: ms(95), p99: ms(99) },
+  };
+}

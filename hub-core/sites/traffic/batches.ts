@@ -1,0 +1,113 @@
+/**
+ * Carries figures from a site Worker to an edge, and from an edge to a hub. A sender repeats a batch unchanged until it
+ * is acknowledged, and a receiver counts it once (TRAFFIC-2).
+ */
+import type { Series, TrafficRow } from "../../base/machine/traffic-rows.ts";
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
+import { addResponse, addRetries, startOf } from "./figures.ts";
+import { rowIn, TrafficTable } from "./table.ts";
+
+export interface TrafficBatch {
+  /** Random, and different for each isolate. */
+  readonly sender: string;
+  readonly number: number;
+  readonly rows: readonly TrafficRow[];
+}
+
+/** One request that has got its response. */
+export interface Served extends Omit<Series, "cluster"> {
+  /** The clusters that were tried. The last one determined the response. */
+  readonly tried: readonly ClusterId[];
+  readonly status: number;
+  readonly tookMs: DurationMs;
+  readonly origin: string;
+}
+
+/** Half of what an edge accepts as the body of a request. */
+export const MAX_BATCH_BYTES = 128 * 1_024;
+const MAX_SENDERS = 10_000;
+
+export class TrafficOutbox {
+  readonly #waiting = new TrafficTable();
+  readonly #drawId: () => string;
+  #sender: string | null = null;
+  #batches = 0;
+  #unacknowledged: TrafficBatch | undefined;
+  #requests = 0;
+  #hasFailure = false;
+
+  /** `drawId` is called with the first batch, because a Worker has no randomness while it starts. */
+  constructor(drawId: () => string) {
+    this.#drawId = drawId;
+  }
+
+  /** True if the last batch has arrived and more is waiting. */
+  get hasNextBatch(): boolean {
+    return this.#waiting.size > 0 && this.#unacknowledged === undefined;
+  }
+
+  /** The requests that were counted since the last batch was made. */
+  get requests(): number {
+    return this.#requests;
+  }
+
+  /** True if one of those requests has failed, or has needed a second cluster. */
+  get hasFailure(): boolean {
+    return this.#hasFailure;
+  }
+
+  count({ namespace, service, site, isSteered, tried, status, tookMs, origin }: Served, now: Millis): void {
+    const at = startOf("minute", now);
+    const last = tried.length - 1;
+    this.#requests += 1;
+    this.#hasFailure ||= status >= 500 || last > 0;
+    for (let attempt = 0; attempt < last; attempt++) {
+      const left = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[attempt] ?? "" });
+      if (left) left.failovers += 1;
+      if (left && attempt > 0) addRetries(left, { attempts: 1, failed: 1 });
+    }
+    const row = rowIn(this.#waiting, at, { namespace, service, site, isSteered, cluster: tried[last] ?? "" });
+    if (row) addResponse(row, status, tookMs, origin);
+    if (row && last > 0) addRetries(row, { attempts: 1, failed: Number(status >= 500) });
+  }
+
+  /** Adds what another isolate has counted. */
+  relay(rows: readonly TrafficRow[]): void {
+    for (const row of rows) this.#waiting.add(row);
+  }
+
+  /** The batch to send now, if there is any. */
+  next(): TrafficBatch | undefined {
+    if (this.#unacknowledged || this.#waiting.size === 0) return this.#unacknowledged;
+    let bytes = 0;
+    const rows = this.#waiting.take((row) => {
+      if (bytes >= MAX_BATCH_BYTES) return false;
+      bytes += JSON.stringify(row).length;
+      return true;
+    });
+    this.#sender ??= this.#drawId();
+    this.#batches += 1;
+    this.#requests = 0;
+    this.#hasFailure = false;
+    this.#unacknowledged = { sender: this.#sender, number: this.#batches, rows };
+    return this.#unacknowledged;
+  }
+
+  acknowledge(batch: TrafficBatch | undefined): void {
+    if (this.#unacknowledged === batch) this.#unacknowledged = undefined;
+  }
+}
+
+export class TrafficInbox {
+  /** The latest batch of each sender. The sender that has been silent for the longest time comes first. */
+  readonly #latest = new Map<string, number>();
+
+  /** Returns the rows of a batch, or none if it has arrived before. */
+  accept(batch: TrafficBatch | undefined): readonly TrafficRow[] {
+    if (!batch || batch.number <= (this.#latest.get(batch.sender) ?? 0)) return [];
+    this.#latest.delete(batch.sender);
+    this.#latest.set(batch.sender, batch.number);
+    if (this.#latest.size > MAX_SENDERS) this.#latest.delete(this.#latest.keys().next().value as string);
+    return batch.rows;
+  }
+}

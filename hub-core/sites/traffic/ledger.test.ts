@@ -1,0 +1,127 @@
+import { expect, test } from "vitest";
+import type { Caller } from "../../base/caller.ts";
+import type { StoredWrite } from "../../base/machine/outbox.ts";
+import { HubWorld, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
+import { Applier, answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
+import { type Served, TrafficOutbox } from "./batches.ts";
+import { requestsOf, sumOf } from "./figures.ts";
+import type { TrafficQuery, Unstored } from "./parts.ts";
+
+const ALWAYS: TrafficQuery = { since: 0, until: Number.MAX_SAFE_INTEGER, step: "minute" };
+
+class Lab {
+  readonly world = new HubWorld(TWO_REGIONS.filter(({ tier }) => tier !== "local"));
+  readonly api = new Applier(this.world);
+  readonly #outbox = new TrafficOutbox(() => "edge");
+
+  constructor() {
+    this.world.run(10_000);
+  }
+
+  /** An edge delivers one request to the hub `g`. */
+  serve(more: Partial<Served> = {}, at = this.world.now): void {
+    const served = { namespace: "default", service: "web", site: "", tried: ["a"], status: 200, tookMs: 30 };
+    this.#outbox.count({ ...served, origin: "DE", ...more }, at);
+    const traffic = this.#outbox.next();
+    const counts = { counters: [], histograms: [] };
+    answerOf(
+      this.api.ask("g", { kind: "edge-sync", counts, decisions: [], mirror: null, revokedDigest: null, traffic }),
+    );
+    this.#outbox.acknowledge(traffic);
+  }
+
+  written<T extends StoredWrite["table"]>(table: T): Extract<StoredWrite, { table: T }>[] {
+    const effects = this.world.trace.flatMap((step) => (step.hub === "g" ? step.effects : []));
+    const writes = effects.flatMap((effect) => (effect.kind === "persist" ? [effect.write] : []));
+    return writes.filter((write): write is Extract<StoredWrite, { table: T }> => write.table === table);
+  }
+
+  stored(): number {
+    return requestsOf(sumOf(this.written("traffic").flatMap(({ rows }) => rows)));
+  }
+
+  unstored(query: Partial<TrafficQuery> = {}, caller?: Caller): number {
+    const answer = answerOf(this.api.ask("g", { kind: "traffic-read", query: { ...ALWAYS, ...query } }, caller));
+    return requestsOf(sumOf((answer as unknown as Unstored).rows));
+  }
+}
+
+test("TRAFFIC-5: a minute is stored once, crashes lose and double nothing that was saved, and idle hubs write nothing", () => {
+  const lab = new Lab();
+  for (let round = 0; round < 4; round++) {
+    lab.serve();
+    lab.world.run(10_000);
+    if (round % 3 === 0) lab.world.restart("g");
+    expect(lab.unstored() + lab.stored()).toBe(round + 1);
+  }
+  lab.world.run(70_000);
+  expect(lab.stored()).toBe(4);
+  const writes = (): number => lab.written("traffic").length + lab.written("traffic-journal").length;
+  const before = writes();
+  lab.world.run(65_000);
+  expect(writes()).toBe(before);
+});
+
+test("TRAFFIC-5: a hub that leaves stores the running minute, which includes that of an edge whose clock is ahead", () => {
+  const lab = new Lab();
+  lab.serve();
+  lab.serve({}, lab.world.now + 86_400_000);
+  lab.api.ask("g", { kind: "shutdown", withinMs: 0 });
+  lab.world.run(1_000);
+  expect(lab.written("traffic")).toMatchObject([{ rows: [{ statuses: [0, 2, 0, 0, 0] }] }]);
+});
+
+test("TRAFFIC-7: a hub writes a span only when a state changes", () => {
+  const lab = new Lab();
+  const declare = (...ids: string[]) => {
+    const clusters = ids.map((id) => cluster(id, "west"));
+    lab.api.apply("g", declaration([service("web", clusters, { check: { path: "/" } })]));
+    lab.world.run(5_000);
+  };
+  declare("a");
+  const before = lab.written("uptime").length;
+  expect(lab.written("uptime").at(-1)?.span).toMatchObject({ cluster: "a", service: "web", state: "up", until: null });
+  answerOf(lab.api.ask("r-west", { kind: "cluster-drain", clusterId: "a" }));
+  lab.world.run(5_000);
+  declare();
+  const later = lab.written("uptime").slice(before);
+  expect(later.map(({ span }) => `${span.state} ${span.until === null ? "begins" : "ends"}`)).toEqual([
+    "up ends",
+    "planned begins",
+    "planned ends",
+  ]);
+});
+
+test("TRAFFIC-8: a restricted token sees only its namespaces, in queries and in metrics", () => {
+  const lab = new Lab();
+  lab.serve();
+  lab.serve({ namespace: "team", tried: ["a", "b"], status: 500 });
+  const token = { subject: "ada", role: "viewer", tokenId: null, issuedAt: null } as const;
+  const caller = { ...token, namespaces: ["te*"], requestId: "r", trace: null };
+  expect([lab.unstored(), lab.unstored({ within: null }, caller)]).toEqual([2, 1]);
+  const other = lab.api.ask("g", { kind: "traffic-read", query: { ...ALWAYS, namespace: "default" } }, caller);
+  expect(other).toMatchObject({ problem: { status: 403 } });
+  const { counters, histograms } = answerOf(lab.api.ask("g", { kind: "metrics" }, caller));
+  expect(counters.filter(({ name, value }) => name.startsWith("traffic_") && value > 0)).toMatchObject([
+    { name: "traffic_failovers_total", labels: { namespace: "team", cluster_id: "a" }, value: 1 },
+    { name: "traffic_requests_total", labels: { namespace: "team", cluster_id: "b", status: "5xx" }, value: 1 },
+  ]);
+  expect(histograms.at(-1)).toMatchObject({ cumulative: [0, 0, 0, 0, 0, 1, 1, 1, 1, 1, 1, 1, 1, 1], sum: 0.03 });
+});
+
+test("TRAFFIC-8: a hub that has left is missing only from periods that began before", () => {
+  const lab = new Lab();
+  const before = lab.world.now;
+  lab.api.ask("r-west", { kind: "shutdown", withinMs: 0 });
+  lab.world.run(5_000);
+  const departed = (since: number) =>
+    answerOf(lab.api.ask("g", { kind: "traffic-read", query: { ...ALWAYS, since } })).departed;
+  expect([departed(before), departed(lab.world.now)]).toEqual([[], ["r-west"]]);
+});
+
+test("a request whose caller chose the cluster is stored in the same row as the others", () => {
+  const lab = new Lab();
+  for (const isSteered of [true, false]) lab.serve({ isSteered });
+  lab.world.run(70_000);
+  expect(lab.written("traffic").flatMap(({ rows }) => rows.map(requestsOf))).toEqual([2]);
+});

@@ -1,0 +1,102 @@
+/**
+ * Collects the figures that edges deliver, and decides when they are stored. It sets no timer and writes nothing without
+ * traffic, so it costs an idle hub nothing (TRAFFIC-5).
+ */
+import type { Context, StoredJournal } from "../../base/machine/outbox.ts";
+import type { TrafficRow } from "../../base/machine/traffic-rows.ts";
+import type { DurationMs, Millis } from "../../base/types.ts";
+import type { HubParts } from "../../sites/hub-parts.ts";
+import type { Declaration } from "../declaration/declaration.ts";
+import { HostTable } from "../declaration/hosts.ts";
+import { type TrafficBatch, TrafficInbox } from "./batches.ts";
+import { startOf } from "./figures.ts";
+import { isOfferOf, type TrafficQuery, type Unstored } from "./parts.ts";
+import { TrafficTable } from "./table.ts";
+
+/** Most figures of a minute have arrived this long after its end, so that its rows are written once. */
+const GRACE_MS: DurationMs = 5_000;
+/** A crash loses at most this much. */
+const JOURNAL_EVERY_MS: DurationMs = 2_000;
+/** Bounds the duration of a step, and keeps the journal below the platform's limit for one row. */
+const ROWS_AT_ONCE = 100;
+
+type LedgerParts = Pick<HubParts, "config" | "departure" | "registry" | "storage"> & {
+  readonly declarations: { readonly rules: { readonly rules: readonly Pick<Declaration, "sites">[] } };
+};
+
+export class Ledger {
+  /** Everything since the hub's start, for metrics. */
+  readonly totals = new TrafficTable();
+  readonly #hub: LedgerParts;
+  readonly #inbox = new TrafficInbox();
+  readonly #open = new TrafficTable();
+  /** The rows of past minutes that wait to be stored. */
+  #closed: TrafficRow[] = [];
+  #minute: Millis = 0;
+  #journalAt: Millis = 0;
+  #hasNews = false;
+
+  constructor(hub: LedgerParts, journal: StoredJournal | null) {
+    this.#hub = hub;
+    for (const row of journal?.rows ?? []) this.#open.add(row);
+  }
+
+  /** Returns the rows that are new. */
+  receive(batch: TrafficBatch | undefined, now: Millis): readonly TrafficRow[] {
+    const rows = this.#inbox.accept(batch);
+    for (const { isSteered: _, ...row } of rows) {
+      // The sender's clock may be ahead.
+      this.#open.add(row, startOf("minute", Math.min(row.at, now)));
+      this.totals.add(row, 0);
+      this.#hasNews = true;
+    }
+    return rows;
+  }
+
+  tick(ctx: Context): void {
+    const { now } = ctx;
+    const { config, departure, storage } = this.#hub;
+    if (this.#open.size + this.#closed.length === 0 || storage.shortage !== null) return;
+    const isLast = departure.state === "leaving";
+    const minute = startOf("minute", now - GRACE_MS);
+    if (isLast || (minute !== this.#minute && this.#closed.length === 0)) {
+      this.#minute = minute;
+      this.#closed = this.#closed.concat(this.#open.take(({ at }) => isLast || at !== startOf("minute", now)));
+    }
+    const rows = this.#closed.splice(0, isLast ? this.#closed.length : ROWS_AT_ONCE);
+    if (rows.length > 0) ctx.persist({ table: "traffic", rows, now });
+    // A hub that rests saves the cost of frequent writes, and accepts the loss of a minute instead.
+    const isDue = this.#hasNews && config.network.restMs === 0 && now - this.#journalAt >= JOURNAL_EVERY_MS;
+    if (rows.length > 0 || isDue) this.#writeJournal(ctx);
+  }
+
+  unstored(query: TrafficQuery): Unstored {
+    const hosts = query.site === undefined ? null : this.#hostsOf(query.site);
+    const rows = this.#unstored().filter(
+      (row) =>
+        row.at >= query.since && row.at < query.until && isOfferOf(query, row) && (hosts?.includes(row.site) ?? true),
+    );
+    const { catalog } = this.#hub.registry;
+    const departed = [...catalog.hubs()]
+      .filter(({ hubId, state }) => state === "left" && catalog.hubSince(hubId) < query.since)
+      .map(({ hubId }) => hubId);
+    return { query, hosts, rows, departed };
+  }
+
+  #unstored(): TrafficRow[] {
+    return [...this.#closed, ...this.#open.all()];
+  }
+
+  #writeJournal(ctx: Context): void {
+    this.#journalAt = ctx.now;
+    this.#hasNews = false;
+    ctx.persist({ table: "traffic-journal", value: { at: ctx.now, rows: this.#unstored().slice(0, ROWS_AT_ONCE) } });
+  }
+
+  /** A site that has been removed is still found by its first host. */
+  #hostsOf(host: string): readonly string[] {
+    const sites = this.#hub.declarations.rules.rules.flatMap((rules) => rules.sites);
+    const table = new HostTable(sites.flatMap(({ hosts }) => hosts.map((each) => [each, hosts] as const)));
+    return [host, ...(table.find(host) ?? [])];
+  }
+}

@@ -1,0 +1,87 @@
+/** The rules outside the catalog that decide where clients go: splits, and the active clusters of services. */
+
+import type { Splits } from "../../base/config/index.ts";
+import type { CatalogView, ClusterView } from "../../base/machine/catalog-view.ts";
+import type { ClusterId, Millis } from "../../base/types.ts";
+import { armsOf, type RouteQuestion, type Share, sidesOf, tierOf } from "../../catalog/routing/index.ts";
+import { clustersServing, isHealthy } from "../../catalog/view/service-health.ts";
+import type { ActiveService } from "../active/answers.ts";
+import { type ServiceName, serviceKey } from "../active/lease.ts";
+import { type Server, serversOf } from "../serving/serving.ts";
+import type { CatalogCopy } from "./copy.ts";
+import type { ClientGroup } from "./traffic.ts";
+
+/** A service with `failover: single_active`. */
+export type Active = Pick<ActiveService, "namespace" | "service" | "cluster_id" | "standby" | "automatic_failover">;
+
+export interface Policy {
+  readonly splits: Splits;
+  /** By `serviceKey`. */
+  readonly actives: ReadonlyMap<string, Active>;
+}
+
+export function policyOf(splits: Splits, actives: readonly Active[]): Policy {
+  return { splits, actives: new Map(actives.map((active) => [serviceKey(active), active])) };
+}
+
+/** The clusters of a service, once the hubs have reacted to the state of the catalog. */
+export function serversIn(catalog: CatalogView, { splits, actives }: Policy, name: ServiceName): Server[] {
+  const active = actives.get(serviceKey(name));
+  return serversOf(
+    { catalog, splits, activeOf: () => active && activeIn(catalog, active) },
+    name.namespace,
+    name.service,
+  );
+}
+
+function activeIn(view: CatalogView, active: Active): ClusterId | null {
+  const { namespace, service, cluster_id: clusterId, standby, automatic_failover: isAutomatic } = active;
+  const ready = clustersServing(view, namespace, service).filter((each) => each.vouched && isHealthy(each, service));
+  if (!isAutomatic || ready.some(({ record }) => record.clusterId === clusterId)) return clusterId;
+  const isLater = ({ record }: ClusterView): number => Number(record.clusterId !== standby);
+  const [next] = ready.sort(
+    (a, b) => isLater(a) - isLater(b) || tierOf(a) - tierOf(b) || (a.record.clusterId < b.record.clusterId ? -1 : 1),
+  );
+  return next?.record.clusterId ?? clusterId;
+}
+
+/** Distributes a group of clients as the edges would. */
+export function sharesOf(view: CatalogCopy, policy: Policy, group: ClientGroup, now: Millis): readonly Share[] {
+  const { router } = view;
+  if (policy.actives.has(serviceKey(group))) {
+    const record = serversIn(view, policy, group).find(({ serves }) => serves)?.cluster.record;
+    if (!record) return [];
+    const { model } = router;
+    const client = model.client(group.position);
+    const ms = model.measured(client, record.clusterId) ?? model.predict(client, model.site(record.coordinates)).ms;
+    return [{ to: record.clusterId, part: 1, ms, by: "score" }];
+  }
+  const question = questionOf(group);
+  const arms = armsOf(policy.splits, group.namespace, group.service);
+  if (!arms) return router.shares(question, now);
+  const merged = new Map<ClusterId, Share>();
+  for (const { side, share: size } of sidesOf(arms)) {
+    for (const share of router.shares({ ...question, side }, now))
+      merged.set(share.to, { ...share, part: (merged.get(share.to)?.part ?? 0) + size * share.part });
+  }
+  return [...merged.values()];
+}
+
+function questionOf({ position, service, namespace }: ClientGroup): RouteQuestion {
+  return {
+    service,
+    position,
+    namespace,
+    decisionId: null,
+    tags: [],
+    version: null,
+    jurisdiction: null,
+    tunnels: true,
+    exclude: [],
+    sticky: null,
+    limit: 1,
+    maxAgeMs: null,
+    explain: false,
+    strategy: "best",
+  };
+}

@@ -1,0 +1,95 @@
+/** Finds what makes a simulated change unsafe. A fault that exists before the change causes no warning. */
+import type { CatalogView } from "../../base/machine/catalog-view.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { armsOf, isOn } from "../../catalog/routing/index.ts";
+import { serviceKey } from "../active/lease.ts";
+import type { CatalogCopy } from "./copy.ts";
+import type { Flow } from "./flow.ts";
+import { type Policy, serversIn } from "./policy.ts";
+import type { ClientGroup } from "./traffic.ts";
+import type { Change, Load } from "./what-if.ts";
+import { overloadText, percent, serviceName } from "./wording.ts";
+
+export const WARNING_CODES = [
+  "no_cluster_left",
+  "stopped_version",
+  "overloaded",
+  "still_active",
+  "split_unmatched",
+  "no_hub_left",
+] as const;
+
+export interface Warning {
+  readonly code: (typeof WARNING_CODES)[number];
+  readonly message: string;
+}
+
+interface Side {
+  readonly view: CatalogCopy;
+  readonly policy: Policy;
+  readonly flow: Flow;
+}
+
+/** The worst come first. */
+export function warningsOf(
+  groups: readonly ClientGroup[],
+  loads: readonly Load[],
+  { before, after }: Change<Side>,
+): Warning[] {
+  const known = new Set(faultsOf(groups, before).map(({ message }) => message));
+  const overloads = loads.flatMap((offer): Warning[] => {
+    const { cluster_id, load } = offer;
+    if (!load || load.after <= Math.max(1, load.before)) return [];
+    return [{ code: "overloaded", message: `${serviceName(offer)}: ${overloadText(cluster_id, load.after)}` }];
+  });
+  return [...faultsOf(groups, after).filter(({ message }) => !known.has(message)), ...overloads].sort(
+    (a, b) => WARNING_CODES.indexOf(a.code) - WARNING_CODES.indexOf(b.code),
+  );
+}
+
+function faultsOf(groups: readonly ClientGroup[], side: Side): Warning[] {
+  // No fault depends on the clients' place, so one group stands for its service.
+  const services = new Map(groups.map((group, i) => [serviceKey(group), [group, i] as const]));
+  const ofServices = [...services.values()].flatMap(([group, i]): Warning[] => {
+    if (side.flow.distributions[i]?.shares.length === 0)
+      return [{ code: "no_cluster_left", message: `${serviceName(group)}: no healthy cluster would be left` }];
+    return side.policy.actives.has(serviceKey(group)) ? stillActive(group, side) : splitFaults(group, side);
+  });
+  return [...ofServices, ...withoutHub(side.view)];
+}
+
+function stillActive(group: ClientGroup, { view, policy }: Side): Warning[] {
+  const active = serversIn(view, policy, group).find(({ serves }) => serves);
+  if (!active || active.isHealthy) return [];
+  const message = `${serviceName(group)}: ${active.id} would be out of service and active, and get all requests until another cluster is promoted`;
+  return [{ code: "still_active", message }];
+}
+
+function splitFaults(group: ClientGroup, { view, policy }: Side): Warning[] {
+  const { namespace, service } = group;
+  const arms = armsOf(policy.splits, namespace, service) ?? [];
+  if (arms.length === 0) return [];
+  const healthy = serversIn(view, policy, group).filter(({ isHealthy }) => isHealthy);
+  const offers = healthy.flatMap(({ cluster }) => cluster.record.services.filter(({ name }) => name === service));
+  const lastResort = healthy.find(({ serves, hold }) => serves && hold !== null);
+  if (lastResort) {
+    const message = `${serviceName(group)}: all clients would get a version that a canary has ${lastResort.hold}`;
+    return [{ code: "stopped_version", message }];
+  }
+  return arms.flatMap(({ version, tags, share }, arm): Warning[] => {
+    if (share === 0 || offers.some((offer) => isOn({ arms, arm }, offer))) return [];
+    const wanted = [...(version === null ? [] : [version]), ...tags].join(" and ");
+    const message = `${serviceName(group)}: no healthy cluster would match ${wanted}, so the split would be ignored for ${percent(share)} of the clients`;
+    return [{ code: "split_unmatched", message }];
+  });
+}
+
+function withoutHub(view: CatalogView): Warning[] {
+  const records = [...view.hubs()].flatMap(({ state, record }) => (record && !isGone(state) ? [record] : []));
+  let homeless = 0;
+  for (const { draining, clusters, capacity } of records)
+    homeless += draining ? clusters : Math.min(0, clusters - capacity);
+  if (homeless <= 0) return [];
+  const message = `no other hub would have room for ${homeless} of the clusters, and nothing checks them once their hub stops`;
+  return [{ code: "no_hub_left", message }];
+}

@@ -1,0 +1,166 @@
+/** Calls the HTTP API and turns its errors into messages for the user. */
+
+import { Edges } from "../../client/edges.ts";
+import { type Problem, reasonOf, UnreachableError } from "../../client/errors.ts";
+import { proxyPageHint } from "../../client/forward-proxy.ts";
+import { type BodyOf, type EdgeApi, PATHS_ONLY, typed } from "../../client/typed.ts";
+import { PLATFORM_STATUSES } from "../../hub-core/base/checks/outcome.ts";
+import { parseExactly } from "../../hub-core/base/json/exact-json.ts";
+import { cloudflareRefusal } from "../../lib/http/cloudflare-refusal.ts";
+import { CommandError, EXIT, usageError } from "./errors.ts";
+import { fetchFault } from "./fetch-fault.ts";
+
+export interface Target {
+  readonly url: string;
+  readonly token: string | null;
+}
+
+interface Refused {
+  readonly status: number;
+  readonly body: unknown;
+}
+
+type Outcome<T> = { readonly ok: true; readonly status: number; readonly body: T } | ({ readonly ok: false } & Refused);
+
+/** One call of the typed client, such as `({ api }) => api.topology.$get()`. */
+export type ApiCall<R> = (edge: EdgeApi) => Promise<R>;
+
+/** The query, path parameters and body that a call takes. */
+export type InputOf<Call extends (input: never) => unknown> = Parameters<Call>[0];
+
+const TIMEOUT_MS = 15_000;
+
+export interface CallOptions {
+  /** The hub that must answer. By default the edge chooses one. */
+  readonly hub?: string | undefined;
+  /** Overrides the default timeout, for example for consensus requests. */
+  readonly timeoutMs?: number;
+}
+
+/** The command line does not retry. The user sees the error and decides. */
+export function edgesOf({ url, token }: Target, timeoutMs = TIMEOUT_MS): Edges {
+  return new Edges({ edges: [url], token, timeoutMs, attempts: 1 });
+}
+
+export async function call<R>(
+  target: Target,
+  made: ApiCall<R>,
+  { hub, timeoutMs }: CallOptions = {},
+): Promise<Outcome<BodyOf<R>>> {
+  let requestLine = "";
+  const edge = typed((url, init) => {
+    const path = `${hub === undefined ? "" : `/hubs/${segment(hub)}`}${String(url).slice(PATHS_ONLY.length)}`;
+    const headers = new Headers(init?.headers);
+    headers.set("accept", "application/json");
+    requestLine = `${init?.method} ${target.url}${path}`;
+    return edgesOf(target, timeoutMs).send(path, { ...init, headers });
+  });
+  const response = (await made(edge).catch((error: unknown) => {
+    throw error instanceof UnreachableError ? silent(target, error) : error;
+  })) as Response;
+  const { ok, status } = response;
+  const text = await response.text();
+  try {
+    return { ok, status, body: (text === "" ? null : parseExactly(text)) as BodyOf<R> };
+  } catch {
+    const refusal = cloudflareRefusal(response, text);
+    if (refusal) throw new CommandError(`${requestLine} answered ${status}, ${refusal}`);
+    const hint = proxyPageHint(target.url, status);
+    const advice = hint === null ? ": is that an edge?" : `. ${hint}`;
+    throw new CommandError(`${requestLine} answered ${status} with something that is not JSON${advice}`);
+  }
+}
+
+/** Makes an API call and returns the response body. Throws `CommandError` for an error response. */
+export async function callOk<R>(target: Target, made: ApiCall<R>, options?: CallOptions): Promise<BodyOf<R>> {
+  const answer = await call(target, made, options);
+  if (answer.ok) return answer.body;
+  throw problemError(answer);
+}
+
+/** Fetches all pages of a list. `read` must add `page` to the query of its request. */
+export async function allPages<Page extends { readonly next_cursor: string | null }>(
+  read: (page: { readonly limit: string; readonly cursor: string | undefined }) => Promise<Page>,
+): Promise<Page[]> {
+  const pages: Page[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await read({ limit: "1000", cursor });
+    pages.push(page);
+    cursor = page.next_cursor ?? undefined;
+  } while (cursor !== undefined);
+  return pages;
+}
+
+/** Encodes a path parameter, which the typed client inserts as it is. */
+export function segment(name: string): string {
+  // Reject "", "." and "..", because the URL would then address the list or its parent.
+  if (/^\.{0,2}$/.test(name)) throw usageError(`expected a name or an id, not "${name}"`);
+  return encodeURIComponent(name);
+}
+
+function silent({ url }: Target, { cause }: UnreachableError): CommandError {
+  if (url.startsWith("http:") && fetchFault(cause) === "not_http")
+    return new CommandError(
+      `${url} does not answer in plain HTTP. If it serves TLS, use ${url.replace("http:", "https:")}`,
+    );
+  return new CommandError(
+    `${url} does not answer (${reasonOf(cause)}): check with npx --no-install mpreg network-test --target ${url}`,
+  );
+}
+
+/** The problem with which an edge refused a call. It is empty for any other error. */
+export function problemIn(error: unknown): Partial<Problem> {
+  return (error instanceof CommandError ? error.body : null) ?? {};
+}
+
+/** Null if the edge refuses the call with this code. */
+export async function nullOn<T>(code: string, answer: Promise<T>): Promise<T | null> {
+  try {
+    return await answer;
+  } catch (error) {
+    if (problemIn(error).code === code) return null;
+    throw error;
+  }
+}
+
+/** Whether the same call may succeed later: the edge did not answer, or did not blame the request. */
+export function isTransient(error: unknown): error is CommandError {
+  const { status = 503 } = problemIn(error);
+  return error instanceof CommandError && error.exitCode === EXIT.failed && (status === 429 || status >= 500);
+}
+
+/** `roleFlags` follows `--role` in the advice for a refused token, instead of the role that the refusal names. */
+export function problemError({ status, body }: Refused, roleFlags?: string): CommandError {
+  const problem = (body ?? {}) as Partial<Problem>;
+  const code = problem.code === undefined ? "" : ` ${problem.code}`;
+  const reason = problem.detail ?? problem.title ?? PLATFORM_STATUSES[status] ?? "no reason was given";
+  const lines = [`${status}${code}: ${reason}`];
+  if (problem.code === undefined) lines.push("  the response has no error code: is that an edge?");
+  for (const { path = "", message = "" } of problem.errors ?? [])
+    if (!reason.endsWith(message)) lines.push(`  ${path}: ${message}`);
+  // Explain how to safely retry a write whose outcome is unknown.
+  if (problem.code === "outcome_unknown" && problem.idempotency_key !== undefined)
+    lines.push(`  to retry safely, add --idempotency-key ${problem.idempotency_key}`);
+  if (status === 401 || problem.code === "forbidden") {
+    const [, role = "operator"] = /\bthe role (\w+)/.exec(reason) ?? [];
+    lines.push(
+      `  pass a suitable token with --token or MPREG_TOKEN. Create one with npx --no-install mpreg token --role ${roleFlags ?? (role === "agent" ? "agent --cluster ID" : role)}`,
+    );
+  }
+  return new CommandError(lines.join("\n"), undefined, body);
+}
+
+/** The API path of a key. Slashes stay unencoded where possible. */
+export function keyParam(key: string): { key: string } {
+  if (key === "") throw usageError("the key must not be empty");
+  if (key === "conflicts")
+    throw usageError(
+      "the key name conflicts is reserved for the report of concurrent writes, GET /api/state/conflicts",
+    );
+  if (/^\.{1,2}$/.test(key))
+    throw usageError(`${key} cannot be a key, because a URL cannot end in it: choose another name`);
+  // URL parsing would resolve `.` and `..` segments, so encode the slashes of keys that contain them.
+  const hidden = key.split("/").map((part) => (/^\.{1,2}$/.test(part) ? null : encodeURIComponent(part)));
+  return { key: hidden.includes(null) ? encodeURIComponent(key) : hidden.join("/") };
+}

@@ -1,0 +1,52 @@
+/**
+ * Locates the product's own files. A git clone runs the TypeScript sources. An installed package runs `dist/`, because
+ * Node does not run TypeScript below `node_modules`. Packaged code must use these paths instead of its own.
+ */
+import { join } from "node:path";
+
+export const IS_BUILT = import.meta.filename.endsWith(".js");
+
+/** The folder with package.json. Both `infra/base/` and `dist/programs/` are two levels below it. */
+export const ROOT = join(import.meta.dirname, "../..");
+
+/** The source of each program that runs as a process of its own. The package contains every program that is listed here. */
+export const PROGRAMS = {
+  cli: "infra/cli/main.ts",
+  backend: "infra/local/backend.ts",
+  "front-door": "infra/local/front-door.ts",
+  wan: "infra/wan/main.ts",
+  "test-supervisor": "infra/testing/supervisor.ts",
+  "before-wrangler": "infra/deploy/before-wrangler.ts",
+  "health-check": "infra/package/health-check.ts",
+} as const;
+
+export type Program = keyof typeof PROGRAMS;
+
+export const DIST = join(ROOT, "dist");
+
+export const BUILT = {
+  programs: join(DIST, "programs"),
+  console: join(DIST, "console"),
+  /** The complete bundle, which workerd runs directly. */
+  worker: join(DIST, "worker/complete.js"),
+  /** The bundle for deployments. It imports `./federation.json`, which each deployment supplies. */
+  workerEntry: join(DIST, "worker/index.js"),
+  developmentEntry: join(DIST, "worker/development.js"),
+  platformWrapper: join(DIST, "worker/platform-wrapper.js"),
+  siteEntry: join(DIST, "worker/site.js"),
+  /** The complete bundle of a site process. */
+  supervisedSite: join(DIST, "worker/supervised-site.js"),
+  gateway: join(DIST, "worker/gateway.js"),
+} as const;
+
+export const WORKER_ENTRY = IS_BUILT ? BUILT.workerEntry : join(ROOT, "workers/index.ts");
+export const DEVELOPMENT_ENTRY = IS_BUILT ? BUILT.developmentEntry : join(ROOT, "workers/development.ts");
+export const SITE_ENTRY = IS_BUILT ? BUILT.siteEntry : join(ROOT, "workers/site/index.ts");
+export const SUPERVISED_SITE_ENTRY = join(ROOT, "workers/site/supervised.ts");
+export const GATEWAY_ENTRY = IS_BUILT ? BUILT.gateway : join(ROOT, "workers/tunnel/index.ts");
+export const PLATFORM_WRAPPER_ENTRY = join(ROOT, "infra/platform/wrapper.ts");
+
+/** The file to give to `node`. */
+export function programFile(program: Program): string {
+  return IS_BUILT ? join(BUILT.programs, `${program}.js`) : join(ROOT, PROGRAMS[program]);
+}

@@ -1,0 +1,25 @@
+/** Entry point of the standalone agent, which ships in the client package and in containers. */
+
+import { Command, CommanderError } from "commander";
+import { exposeCommand } from "../cli/commands/expose.ts";
+import "../bin/npm-shell.js";
+import { EXIT } from "../base/errors.ts";
+import { agentCommand } from "../cli/commands/agent.ts";
+import { validateConfigCommand } from "../cli/commands/validate-config.ts";
+import { fail } from "../cli/output.ts";
+
+const program = new Command("mpreg-agent")
+  .description("The agent of a cluster. The other commands are in the package mpreg")
+  .showHelpAfterError()
+  .exitOverride();
+agentCommand(
+  program.command("agent", { isDefault: true }).description("keep a cluster registered while its services run"),
+);
+exposeCommand(program.command("expose").description("put a local port behind a service, through a tunnel"));
+validateConfigCommand(program.command("validate-config").description("check configuration files"));
+for (const command of program.commands) command.showHelpAfterError().exitOverride();
+
+program.parseAsync().catch((error: unknown) => {
+  if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
+  else fail(error, process.argv.includes("--json"));
+});

@@ -1,0 +1,36 @@
+/** The interface of a watch's event sources. Strong keys are one source, and the catalog is another. */
+import type { Reply } from "../../../hub-core/base/problem.ts";
+
+/**
+ * A batch ends with the event that exceeds this size. The next batch is built only after the client has read the
+ * previous one, which bounds the memory per slow client. A client that falls behind the history gets 410 `compacted`.
+ */
+export const MAX_BATCH_BYTES = 32_768;
+
+export interface WatchEvent {
+  readonly event: string;
+  /** The payload as JSON text. */
+  readonly data: string;
+  /** The strong key that a `state` event is about. */
+  readonly key?: string;
+  /** The resume position after this event. Null if more events of the same version follow. */
+  readonly position: string | null;
+}
+
+export interface EventBatch {
+  /** The events, oldest first. */
+  readonly told: readonly WatchEvent[];
+  /** The position up to which all events have been delivered. */
+  readonly position: string;
+}
+
+export interface Source {
+  /** The client's position before the first batch. */
+  readonly from: string;
+  /** The events that were available when the watch started. */
+  readonly first: EventBatch;
+  /** Waits for the next batch, which is empty after a timeout. Null ends the stream, and the client reconnects. */
+  next(): Promise<Reply<EventBatch> | null>;
+  /** Makes a waiting `next` return early, because the client is gone. */
+  cancel(): void;
+}

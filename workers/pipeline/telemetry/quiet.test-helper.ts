@@ -1,5 +1,0 @@
-import { Metrics } from "../../../hub-core/common/metrics.ts";
-import type { Telemetry } from "./telemetry.ts";
-
-/** Telemetry that discards log lines, for tests. */
-export const quiet = (): Telemetry => ({ log: () => undefined, metrics: new Metrics() });
