@@ -1,3 +1,4 @@
+import { matchesGlob } from "node:path";
 import { describe, expect, test } from "vitest";
 import { isTest, type SourceFile, sourceFile, sourceFiles } from "./source-files.ts";
 
@@ -22,37 +23,24 @@ const EXCEPTIONS = [
   { from: "client/typed.ts", to: "workers/app.ts" },
 ];
 
-/** Shared ground below the machines: any machine may look inside. */
-const SHARED = [
-  "hub-core/active",
-  "hub-core/common",
-  "hub-core/wire",
-  "hub-core/config",
-  "hub-core/sites",
-  "hub-core/traffic",
-];
-/** Folders that combine several state machines. */
-const COMPOSERS = [
-  "hub-core/active",
-  "hub-core/canary",
-  "hub-core/hub",
-  "hub-core/incidents",
-  "hub-core/replay",
-  "hub-core/what-if",
-  "hub-core/sites",
-];
+/** The layers of the core, lowest first. */
+const LAYERS = ["base", "protocols", "catalog", "sites", "hub"].map((name) => `hub-core/${name}`);
+/** The state machines that other folders of the core know only by their `index.ts`. */
+const MACHINE =
+  /^hub-core\/(?:protocols\/(?!reserved-keys)[\w-]+|catalog\/(?!view)[\w-]+|sites\/(?:canary|incidents|notifications|what-if))\//;
+/** Folders that build on state machines. */
+const COMPOSERS = ["hub-core/hub/", "hub-core/sites/", "hub-core/catalog/replay/", "hub-core/protocols/reserved-keys/"];
 const PURE_PACKAGES = ["zod", "yaml", "fflate", "flatqueue", "ipaddr.js", "semver/classes/range.js"];
 const TEST_PACKAGES = ["vitest", "fast-check", "node:fs", "node:url", "node:path"];
 /** The parts of the core that infra may import: configuration, shared types, and readers of the storage of stopped hubs. */
 const OPEN_TO_INFRA = [
-  "hub-core/active/answers.ts",
-  "hub-core/active/timing.ts",
-  "hub-core/config/",
-  "hub-core/common/",
-  "hub-core/sites/",
-  "hub-core/traffic/",
-  "hub-core/wire/versions.ts",
-  "hub-core/consensus/recovery.ts",
+  "hub-core/base/{*.ts,!(wire)/**,wire/versions.ts}",
+  "hub-core/sites/active/{answers,text,timing}.ts",
+  "hub-core/sites/{apply,notifications}/answers.ts",
+  "hub-core/sites/{declaration,files}/**",
+  "hub-core/sites/store/feed.ts",
+  "hub-core/sites/traffic/{answers,figures}.ts",
+  "hub-core/protocols/consensus/recovery.ts",
   "hub-core/hub/left-behind.ts",
 ];
 
@@ -80,7 +68,7 @@ const RULES: readonly Rule[] = [
     offences: exceptTests(({ path, imports }) =>
       imports
         .filter((target) => topOf(target) !== topOf(path) && !ALLOWED[topOf(path)]?.includes(topOf(target)))
-        .filter((target) => !EXCEPTIONS.some(({ from, to }) => path.startsWith(from) && target.startsWith(to))),
+        .filter((target) => !isException(path, target)),
     ),
     samples: [
       ["hub-core/hub/a.ts", 'import { a } from "../../lib/a.ts";'],
@@ -101,7 +89,7 @@ const RULES: readonly Rule[] = [
     folders: ["infra"],
     offences: exceptTests(({ imports }) =>
       imports.filter(
-        (target) => topOf(target) === "hub-core" && !OPEN_TO_INFRA.some((open) => target.startsWith(open)),
+        (target) => topOf(target) === "hub-core" && !OPEN_TO_INFRA.some((open) => matchesGlob(target, open)),
       ),
     ),
     samples: [["infra/cli/a.ts", 'import { Hub } from "../../hub-core/hub/index.ts";']],
@@ -117,17 +105,38 @@ const RULES: readonly Rule[] = [
     ],
   },
   {
+    title: "each file of the core is in a layer, and imports no higher one",
+    folders: ["hub-core"],
+    offences: exceptTests(({ path, imports }) => {
+      const layer = LAYERS.indexOf(folderOf(path));
+      return layer < 0 ? ["is in no layer"] : imports.filter((target) => LAYERS.indexOf(folderOf(target)) > layer);
+    }),
+    samples: [
+      ["hub-core/sites/active/a.ts", 'import type { Hub } from "../../hub/hub.ts";'],
+      ["hub-core/protocols/links/a.ts", 'import { a } from "../../catalog/view/a.ts";'],
+      ["hub-core/other/a.ts", ""],
+    ],
+  },
+  {
     title: "only composers import a state machine, and only through its index.ts",
     folders: ["hub-core"],
     offences: exceptTests(({ path, imports }) =>
       imports
-        .filter((target) => topOf(target) === "hub-core" && ![folderOf(path), ...SHARED].includes(folderOf(target)))
-        .filter((target) => !target.endsWith("/index.ts") || !COMPOSERS.includes(folderOf(path))),
+        .filter((target) => !path.startsWith(MACHINE.exec(target)?.[0] ?? ""))
+        .filter((target) => !target.endsWith("/index.ts") || !COMPOSERS.some((folder) => path.startsWith(folder))),
     ),
     samples: [
-      ["hub-core/gossip/a.ts", 'import { a } from "../membership/index.ts";'],
-      ["hub-core/hub/a.ts", 'import { a } from "../gossip/repair.ts";'],
+      ["hub-core/protocols/gossip/a.ts", 'import { a } from "../membership/index.ts";'],
+      ["hub-core/hub/a.ts", 'import { a } from "../protocols/gossip/repair.ts";'],
     ],
+  },
+  {
+    title: "the command line is no library",
+    folders: ["infra"],
+    offences: exceptTests(({ path, imports }) =>
+      imports.filter((target) => folderOf(target) === "infra/cli" && folderOf(path) !== "infra/cli"),
+    ),
+    samples: [["infra/testing/a.ts", 'import { a } from "../cli/a.ts";']],
   },
   {
     title: "hub-core has no clock, randomness, timers, waiting or I/O",
@@ -154,6 +163,10 @@ const RULES: readonly Rule[] = [
   },
 ];
 
+function isException(path: string, target: string): boolean {
+  return EXCEPTIONS.some(({ from, to }) => path.startsWith(from) && target.startsWith(to));
+}
+
 function exceptTests(offences: Rule["offences"]): Rule["offences"] {
   return (file) => (isTest(file.path) ? [] : offences(file));
 }
@@ -166,5 +179,54 @@ describe.each(RULES)("$title", ({ folders, offences, samples }) => {
 
   test.each(samples)("rejects %s with %j", (path, text) => {
     expect(offences(sourceFile(path, text))).toHaveLength(1);
+  });
+});
+
+/** The sibling folders in which two paths part. Null if one file lies directly in a folder that contains the other. */
+function siblingsOf(path: string, target: string): [string, string] | null {
+  const [from, to] = [path.split("/"), target.split("/")];
+  const depth = from.findIndex((name, index) => name !== to[index]) + 1;
+  if (depth >= Math.min(from.length, to.length)) return null;
+  return [from.slice(0, depth).join("/"), to.slice(0, depth).join("/")];
+}
+
+/** Returns one import for each step of a cycle between sibling folders. */
+function cyclicImports(files: readonly SourceFile[]): string[] {
+  const steps = new Map<string, Map<string, string>>();
+  for (const { path, imports } of files.filter((file) => !isTest(file.path))) {
+    for (const target of imports) {
+      const siblings = siblingsOf(path, target);
+      if (!siblings || isException(path, target)) continue;
+      const [from, to] = siblings;
+      steps.set(from, (steps.get(from) ?? new Map<string, string>()).set(to, `${path} → ${target}`));
+    }
+  }
+  const leadsTo = (from: string, to: string): boolean => {
+    const reached = new Set([from]);
+    for (const folder of reached) for (const next of steps.get(folder)?.keys() ?? []) reached.add(next);
+    return reached.has(to);
+  };
+  return [...steps].flatMap(([from, next]) => [...next].flatMap(([to, example]) => (leadsTo(to, from) ? example : [])));
+}
+
+describe("sibling folders import in one direction", () => {
+  test("holds in the project", () => {
+    expect(cyclicImports(Object.keys(ALLOWED).flatMap(sourceFiles))).toEqual([]);
+  });
+
+  test("rejects two folders that import each other, also from a subfolder or only for a type", () => {
+    const sample = [
+      sourceFile("lib/a/deep/x.ts", 'import { x } from "../../b/x.ts";'),
+      sourceFile("lib/b/y.ts", 'import type { Y } from "../a/y.ts";'),
+    ];
+    expect(cyclicImports(sample)).toEqual(["lib/a/deep/x.ts → lib/b/x.ts", "lib/b/y.ts → lib/a/y.ts"]);
+  });
+
+  test("rejects a cycle of three folders, but not a chain", () => {
+    const sample = ["ab", "bc", "ca"].map(([from, to]) =>
+      sourceFile(`lib/deep/${from}/x.ts`, `import "../${to}/y.ts";`),
+    );
+    expect(cyclicImports(sample)).toHaveLength(3);
+    expect(cyclicImports(sample.slice(1))).toEqual([]);
   });
 });
