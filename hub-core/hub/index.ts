@@ -2,7 +2,6 @@ export type { Caller } from "../base/caller.ts";
 export type { MetricsSnapshot } from "../base/telemetry/metrics.ts";
 export {
   CONFIG_KEY,
-  REGIONS,
   RESERVED,
   REVOKED,
   REVOKED_SUBJECTS,
