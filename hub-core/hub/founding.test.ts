@@ -25,6 +25,25 @@ test.each(["a", "ab"])("RAFT-36: the new disks of %s wait for the seed that has 
   expect(servers.lineage("a")).toBe(lost === "a" ? servers.lineage("c") : 0);
 });
 
+function refusalsAt({ api }: Servers, id: string): string[] {
+  const key = { group: "global", key: "k" };
+  const write = api.ask(id, { kind: "state-put", ...key, value: 1 });
+  const read = api.ask(id, { kind: "state-get", ...key, consistency: "linearizable" });
+  return [write, read].map((reply) => (reply.ok ? "" : reply.problem.detail));
+}
+
+test.each(["a", "b"])("RAFT-36: the health and the refusals of %s name the seed that has not started", (id) => {
+  const servers = new Servers(THREE_SERVERS, SEEDS).start("a", "b");
+  for (const text of [servers.health(id), ...refusalsAt(servers, id)])
+    expect(text).toMatch(/global: not formed yet, waiting for (a, )?http:\/\/c.test/);
+});
+
+test.each(["a", "b"])("RAFT-81: both servers of two point to the runbook when %s has a new disk", (lost) => {
+  const servers = new Servers(THREE_SERVERS, ["a", "b"]).start("a", "b").loseDisks(lost).start(lost);
+  for (const id of "ab")
+    for (const text of [servers.health(id), ...refusalsAt(servers, id)]) expect(text).toContain('"A lost disk"');
+});
+
 test("RAFT-36: a regional node with a new disk waits for a local hub that is no seed", () => {
   const local = { id: "l", region: "west", tier: "local", parent: "b" } as const;
   const servers = new Servers([...THREE_SERVERS, local, { ...local, id: "m" }]).start(...SEEDS, "l", "m");

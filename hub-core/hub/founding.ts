@@ -1,5 +1,5 @@
 /** Finds out who could hold a group's log. A parent without a log must ask them all before it founds one (RAFT-36). */
-import type { GroupId, HubId, HubIdentity, Millis } from "../base/types.ts";
+import { downGroupOf, type GroupId, type HubId, type HubIdentity, type Millis } from "../base/types.ts";
 import { type HubRecord, isGone, type MemberState } from "../base/wire/catalog.ts";
 import { ARRIVAL_MS } from "./catch-up.ts";
 import type { Hub } from "./hub.ts";
@@ -48,6 +48,9 @@ export class Founding {
   witnesses(group: GroupId): string[] {
     const { config, self } = this.#hub;
     const known = this.#hub.known();
+    const seeds = [...this.#silentSeeds].filter((url) => ![self, ...known].some(({ address }) => address === url));
+    // Nodes usually share their seeds, so these are what the parent waits for.
+    if (group !== downGroupOf(self)) return seeds;
     const children = peersIn(this.#hub, group, self.hubId)
       .filter(({ hubId, state, lineage }) => state !== "left" || lineage || config.named.includes(hubId))
       .map(({ hubId }) => hubId);
@@ -55,7 +58,6 @@ export class Founding {
     const implied = known.flatMap(({ tier, parent }) =>
       self.tier === "global" && tier === "local" && !known.some(({ hubId }) => hubId === parent) ? (parent ?? []) : [],
     );
-    const seeds = [...this.#silentSeeds].filter((url) => ![self, ...known].some(({ address }) => address === url));
     return [...new Set([...children, ...implied, ...seeds, ...this.#unaskedParent()])];
   }
 

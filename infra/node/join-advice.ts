@@ -59,7 +59,8 @@ function joinAdvice({ hub }: Pick<NodeFile, "hub">, status: HubStatus, findings:
 }
 
 function foundingAdvice({ checks }: HubStatus): string[] {
-  const remedy = "A new group needs every seed once. Start them all, or take unused addresses out of network.seeds";
+  const remedy =
+    "Any of them may hold its data, so start them all. If a seed is gone for good, take it out of network.seeds and restart this node";
   const faults = checks.consensus_manager.details.split("; ").filter((fault) => fault.includes("not formed"));
   return faults.map((fault) => `${fault}. ${remedy}`);
 }

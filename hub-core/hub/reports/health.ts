@@ -195,7 +195,6 @@ function isCutOff(hub: Pick<Hub, "links" | "self">, { membership, role }: Group)
 // ── Consensus ────────────────────────────────────────────────────────────────────────────────────────────────────────
 
 const LOST = "this hub has lost its data, and no other hub has given it back yet";
-const VOTERS_LOST = 'too many voters have lost their disks. See "A lost disk" in docs/operation/RUNBOOKS.md';
 
 /** Apart from a split, consensus faults only degrade the hub. Stale reads still work, and writes report their errors. */
 function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "splitGroups" | "storage">, now: Millis): Fault[] {
@@ -204,8 +203,9 @@ function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "splitGroups" 
     const message = (what: string): Fault => ({ status: "degraded", message: `${consensus.group}: ${what}` });
     const split = hub.splitGroups.faultOf(consensus);
     if (split) return [{ ...message(split), status: "unhealthy" }];
-    if (role === "none") return [message(hub.storage.isLost ? LOST : notFormed(consensus.awaited))];
-    if (consensus.voterLoss !== "none") return [message(VOTERS_LOST)];
+    const { obstacle } = consensus;
+    if (role === "none" && hub.storage.isLost) return [message(LOST)];
+    if (obstacle) return [message(obstacle)];
     if (quorum.have < quorum.need) return [message(`no quorum, ${quorum.have} of ${quorum.need} votes`)];
     return leader === null ? [message("no leader")] : [];
   });
@@ -218,10 +218,6 @@ function consensusFaults(hub: Pick<Hub, "agreement" | "crashed" | "splitGroups" 
       message: `storage failed ${secondsSince(crashed.at, now)}, and the hub restarted`,
     });
   return faults;
-}
-
-function notFormed(awaited: readonly string[]): string {
-  return awaited.length === 0 ? "not formed yet" : `not formed yet, waiting for ${awaited.join(", ")}`;
 }
 
 function consensusNotes(hub: Pick<Hub, "agreement">, now: Millis): string[] {

@@ -111,8 +111,8 @@ export type HubRequest =
    * replaces that with a `LogPage`.
    */
   | ({ readonly kind: "log-read" } & LogQuery)
-  /** Returns a hub's region and address, or 404 `hub_unknown`. */
   | { readonly kind: "group-list" }
+  /** Returns a hub's region and address, or 404 `hub_unknown`. */
   | { readonly kind: "locate"; readonly hubId: HubId };
 
 interface HubAnswers {

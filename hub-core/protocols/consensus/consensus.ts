@@ -9,6 +9,7 @@ import type { Random } from "../../base/random.ts";
 import type { Metrics } from "../../base/telemetry/metrics.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../../base/types.ts";
 import { inMillionths } from "../../base/voting/required-votes.ts";
+import { isGone } from "../../base/wire/catalog.ts";
 import type { Command } from "../../base/wire/log.ts";
 import {
   completed,
@@ -35,7 +36,8 @@ import { awaitedHubs, type RosterMember } from "./roster.ts";
 import { StartupLiveness } from "./startup-liveness.ts";
 import { type GroupStatus, statusOf } from "./status.ts";
 import { type Recheck, revisionUnknown, Watchers } from "./watchers.ts";
-import { noQuorum } from "./writers.ts";
+
+const RUNBOOK = 'See "A lost disk" in docs/operation/RUNBOOKS.md';
 
 export interface ConsensusConfig {
   /** Fraction of the voters that must agree, from 0 to 1. */
@@ -50,7 +52,7 @@ export interface ConsensusOptions {
   readonly self: HubId;
   /** The group's configured coordinator, which bootstraps the group and is its preferred leader. */
   readonly parent: HubId;
-  /** Everyone who could hold a log of the group. Only the parent asks. */
+  /** Everyone who could hold a log of the group. A hub that is not the parent lists only its silent seeds. */
   readonly witnesses: () => readonly string[];
   readonly replica: number;
   readonly incarnation: number;
@@ -152,7 +154,19 @@ export class Consensus {
   /** The hubs and seeds that this hub waits for while it has no log. */
   get awaited(): readonly string[] {
     const { self, parent, witnesses, members } = this.options;
-    return self === parent ? awaitedHubs(self, witnesses(), members()) : [parent];
+    return self === parent ? awaitedHubs(self, witnesses(), members()) : [parent, ...witnesses()];
+  }
+
+  /** Why this replica cannot work, if a count of votes would not explain it. */
+  get obstacle(): string | null {
+    if (this.lineage !== 0)
+      return this.voterLoss === "none" ? null : `too many voters have lost their disks. ${RUNBOOK}`;
+    const holders = this.options
+      .members()
+      .flatMap(({ hubId, lineage, state }) => (lineage && !isGone(state) ? hubId : []));
+    if (holders.length > 0) return `this hub has no log yet, and waits for that of ${holders.join(", ")}. ${RUNBOOK}`;
+    const { awaited } = this;
+    return awaited.length === 0 ? "not formed yet" : `not formed yet, waiting for ${awaited.join(", ")}`;
   }
 
   /** True while this replica takes no part in its log, because the group has another one. */
@@ -387,7 +401,14 @@ export class Consensus {
 
   /** Returns a callback that replies to request `id` through the outbox of whichever step completes it. */
   #later(id: string): (reply: Reply) => void {
-    return (reply) => this.#replies?.reply(id, reply);
+    return (reply) => this.#replies?.reply(id, this.#explained(reply));
+  }
+
+  #explained(reply: Reply): Reply {
+    if (reply.ok || reply.problem.code !== "no_quorum") return reply;
+    const { group, obstacle } = this;
+    const { status, code, extra } = reply.problem;
+    return obstacle ? refused(status, code, `group ${group}: ${obstacle}. Nothing was read or written.`, extra) : reply;
   }
 
   #progress(): readonly unknown[] {
@@ -527,11 +548,6 @@ export class Consensus {
     const { group, self } = this.options;
     const detail = `group ${group} has two logs, and ${self} has stopped its own, so nothing was read or written. Ask another hub, and run mpreg keep-log.`;
     return refused(503, "no_quorum", detail, { group, quorum: this.#withoutVotes(now) });
-  }
-
-  /** The error reply for a group of which this hub is not yet a replica. */
-  notReady(now: Millis): Reply<never> {
-    return noQuorum(this.group, this.raft.quorum(now));
   }
 }
 

@@ -141,7 +141,7 @@ export class Writers {
   }
 }
 
-export function noQuorum(group: GroupId, quorum: QuorumView): Reply<never> {
+function noQuorum(group: GroupId, quorum: QuorumView): Reply<never> {
   const detail =
     quorum.have >= quorum.need
       ? `group ${group} has no leader yet, and nothing was written: try again`

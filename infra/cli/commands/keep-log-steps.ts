@@ -39,7 +39,7 @@ export async function replicasOf(calls: GroupCalls, first: string): Promise<Grou
   for (const [hub, mayBeSilent] of hasLeft) {
     const replica = await calls.describe(hub).catch((error: Error) => {
       if (mayBeSilent) return null;
-      const advice = `Start or update it. If it is gone for good, run mpreg hubs remove ${hub}`;
+      const advice = `Start or update it, with an empty disk if its own is lost. If the group has a quorum without it, mpreg hubs remove ${hub} is enough`;
       const isMistyped = hub === first && ["hub_unknown", "group_unknown"].includes(problemIn(error).code ?? "");
       const isRefused = [401, 403].includes(problemIn(error).status ?? 0);
       throw isMistyped || isRefused
