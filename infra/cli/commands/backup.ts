@@ -30,6 +30,7 @@ interface BackupOptions extends TargetOptions, SecretOptions {
 
 interface RestoreOptions extends TargetOptions, SecretOptions {
   readonly replace?: "everything";
+  readonly only?: readonly string[];
   readonly without?: readonly string[];
 }
 
@@ -64,6 +65,11 @@ export function restoreCommand(restore: Command): Command {
       ]),
     )
     .option("--without <region...>", "skip the keys and clusters of these regions, which no longer exist")
+    .addOption(
+      new Option("--only <region...>", "restore only the strong keys and proposals of these regions").conflicts(
+        "without",
+      ),
+    )
     .action(async (file: string, options: RestoreOptions) => {
       const secret = await secretOf(options);
       const target = await resolveTarget(options, "admin");
@@ -136,17 +142,18 @@ export async function restoreFrom(
   file: string,
   secret: Secret | null,
   target: Target,
-  { replace, without = [] }: Pick<RestoreOptions, "replace" | "without"> = {},
+  { only, replace, without = [] }: Pick<RestoreOptions, "only" | "replace" | "without"> = {},
   adapt = (document: BackupDocument): BackupDocument => document,
 ): Promise<Restored> {
   const summary = await checked(file, secret);
   const regions = summary.groups.map(({ group }) => group).filter((group) => group !== GLOBAL);
-  const unknown = without.find((region) => !regions.includes(region));
-  if (unknown !== undefined) throw usageError(`--without ${unknown}: regions in ${file}: ${regions.join(", ")}`);
+  const unknown = (only ?? without).find((region) => !regions.includes(region));
+  if (unknown !== undefined)
+    throw usageError(`--${only ? "only" : "without"} ${unknown}: regions in ${file}: ${regions.join(", ")}`);
   warn(gapsOf(summary));
   const send = async (query: { check?: "only" }, doing: string): Promise<Restored> => {
     let restored: Restored = { groups: [] };
-    for await (const document of inOrder(file, secret, without)) {
+    for await (const document of only ? regionsIn(file, secret, only) : inOrder(file, secret, without)) {
       const sections = SECTION_NAMES.filter((name) => document[name]).map((name) => name.replace("_", " "));
       step(`${doing} ${[...document.groups.map(({ group }) => group), ...sections].join(", ")}`);
       restored = sumOf(restored, await restoreOne(target, { replace, ...query }, adapt(document)));
@@ -175,6 +182,18 @@ async function* inOrder(
       const hasSites = declared_clusters.length > 0 && read.groups.some(({ declarations }) => declarations);
       if (document) yield hasSites ? { ...document, declared_clusters } : document;
     }
+  }
+}
+
+async function* regionsIn(
+  file: string,
+  secret: Secret | null,
+  only: readonly string[],
+): AsyncGenerator<BackupDocument> {
+  for await (const { clusters, eventual_keys, ...read } of readBackup(file, secret)) {
+    const others = read.groups.map(({ group }) => group).filter((group) => !only.includes(group));
+    const document = withoutRegions(read, others);
+    if (document) yield document;
   }
 }
 

@@ -86,3 +86,11 @@ test("an older build is not given the chance to skip clusters and eventual keys 
   expect((await edge.run("restore", await withSections())).error?.message).toContain("older build");
   expect(edge.asked).toMatchObject([{ body: { version: 2 } }]);
 });
+
+test("--only sends one region's group, and nothing that --replace could delete elsewhere", async () => {
+  edge.says = () => [200, { groups: [] }];
+  for (const path of [file, await withSections()])
+    expect((await edge.run("restore", path, "--only", "eu-west", "--replace", "everything")).error).toBeNull();
+  expect(edge.asked.map(({ body }) => body)).toEqual(Array(4).fill(documentOf("eu-west")));
+  expect((await edge.run("restore", file, "--only", "mars")).error?.message).toContain("--only mars: regions in");
+});
