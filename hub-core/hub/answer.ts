@@ -291,7 +291,7 @@ function reportMetrics(
 
 /** Routes a request, records the decision for replay and adds the `synced` flag. */
 function route(
-  hub: Pick<Hub, "canaries" | "catchUp" | "decided" | "declarations" | "registry" | "router">,
+  hub: Pick<Hub, "active" | "canaries" | "catchUp" | "decided" | "declarations" | "registry" | "router">,
   request: Extract<Request, { kind: "route" }>,
   now: Millis,
 ): ReplyTo<"route"> {
@@ -302,6 +302,8 @@ function route(
   const question = onItsSide(request.question, hub.canaries.splits);
   const synced = hub.catchUp.done(now);
   const reply = hub.router.route(question, now);
+  if (active === undefined && reply.ok && hub.active.isBeingRenamed(reply.value.chosen.cluster_id, service))
+    return noActiveCluster(service);
   const { decisionId } = question;
   if (decisionId !== null) {
     const { version } = hub.registry.catalog;

@@ -23,6 +23,7 @@ import { ActiveClusters } from "../sites/active/active-clusters.ts";
 import { Canaries } from "../sites/canary/index.ts";
 import type { Incidents } from "../sites/incidents/index.ts";
 import { Notifications } from "../sites/notifications/index.ts";
+import { withheldByCanary } from "../sites/serving/serving.ts";
 import { Declarations } from "../sites/store/declarations.ts";
 import { Ledger } from "../sites/traffic/ledger.ts";
 import { UptimeWatch } from "../sites/traffic/uptime-watch.ts";
@@ -163,6 +164,7 @@ export class Hub {
       states: this.eventual,
       incidentChanged: (...change) => this.incidents.changed(...change),
       canaryChanged: (...change) => this.canaries.changed(...change),
+      withheld: (...name) => withheldByCanary(this.registry.catalog, this.canaries.splits, ...name),
       watchChanged: (...change) => this.lossWatch.changed(...change),
       replica: this.#identity.replica,
       self: this.self,

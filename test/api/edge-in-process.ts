@@ -39,6 +39,8 @@ export type Role = "viewer" | "operator" | "admin";
 
 export interface Edge {
   readonly hub: Hub;
+  readonly bindings: Pick<EdgeBindings, "declared" | "reporter">;
+  ask(question: Question): Reply;
   send(
     /** A path or a full URL. */
     path: string,
@@ -126,6 +128,8 @@ export async function startEdge(
   );
   return {
     hub,
+    bindings,
+    ask: (question) => lone.ask(question),
     send: async (path, { method = "GET", role, body, headers = {} } = {}) => {
       const all = new Headers(headers);
       if (role) all.set("authorization", `Bearer ${tokens.get(role)}`);

@@ -1,8 +1,10 @@
 /** The routes under /api/sites, and declarations in backups. */
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { cluster, declaration, service } from "../../hub-core/sites/apply/sites.test-helper.ts";
 import type { Declaration } from "../../hub-core/sites/declaration/declaration.ts";
+import { TrafficOutbox } from "../../hub-core/sites/traffic/batches.ts";
 import { type Backup, checksumOf } from "../../workers/api/admin/backup/schemas.ts";
+import { HeldSites } from "../../workers/hub-client/sync/held-sites.ts";
 import { type Edge, type Role, startEdge } from "./edge-in-process.ts";
 
 const at = (latitude: number, longitude: number) => ({ coordinates: { latitude, longitude } });
@@ -171,4 +173,34 @@ test("SITE-11: a restore that would serve a standby writes nothing, and a new fe
   const fresh = await startEdge(Date.now());
   await send(fresh, "/admin/restore", await backup());
   expect(await apply(fresh, shop())).toMatchObject({ code: "cluster_withheld" });
+});
+
+test("SITE-6: a host may give way to a similar one only until it has had a visitor", async () => {
+  // The hub's clock runs ahead, and this edge has no storage for the counts of a minute that has ended.
+  vi.setSystemTime(Date.UTC(2026, 0, 1));
+  onTestFinished(() => void vi.useRealTimers());
+  edge = await startEdge(Date.now());
+  const named = (host: string) => ({ ...shop(), sites: [{ hosts: [host], service: "web", paths: [] }] });
+  await apply(edge, named("shpo.test"));
+  expect(await apply(edge, named("shop.test"))).toMatchObject({ version: 2, unserved: [] });
+  const outbox = new TrafficOutbox(() => "edge");
+  const served = { namespace: "default", service: "web", site: "shop.test", tried: ["a"], status: 200, tookMs: 1 };
+  outbox.count({ ...served, origin: "DE" }, Date.now());
+  const counts = { counters: [], histograms: [] };
+  edge.ask({ kind: "edge-sync", counts, decisions: [], mirror: null, revokedDigest: null, traffic: outbox.next() });
+  expect(await apply(edge, named("shpo.test"))).toMatchObject({ status: 409, code: "site_unserved" });
+  expect(await apply(edge, named("shpo.test"), { force: true })).toMatchObject({ version: 3 });
+});
+
+test("the proxy counts a request that fails for lack of the active cluster, although a standby is healthy", async () => {
+  const standby = { ...b, endpoints: [{ url: "http://127.0.0.1:9" }] };
+  const keys = { failover: "single_active", automatic_failover: false } as const;
+  await apply(edge, declaration([service("web", [a, standby], keys)]));
+  expect(await apply(edge, declaration([service("web", [standby], keys)]), { force: true })).toMatchObject({
+    version: 2,
+  });
+  Object.assign(edge.bindings.declared, { sites: new HeldSites(edge.hub.declarations.rules) });
+  const served = vi.spyOn(edge.bindings.reporter, "served");
+  expect((await edge.send("/proxy/web/")).status).toBe(503);
+  expect(served.mock.calls).toMatchObject([[{ service: "web", status: 503, tried: [] }]]);
 });

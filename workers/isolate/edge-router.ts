@@ -47,7 +47,10 @@ export class EdgeRouter {
     // If the mirror yields no route, a hub is normally asked again. Skip that if the hub is very busy, because it would
     // receive every request for a service that is down.
     const isFinal = reply.ok || (isCrowded && reply.problem.code !== "stale");
-    const sure = isFinal && synced && !this.#awaitsOwnWrite(held, question.service);
+    // Only a hub can tell whether a cluster is a standby that still offers its former name.
+    const isInDoubt =
+      this.#sync.catalog.sites?.isComplete === false && sites?.mayBeRenamed(asked.namespace, asked.service);
+    const sure = isFinal && synced && !isInDoubt && !this.#awaitsOwnWrite(held, question.service);
     if (sure && hasId(question))
       reports.addDecision({ question, at, heardAt, synced, version: mirror.version }, mirror.hubId);
     return { reply: withSynced(reply, synced), hubId: mirror.hubId, sure, revoked: isCrowded ? revoked : null };

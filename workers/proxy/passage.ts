@@ -105,7 +105,9 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
     },
     async count({ status }, tried, tookMs) {
       // The client chooses the service and the namespace, so a request counts only if the catalog has them.
-      if (tried.length === 0 && !(status === 503 && (await isDown(c, namespace, service)))) return;
+      // Healthy standbys do not help a caller that only the active cluster may serve.
+      const lacksActive = !isSteered(query) && declared.sites?.isSingleActive(namespace, service);
+      if (tried.length === 0 && !(status === 503 && (lacksActive || (await isDown(c, namespace, service))))) return;
       const origin = countryOf(request.cf?.country) ?? deployment.region.id;
       c.env.reporter.served({
         namespace,

@@ -56,6 +56,7 @@ import { Compaction } from "./owned/compaction.ts";
 import { DeclaredClusters } from "./owned/declared-clusters.ts";
 import type { UsedToken } from "./owned/expiring-token.ts";
 import { LogRecovery } from "./owned/log-recovery.ts";
+import type { Withheld } from "./owned/maintenance-safety.ts";
 import { type Opinion, OpinionExchange, type OpinionRequest } from "./owned/opinion-exchange.ts";
 import { isLoaded, withoutLoad } from "./owned/owned-cluster.ts";
 import { OwnedClusters } from "./owned/owned-clusters.ts";
@@ -94,6 +95,7 @@ export interface RegistryOptions {
   readonly metrics: Metrics;
   /** Receives the records of eventual keys. */
   readonly states: StateReader;
+  readonly withheld?: Withheld;
   /** Receives the records of usages and standings. `body` is null if one was dropped. */
   readonly watchChanged?: (origin: HubId, key: string, body: RecordBody | null) => void;
   /** Receives the records of incidents and alarms. `body` is null if one was dropped. */
@@ -238,7 +240,18 @@ export class Registry {
     });
     const declared = new DeclaredClusters({ self, config, catalog, owned, tombstones, draining });
     this.declared = declared;
-    const writes = new ClusterWrites({ self, config, catalog, owned, declared, tombstones, metrics, draining });
+    const { withheld } = options;
+    const writes = new ClusterWrites({
+      self,
+      config,
+      catalog,
+      owned,
+      declared,
+      tombstones,
+      metrics,
+      draining,
+      withheld,
+    });
     this.idempotentWrites = new IdempotentWrites({ catalog, writes, storedOutcomes: options.storedOutcomes });
     [this.#stored, this.#unreadable] = readStoredLog(options.storedRecords, self.hubId);
   }

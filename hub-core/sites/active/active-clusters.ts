@@ -1,6 +1,6 @@
 /** The services with `failover: single_active` at one hub. Every hub knows the decisions, and the leader makes them. */
 import type { ReplyContext } from "../../base/machine/outbox.ts";
-import type { DurationMs, Millis } from "../../base/types.ts";
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { READINESS_SINCE } from "../../base/wire/versions.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
@@ -80,6 +80,22 @@ export class ActiveClusters {
   of(namespace: string, service: string): ActiveService | undefined {
     const governed = this.services.get(serviceKey({ namespace, service }));
     return governed && this.describe(governed);
+  }
+
+  /**
+   * True if a server of a `single_active` service offers a name that the declaration has lost, or does not have yet.
+   * The catalog and the declaration change separately, and no rule protects that name in between.
+   */
+  isBeingRenamed(id: ClusterId, offered: string): boolean {
+    if (this.services.size === 0) return false;
+    const { declarations, registry } = this.#hub;
+    const record = registry.catalog.cluster(id)?.record;
+    if (!record?.declaredIn) return false;
+    const known = declarations.all().find(({ declaration }) => declaration.namespace === record.namespace)?.declaration;
+    if (!known || known.services.some(({ name }) => name === offered)) return false;
+    const urls = new Set(record.endpoints.map(({ url }) => url));
+    const clusters = singleActiveIn(known).flatMap((service) => service.clusters);
+    return clusters.some((each) => each.id === id || each.endpoints.some(({ url }) => urls.has(url)));
   }
 
   describe(governed: Governed): ActiveService {

@@ -41,8 +41,11 @@ export function marksOf(outlook: Outlook, singleActive: ReadonlySet<string>): Ma
 
 /** A removed active server becomes a former primary once another works in its place. Until then, a typo can be undone. */
 export function recalled(stored: readonly Mark[], now: Outlook, singleActive: ReadonlySet<string>): Mark[] {
+  const byId = Map.groupBy([...now.values()].flat(), ({ id }) => id);
   return stored.map((mark) => {
-    const servers = mark.role === "active" && singleActive.has(mark.service) ? now.get(mark.service) : [];
+    if (mark.role !== "active") return mark;
+    // The apply that moved the cluster may also have renamed its service, or ended `single_active`.
+    const servers = singleActive.has(mark.service) ? now.get(mark.service) : byId.get(mark.id);
     return servers?.some((each) => each.serves && !isAt(each, mark.address)) ? { ...mark, role: "standby" } : mark;
   });
 }

@@ -1,4 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
+import { plainQuestion } from "../../catalog/routing/testing/question.ts";
+import type { Hub } from "../../hub/hub.ts";
 import { HubWorld } from "../../hub/hub-world.test-helper.ts";
 import type { Declaration, DeclaredCluster, DeclaredService } from "../declaration/declaration.ts";
 import { Applier, answerOf, cluster, declaration, service } from "./sites.test-helper.ts";
@@ -121,6 +123,15 @@ describe("after a promotion from a to b", () => {
     accept(ROLLBACK);
   });
 
+  test.each([
+    ["a rename", (moved: DeclaredCluster) => single("shop", [a, moved])],
+    ["the end of single_active", (moved: DeclaredCluster) => service("web", [moved])],
+  ])("SITE-17: a rollback does not undo a move that came with %s", (_, edited) => {
+    accept(file(edited({ ...b, endpoints: [{ url: "https://moved.example" }] })));
+    world.run(6_000);
+    expect(objections(ROLLBACK)).toEqual(["b standby"]);
+  });
+
   test("SITE-18: the agent of a standby that offers a new name first is not promoted for that", () => {
     const register = ({ id: clusterId, endpoints }: DeclaredCluster) =>
       answerOf(
@@ -193,4 +204,46 @@ test("SITE-6: a plan names a host that loses its site, also while that is down, 
   ]);
   answerOf(api.ask("g", { kind: "cluster-drain", clusterId: "a" }));
   expect(planFor("shpo.example")).toMatchObject({ droppedHosts: ["shop.example"], typos: [{ service: "web" }] });
+});
+
+test("REG-39: neither a stopped version nor another namespace stands in during maintenance", () => {
+  const maintain = (clusterId: string) =>
+    api.ask("g", { kind: "cluster-maintenance", clusterId, startsAt: world.now, endsAt: world.now + 60_000 });
+  accept(file(service("web", [a, b])));
+  accept(declaration([service("web", [cluster("c", "east")])], "staging"));
+  answerOf(api.ask("g", { kind: "canary-stop", id: "stop", version: "2.0.0", ...WEB }));
+  expect(maintain("a")).toMatchObject({ problem: { code: "capacity_unsafe" } });
+  expect(maintain("b").ok).toBe(true);
+});
+
+describe("while the hub of a standby has not heard of an apply", () => {
+  const far = cluster("far", "west", { priority: 1 });
+  const single = (name: string) => file(service(name, [a, far], { failover: "single_active" }));
+
+  beforeEach(() => {
+    world = new HubWorld([
+      { id: "g", region: "east", tier: "global", parent: null },
+      { id: "r", region: "west", tier: "regional", parent: "g" },
+      { id: "l", region: "west", tier: "local", parent: "r" },
+    ]);
+    api = new Applier(world);
+    world.run(15_000);
+    accept(single("web"));
+    world.run(6_000);
+    world.island = new Set(["l"]);
+  });
+
+  test("SITE-18: the former name of its service does not lead to it", () => {
+    accept(single("shop"));
+    const question = plainQuestion("web", { latitude: 0, longitude: 0 });
+    expect(api.ask("g", { kind: "route", question })).toMatchObject({ problem: { code: "no_active_cluster" } });
+  });
+
+  test("SITE-17: rules that have removed it are not complete", () => {
+    accept(file(service("web", [a])));
+    const { declared } = (world.hubs.get("g") as Hub).registry;
+    expect(declared.isComplete(world.now)).toBe(false);
+    world.run(10_000);
+    expect(declared.isComplete(world.now)).toBe(true);
+  });
 });

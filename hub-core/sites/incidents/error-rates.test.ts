@@ -8,10 +8,17 @@ const SEED = Number(process.env.SEED ?? 1);
 
 class Traffic {
   readonly cluster = { owner: "h", vouched: true, record: clusterRecord({}) };
-  readonly rates = new ErrorRates({
+  readonly standbys: (typeof this.cluster)[] = [];
+  active: string | undefined;
+  readonly #catalog = {
     cluster: () => this.cluster,
-    clustersOffering: () => [this.cluster],
-  } as unknown as CatalogView);
+    clustersOffering: () => [this.cluster, ...this.standbys],
+  } as unknown as CatalogView;
+  readonly rates = new ErrorRates(this.#catalog, () => ({
+    catalog: this.#catalog,
+    splits: {},
+    activeOf: () => this.active,
+  }));
   readonly #random: Random;
   now = 0;
   failed = 0;
@@ -119,4 +126,16 @@ test("INC-3: the number of series is bounded, and a flood of them evicts none wi
   for (let i = 0; i < MAX_SERIES + 100; i++) traffic.report(1, 0, `other-${i}`);
   traffic.report(4, 4);
   expect([traffic.rates.size, traffic.alarms]).toEqual([MAX_SERIES, 1]);
+});
+
+test.each([
+  ["critical", 0],
+  ["passing", 1],
+] as const)("a healthy standby beside a %s active cluster: errors raise %i alarms", (state, alarms) => {
+  const traffic = new Traffic();
+  traffic.standbys.push({ ...traffic.cluster, record: clusterRecord({ clusterId: "standby" }) });
+  traffic.cluster.record = clusterRecord({ state });
+  traffic.active = traffic.cluster.record.clusterId;
+  for (let second = 0; second < 5; second++) traffic.report(20, 20, null);
+  expect(traffic.alarms).toBe(alarms);
 });

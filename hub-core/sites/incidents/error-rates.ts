@@ -6,6 +6,7 @@
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { type ErrorAlarm, MAX_ERROR_ALARMS } from "../../base/wire/incident-records.ts";
+import type { ServingState } from "../serving/serving.ts";
 import { isUnexplained } from "./faults.ts";
 
 /** Requests since the last report. `clusterId` is null if no cluster answered, and `failed` counts visitors' 5xx. */
@@ -65,10 +66,12 @@ const NO_REQUESTS: Run = { since: 0, requests: 0, failed: 0 };
 
 export class ErrorRates {
   readonly #catalog: CatalogView;
+  readonly #serving: () => ServingState;
   readonly #series = new Map<string, Series>();
   readonly #raised = new Set<Series>();
 
-  constructor(catalog: CatalogView) {
+  constructor(catalog: CatalogView, serving: () => ServingState) {
+    this.#serving = serving;
     this.#catalog = catalog;
   }
 
@@ -112,7 +115,7 @@ export class ErrorRates {
   /** Ends the alarms that are over, and returns the others. */
   review(now: Millis): ErrorAlarm[] {
     for (const series of this.#raised) {
-      if (series.clearAt > now && isUnexplained(this.#catalog, series.source)) continue;
+      if (series.clearAt > now && isUnexplained(this.#catalog, series.source, this.#serving())) continue;
       Object.assign(series, {
         score: 0,
         streak: NO_REQUESTS,
@@ -125,7 +128,7 @@ export class ErrorRates {
   }
 
   #add(series: Series, { requests, failed }: Counted, now: Millis): void {
-    if (failed > 0 && !isUnexplained(this.#catalog, series.source)) {
+    if (failed > 0 && !isUnexplained(this.#catalog, series.source, this.#serving())) {
       Object.assign(series, { score: 0, streak: NO_REQUESTS, mutedUntil: now + MUTE_MS });
     }
     if (now < series.mutedUntil) return;

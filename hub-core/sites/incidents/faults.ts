@@ -64,13 +64,17 @@ export function isTroubled({ state, services }: ClusterRecord): boolean {
 export function isUnexplained(
   catalog: CatalogView,
   { namespace, service, clusterId }: Pick<ErrorAlarm, "namespace" | "service" | "clusterId">,
+  serving: ServingState,
 ): boolean {
   if (clusterId !== null) {
     const cluster = catalog.cluster(clusterId);
     return cluster !== undefined && isHealthy(cluster, service);
   }
-  const clusters = clustersServing(catalog, namespace, service);
-  return clusters.length === 0 || clusters.some((cluster) => isHealthy(cluster, service));
+  const servers = serversOf(serving, namespace, service);
+  if (servers.length === 0) return true;
+  // Without a troubled cluster, the service gets no fault of its own, and only its errors show the outage.
+  const hasFault = !isServed(servers) && servers.some(({ cluster }) => isTroubled(cluster.record));
+  return !hasFault && servers.some((server) => server.isHealthy);
 }
 
 /** Returns one fault for each subject, with causes first. */
@@ -186,7 +190,8 @@ function* raisedAlarms(scene: Scene): Iterable<Found> {
     if (isThere) yield* quorums.flatMap((alarm) => lostQuorum(hubId, alarm, scene));
     if (!isThere && Math.abs(now - catalog.hubSince(hubId)) >= ALARMS_OUTLIVE_MS) continue;
     for (const alarm of errors)
-      if (isUnexplained(catalog, alarm) && !scene.isSettled(alarm)) yield risingErrors(hubId, alarm, catalog);
+      if (isUnexplained(catalog, alarm, scene.serving) && !scene.isSettled(alarm))
+        yield risingErrors(hubId, alarm, catalog);
   }
 }
 

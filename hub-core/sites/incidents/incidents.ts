@@ -59,7 +59,7 @@ export class Incidents {
     this.#o = options;
     const { self, store, sources, config } = options;
     this.#ledger = new Ledger(self.hubId, store);
-    this.#errors = new ErrorRates(sources.catalog);
+    this.#errors = new ErrorRates(sources.catalog, () => servingIn(sources));
     this.#tallies = new Tallies(sources.catalog, this.#ledger);
     // Checks of clusters that fail together are up to an interval apart, and each is repeated.
     const windowMs = (): DurationMs => Math.max(LEAST_WINDOW_MS, 2 * config.healthCheckIntervalMs);

@@ -70,6 +70,16 @@ export function isServed(servers: readonly Server[]): boolean {
   return servers.some(({ serves }) => serves);
 }
 
+export function withheldByCanary(
+  catalog: ServingState["catalog"],
+  splits: Splits,
+  namespace: string,
+  service: string,
+): ClusterId[] {
+  const servers = serversOf({ catalog, splits, activeOf: () => undefined }, namespace, service);
+  return servers.flatMap(({ id, hold }) => (hold ? [id] : []));
+}
+
 function firstChoices(eligible: readonly Offer[], arms: readonly Arm[]): Offer[] {
   return sidesOf(arms).flatMap(({ side }) => {
     const choices = [side, ...fallbacksOf(arms)].map((each) => eligible.filter(({ offered }) => isOn(each, offered)));

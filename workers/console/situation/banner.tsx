@@ -62,7 +62,7 @@ export function Banner(): VNode {
     );
   }
   const since = faults.find((fault) => fault.since)?.since;
-  const { outage, details } = impactOnClients(planet.nodes);
+  const { outage, details } = impactOnClients(planet.nodes, declared.data?.services);
   const isHarmful = outage !== "" || open.some(({ visitors_affected }) => visitors_affected);
   return (
     <Box tone={isHarmful ? "bad" : worst.tone} headline={faults.map(({ title }) => title).join(" · ")}>

@@ -1,4 +1,5 @@
 /** Describes how an outage affects writes and clients. */
+import type { ListedService } from "../../../hub-core/sites/apply/answers.ts";
 import { listed } from "../parts/wording.ts";
 import { downRegions, type PlanetNode } from "../planet.ts";
 import { type GroupWrites, isFailing } from "./writes.ts";
@@ -22,12 +23,17 @@ function withCause({ group, state, votes }: GroupWrites): string {
 }
 
 /** `outage` names the services that no cluster provides any more. It is empty if there are none. */
-export function impactOnClients(nodes: readonly PlanetNode[]): { outage: string; details: string } {
+export function impactOnClients(
+  nodes: readonly PlanetNode[],
+  declared: readonly Pick<ListedService, "namespace" | "name" | "state">[] = [],
+): { outage: string; details: string } {
   const critical = nodes.filter(({ state }) => state === "critical");
   const unverified = nodes.filter(({ state }) => state === "unverified").map(({ id }) => id);
   const served = new Set(
     nodes.filter(({ state }) => ["passing", "warning", "unverified"].includes(state)).flatMap(servicesOf),
   );
+  // The hubs know which healthy clusters get no requests, such as standbys.
+  for (const { namespace, name, state } of declared) if (state === "down") served.delete(fullName(namespace, name));
   const isServed = (service: string): boolean => served.has(service);
   const affected = critical.flatMap(servicesOf).sort();
   const unserved = affected.filter((service) => !isServed(service));
@@ -46,7 +52,11 @@ export function impactOnClients(nodes: readonly PlanetNode[]): { outage: string;
  * services.
  */
 function servicesOf({ services = [], namespace = "default" }: PlanetNode): string[] {
-  return services.map((name) => (namespace === "default" ? name : `${namespace}/${name}`));
+  return services.map((name) => fullName(namespace, name));
+}
+
+function fullName(namespace: string, name: string): string {
+  return namespace === "default" ? name : `${namespace}/${name}`;
 }
 
 function sentence(beginning: string, names: readonly string[]): string[] {

@@ -134,3 +134,11 @@ test("all is well only if every region is known to have counted no error", () =>
   for (const traffic of [null, partial, trafficOf({ "default/web": [1_000_000, 1] })])
     expect(calmHeadline(traffic, "3 hubs")).toEqual({ isWell: false, text: expect.not.stringContaining("well") });
 });
+
+test("a healthy standby does not count as rerouting", () => {
+  const nodes = [cluster("critical", ["a"]), cluster("passing", ["a"])];
+  expect(impactOnClients(nodes, [{ namespace: "default", name: "a", state: "down" }])).toEqual({
+    outage: "No cluster is left for a.",
+    details: "",
+  });
+});

@@ -1,11 +1,12 @@
 /** The isolate's copy of the sites' rules. It contains secrets, which only the site feed and the proxy pass on. */
 
 import type { Settings } from "../../../hub-core/base/config/index.ts";
+import { DEFAULT_NAMESPACE } from "../../../hub-core/base/types.ts";
 import type { AllRules } from "../../../hub-core/hub/index.ts";
 import type { ServiceRules } from "../../../hub-core/sites/declaration/declaration.ts";
 import { defaultOf } from "../../../hub-core/sites/declaration/key.ts";
 import { SERVICE } from "../../../hub-core/sites/declaration/keys.ts";
-import { isSingleActive } from "../../../hub-core/sites/store/single-active.ts";
+import { isSingleActive, singleActiveNames } from "../../../hub-core/sites/store/single-active.ts";
 
 type HeaderValues = Readonly<Record<string, string>>;
 
@@ -32,6 +33,12 @@ export class HeldSites implements AllRules {
 
   isSingleActive(namespace: string | null, service: string): boolean {
     return isSingleActive(this.rules, namespace, service);
+  }
+
+  /** True if the name could be the last or the next one of a `single_active` service. */
+  mayBeRenamed(namespace: string | null, service: string): boolean {
+    const within = namespace ?? DEFAULT_NAMESPACE;
+    return singleActiveNames(this.rules).has(within) && !this.#declared.has(`${within}/${service}`);
   }
 
   /**

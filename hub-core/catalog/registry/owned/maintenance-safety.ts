@@ -2,6 +2,7 @@
 import type { CatalogView, ClusterView } from "../../../base/machine/catalog-view.ts";
 import type { ClusterId, Millis } from "../../../base/types.ts";
 import type { OfferedService } from "../../../base/wire/catalog.ts";
+import { clustersServing } from "../../view/service-health.ts";
 import { carries } from "./owned-cluster.ts";
 
 export interface Shortfall {
@@ -11,6 +12,8 @@ export interface Shortfall {
   readonly capacity: number;
 }
 
+export type Withheld = (namespace: string, service: string) => readonly ClusterId[];
+
 export interface Window {
   readonly startsAt: Millis;
   readonly endsAt: Millis;
@@ -18,14 +21,24 @@ export interface Window {
 
 /**
  * Returns the services that would lack capacity, including those that no other cluster offers. `reported` is the cluster's
- * latest number of requests in flight, because the published one can be minutes old (REG-99).
+ * latest number of requests in flight, because the published one can be minutes old (REG-99). `withheld`
+ * names the clusters of a service whose version a canary has stopped or replaced. They stand in only for each other.
  */
-export function shortfalls(catalog: CatalogView, clusterId: ClusterId, window: Window, reported?: number): Shortfall[] {
+export function shortfalls(
+  catalog: CatalogView,
+  clusterId: ClusterId,
+  window: Window,
+  reported?: number,
+  withheld?: Withheld,
+): Shortfall[] {
   const leaving = catalog.cluster(clusterId);
   if (!leaving) return [];
   const inFlight = reported ?? leaving.record.inFlight;
   return leaving.record.services.flatMap(({ name }): Shortfall[] => {
-    const offering = [...catalog.clustersOffering(name)];
+    const held = new Set(withheld?.(leaving.record.namespace, name));
+    const offering = clustersServing(catalog, leaving.record.namespace, name).filter(
+      ({ record }) => held.has(clusterId) || !held.has(record.clusterId),
+    );
     const others = offering.filter((other) => other !== leaving && stands(other, name, window));
     if (others.some((other) => offered(other, name)?.capacity === null)) return [];
     const capacity = others.reduce((sum, other) => sum + (offered(other, name)?.capacity ?? 0), 0);

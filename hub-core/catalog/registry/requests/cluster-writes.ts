@@ -8,7 +8,7 @@ import type { Catalog } from "../merged/catalog.ts";
 import { type ClusterPlace, placeOf } from "../owned/cluster-place.ts";
 import type { ClusterTombstones } from "../owned/cluster-tombstones.ts";
 import type { DeclaredClusters } from "../owned/declared-clusters.ts";
-import { shortfalls } from "../owned/maintenance-safety.ts";
+import { shortfalls, type Withheld } from "../owned/maintenance-safety.ts";
 import type { OwnedClusters } from "../owned/owned-clusters.ts";
 import { hasRoom, nearestFirst, shortageOf } from "../owned/placement.ts";
 import { checkSize, recordOf, validateRegistration } from "../owned/registration.ts";
@@ -24,6 +24,7 @@ export interface ClusterWritesOptions {
   readonly declared: DeclaredClusters;
   readonly tombstones: ClusterTombstones;
   readonly metrics: Metrics;
+  readonly withheld?: Withheld | undefined;
   draining(): boolean;
 }
 
@@ -196,7 +197,8 @@ export class ClusterWrites {
     if (endsAt <= Math.max(startsAt, now)) {
       return refused(422, "maintenance_over", "ends_at must lie in the future and after starts_at.");
     }
-    const short = shortfalls(this.#o.catalog, clusterId, { startsAt, endsAt }, this.#o.owned.inFlight(clusterId));
+    const { catalog, owned, withheld } = this.#o;
+    const short = shortfalls(catalog, clusterId, { startsAt, endsAt }, owned.inFlight(clusterId), withheld);
     if (short.length === 0) return null;
     const names = short.map(({ service }) => service).join(", ");
     const detail = `Without ${clusterId} the other clusters could not carry the load of: ${names}.`;
