@@ -118,10 +118,3 @@ export function linksOf({ nodes, edges }: Planet): readonly (Link & { readonly i
   const gone = [...broken].filter(([key]) => !known.has(key)).map(([, link]) => ({ ...link, isLost: true }));
   return [...there, ...gone];
 }
-
-/** Returns the regions that have no running hub. A region whose hubs were all shut down on purpose does not count. */
-export function downRegions(nodes: readonly PlanetNode[]): string[] {
-  const hubs = nodes.filter(({ kind }) => kind === "hub");
-  const failed = new Set(hubs.filter(({ state }) => state === "failed").map(({ region }) => region));
-  return [...failed].filter((region) => hubs.every((hub) => hub.region !== region || isGone(hub.state))).sort();
-}

@@ -1,9 +1,9 @@
 /** Lists what is broken, since when, and what an operator should do about it. */
-import { isGone } from "../hub-state.ts";
+import { downRegions, isGone } from "../hub-state.ts";
 import { type Tone, toneOf } from "../parts/badge.tsx";
 import type { RegionLink } from "../parts/planet/region-link.ts";
 import { counted, listed } from "../parts/wording.ts";
-import { downRegions, type PlanetNode, type Since } from "../planet.ts";
+import type { PlanetNode, Since } from "../planet.ts";
 import type { GroupWrites } from "./writes.ts";
 
 export interface Fault {

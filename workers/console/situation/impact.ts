@@ -1,7 +1,8 @@
 /** Describes how an outage affects writes and clients. */
 import type { ListedService } from "../../../hub-core/sites/apply/answers.ts";
+import { downRegions } from "../hub-state.ts";
 import { listed } from "../parts/wording.ts";
-import { downRegions, type PlanetNode } from "../planet.ts";
+import type { PlanetNode } from "../planet.ts";
 import { type GroupWrites, isFailing } from "./writes.ts";
 
 export function impactOnWrites(writes: readonly GroupWrites[]): string {

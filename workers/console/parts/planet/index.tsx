@@ -1,7 +1,8 @@
 /** The world map. For accessibility, each view also lists the same information as text. */
 import { geoPath } from "d3-geo";
 import { useEffect, useId, useMemo } from "preact/hooks";
-import { downRegions, type Planet, type PlanetNode } from "../../planet.ts";
+import { downRegions } from "../../hub-state.ts";
+import type { Planet, PlanetNode } from "../../planet.ts";
 import { useSize } from "../size.ts";
 import { type Flow, Flows } from "./flows.tsx";
 import { land, loadLand } from "./land.ts";
