@@ -19,7 +19,7 @@ test.each([
   ["PUT", "/api/clusters/paris-1/heartbeat", 200],
   ["POST", "/api/gossip/test-message", 202],
   // Its region's group has no hub here.
-  ["POST", "/admin/backup", 404],
+  ["POST", "/admin/backup", 503],
   ["POST", "/admin/shutdown", 202],
 ] as const)("%s %s needs no body", async (method, path, status) => {
   for (const empty of EMPTY) expect((await edge.send(path, { method, role: "admin", ...empty })).status).toBe(status);
