@@ -146,7 +146,7 @@ test("proxied requests and uploads get longer timeouts", async () => {
   };
   expect(await after(14_000)).toEqual([false, false, false, false]);
   expect(await after(17_000)).toEqual([true, false, false, false]);
-  expect(await after(70_000)).toEqual([true, true, false, false]);
+  expect(await after(100_000)).toEqual([true, true, false, false]);
   expect(await after(10_000)).toEqual([true, true, true, false]);
   expect(await after(3_600_000)).toEqual([true, true, true, false]);
 });

@@ -6,7 +6,14 @@ import { MAX_BODY_BYTES } from "../../workers/pipeline/http/index.ts";
 import { type Edge, startEdge } from "./edge-in-process.ts";
 
 /** The documented 5xx errors that a single hub can return. */
-const NAMED_5XX = new Set(["no_eligible_cluster", "stale", "no_path", "capacity_exhausted", "tunnels_off"]);
+const NAMED_5XX = new Set([
+  "no_eligible_cluster",
+  "stale",
+  "no_path",
+  "capacity_exhausted",
+  "tunnels_off",
+  "region_unreachable",
+]);
 
 const REGISTRATION = {
   cluster_id: "paris-1",

@@ -5,6 +5,7 @@ const edge = testEdge();
 const WEB = { namespace: "default", name: "web", state: "up", healthy: 0, affinity: "none", clusters: [] };
 const OVERVIEWS: Record<string, unknown> = {
   "/api/canaries": { canaries: [] },
+  "/api/clusters": { clusters: [] },
   "/api/active": { services: [] },
   "/api/sites": { sites: [], services: [WEB] },
   "/api/registry/status": { hubs: [], clusters: { total: 0, healthy: 0, draining: 0 }, services: 0 },
