@@ -37,7 +37,7 @@ function expecting(fault: (text: string) => string | null): (text: string, conte
 
 export const siteHostSchema = z.string().overwrite(asciiHost).superRefine(expecting(siteHostFault));
 
-const hostHeaderSchema = z
+export const hostHeaderSchema = z
   .string()
   .overwrite(asciiHost)
   .refine(

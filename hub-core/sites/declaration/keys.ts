@@ -8,6 +8,7 @@ import { seconds, withUnit } from "../../base/config/units.ts";
 import {
   checkFields,
   checkPathSchema,
+  hostHeaderSchema,
   prefixSchema,
   requestHeadersSchema,
   siteHostSchema,
@@ -134,6 +135,15 @@ export const SERVICE = {
   request_headers: secret(requestHeadersSchema.default({}), "Added to each request of a site, but to no check.", {
     edges: true,
     sentTo: "the service's clusters",
+  }),
+  host_header: plain(
+    hostHeaderSchema.optional(),
+    "The [`Host`](SITE-REQUESTS.md) and the TLS name that clusters get: `site`, `endpoint`, or a host name.",
+    { edges: true, otherwise: "depends on the endpoint" },
+  ),
+  cache: plain(z.boolean().optional(), "With `false`, no response is kept in Cloudflare's cache.", {
+    edges: true,
+    otherwise: "`true`",
   }),
   public: plain(
     z.boolean().default(false),
