@@ -3,6 +3,13 @@
 /** Reads headers by their lower-case names. Both `Headers` and `HeaderCopy` fit. */
 export type HeaderReader = Pick<Headers, "get">;
 
+/** `names` are in lower case. */
+export interface NamedHeaders extends HeaderReader {
+  readonly names: readonly string[];
+}
+
+export type HeaderEditor = Pick<Headers, "get" | "set" | "append" | "delete">;
+
 export class HeaderCopy implements HeaderReader {
   readonly names: string[] = [];
   readonly #values: string[] = [];

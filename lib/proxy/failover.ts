@@ -10,7 +10,7 @@ import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
 import { isCausedByCluster } from "./ending.ts";
 import { isSpent, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
-import type { Answer, Transport } from "./transport.ts";
+import type { Answer, Signal, Transport } from "./transport.ts";
 
 type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
 
@@ -18,7 +18,7 @@ export interface Call<A extends Answer> {
   readonly method: string;
   readonly isUpgrade: boolean;
   /** Aborts when the client disconnects. Null leaves it to the runtime, which then cancels the whole request. */
-  readonly gone: AbortSignal | null;
+  readonly gone: Signal | null;
   readonly limits: Limits;
   readonly transport: Transport<A>;
   readonly now: () => Millis;

@@ -2,13 +2,21 @@
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { HeaderReader } from "../http/request-head.ts";
 
-export type Payload = { readonly kind: "none" } | { readonly kind: "kept"; readonly bytes: ArrayBuffer } | Streamed;
+export type Payload =
+  | { readonly kind: "none" }
+  | { readonly kind: "kept"; readonly bytes: ArrayBuffer | Uint8Array }
+  | Streamed;
 
 /** `unexpected` is a body on a GET or HEAD, and `incomplete` is an upload that the client has aborted. */
 export type BodyFault = "too-large" | "unexpected" | "incomplete";
 
-/** The client's request. Only one of `body` and `arrayBuffer` is read. */
-export interface Upload {
+/** The client's request. A runtime without web streams makes the payload itself. */
+export type Upload =
+  | WebUpload
+  | { readonly body: object | null; payload(maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> };
+
+/** Only one of `body` and `arrayBuffer` is read. */
+interface WebUpload {
   readonly method: string;
   readonly headers: HeaderReader;
   readonly body: ReadableStream | null;
@@ -17,7 +25,8 @@ export interface Upload {
 
 interface Streamed {
   readonly kind: "stream";
-  readonly stream: ReadableStream;
+  /** The `body` of the upload, or one of the same type. It is locked once reading has begun. */
+  readonly stream: { readonly locked: boolean };
   /** Aborts with a `BodyFault` if the client leaves or exceeds the limit. Null if the runtime enforces Content-Length. */
   readonly broken: AbortSignal | null;
   /** Content-Length in bytes, or null if unknown. */
@@ -27,12 +36,13 @@ interface Streamed {
 }
 
 export const NO_BODY: Payload = { kind: "none" };
-const MOST_KEPT_BYTES = 64 * 1_024;
+export const MOST_KEPT_BYTES = 64 * 1_024;
 /** Minimum upload rate. Slower uploads time out. */
 const LEAST_BYTES_PER_SECOND = 32 * 1_024;
 
 export async function payloadOf(request: Upload, maxBytes: number, now = Date.now): Promise<Payload | BodyFault> {
   if (!request.body) return NO_BODY;
+  if ("payload" in request) return request.payload(maxBytes, now);
   if (["GET", "HEAD"].includes(request.method)) return emptiness(request.body);
   const said = request.headers.get("content-length");
   const length = said === null || request.headers.get("transfer-encoding") !== null ? null : Number(said);

@@ -10,6 +10,13 @@ export interface Answer {
   readonly headers: HeaderReader;
 }
 
+/** The part of `AbortSignal` that the pipeline uses. A real one is expensive on Node. */
+export interface Signal {
+  readonly aborted: boolean;
+  addEventListener(type: "abort", listener: () => void, options?: { once: true }): void;
+  removeEventListener(type: "abort", listener: () => void): void;
+}
+
 export interface Sending {
   readonly payload: Payload;
   /** The transport stamps the headers with it, and writes the request only if it is still open after connecting. */

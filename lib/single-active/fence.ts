@@ -34,7 +34,7 @@ export class Fence {
   }
 
   /** Sets the epoch, and removes what a client may have sent in its place. */
-  stamp(headers: Pick<Headers, "keys" | "delete" | "set">): void {
+  stamp(headers: Pick<Headers, "delete" | "set"> & { keys(): Iterable<string> }): void {
     for (const name of [...headers.keys()]) if (LIKE_EPOCH_HEADER.test(name)) headers.delete(name);
     headers.set(EPOCH_HEADER, String(this.#epoch));
   }

@@ -47,7 +47,8 @@ export class FetchTransport implements Transport<Response> {
     if (mustProve && !isTunnel(address)) await findListener(network ?? clusters, address, signal).catch(rethrow);
     if (fence?.isOpen === false) throw new Unsent();
     fence?.stamp(headers);
-    const body = payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : payload.stream;
+    const body =
+      payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : (payload.stream as ReadableStream);
     const plain = { method, headers, body, signal, redirect: "manual" } as const;
     const init = fence ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
     try {

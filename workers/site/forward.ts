@@ -2,11 +2,9 @@
 import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
-import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
-import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
-import { isWebSocket, MAX_PASSES, upstreamUrl } from "../../lib/proxy/upstream-request.ts";
-import { FetchTransport } from "../proxy/transport.ts";
+import type { Answer } from "../../lib/proxy/transport.ts";
+import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
 import { choiceFor, RECONSIDER_MS } from "./choice.ts";
 import type { Follower, Scope } from "./follower.ts";
@@ -14,9 +12,7 @@ import { leaseSourceOf } from "./leases.ts";
 import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
 import { plainPage } from "./pages.ts";
 import type { Visit } from "./visit.ts";
-
-/** Cloudflare's cache ignores `Vary` unless it is told otherwise. Its keys contain `x-forwarded-host`, so sites never mix. */
-const CACHE: RequestInitCfProperties = { vary: { default: { action: "passthrough" } } };
+import type { Outbound, Visitor } from "./visitor.ts";
 
 /** 503 says that the site is down. It must not hide that a cluster was merely slow, or may have processed a write. */
 const STATUS_OF = {
@@ -32,22 +28,32 @@ const STATUS_OF = {
   timeout: 504,
 } as const;
 
-export function serve(visit: Visit, site: ServedSite, follower: Follower, scope: Scope): Response | Promise<Response> {
-  const { request, method, scheme, position, origin } = visit;
+export function serve<A extends Answer>(
+  visitor: Visitor<A>,
+  site: ServedSite,
+  follower: Follower,
+  scope: Scope,
+): Response | Promise<A | Response> {
+  const { visit, request, isUpgrade, gone } = visitor;
+  const { method, scheme, position, origin } = visit;
   const below = longestPrefix(site.paths, visit.path);
   const { service } = below ?? site;
   const { namespace, rules, affinity } = service;
   const { proxy } = (follower.catalog as SiteCatalog).snapshot;
   const stripped = below?.strip ? below.prefix : null;
   const hops = 1 + Math.max(0, Number(visit.headers.get(HOPS_HEADER)) || 0);
+  const outbound: Outbound = {
+    service,
+    path: { rest: visit.path.slice(1 + (stripped?.length ?? 0)), search: visit.search },
+    rewrite: (headers) => clusterHeaders(headers, visit, { secrets: rules.request_headers, stripped, hops }),
+  };
   let pinned: Target | undefined;
-  const passage: Passage<Response, Response> = {
+  const passage: Passage<A, A | Response> = {
     request,
     method,
     isSite: true,
-    isUpgrade: isWebSocket(visit.headers),
-    // Listening to the request's signal would cost about a tenth of the throughput.
-    gone: null,
+    isUpgrade,
+    gone,
     now: Date.now,
     limits: {
       timeoutMs: rules.timeout_ms,
@@ -56,7 +62,7 @@ export function serve(visit: Visit, site: ServedSite, follower: Follower, scope:
       maxAttempts: proxy.max_attempts,
       retryPart: proxy.retry_budget,
     },
-    transport: transportOf(visit, service, scope, stripped, hops),
+    transport: visitor.transport(outbound, scope),
     async choose(active) {
       if (!active) {
         const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
@@ -72,7 +78,7 @@ export function serve(visit: Visit, site: ServedSite, follower: Follower, scope:
     async answer(answer, { target, ending }) {
       const moves = affinity && decide(DECISIONS.pin, { holdsSession: target === pinned, ending });
       const cookie = moves ? await affinity.cookieFor(target, scheme) : null;
-      return visitorAnswer(answer, visit, { endpoint: target.url, stripped, cookie });
+      return visitorAnswer(answer, visitor, { endpoint: target.url, stripped, cookie });
     },
     refuse(failure) {
       const status = STATUS_OF[failure];
@@ -91,38 +97,6 @@ export function serve(visit: Visit, site: ServedSite, follower: Follower, scope:
   const page = plainPage(hops > MAX_PASSES ? 508 : 405);
   void passage.count?.(page, [], 0);
   return page;
-}
-
-function transportOf(
-  visit: Visit,
-  service: Service,
-  scope: Scope,
-  stripped: string | null,
-  hops: number,
-): FetchTransport {
-  const { request, method, scheme, authority, search } = visit;
-  const { env, log } = scope;
-  const path = { rest: visit.path.slice(1 + (stripped?.length ?? 0)), search };
-  return new FetchTransport({
-    request,
-    method,
-    path,
-    log,
-    headers: clusterHeaders(visit, { secrets: service.rules.request_headers, stripped, hops }),
-    clusters: env.CLUSTERS ?? null,
-    tunnels: { env, namespace: service.namespace, site: visit },
-    networks: privateNetworksOf(env),
-    cf: CACHE,
-    // An endpoint with a binding of its own gets the site's host. See `SiteEnv`.
-    direct(address, init) {
-      const { origin } = endpointOf(address);
-      const server = env[origin as `http://${string}`];
-      if (!server) return null;
-      const url = `${scheme}://${authority}${upstreamUrl(address, path).slice(origin.length)}`;
-      // `fetch` escapes an apostrophe in the query of a text, but leaves the URL of a request as it is.
-      return server.fetch(url.includes("'") && url === request.url ? request : url, init);
-    },
-  });
 }
 
 /** The endpoint that the value of an affinity cookie names, if it still exists. */

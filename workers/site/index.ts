@@ -1,4 +1,6 @@
 /** Entry point of the site Worker. */
 import { siteWorker } from "./worker.ts";
 
-export default siteWorker();
+const { fetch, scheduled } = siteWorker();
+
+export default { fetch, scheduled };

@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
+import { HeaderCopy } from "../../lib/http/request-head.ts";
+import { FetchVisitor } from "./fetch-visitor.ts";
 import { visitorAnswer } from "./messages.ts";
 import type { Visit } from "./visit.ts";
 
 const VISIT = { scheme: "https", authority: "shop.example:8443", host: "shop.example" } as Visit;
+const VISITOR = new FetchVisitor(new Request("https://shop.example"), { ...VISIT, headers: new HeaderCopy(new Map()) });
 
 test.each([
   ["http://10.0.0.5:3000", "http://shop.example:3000/sub/", "https://shop.example:8443/files/sub/"],
@@ -12,6 +15,6 @@ test.each([
   ["http://10.0.0.5", "https://shop.example/sub/", "https://shop.example/sub/"],
 ])("a redirect from %s to %s arrives as %s", (endpoint, location, expected) => {
   const answer = new Response(null, { status: 301, headers: { location } });
-  const { headers } = visitorAnswer(answer, VISIT, { endpoint, stripped: "/files", cookie: null });
+  const { headers } = visitorAnswer(answer, VISITOR, { endpoint, stripped: "/files", cookie: null });
   expect(headers.get("location")).toBe(expected);
 });

@@ -1,9 +1,12 @@
 /** Every change that the site Worker makes to a request or a response. */
+import type { HeaderEditor } from "../../lib/http/request-head.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";
-import { hopByHopOf, isWebSocket, OTHER_FORWARDED } from "../../lib/proxy/upstream-request.ts";
+import type { Answer } from "../../lib/proxy/transport.ts";
+import { hopByHopOf, OTHER_FORWARDED } from "../../lib/proxy/upstream-request.ts";
 import { withoutAffinity } from "./affinity.ts";
 import type { Visit } from "./visit.ts";
+import type { Visitor } from "./visitor.ts";
 
 /** Counts how often a request has passed a site Worker. `Via` would make nginx stop compressing its responses. */
 export const HOPS_HEADER = "x-mpreg-hops";
@@ -18,9 +21,9 @@ interface Additions {
   readonly hops: number;
 }
 
-export function clusterHeaders(visit: Visit, { secrets, stripped, hops }: Additions): Headers {
+/** `headers` is a copy of the visitor's. */
+export function clusterHeaders(headers: HeaderEditor, visit: Visit, { secrets, stripped, hops }: Additions): void {
   const { headers: given, address } = visit;
-  const headers = new Headers(visit.request.headers);
   const hopByHop = hopByHopOf(given);
   for (const name of given.names) {
     // CGI and its descendants, such as PHP, cannot tell an underscore from a hyphen.
@@ -37,9 +40,7 @@ export function clusterHeaders(visit: Visit, { secrets, stripped, hops }: Additi
   if (address !== null) headers.set("x-forwarded-for", address);
   if (stripped !== null) headers.set("x-forwarded-prefix", stripped);
   headers.set(HOPS_HEADER, String(hops));
-  if (isWebSocket(given)) headers.set("upgrade", "websocket");
   for (const name in secrets) headers.set(name, secrets[name] as string);
-  return headers;
 }
 
 interface Changes {
@@ -51,12 +52,17 @@ interface Changes {
 }
 
 /** Returns the cluster's own response if nothing changes, which is the usual case and the fastest. */
-export function visitorAnswer(answer: Response, visit: Visit, { endpoint, stripped, cookie }: Changes): Response {
+export function visitorAnswer<A extends Answer>(
+  answer: A,
+  visitor: Visitor<A>,
+  { endpoint, stripped, cookie }: Changes,
+): A {
+  const { visit } = visitor;
   const { status } = answer;
   const location = status === 201 || (status >= 300 && status < 400) ? answer.headers.get("location") : null;
   const moved = location && atSite(location, endpoint, visit, stripped ?? "");
   if (!moved && cookie === null) return answer;
-  const ours = new Response(answer.body, answer);
+  const ours = visitor.editable(answer);
   if (moved) ours.headers.set("location", moved);
   if (cookie !== null && !isShared(ours.headers.get("cache-control"))) ours.headers.append("set-cookie", cookie);
   return ours;

@@ -3,15 +3,14 @@ import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
 import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
-import { HeaderCopy } from "../../lib/http/request-head.ts";
+import { HeaderCopy, type NamedHeaders } from "../../lib/http/request-head.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";
 import { coordinatesOf } from "../base/position/network-position.ts";
 import { type Region, regionsOf, type SiteEnv } from "./env.ts";
 
 export interface Visit {
-  readonly request: Request;
   readonly method: string;
-  readonly headers: HeaderCopy;
+  readonly headers: NamedHeaders;
   readonly scheme: string;
   /** The host and the port, as the visitor wrote them. */
   readonly authority: string;
@@ -31,8 +30,15 @@ export interface Visit {
 const UNRESOLVED = /\/(\.|%2e)|\\/i;
 
 export function visitOf(request: Request, env: SiteEnv): Visit {
-  const { url, method, cf } = request;
-  const headers = new HeaderCopy(request.headers);
+  return visitFrom(request, new HeaderCopy(request.headers), env);
+}
+
+/** Both runtimes make their visits here. */
+export function visitFrom(
+  { url, method, cf }: Pick<Request, "url" | "method" | "cf">,
+  headers: NamedHeaders,
+  env: SiteEnv,
+): Visit {
   // Parsing the URL would take longer than choosing the cluster.
   const hostAt = url.indexOf("://") + 3;
   const pathAt = url.indexOf("/", hostAt);
@@ -41,7 +47,6 @@ export function visitOf(request: Request, env: SiteEnv): Visit {
   const path = queryAt < 0 ? url.slice(pathAt) : url.slice(pathAt, queryAt);
   const position = positionOf(cf, env);
   return {
-    request,
     method,
     headers,
     scheme: url.slice(0, hostAt - 3),

@@ -1,16 +1,21 @@
 /** The handlers of a site Worker, around the state of one isolate. */
 import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
+import type { Answer } from "../../lib/proxy/transport.ts";
 import type { SiteEnv } from "./env.ts";
+import { FetchVisitor } from "./fetch-visitor.ts";
 import { Follower, type Scope } from "./follower.ts";
 import { serve } from "./forward.ts";
 import { plainPage } from "./pages.ts";
 import { visitOf } from "./visit.ts";
+import type { Visitor } from "./visitor.ts";
 
 type Background = Pick<ExecutionContext, "waitUntil">;
 
 export interface SiteWorker {
   fetch(request: Request, env: SiteEnv, ctx: Background): Promise<Response>;
+  /** Serves a visitor on any runtime. The result is a cluster's response, or a page of our own. */
+  respond<A extends Answer>(visitorOf: () => Visitor<A>, env: SiteEnv, ctx: Background): Promise<A | Response>;
   /** Updates the catalog if that is due. A node calls it, so that the stored copy stays current without visitors. */
   scheduled(event: unknown, env: SiteEnv, ctx: Background): Promise<void>;
 }
@@ -23,20 +28,23 @@ export function siteWorker(readVisit = visitOf): SiteWorker {
     log ??= consoleLog(logLevelOf(env.MPREG_LOG_LEVEL), { node_id: "site", region: "-", hub_tier: "site" });
     return { env, ctx, log };
   };
+  const respond: SiteWorker["respond"] = async (visitorOf, env, ctx) => {
+    const scope = scopeOf(env, ctx);
+    try {
+      const visitor = visitorOf();
+      const { visit } = visitor;
+      const site = follower.catalog?.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
+      follower.updateSoon(scope, visit.position);
+      if (site) return await serve(visitor, site, follower, scope);
+      return plainPage(follower.catalog ? 404 : 503);
+    } catch (error) {
+      scope.log("error", "site_failed", { error: String(error) });
+      return plainPage(500);
+    }
+  };
   return {
-    async fetch(request, env, ctx) {
-      const scope = scopeOf(env, ctx);
-      try {
-        const visit = readVisit(request, env);
-        const site = follower.catalog?.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
-        follower.updateSoon(scope, visit.position);
-        if (site) return await serve(visit, site, follower, scope);
-        return plainPage(follower.catalog ? 404 : 503);
-      } catch (error) {
-        scope.log("error", "site_failed", { error: String(error) });
-        return plainPage(500);
-      }
-    },
+    respond,
+    fetch: (request, env, ctx) => respond(() => new FetchVisitor(request, readVisit(request, env)), env, ctx),
     async scheduled(_event, env, ctx) {
       await follower.keepFresh(scopeOf(env, ctx), null);
     },

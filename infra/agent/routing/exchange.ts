@@ -83,18 +83,18 @@ export function deliver(exchange: Exchange, response: ServerResponse): void {
 
 export function uploadOf(request: IncomingMessage, method: string, headers: Headers): Upload {
   const hasBody = headers.has("transfer-encoding") || Number(headers.get("content-length")) > 0;
-  const body = (hasBody ? ReadableStream.from(request.iterator({ destroyOnReturn: false })) : null) as Upload["body"];
+  const body = (hasBody ? ReadableStream.from(request.iterator({ destroyOnReturn: false })) : null) as Request["body"];
   return { method, headers, body, arrayBuffer: () => new Response(body).arrayBuffer() };
 }
 
 function sendBody(request: ClientRequest, payload: Payload): void {
   if (payload.kind !== "stream") {
-    request.end(payload.kind === "kept" ? Buffer.from(payload.bytes) : undefined);
+    request.end(payload.kind === "kept" ? new Uint8Array(payload.bytes) : undefined);
     return;
   }
   // Node would send the body of a DELETE without any framing.
   if (payload.length === null) request.setHeader("transfer-encoding", "chunked");
-  Readable.from(payload.stream.values())
+  Readable.from((payload.stream as ReadableStream).values())
     .once("error", () => request.destroy())
     .pipe(request);
 }

@@ -1,0 +1,26 @@
+/** All that differs between the site Worker and a site process on Node. */
+import type { HeaderEditor } from "../../lib/http/request-head.ts";
+import type { Upload } from "../../lib/proxy/payload.ts";
+import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
+import type { Answer, Signal, Transport } from "../../lib/proxy/transport.ts";
+import type { Service } from "./catalog.ts";
+import type { Scope } from "./follower.ts";
+import type { Visit } from "./visit.ts";
+
+/** One request in the types of its runtime. `A` is a cluster's response. */
+export interface Visitor<A extends Answer> {
+  readonly visit: Visit;
+  readonly request: Upload;
+  readonly isUpgrade: boolean;
+  readonly gone: Signal | null;
+  transport(outbound: Outbound, scope: Scope): Transport<A>;
+  /** Returns the response with headers that may be changed. */
+  editable(answer: A): A & { readonly headers: HeaderEditor };
+}
+
+export interface Outbound {
+  readonly service: Service;
+  readonly path: Pick<RequestedPath, "rest" | "search">;
+  /** Changes a copy of the visitor's headers into those for the cluster. */
+  rewrite(headers: HeaderEditor): void;
+}
