@@ -8,7 +8,7 @@ import { isFinalStatus, isOfCloudflare } from "./ending.ts";
 import { type Call, type Choice, firstAnswer, type Outcome } from "./failover.ts";
 import { leased } from "./leased.ts";
 import { type BodyFault, isSpent, NO_BODY, type Payload, payloadOf, type Upload } from "./payload.ts";
-import type { Answer } from "./transport.ts";
+import type { Answer, BodyEnd } from "./transport.ts";
 
 /** One request, and all that differs between a site, `/proxy` and the agent. `R` is the response to the client. */
 export interface Passage<A extends Answer, R = unknown> extends Call<A> {
@@ -20,6 +20,8 @@ export interface Passage<A extends Answer, R = unknown> extends Call<A> {
   /** `outcome` is null if no cluster was tried. */
   refuse(failure: Failure, outcome: Outcome | null): R;
   count?(response: R, tried: readonly ClusterId[], tookMs: DurationMs): void | Promise<void>;
+  /** Reports the end of a body that the transport has followed. It can come before `count`. */
+  ended?(end: BodyEnd, outcome: Outcome): void;
 }
 
 export interface Leases {

@@ -23,10 +23,22 @@ export interface Sending {
   readonly fence: Fence | undefined;
   /** True if it is worth an extra connection to know for certain whether the request has left. */
   readonly needsProof: boolean;
+  /** True if `follow` may be called with the response, although that is not free. */
+  readonly isFollowed?: boolean;
 }
 
 /** Calls `close` when the lease ends. Returns a function that stops watching. */
 export type Watch = (close: () => void) => () => void;
+
+/**
+ * - `complete`: the cluster has sent the whole body.
+ * - `cut`: the body broke off at the cluster's end.
+ * - `stalled`: the cluster sent nothing for `STALL_MS` while the client was ready for more. The exchange goes on.
+ * - `left`: the client disconnected, or the proxy ended the exchange.
+ */
+export type BodyEnd = "complete" | "cut" | "stalled" | "left";
+
+export const STALL_MS = 4_000;
 
 export interface Transport<A extends Answer> {
   /** Rejects with `Unsent` if the request has certainly not left. `signal` also ends a response that has begun. */
@@ -35,6 +47,10 @@ export interface Transport<A extends Answer> {
   discard(answer: A): void;
   /** Makes a WebSocket or a streamed response end with its lease. */
   tie(answer: A, watch: Watch, fence: Fence): A;
+  /** Calls `ended` once, with the first thing that happens to the body. Returns the response to pass on. */
+  follow?(answer: A, ended: (end: BodyEnd) => void): A;
+  /** True if `follow` is cheap enough for every response. Otherwise only a sample is followed. */
+  readonly followsAll?: boolean;
   /** Reads away a body that is too large, if the client would otherwise miss the refusal. */
   discardUpload?(): Promise<void>;
 }

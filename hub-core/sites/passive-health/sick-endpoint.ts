@@ -1,0 +1,16 @@
+import type { ClusterId, HubId, Millis } from "../../base/types.ts";
+
+/** An endpoint that fails the requests of several visitors, whatever its checks say. */
+export interface SickEndpoint {
+  readonly namespace: string;
+  readonly service: string;
+  readonly clusterId: ClusterId;
+  readonly url: string;
+  /** False if it keeps its visitors, because no other endpoint does better or the service is `single_active`. */
+  readonly isEjected: boolean;
+  readonly since: Millis;
+  /** The hub that has found it. */
+  readonly hubId: HubId;
+  /** Such as "7 of 7 sampled requests were slow or got no response". */
+  readonly detail: string;
+}
