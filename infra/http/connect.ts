@@ -1,0 +1,80 @@
+/** Opens connections to origins. */
+import { lookup } from "node:dns";
+import { connect, isIP, type LookupFunction, type Socket } from "node:net";
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+} from "node:tls";
+import { isPublicHost } from "../../hub-core/base/network/public-host.ts";
+
+export interface OriginOptions {
+  /** Only the scheme, the host and the port count. */
+  readonly url: string;
+  /** The SNI, for which the certificate must be valid. The default is the URL's host. */
+  readonly servername?: string | null | undefined;
+  /** Authorities in PEM, which are trusted besides the public ones. */
+  readonly ca?: string | undefined;
+  /** Refuses private addresses, also behind a public name. */
+  readonly isPublicOnly?: boolean;
+  /** A Unix socket that is used instead of the host and the port. */
+  readonly socketPath?: string;
+}
+
+export type Connect = (protocol: "http/1.1" | "h2") => Promise<Socket>;
+
+export const CONNECT_WITHIN_MS = 3_000;
+/** Node's default of 250 ms gives up on each address of a distant origin. */
+const PER_ADDRESS_MS = 1_000;
+export const TCP_KEEP_ALIVE_MS = 60_000;
+const MAX_CONTEXTS = 64;
+const contexts = new Map<string, SecureContext>();
+
+export function connectorOf({ url, servername, ca, isPublicOnly, socketPath }: OriginOptions): Connect {
+  const { protocol: scheme, hostname, port } = new URL(url);
+  const isSecure = scheme === "https:";
+  const host = hostname.replace(/^\[|\]$/g, "");
+  const name = servername || host;
+  const address = {
+    ...(socketPath ? { path: socketPath } : { host, port: Number(port) || (isSecure ? 443 : 80) }),
+    ...(isPublicOnly && { lookup: publicLookup }),
+    autoSelectFamilyAttemptTimeout: PER_ADDRESS_MS,
+  };
+  const secured = (protocol: string): ConnectionOptions => ({
+    ...address,
+    ...(!isIP(name) && { servername: name }),
+    secureContext: contextOf(ca ?? ""),
+    ALPNProtocols: [protocol],
+  });
+  return (protocol) =>
+    new Promise((resolve, reject) => {
+      if (isPublicOnly && !isPublicHost(hostname)) throw new Error(`${hostname} is not a public address`);
+      const socket = isSecure ? connectTls(secured(protocol)) : connect(address);
+      const giveUp = (): void => void socket.destroy(new Error(`cannot connect within ${CONNECT_WITHIN_MS} ms`));
+      const timer = setTimeout(giveUp, CONNECT_WITHIN_MS).unref();
+      socket.on("error", reject).once(isSecure ? "secureConnect" : "connect", () => {
+        clearTimeout(timer);
+        resolve(socket.setNoDelay().setKeepAlive(true, TCP_KEEP_ALIVE_MS));
+      });
+    });
+}
+
+function contextOf(ca: string): SecureContext {
+  const known = contexts.get(ca);
+  if (known) return known;
+  if (contexts.size >= MAX_CONTEXTS) contexts.clear();
+  const context = createSecureContext(ca === "" ? {} : { ca: [...rootCertificates, ca] });
+  contexts.set(ca, context);
+  return context;
+}
+
+const publicLookup: LookupFunction = (name, options, done) => {
+  lookup(name, { ...options, all: true }, (error, found) => {
+    const open = found?.filter(({ address, family }) => isPublicHost(family === 6 ? `[${address}]` : address));
+    if (!open?.[0]) done(error ?? new Error(`${name} has no public address`), []);
+    else if (options.all) done(null, open);
+    else done(null, open[0].address, open[0].family);
+  });
+};
