@@ -1,4 +1,5 @@
 /** The payloads of hub and cluster watch events. Load is omitted, because it changes constantly. */
+import { shownFaults } from "../hub-core/base/checks/endpoints.ts";
 import type { ClusterView, HubView } from "../hub-core/base/machine/catalog-view.ts";
 import { covers, type Namespaces } from "../hub-core/base/namespaces.ts";
 import { isoTime } from "../hub-core/base/time/iso-time.ts";
@@ -63,6 +64,7 @@ function cluster({ view }: Extract<CatalogEntry, { kind: "clusters" }>) {
       return { name, version, tags, weight, capacity, healthy };
     }),
     endpoints: record.endpoints.map(({ url, weight }) => ({ url, weight })),
+    ...shownFaults(record),
     maintenance: maintenance && { starts_at: isoTime(maintenance.startsAt), ends_at: isoTime(maintenance.endsAt) },
   };
 }

@@ -176,7 +176,7 @@ export class Agent implements AgentPart {
       const now = steadyNow();
       if (hasChanged(report, told) || now - toldAt >= beatMs) {
         if (await isSuperseded(this.#socketToken, this.#o.token)) return;
-        const answer = await socket.ask("heartbeat", report);
+        const answer = await heartbeat(socket, report);
         if (answer.status >= 400) return this.#refused(answer);
         [told, toldAt, spokeAt] = [report, now, now];
       } else if (now - spokeAt >= PING_EVERY_MS) {
@@ -235,7 +235,7 @@ export class Agent implements AgentPart {
     }
     this.#sent = null;
     this.#failures = 0;
-    const beat = await socket.ask("heartbeat", report);
+    const beat = await heartbeat(socket, report);
     // The previous agent may have been killed while draining, so undrain on the first registration.
     if (!this.#wasRegistered) await socket.ask("undrain");
     this.#wasRegistered = true;
@@ -283,12 +283,15 @@ export class Agent implements AgentPart {
         const dueAt = (this.#probedAt.get(service.name) ?? 0) + (service.check?.interval_ms ?? 0);
         if (last && which === "due" && now < dueAt) return last;
         this.#probedAt.set(service.name, now);
-        return probeService(service, this.#o.file.tunnel);
+        return probeService(service, this.#o.file);
       }),
     );
     for (const probe of probes) {
       const before = this.#probes.get(probe.name);
       this.#probes.set(probe.name, probe);
+      for (const { url, reason } of probe.failing)
+        if (!before?.failing.some((known) => known.url === url))
+          this.#o.log("service", `${probe.name} fails at ${url} (${reason})`, { service: probe.name, healthy: true });
       // Log only changes. A service that is merely assumed healthy is not logged.
       if (before ? before.healthy === probe.healthy : !probe.isChecked) continue;
       const how = probe.healthy ? "healthy" : `not healthy (${probe.reason})`;
@@ -325,6 +328,13 @@ export class Agent implements AgentPart {
     const response = await new Edges({ edges, token, timeoutMs: LAST_WORDS_MS }).send(to, { method, headers });
     if (!response.ok && response.status !== 404) throw new ProblemError(await problemOf(response));
   }
+}
+
+async function heartbeat(socket: HubSocket, report: Report): Promise<Answer> {
+  const { failing_endpoints, ...older } = report;
+  const answer = await socket.ask("heartbeat", report);
+  // A hub of an earlier release refuses the field that it does not know.
+  return answer.status === 400 && failing_endpoints ? socket.ask("heartbeat", older) : answer;
 }
 
 const problemIn = ({ status, body }: Answer): Problem => ({

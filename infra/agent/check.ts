@@ -44,10 +44,9 @@ export async function check(
   return { problem: state === "critical" ? detail : null, text: bytes ? new TextDecoder().decode(bytes) : "" };
 }
 
-/** Returns null if any of the endpoints accepts a connection, with a valid certificate in the case of HTTPS. */
-export async function connectionProblem(endpoints: readonly string[]): Promise<string | null> {
-  const problems = await Promise.all(endpoints.map((url) => socketProblem(url, TIMEOUT_MS, {})));
-  return problems.includes(null) ? null : problems.join("; ");
+/** Passes if the endpoint accepts a connection, with a valid certificate in the case of HTTPS. */
+export async function checkConnection(url: string): Promise<CheckResult> {
+  return { problem: await socketProblem(url, TIMEOUT_MS, {}), text: "" };
 }
 
 async function socketProblem(url: string, timeoutMs: number, tls: ConnectionOptions): Promise<string | null> {

@@ -5,8 +5,9 @@ import type { AddressInfo, Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { tunnelUrl } from "../../hub-core/base/network/endpoint-address.ts";
 import { CertificateAuthority } from "../../test/hubs/certificates.ts";
-import { probeService } from "./probe.ts";
+import { hasChanged, probeService, reportOf } from "./probe.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "mpreg-probe-"));
 const servers: Server[] = [];
@@ -59,14 +60,38 @@ test("a service is healthy once its answer has ended; the answer may name its lo
   expect(await probe(`${base}/breaks`)).toEqual({ healthy: false, reason, load: null });
 });
 
+const behindTunnel = (...tunnel: string[]) => ({
+  tunnel,
+  registration: { endpoints: tunnel.map((_, i) => ({ url: tunnelUrl(i) })) },
+});
+
+test("each endpoint is checked, and the heartbeat names the failing ones without their private addresses", async () => {
+  const statuses = [500, 200];
+  const ports = await Promise.all(
+    [0, 1].map((i) => serve((_, response) => void response.writeHead(statuses[i] as number).end())),
+  );
+  const file = behindTunnel(...ports.map((port) => `http://127.0.0.1:${port}`));
+  const service = { name: "shop", capacity: null, check: { url: `${file.tunnel[0]}/health` }, load: null };
+  const report = async () => reportOf([await probeService(service, file)]);
+  const first = await report();
+  expect(first).toEqual({ services: { shop: { healthy: true } }, failing_endpoints: [tunnelUrl(0)] });
+  statuses.reverse();
+  expect(hasChanged(await report(), first)).toBe(true);
+  statuses.fill(500);
+  expect(await report()).toEqual({ services: { shop: { healthy: false } } });
+});
+
 test("behind a tunnel, a service without a health URL is healthy while one endpoint accepts connections", async () => {
   const service = { name: "shop", capacity: null, check: null, load: null };
   const open = await serve(() => expect.unreachable());
   const closed = `http://127.0.0.1:${await serve(() => undefined)}`;
   await new Promise((resolve) => servers.at(-1)?.close(resolve));
-  expect(await probeService(service, [closed, `http://127.0.0.1:${open}`])).toMatchObject({ healthy: true });
+  expect(await probeService(service, behindTunnel(closed, `http://127.0.0.1:${open}`))).toMatchObject({
+    healthy: true,
+    failing: [{ url: tunnelUrl(0) }],
+  });
   const secure = `https://127.0.0.1:${open}`;
-  expect(await probeService(service, [closed, secure])).toMatchObject({
+  expect(await probeService(service, behindTunnel(closed, secure))).toMatchObject({
     healthy: false,
     reason: `cannot connect to ${closed}: does anything listen there?; ${secure} does not speak TLS: should it begin with http://?`,
   });

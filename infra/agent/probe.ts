@@ -1,8 +1,9 @@
 /** Probes the health and load of the local services. */
+import { checkedUrls, type FailingEndpoint } from "../../hub-core/base/checks/endpoints.ts";
 import { parseJson } from "../../hub-core/base/json/parse-json.ts";
 import type { Registration } from "../../hub-core/sites/declaration/registrations.ts";
-import type { OfferedService } from "../../hub-core/sites/files/cluster-file.ts";
-import { check, connectionProblem } from "./check.ts";
+import type { ClusterFile, OfferedService } from "../../hub-core/sites/files/cluster-file.ts";
+import { check, checkConnection } from "./check.ts";
 
 export interface Probe {
   readonly name: string;
@@ -14,6 +15,8 @@ export interface Probe {
   /** The load that the service reports, or else requests in flight divided by capacity. Null if unknown. */
   readonly load: number | null;
   readonly inFlight: number | null;
+  /** The endpoints that fail although the service is healthy, under their registered URLs. */
+  readonly failing: readonly FailingEndpoint[];
 }
 
 /** The body of a heartbeat. */
@@ -21,25 +24,53 @@ export interface Report {
   readonly load?: number;
   readonly in_flight?: number;
   readonly services: Readonly<Record<string, { readonly healthy: boolean; readonly load?: number }>>;
+  readonly failing_endpoints?: readonly string[];
 }
 
 const MAX_ANSWER_CHARS = 65_536;
 /** Smallest load change that triggers a heartbeat. Hubs use the same threshold for gossip. */
 const LOAD_STEP = 0.05;
 
-/** Hubs cannot see the endpoints of a `tunnel`, so a service without a health URL needs one that accepts connections. */
-export async function probeService(service: OfferedService, tunnel: readonly string[] | null = null): Promise<Probe> {
+interface Endpoints extends Pick<ClusterFile, "tunnel"> {
+  readonly registration: Pick<Registration, "endpoints">;
+}
+
+/**
+ * A service is healthy while one endpoint passes. Hubs cannot see the endpoints of a tunnel, so those must at least accept
+ * connections.
+ */
+export async function probeService(service: OfferedService, file?: Endpoints): Promise<Probe> {
   const { name, capacity, check: health, load } = service;
-  const answer = health && (await check(health.url, health));
-  const told = load === null ? null : load === health?.url ? answer : await check(load);
-  const reason = answer ? answer.problem : tunnel && (await connectionProblem(tunnel));
-  const wellness = { isChecked: answer !== null || tunnel !== null, healthy: !reason, reason };
-  return { name, ...wellness, ...loadIn(told?.text ?? "", capacity) };
+  const registered = file?.registration.endpoints.map(({ url }) => url) ?? [];
+  const addresses = file?.tunnel ?? registered;
+  const urls = health ? checkedUrls(health.url, addresses) : new Map(file?.tunnel?.map((url) => [url, [url]]));
+  const results = await Promise.all(
+    Array.from(urls, async ([url, decided]) => ({
+      decided,
+      ...(await (health ? check(url, health) : checkConnection(url))),
+    })),
+  );
+  const passed = results.find(({ problem }) => problem === null);
+  const told = load === null ? null : load === health?.url ? (passed ?? results[0]) : await check(load);
+  const reason = passed ? null : results.map(({ problem }) => problem).join("; ") || null;
+  const failing = registered.flatMap((url, index) => {
+    const problem = results.find(({ decided }) => decided.includes(addresses[index] as string))?.problem;
+    return passed && problem ? [{ url, reason: problem }] : [];
+  });
+  return {
+    name,
+    isChecked: results.length > 0,
+    healthy: !reason,
+    reason,
+    failing,
+    ...loadIn(told?.text ?? "", capacity),
+  };
 }
 
 export function reportOf(probes: readonly Probe[]): Report {
   const loads = probes.flatMap(({ load }) => (load === null ? [] : [load]));
   const inFlight = inFlightOf(probes);
+  const failing = new Set(probes.flatMap((probe) => probe.failing.map(({ url }) => url)));
   const services = probes.map(
     ({ name, healthy, load }) => [name, { healthy, ...(load !== null && { load }) }] as const,
   );
@@ -48,6 +79,7 @@ export function reportOf(probes: readonly Probe[]): Report {
     ...(loads.length > 0 && { load: Math.max(...loads) }),
     ...(inFlight !== null && { in_flight: inFlight }),
     services: Object.fromEntries(services),
+    ...(failing.size > 0 && { failing_endpoints: [...failing] }),
   };
 }
 
@@ -67,6 +99,7 @@ export function inFlightOf(probes: readonly Probe[]): number | null {
 }
 
 export function hasChanged(report: Report, told: Report): boolean {
+  if (String(report.failing_endpoints) !== String(told.failing_endpoints)) return true;
   return Object.entries(report.services).some(([name, { healthy, load = 0 }]) => {
     const before = told.services[name];
     return before?.healthy !== healthy || Math.abs(load - (before.load ?? 0)) >= LOAD_STEP;

@@ -2,7 +2,9 @@
  * Maps Consul's services to clusters and back. Each service instance is a cluster of its own, because all services of a
  * cluster share its endpoints. The fields that a cluster lacks are stored in its `metadata.consul`.
  */
+
 import { z } from "zod";
+import type { FailingEndpoint } from "../../hub-core/base/checks/endpoints.ts";
 import { endpointUrlSchema, idSchema, tagSchema, versionSchema } from "../../hub-core/base/input/schemas.ts";
 import { jsonBytes } from "../../hub-core/base/json/json-value.ts";
 import { addressOf, isTunnelled, urlOf } from "../../hub-core/base/network/endpoint-address.ts";
@@ -26,6 +28,7 @@ export interface Cluster {
   readonly region: string;
   readonly coordinates: Coordinates;
   readonly endpoints: readonly { readonly url: string; readonly weight: number }[];
+  readonly failing_endpoints?: readonly FailingEndpoint[];
   readonly services: readonly {
     readonly name: string;
     readonly version: string | null;
@@ -196,19 +199,20 @@ export function instancesOf(cluster: Cluster): Instance[] {
 function nativeInstances(cluster: Cluster): Instance[] {
   // A client of Consul connects to the address itself, and a tunnelled cluster has none.
   if (isTunnelled(cluster)) return [];
-  const endpoints = cluster.endpoints.map(({ url, weight }) => ({ ...addressOf(url), weight }));
+  const endpoints = cluster.endpoints.map(({ url, weight }) => ({ ...addressOf(url), url, weight }));
   const node = { name: cluster.cluster_id, address: endpoints[0]?.host ?? "", datacenter: cluster.region };
   const nodeChecks = nodeChecksOf(cluster, hubFault(cluster));
   return cluster.services.flatMap(({ name, version, tags, weight, healthy }) =>
-    endpoints.map(({ scheme, host, port, weight: share }, i): Instance => {
+    endpoints.map(({ scheme, host, port, url, weight: share }, i): Instance => {
+      const fault = cluster.failing_endpoints?.find((each) => each.url === url);
       const id = i === 0 ? name : `${name}/${i + 1}`;
       const check: Check = {
         id: `service:${id}`,
         name: `Service '${name}' check`,
         type: "ttl",
-        status: healthy ? "passing" : "critical",
+        status: healthy && !fault ? "passing" : "critical",
         notes: "",
-        output: "",
+        output: fault?.reason ?? "",
       };
       const meta = { scheme, ...(version !== null && { version }) };
       const weights = { Passing: Math.min(65_535, weight * share), Warning: 1 };

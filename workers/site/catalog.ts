@@ -1,4 +1,5 @@
 /** The sites, services and clusters of one snapshot, and the order in which a visitor's request tries clusters. */
+import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
 import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import { hash32, Random } from "../../hub-core/base/random.ts";
@@ -183,7 +184,8 @@ export class SiteCatalog {
     const { rules_digest, splits, proxy } = this.snapshot;
     this.#essence ??= digestOf(
       Array.from(this.#copy.mirror.clusters(), (cluster) => {
-        const { clusterId, namespace, coordinates, endpoints, services, state, maintenance } = cluster.record;
+        const { clusterId, namespace, coordinates, services, state, maintenance } = cluster.record;
+        const endpoints = usableEndpoints(cluster.record);
         const offers = services.map(({ load: _, demand: __, ...offer }) => offer);
         const lasting = [clusterId, namespace, coordinates, endpoints, offers, state, maintenance, tierOf(cluster)];
         return services.length === 0 ? "" : JSON.stringify(lasting);
@@ -207,9 +209,9 @@ export class SiteCatalog {
     return [...this.#copy.mirror.clustersOffering(rules.name)].filter(({ record }) => record.namespace === namespace);
   }
 
-  /** The cluster's endpoints, starting with the highest weight. */
+  /** The cluster's usable endpoints, starting with the highest weight. */
   #targetsOf({ owner, record }: ClusterView): Target[] {
-    return record.endpoints
+    return usableEndpoints(record)
       .filter(({ url }) => mayFetch(url, this.#reach))
       .sort((a, b) => b.weight - a.weight)
       .map(({ url }) => ({ cluster_id: record.clusterId, hub_id: owner, url }));

@@ -39,6 +39,7 @@ import {
   CANARIES_SINCE,
   CHECK_OPTIONS_SINCE,
   COMPACTION_SINCE,
+  ENDPOINT_HEALTH_SINCE,
   INCIDENTS_SINCE,
   LEAVING_SINCE,
   NOTIFICATIONS_SINCE,
@@ -241,6 +242,8 @@ const clusterRecord = variant(2, {
   reportsReadiness: since(READINESS_SINCE, nullable(bool), null),
   /** The token of the cluster's agent, if it is about to expire. The fingerprint tells tokens apart. */
   expiringToken: since(AGENT_TOKENS_SINCE, nullable(struct({ fingerprint: uint, expiresAt: uint })), null),
+  /** The positions in `endpoints` that get no clients. Empty if there is only one, and while the cluster is critical. */
+  failingEndpoints: since(ENDPOINT_HEALTH_SINCE, list(struct({ index: uint, reason: text(256) }), MAX_ENDPOINTS), []),
 });
 
 export const OFFER_CHARS = 512;
@@ -544,4 +547,5 @@ export const CLUSTER_DEFAULTS = {
   declaredIn: 0,
   reportsReadiness: null,
   expiringToken: null,
+  failingEndpoints: [],
 } as const satisfies Partial<ClusterRecord>;

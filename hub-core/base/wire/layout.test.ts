@@ -31,6 +31,7 @@ const RECORDS: readonly RecordBody[] = [
     checkViews: [{ hubId: "h", region: "us", passes: false, detail: "d" }],
     declaredIn: 9,
     expiringToken: { fingerprint: 3, expiresAt: 8 },
+    failingEndpoints: [{ index: 0, reason: "r" }],
   }),
   { kind: "tombstone", clusterId: "c", incarnation: 2, deletedAt: 3, offer: "o" },
   { kind: "hub-state", hubId: "h", incarnation: 2, state: "failed", since: 4 },

@@ -17,6 +17,7 @@
  * 10: Adds canaries and the active clusters of services.
  *    Adds the records `usage` and `standings`, from which hubs announce weak spots.
  * 11: Adds the role `agent` to audit records, and a cluster's `expiringToken`.
+ *    Adds a cluster's `failingEndpoints`.
  *    Adds the versions that a canary has `replaced`.
  *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
  *
@@ -42,6 +43,7 @@ export const INCIDENTS_SINCE = 9;
 export const ACTIVE_SINCE = 10;
 export const REPLACED_SINCE = 11;
 export const READINESS_SINCE = 11;
+export const ENDPOINT_HEALTH_SINCE = 11;
 export const OWN_ROOM_SINCE = 11;
 
 export interface VersionRange {

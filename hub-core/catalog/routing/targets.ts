@@ -1,4 +1,5 @@
 /** Describes a candidate as it appears in a route response. */
+import { usableEndpoints } from "../../base/checks/endpoints.ts";
 import { isHttp } from "../../base/network/endpoint-address.ts";
 import { hash32 } from "../../base/random.ts";
 import type { HubId } from "../../base/types.ts";
@@ -30,7 +31,7 @@ export function hasOneTarget({ table }: Basis, row: number): boolean {
 export function targetOf({ table, latency, strategy }: Basis, key: string, row: number): RouteTarget {
   const { cluster } = table.candidates[row] as Candidate;
   const slot = slotAt(table, latency, row);
-  const { endpoints } = cluster.record;
+  const endpoints = usableEndpoints(cluster.record);
   // If a cluster has both HTTP and other endpoints, choose `url` among the HTTP ones, because the proxy and HTTP
   // clients rely on it.
   const isMixed = endpoints.length > 1 && endpoints.some(speaksHttp) && !endpoints.every(speaksHttp);

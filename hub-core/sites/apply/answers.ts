@@ -1,5 +1,6 @@
 /** The answers of the routes under /api/sites. None of them contains a secret. */
 
+import type { FailingEndpoint } from "../../base/checks/endpoints.ts";
 import type { ClusterId, RegionId } from "../../base/types.ts";
 import type { ClusterState } from "../../base/wire/catalog.ts";
 import type { ActiveService } from "../active/answers.ts";
@@ -73,6 +74,7 @@ export interface ListedService extends Pick<ServiceRules, "name" | "affinity" | 
     readonly healthy: boolean;
     /** True if some visitors get this cluster first. */
     readonly serving: boolean;
+    readonly failing_endpoints?: readonly FailingEndpoint[];
     readonly declared: boolean;
   }[];
   /** Set for a `single_active` service, which is down unless its active cluster is healthy and a quorum confirms it. */

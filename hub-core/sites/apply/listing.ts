@@ -1,4 +1,5 @@
 /** Lists sites and their services, with the health that the catalog shows. */
+import { shownFaults } from "../../base/checks/endpoints.ts";
 import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ActiveService } from "../active/answers.ts";
@@ -43,11 +44,22 @@ function listService(
   const clusters = servers
     .map(({ id, cluster, isHealthy, serves }) => {
       const { region, state, reason, declaredIn } = cluster.record;
-      return { cluster_id: id, region, state, reason, healthy: isHealthy, serving: serves, declared: declaredIn > 0 };
+      return {
+        cluster_id: id,
+        region,
+        state,
+        reason,
+        healthy: isHealthy,
+        serving: serves,
+        declared: declaredIn > 0,
+        ...shownFaults(cluster.record),
+      };
     })
     .sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
   const healthy = clusters.filter((cluster) => cluster.healthy).length;
-  const isWhole = healthy === clusters.length && service.clusters.every(({ id }) => catalog.cluster(id));
+  const isWhole =
+    clusters.every((one) => one.healthy && !one.failing_endpoints) &&
+    service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
   const state = !isServed(servers) ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };

@@ -1,5 +1,7 @@
 /** Hides the secrets of a declaration, and fills them in again where the caller may send them. */
+
 import type { Caller } from "../../base/caller.ts";
+import { checkedUrls } from "../../base/checks/endpoints.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import { answered, type Refusal, type Reply, refused } from "../../base/problem.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
@@ -122,8 +124,10 @@ function addressesOf({ sentTo, holders: [holder, above] }: Secret): string[] {
     case "the checked URLs": {
       const owner = above as DeclaredService | DeclaredCluster;
       const checked = "clusters" in owner ? owner.clusters.filter(({ check }) => !check) : [owner];
-      const checks = checked.map((cluster) => healthCheckOf(holder, urlsOf([cluster])));
-      return checks.map(({ url, host = "" }) => `${new URL(url).href} ${host}`);
+      return checked.flatMap((cluster) => {
+        const { url, host = "" } = healthCheckOf(holder, urlsOf([cluster]));
+        return Array.from(checkedUrls(url, urlsOf([cluster])).keys(), (each) => `${new URL(each).href} ${host}`);
+      });
     }
     case undefined:
       return [

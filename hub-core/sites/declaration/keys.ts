@@ -36,7 +36,7 @@ const range = (least: number, most: number): z.ZodInt => z.int().min(least).max(
 const pageName = z.string().min(1).max(256);
 
 export const CHECK = {
-  path: plain(checkPathSchema.optional(), "Replaces the path of the cluster's first HTTP endpoint."),
+  path: plain(checkPathSchema.optional(), "Replaces the path of each HTTP endpoint of the cluster."),
   url: plain(httpUrlSchema.optional(), "The whole address. A check needs either `path` or `url`."),
   method: plain(checkFields.method, "The request's method.", { otherwise: "`GET`" }),
   host: plain(checkFields.host, "The `Host` header, for an application that answers only under its own name.", {

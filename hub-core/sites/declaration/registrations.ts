@@ -58,7 +58,7 @@ export function clusterRegistration(cluster: DeclaredCluster, offers: readonly O
   };
 }
 
-/** A path is requested from the first HTTP endpoint, which must exist. */
+/** A path becomes a URL at the first HTTP endpoint, which must exist. `checkedUrls` repeats it at the others. */
 export function healthCheckOf({ path = "/", url, ...rest }: DeclaredCheck, endpoints: readonly string[]): HealthCheck {
   return { url: url ?? new URL(path, endpoints.find(isHttp)).href, ...rest };
 }

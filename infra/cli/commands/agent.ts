@@ -236,7 +236,7 @@ function withoutHeaderValues(registration: ClusterFile["registration"]): object 
 async function preview(file: ClusterFile, { json }: AgentCommandOptions): Promise<void> {
   const { services, place } = file;
   const registration = withoutHeaderValues(file.registration);
-  const probes = await Promise.all(services.map((service) => probeService(service, file.tunnel)));
+  const probes = await Promise.all(services.map((service) => probeService(service, file)));
   const heartbeat = reportOf(probes);
   const taken = place === null ? {} : { place: place.label, other_places: place.others };
   const others = place === null || place.others.length === 0 ? "" : ` (not in ${place.others.join("; ")})`;
@@ -249,6 +249,7 @@ async function preview(file: ClusterFile, { json }: AgentCommandOptions): Promis
         const how = isChecked ? "healthy" : "assumed healthy, because it has no `health` address";
         return `${name}: ${healthy ? `${how}; ${busy}` : `not healthy (${reason})`}`;
       }),
+      ...probes.flatMap(({ name, failing }) => failing.map(({ url, reason }) => `${name} fails at ${url} (${reason})`)),
     ].join("\n"),
   );
 }

@@ -44,7 +44,13 @@ export function clusterDetails(cluster: Cluster): string {
     metadata: Object.keys(metadata ?? {}).length > 0 ? shortValue(metadata) : null,
   });
   const offers = table([{ title: "service", value: (one) => one.name }, ...OFFER_COLUMNS], services, terminalWidth());
-  return [head, ...(cluster.check_views ? [viewTable(cluster.check_views)] : []), offers].join("\n\n");
+  const failing = cluster.failing_endpoints?.map(({ url, reason }) => `${url} gets no requests: ${reason}`);
+  return [
+    head,
+    ...(failing ? [failing.join("\n")] : []),
+    ...(cluster.check_views ? [viewTable(cluster.check_views)] : []),
+    offers,
+  ].join("\n\n");
 }
 
 function checkText(check: NonNullable<Cluster["health_check"]>): string {
@@ -78,7 +84,8 @@ export function clusterSummary(cluster: Cluster): string {
   return maintenance ? `${state}\nmaintenance ${windowText(maintenance)}` : state;
 }
 
-function stateOf({ state, vouched }: Cluster): string {
+function stateOf({ state, vouched, endpoints, failing_endpoints: failing }: Cluster): string {
+  if (vouched && failing) return `${state} (${endpoints.length - failing.length}/${endpoints.length} endpoints)`;
   return vouched ? state : `${state} (last known)`;
 }
 

@@ -62,7 +62,13 @@ function listText({ sites, services }: SiteList, incidents: readonly string[]): 
     ? []
     : [{ title: "namespace", value: (one) => one.namespace }];
   const hosts = sites.flatMap((site) => site.hosts.map((host) => ({ ...site, host })));
-  const faults = services.flatMap(({ clusters }) => clusters).filter(({ healthy }) => !healthy);
+  const faults = services
+    .flatMap(({ clusters }) => clusters)
+    .flatMap(({ cluster_id, state, reason, healthy, failing_endpoints = [] }) =>
+      healthy
+        ? failing_endpoints.map((one) => `${one.url} of ${cluster_id} gets no requests: ${one.reason}`)
+        : [`${cluster_id} is ${state}: ${reason}`],
+    );
   return [
     table(
       [
@@ -90,7 +96,7 @@ function listText({ sites, services }: SiteList, incidents: readonly string[]): 
     ...activeParagraph(services.flatMap(({ active }) => active ?? [])),
     ...incidents,
     // An agent's cluster can offer several services, and is named once.
-    [...new Set(faults.map(({ cluster_id, state, reason }) => `${cluster_id} is ${state}: ${reason}`))].join("\n"),
+    [...new Set(faults)].join("\n"),
   ]
     .filter((part) => part !== "")
     .join("\n\n");

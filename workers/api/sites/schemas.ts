@@ -110,7 +110,8 @@ export const versionsSchema = z
   .openapi("SiteVersions");
 
 const state = z.enum(SITE_STATES).openapi({
-  description: "`degraded`: some clusters are healthy. `down`: none is. A site is `down` if its main service is",
+  description:
+    "`degraded`: only some clusters or endpoints are healthy. `down`: none is. A site is `down` if its main service is",
 });
 
 export const siteListSchema = z
@@ -136,6 +137,7 @@ export const siteListSchema = z
             reason: z.string(),
             healthy: z.boolean(),
             serving: z.boolean(),
+            failing_endpoints: z.array(z.object({ url: z.string(), reason: z.string() })).optional(),
             declared: z.boolean(),
           }),
         ),

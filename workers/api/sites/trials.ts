@@ -1,6 +1,7 @@
 /** Tries the new and changed clusters of an apply, to tell a real move from a mistyped address. */
 
 import { httpCheck } from "../../../durable-objects/checks/index.ts";
+import { checkedUrls } from "../../../hub-core/base/checks/endpoints.ts";
 import { type HttpCheck, judge } from "../../../hub-core/base/checks/outcome.ts";
 import { isHttp } from "../../../hub-core/base/network/endpoint-address.ts";
 import type { DurationMs } from "../../../hub-core/base/types.ts";
@@ -65,7 +66,12 @@ export class Trials {
     const urls = endpoints.map(({ url }) => url).filter(isHttp);
     if (healthCheck) {
       const { url, timeoutMs } = healthCheck;
-      const problem = await this.#try({ url, timeoutMs: Math.min(timeoutMs, MAX_TIMEOUT_MS), options }, 0);
+      const check = { timeoutMs: Math.min(timeoutMs, MAX_TIMEOUT_MS), options };
+      let problem: string | null = null;
+      for (const each of checkedUrls(url, urls).keys()) {
+        problem = await this.#try({ url: each, ...check }, 0);
+        if (problem === null) break;
+      }
       if (problem !== null || urls.some((each) => new URL(each).origin === new URL(url).origin)) return problem;
     }
     // Any page shows that the application is there, also a 404 or a sign-in.

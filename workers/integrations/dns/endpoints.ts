@@ -1,5 +1,6 @@
 /** The endpoints behind a DNS name, ranked by the same router as `GET /api/route`. */
 
+import { usableEndpoints } from "../../../hub-core/base/checks/endpoints.ts";
 import type { Splits } from "../../../hub-core/base/config/index.ts";
 import type { CatalogView } from "../../../hub-core/base/machine/catalog-view.ts";
 import { addressOf } from "../../../hub-core/base/network/endpoint-address.ts";
@@ -87,7 +88,7 @@ export function rankedEndpoints(
       region: record.region,
       version: offerOf(record, question.service)?.version ?? null,
     };
-    const addresses = record.endpoints
+    const addresses = usableEndpoints(record)
       .map((endpoint) => ({ ...endpoint, ...addressOf(endpoint.url) }))
       .filter(({ host }) => isDomainName(host));
     const usable = preferring(addresses, ({ scheme }) => scheme === name.scheme);

@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
 import type { CheckOutcome } from "../../../base/machine/outbox.ts";
 import { clusterRecord } from "../records/records.test-helper.ts";
-import { ClusterHealth } from "./cluster-health.ts";
+import { CheckResults, clusterVerdict } from "./cluster-health.ts";
 
 const CHECK = { url: "http://c/health", intervalMs: 2_000, timeoutMs: 1_000 };
 const OK: CheckOutcome = { kind: "answered", status: 200, latencyMs: 20 };
 const BROKEN: CheckOutcome = { kind: "answered", status: 500, latencyMs: 20 };
 
 function health(thresholds = { unhealthyThreshold: 3, healthyThreshold: 2 }, more = {}) {
-  return new ClusterHealth(thresholds, clusterRecord({ healthCheck: CHECK, ...more }));
+  return new CheckResults(thresholds, clusterRecord({ healthCheck: CHECK, ...more }));
 }
 
-function after(subject: ClusterHealth, ...outcomes: CheckOutcome[]) {
+function after(subject: CheckResults, ...outcomes: CheckOutcome[]) {
   for (const outcome of outcomes) subject.checked(outcome, CHECK.timeoutMs);
-  return subject.verdict(clusterRecord().services).state;
+  return subject.ownVerdict.state;
 }
 
 test("REG-32: a state changes only after the threshold of consecutive results", () => {
@@ -79,19 +79,19 @@ test("REG-33: one sick service of several warns, all sick are critical", () => {
   const [web] = clusterRecord().services;
   if (!web) throw new Error("a record has a service");
   const sick = { ...web, name: "api", healthy: false, demand: 0 };
-  expect(health().verdict([web, sick])).toEqual({ state: "warning", reason: "unhealthy: api" });
-  expect(health().verdict([sick]).state).toBe("critical");
+  expect(clusterVerdict(health().ownVerdict, null, [web, sick])).toEqual({
+    state: "warning",
+    reason: "unhealthy: api",
+  });
+  expect(clusterVerdict(health().ownVerdict, null, [sick]).state).toBe("critical");
 });
 
 test("REG-33: with checks and heartbeats both, the worse counts", () => {
   const subject = health();
-  subject.missed("no heartbeat for 10 ms");
-  expect(after(subject, OK)).toBe("critical");
-  subject.heartbeat();
-  expect(after(subject, OK)).toBe("passing");
-  expect(after(subject, BROKEN, BROKEN, BROKEN)).toBe("critical");
-  subject.heartbeat();
-  expect(after(subject)).toBe("critical");
+  const state = (missed: string | null) => clusterVerdict(subject.ownVerdict, missed, []).state;
+  expect([state("no heartbeat for 10 ms"), state(null)]).toEqual(["critical", "passing"]);
+  after(subject, BROKEN, BROKEN, BROKEN);
+  expect(state(null)).toBe("critical");
 });
 
 test("REG-32: a restored cluster is as it was until its checks say otherwise", () => {
@@ -113,6 +113,6 @@ test("REG-33: the reason fits its field whatever services are called", () => {
       demand: 0,
     };
   });
-  const { reason } = health().verdict(services);
+  const { reason } = clusterVerdict(health().ownVerdict, null, services);
   expect(new TextEncoder().encode(reason).length).toBeLessThanOrEqual(256);
 });

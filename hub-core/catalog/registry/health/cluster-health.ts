@@ -23,14 +23,14 @@ export const BY_CHECK = "check: ";
 
 const SEVERITY: Readonly<Record<HealthState, number>> = { passing: 0, warning: 1, critical: 2 };
 
-export class ClusterHealth {
+/** The results of the checks at one URL. */
+export class CheckResults {
   readonly #thresholds: Thresholds;
   readonly #check: Omit<HttpCheck, "timeoutMs">;
   #checks: Verdict;
   #failures = 0;
   #badAnswers = 0;
   #successes = 0;
-  #heartbeatMissed: string | null = null;
   #slowAnswers = 0;
   #rtt: RoundTrip;
 
@@ -39,12 +39,6 @@ export class ClusterHealth {
     this.#check = { url: record.healthCheck?.url ?? "", options: record.checkOptions };
     this.#checks = { state: healthStateOf(record), reason: record.reason };
     this.#rtt = new RoundTrip(record.checkRttMs);
-    // Without health checks, treat a critical state as a missed heartbeat, so that a heartbeat or an endpoint probe can
-    // clear it.
-    if (!record.healthCheck) {
-      if (this.#checks.state === "critical") this.#heartbeatMissed = record.reason;
-      this.#checks = { state: "passing", reason: record.ttlMs === null ? "registered" : "heartbeats arrive" };
-    }
   }
 
   /** Round-trip time of the checks, filtered to exclude queueing delay. */
@@ -106,27 +100,19 @@ export class ClusterHealth {
   moved(): void {
     this.#rtt = new RoundTrip(null);
   }
+}
 
-  heartbeat(): void {
-    this.#heartbeatMissed = null;
-  }
-
-  missed(reason: string): void {
-    this.#heartbeatMissed = reason;
-  }
-
-  get heartbeatIsMissed(): boolean {
-    return this.#heartbeatMissed !== null;
-  }
-
-  /** Returns the worst of the check, heartbeat and service states. Load does not affect health. */
-  verdict(services: readonly OfferedService[], ofChecks: Verdict = this.#checks): Verdict {
-    const sick = services.filter(({ healthy }) => !healthy);
-    const verdicts: Verdict[] = [ofChecks];
-    if (this.#heartbeatMissed !== null) verdicts.push({ state: "critical", reason: this.#heartbeatMissed });
-    if (sick.length > 0) verdicts.push(servicesVerdict(sick, services.length));
-    return verdicts.reduce((worst, next) => (SEVERITY[next.state] > SEVERITY[worst.state] ? next : worst));
-  }
+/** Returns the worst of the check, heartbeat and service states. Load does not affect health. */
+export function clusterVerdict(
+  ofChecks: Verdict,
+  missedHeartbeat: string | null,
+  services: readonly OfferedService[],
+): Verdict {
+  const sick = services.filter(({ healthy }) => !healthy);
+  const verdicts: Verdict[] = [ofChecks];
+  if (missedHeartbeat !== null) verdicts.push({ state: "critical", reason: missedHeartbeat });
+  if (sick.length > 0) verdicts.push(servicesVerdict(sick, services.length));
+  return verdicts.reduce((worst, next) => (isWorse(next.state, worst.state) ? next : worst));
 }
 
 export function isWorse(a: HealthState, b: HealthState): boolean {

@@ -1,5 +1,5 @@
 /**
- * Probes the endpoints of a cluster without health checks after it was reported unreachable or has missed a
+ * Probes an endpoint of a cluster without health checks after it was reported unreachable or has missed a
  * heartbeat (REG-79). Almost any HTTP response counts as alive. A heartbeat outweighs silence, because this hub may be
  * unable to reach a cluster that works. It never outweighs a refusal, because the cluster's own host sends that.
  */
@@ -9,8 +9,6 @@ import type { ClusterRecord } from "../../../base/wire/catalog.ts";
 import type { Verdict } from "./cluster-health.ts";
 
 const LEAST_FAILURES = 2;
-/** Maximum endpoints probed per cluster. They are probed in sequence, so more would take too long. */
-const MAX_ENDPOINTS = 4;
 /** Statuses with which a gateway reports an unreachable backend. Cloudflare also uses 520 and above. */
 const GATEWAY_ERRORS: ReadonlySet<number> = new Set([502, 504]);
 /** Begins the reason of every verdict that comes from probes. */
@@ -19,48 +17,37 @@ export const BY_PROBE = "endpoint: ";
 export type Finding = "answers" | "undecided" | "fails" | "out-of-reach";
 
 export class EndpointProbe {
-  readonly #urls: readonly string[];
   /** A service of Consul's API need not listen at its address, so only its own checks may keep it out of use. */
   readonly #mustListen: boolean;
   /** Consecutive failed probes, and how many of the last ones were refused. */
   #failures = 0;
   #refusals = 0;
   #refuses = false;
-  /** True after a heartbeat has contradicted the probes, until an endpoint responds. */
+  /** True after a heartbeat has contradicted the probes, until the endpoint responds. */
   #contradicted = false;
   #verdict: Verdict | null;
 
   /** A failure that the record shows stands until the probes have a result. */
-  constructor({ endpoints, healthCheck, metadata, state, reason }: ClusterRecord) {
-    this.#urls = probedUrls(endpoints);
+  constructor({ metadata, state, reason }: ClusterRecord) {
     this.#mustListen = (metadata as { readonly consul?: unknown } | null)?.consul === undefined;
-    const hasFailed = !healthCheck && this.#urls.length > 0 && state === "critical" && reason.startsWith(BY_PROBE);
+    const hasFailed = state === "critical" && reason.startsWith(BY_PROBE);
     this.#verdict = hasFailed ? { state, reason } : null;
   }
 
-  /** The endpoint to probe next, or null if none can be probed. */
-  get next(): string | null {
-    return this.#urls[this.#failures % this.#urls.length] ?? null;
-  }
-
-  /** Null unless the endpoints count as down. */
+  /** Null unless the endpoint counts as down. */
   get verdict(): Verdict | null {
     return this.#verdict;
   }
 
-  /** True from a refusal by all endpoints until one responds. */
+  /** True from a refusal until the endpoint responds. */
   get refuses(): boolean {
     return this.#refuses;
-  }
-
-  get #enough(): number {
-    return Math.max(LEAST_FAILURES, this.#urls.length);
   }
 
   /** Records a heartbeat. Returns true if the probes should be repeated, because the cluster may be back. */
   heartbeat(): boolean {
     if (this.#verdict === null) return false;
-    if (this.#failures >= this.#enough && !this.#refuses) {
+    if (this.#failures >= LEAST_FAILURES && !this.#refuses) {
       this.#contradicted = true;
       this.#clear();
     }
@@ -75,8 +62,8 @@ export class EndpointProbe {
     }
     this.#failures += 1;
     this.#refusals = this.#mustListen && showsNoService(outcome) ? this.#refusals + 1 : 0;
-    if (this.#failures < this.#enough) return "undecided";
-    this.#refuses ||= this.#refusals >= this.#enough;
+    if (this.#failures < LEAST_FAILURES) return "undecided";
+    this.#refuses ||= this.#refusals >= LEAST_FAILURES;
     if (this.#contradicted && !this.#refuses) {
       this.#clear();
       return "out-of-reach";
@@ -98,11 +85,8 @@ export function hasSameProbes(a: Pick<ClusterRecord, "endpoints">, b: Pick<Clust
 }
 
 /** Hubs cannot probe other protocols than HTTP. */
-function probedUrls(endpoints: ClusterRecord["endpoints"]): string[] {
-  return endpoints
-    .map(({ url }) => url)
-    .filter(isHttp)
-    .slice(0, MAX_ENDPOINTS);
+export function probedUrls(endpoints: ClusterRecord["endpoints"]): string[] {
+  return endpoints.map(({ url }) => url).filter(isHttp);
 }
 
 /** True if the host was reached, and nothing is behind the port or the gateway. */

@@ -1,34 +1,20 @@
 /** One cluster that this hub owns. Tracks its heartbeats and health checks, and decides what to publish. */
-import {
-  type CheckOutcome,
-  checkProblem,
-  type HttpCheck,
-  isFromService,
-  isRefused,
-  ranOutOfTime,
-} from "../../../base/checks/outcome.ts";
+import type { CheckOutcome } from "../../../base/checks/outcome.ts";
 import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
 import { canonical } from "../../../base/json/canonical-json.ts";
 import type { Random } from "../../../base/random.ts";
 import { NO_HEARTBEAT } from "../../../base/time/agent-silence.ts";
 import { Beat } from "../../../base/time/beat.ts";
-import { type DurationMs, type HubIdentity, type Millis, unreachable } from "../../../base/types.ts";
+import type { DurationMs, Millis } from "../../../base/types.ts";
 import type { ClusterRecord, ClusterState, OfferedService, Priority } from "../../../base/wire/catalog.ts";
-import {
-  BY_CHECK,
-  ClusterHealth,
-  type HealthState,
-  hasNewReason,
-  isWorse,
-  type Verdict,
-} from "../health/cluster-health.ts";
+import { type Checker, type Checking, checkersFor } from "../health/checker.ts";
+import { clusterVerdict, type HealthState, hasNewReason, isWorse, type Verdict } from "../health/cluster-health.ts";
 import { ClusterLoad } from "../health/cluster-load.ts";
 import { Downtime, RETURN_MS } from "../health/downtime.ts";
-import { EndpointProbe, hasSameProbes } from "../health/endpoint-probe.ts";
+import { BY_AGENT, FailingEndpoints, reportedByAgent } from "../health/failing-endpoints.ts";
 import { FlapDamper } from "../health/flap-damper.ts";
 import { LOAD_REFRESH_MS, type LoadPacer } from "../health/load-pacer.ts";
 import { hasSameEnds, shouldPublishRtt } from "../health/round-trip.ts";
-import { SecondOpinion } from "../health/second-opinion.ts";
 
 export interface HeartbeatReport {
   readonly load?: number | undefined;
@@ -36,6 +22,7 @@ export interface HeartbeatReport {
   readonly services?:
     | Readonly<Record<string, { readonly load?: number | undefined; readonly healthy?: boolean | undefined }>>
     | undefined;
+  readonly failingEndpoints?: readonly string[] | undefined;
 }
 
 export interface Announcement {
@@ -61,30 +48,22 @@ interface Maintenance {
 
 /** Minimum interval between publications when only the reason for a cluster's unhealthy state has changed. */
 const REASON_REFRESH_MS = 10_000;
-/** Delay of the next check while the state is about to change. It is shorter after a refused connection. */
-const RECHECK_MS = 1_000;
-const RECHECK_REFUSED_MS = 250;
-const CHECK_JITTER = 0.1;
 /** A hub that gets to a deadline this late was paused, and heartbeats could not reach it. */
 const PAUSE_MS: DurationMs = 5_000;
-/** If the runner reports no result within the check's timeout plus this, a timeout is assumed. */
-const CHECK_GRACE_MS = 5_000;
-/** A timeout reported this late indicates that the hub was busy, and the response may have arrived in time. */
-const LATE_REPORT_MS = 250;
-/** Maximum consecutive timeouts to ignore, so that a permanently slow hub still detects dead clusters. */
-const MAX_EXCUSED = 3;
 
 export class OwnedCluster {
   /** The record as last published. */
   record: ClusterRecord;
-  /** Null unless the health check fails. `OwnedClusters` sends its requests. */
-  secondOpinion: SecondOpinion | null = null;
-  readonly #self: HubIdentity;
+  /** Empty if the cluster has neither a health check nor an HTTP endpoint. */
+  checkers: readonly Checker[];
   readonly #config: RegistryConfig;
-  readonly #beat: Beat;
-  readonly #random: Random;
+  readonly #checking: Checking;
   readonly #damper: FlapDamper;
-  #health: ClusterHealth;
+  readonly #failing: FailingEndpoints;
+  /** The endpoints that the last heartbeat reported as failing. */
+  #reported: readonly string[];
+  /** The reason, while a heartbeat is overdue. */
+  #missedHeartbeat: string | null;
   #load: ClusterLoad;
   #services: readonly OfferedService[];
   #draining: boolean;
@@ -93,17 +72,8 @@ export class OwnedCluster {
   #directedAt: Millis;
   #heartbeatBy: Millis = Number.POSITIVE_INFINITY;
   readonly #downtime: Downtime;
-  /** When the latest check that got no response began. */
-  #unansweredAt: Millis = Number.NEGATIVE_INFINITY;
   #settledAt: Millis;
   #verified: boolean;
-  #nextCheckAt: Millis = Number.POSITIVE_INFINITY;
-  #check: { readonly token: number; readonly startedAt: Millis; readonly giveUpAt: Millis } | null = null;
-  #excused = 0;
-  #endpoint: EndpointProbe;
-  /** True if the cluster was reported unreachable after the current check began. */
-  #suspected = false;
-  #suspectCheckAt: Millis = Number.NEGATIVE_INFINITY;
   #heldUntil: Millis = Number.POSITIVE_INFINITY;
   #publishedAt: Millis;
   #rttPublishedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -125,15 +95,22 @@ export class OwnedCluster {
     const config = hub.registry;
     // A clock that was ahead leaves times in the future, and the ramp-up would last until then.
     this.record = record.stateSince > now + PAUSE_MS ? { ...record, stateSince: now, rampUntil: null } : record;
-    this.#self = hub.hub;
     this.#config = config;
-    this.#beat = new Beat(hub.network.restMs);
-    this.#random = random;
+    this.#checking = {
+      hub: hub.hub,
+      registry: config,
+      beat: new Beat(hub.network.restMs),
+      random,
+      record: () => this.record,
+    };
+    this.checkers = checkersFor(record, this.#checking);
     this.#damper = new FlapDamper(config.flapWindowMs, now);
-    this.#health = new ClusterHealth(config, record);
+    this.#failing = new FailingEndpoints(config.flapWindowMs);
+    this.#reported = reportedByAgent(record);
+    // Without health checks, a critical state counts as a missed heartbeat, so that a heartbeat or a probe can clear it.
+    this.#missedHeartbeat = !record.healthCheck && record.state === "critical" ? record.reason : null;
     this.#verified = record.verified;
     this.#load = new ClusterLoad(record, now);
-    this.#endpoint = new EndpointProbe(record);
     this.#services = record.services;
     // Records of the previous protocol version have no `draining` field, only the state.
     this.#draining = record.draining || record.state === "draining";
@@ -144,9 +121,9 @@ export class OwnedCluster {
     this.#publishedAt = now;
     this.#storedAt = now;
     this.#expectHeartbeat(now);
-    const isSilent = (isStatic(record) && record.state === "critical") || this.#endpoint.verdict !== null;
-    if (record.healthCheck || (isSilent && this.nextCheck))
-      this.#nextCheckAt = now + Math.floor(random.float() * checkWithinMs);
+    const isSilent = isStatic(record) && record.state === "critical";
+    for (const checker of this.checkers)
+      if (checker.verdict || isSilent) checker.checkBy(now + Math.floor(random.float() * checkWithinMs));
   }
 
   /**
@@ -171,50 +148,29 @@ export class OwnedCluster {
     return this.#load.over(this.record).inFlight;
   }
 
-  /** The health check, or else a probe of an endpoint. Null if neither is possible. */
-  get nextCheck(): HttpCheck | null {
-    const { healthCheck, checkOptions } = this.record;
-    const url = healthCheck?.url ?? this.#endpoint.next;
-    return url === null ? null : { url, timeoutMs: this.#timeoutMs, options: checkOptions };
-  }
-
-  get #timeoutMs(): DurationMs {
-    return this.record.healthCheck?.timeoutMs ?? this.#config.healthCheckTimeoutMs;
-  }
-
-  get checkInFlight(): boolean {
-    return this.#check !== null;
-  }
-
-  /** Time of the next check; Infinity while one is in progress or if none is planned. */
-  get checkDueAt(): Millis {
-    return this.#check ? Number.POSITIVE_INFINITY : this.#nextCheckAt;
-  }
-
   /** Applies a repeated registration. It replaces the cluster's definition and keeps its health. */
   replace(record: ClusterRecord, now: Millis): void {
     const isOtherCheck =
-      record.healthCheck?.url !== this.record.healthCheck?.url ||
+      !record.healthCheck !== !this.record.healthCheck ||
       canonical(record.checkOptions) !== canonical(this.record.checkOptions);
-    const isOtherProbe = isOtherCheck || !hasSameProbes(record, this.record);
     const moved = !hasSameEnds(record, this.record);
     this.record = moved ? { ...record, checkRttMs: null } : record;
     this.#directedAt = record.directedAt;
     this.#verified = true;
     this.#load = new ClusterLoad(record, now);
     this.#services = record.services;
-    if (isOtherCheck) {
-      this.#health = new ClusterHealth(this.#config, this.record);
-      this.secondOpinion = null;
-    } else if (moved) this.#health.moved();
-    if (moved || isOtherProbe) this.#check = null;
-    if (isOtherProbe) {
-      this.#endpoint = new EndpointProbe({ ...record, state: "passing" });
-      this.#nextCheckAt = Number.POSITIVE_INFINITY;
+    this.#reported = reportedByAgent(record);
+    const start: ClusterRecord = record.healthCheck ? this.record : { ...record, state: "passing" };
+    this.checkers = checkersFor(start, this.#checking, isOtherCheck ? [] : this.checkers);
+    for (const checker of this.checkers) {
+      if (moved) {
+        checker.results?.moved();
+        checker.running = null;
+      }
+      if (checker.probe?.heartbeat() ?? true) checker.checkBy(now);
     }
-    if (record.healthCheck || this.#endpoint.heartbeat()) this.#nextCheckAt = now;
     this.#downtime.reset();
-    this.#health.heartbeat();
+    this.#missedHeartbeat = null;
     this.#expectHeartbeat(now);
   }
 
@@ -231,18 +187,14 @@ export class OwnedCluster {
         return reported?.healthy === undefined ? service : { ...service, healthy: reported.healthy };
       });
     }
-    this.#health.heartbeat();
-    if (this.#endpoint.heartbeat()) this.suspect(now);
+    this.#missedHeartbeat = null;
+    this.#reported = report.failingEndpoints ?? [];
+    for (const checker of this.checkers) if (checker.probe?.heartbeat()) checker.suspect(now);
     this.#expectHeartbeat(now);
   }
 
-  /** Handles a report that the cluster is unreachable by checking it early, at most once per second. */
   suspect(now: Millis): void {
-    if (this.nextCheck === null) return;
-    this.#suspected = this.#check !== null;
-    if (this.#suspected) return;
-    this.#nextCheckAt = Math.min(this.#nextCheckAt, Math.max(now, this.#suspectCheckAt + RECHECK_MS));
-    this.#suspectCheckAt = this.#nextCheckAt;
+    for (const checker of this.checkers) checker.suspect(now);
   }
 
   setDraining(draining: boolean, directedAt: Millis): void {
@@ -261,71 +213,21 @@ export class OwnedCluster {
     return { ...this.current(now), priority: "urgent" };
   }
 
-  checkStarted(token: number, now: Millis): void {
-    this.#check = { token, startedAt: now, giveUpAt: now + this.#timeoutMs + CHECK_GRACE_MS };
-  }
-
-  /**
-   * Records a check result. Returns false if the check is obsolete. `hubLateAt` is the last time at which this hub
-   * missed a timer.
-   */
+  /** Records a check result. Returns false if the check is obsolete. */
   checked(token: number, outcome: CheckOutcome, now: Millis, hubLateAt: Millis): boolean {
-    const check = this.#check;
-    if (check?.token !== token) return false;
-    this.#check = null;
-    const intervalMs = this.record.healthCheck?.intervalMs ?? this.#config.healthCheckIntervalMs;
-    const reportedLate = now < check.giveUpAt && now - check.startedAt - this.#timeoutMs > LATE_REPORT_MS;
-    const excused = (hubLateAt >= check.startedAt || reportedLate) && this.#excused < MAX_EXCUSED;
-    this.#excused = excused && ranOutOfTime(outcome) ? this.#excused + 1 : 0;
-    if (this.#excused > 0) {
-      this.#nextCheckAt = now + Math.min(RECHECK_MS, intervalMs);
-      return true;
-    }
-    if (!this.record.healthCheck) {
-      this.#nextCheckAt = now + this.#endpointChecked(outcome, intervalMs);
-      return true;
-    }
-    const before = this.#health.ownVerdict;
-    this.#health.checked(outcome, this.#timeoutMs, excused);
-    if (this.#health.lastCheckFailed) {
-      this.secondOpinion ??= new SecondOpinion(before, now);
-      this.secondOpinion.failed(now);
-    } else if (this.#health.ownVerdict.state !== "critical") this.secondOpinion = null;
-    this.#verified ||= isFromService(outcome) && !this.#health.lastCheckFailed;
-    if (isFromService(outcome)) this.#downtime.reset();
-    else this.#unansweredAt = check.startedAt;
-    const soon = isRefused(outcome) ? RECHECK_REFUSED_MS : RECHECK_MS;
-    const isSettled = !(this.#health.undecided || this.#suspected);
-    const wait = isSettled ? intervalMs : Math.min(soon, intervalMs);
-    this.#suspected = false;
-    const dueAt = now + Math.max(1, Math.round(this.#random.jitter(wait, CHECK_JITTER)));
-    this.#nextCheckAt = isSettled ? this.#beat.upTo(dueAt, now + intervalMs / 2) : dueAt;
+    const checker = this.checkers.find(({ running }) => running?.token === token);
+    if (!checker?.checked(outcome, now, hubLateAt)) return checker !== undefined;
+    if (checker.results) {
+      this.#verified ||= !checker.results.lastCheckFailed;
+      this.#downtime.reset();
+    } else this.#missedHeartbeat = null;
     return true;
-  }
-
-  /** Records the result of an endpoint probe and returns the delay until the next one. */
-  #endpointChecked(outcome: CheckOutcome, intervalMs: DurationMs): DurationMs {
-    const problem = checkProblem(outcome, this.#endpoint.next ?? "", this.#timeoutMs);
-    const finding = this.#endpoint.checked(outcome, problem);
-    switch (finding) {
-      case "undecided":
-        return RECHECK_REFUSED_MS;
-      case "fails":
-        return intervalMs;
-      case "answers":
-        this.#health.heartbeat();
-        return Number.POSITIVE_INFINITY;
-      case "out-of-reach":
-        return Number.POSITIVE_INFINITY;
-      default:
-        return unreachable(finding);
-    }
   }
 
   /** True if the cluster has been down for long enough to be deregistered. Call `settle` first. */
   isAbandoned(now: Millis): boolean {
     const downUntil = this.#downtime.endsAt(this.#deregisterAfterMs);
-    return now >= downUntil && (!this.record.healthCheck || this.#unansweredAt >= downUntil);
+    return now >= downUntil && this.checkers.every(({ probe, unansweredAt }) => probe || unansweredAt >= downUntil);
   }
 
   /** Updates the state and returns the record to publish, if any. */
@@ -335,11 +237,14 @@ export class OwnedCluster {
     this.#passTime(now, hubLateAt);
     // An adopted cluster that fails its check is verified only when its failure is decided. It would otherwise get
     // clients with its last known state.
-    this.#verified ||= this.secondOpinion?.isHolding === false && !this.#health.undecided;
-    const verdict = this.#health.verdict(this.#services, this.#verdictOfChecks());
+    const best = this.#best;
+    this.#verified ||= best?.secondOpinion?.isHolding === false && !best.results?.undecided;
+    const verdict = clusterVerdict(this.#verdictOfChecks(), this.#missedHeartbeat, this.#services);
     const shown = this.#show(verdict, now);
+    const failingEndpoints = this.#failing.next(shown ?? this.record, () => this.#endpointFaults(), now);
     this.#countDowntime(this.#wanted(verdict, now).state === "critical" && mayDeregister(this.record), now);
     this.#settledAt = now;
+    if (failingEndpoints) return this.#announce({ ...(shown ?? this.record), failingEndpoints }, now, "urgent");
     if (shown) return this.#announce(shown, now, "urgent");
     if (this.#verified !== this.record.verified) return this.#announce(this.record, now, "urgent");
     if (this.#downtime.savedMs !== this.record.downMs) return this.#announce(this.record, now, "normal");
@@ -367,10 +272,10 @@ export class OwnedCluster {
     const downUntil = this.#downtime.endsAt(this.#deregisterAfterMs);
     const inMaintenance = this.record.state === "maintenance";
     return Math.min(
-      this.#health.heartbeatIsMissed ? Number.POSITIVE_INFINITY : this.#heartbeatBy,
-      this.#check?.giveUpAt ?? Number.POSITIVE_INFINITY,
+      this.#missedHeartbeat !== null ? Number.POSITIVE_INFINITY : this.#heartbeatBy,
+      ...this.checkers.map((checker) => checker.wakeAt()),
       inMaintenance ? endsAt : endsAt > this.#settledAt ? startsAt : Number.POSITIVE_INFINITY,
-      this.secondOpinion?.wakeAt() ?? Number.POSITIVE_INFINITY,
+      this.#failing.heldUntil,
       this.#heldUntil,
       this.#loadDueAt ?? this.#loadRefreshAt,
       this.#downtime.savesAt(this.#deregisterAfterMs),
@@ -400,7 +305,7 @@ export class OwnedCluster {
     const wasPaused = now - downUntil > PAUSE_MS;
     downtime.save(now);
     downtime.postpone(now + (wasPaused ? Math.min(RETURN_MS, ttlMs ?? 0) : 0));
-    if (healthCheck) this.#nextCheckAt = Math.min(this.#nextCheckAt, now);
+    if (healthCheck) for (const checker of this.checkers) checker.checkBy(now);
   }
 
   #loadRefreshMs(pacer: LoadPacer): DurationMs {
@@ -416,14 +321,14 @@ export class OwnedCluster {
   }
 
   #passTime(now: Millis, hubLateAt: Millis): void {
-    this.secondOpinion?.passTime(now);
-    if (now >= this.#heartbeatBy && !this.#health.heartbeatIsMissed) {
-      this.#health.missed(`${NO_HEARTBEAT} for ${this.record.ttlMs} ms`);
+    if (now >= this.#heartbeatBy && this.#missedHeartbeat === null) {
+      this.#missedHeartbeat = `${NO_HEARTBEAT} for ${this.record.ttlMs} ms`;
       // The heartbeats may return before the service does.
       if (!this.record.healthCheck) this.suspect(now);
     }
-    if (this.#check && now >= this.#check.giveUpAt) {
-      this.checked(this.#check.token, { kind: "timeout" }, now, hubLateAt);
+    for (const { secondOpinion, running } of this.checkers) {
+      secondOpinion?.passTime(now);
+      if (running && now >= running.giveUpAt) this.checked(running.token, { kind: "timeout" }, now, hubLateAt);
     }
   }
 
@@ -501,26 +406,37 @@ export class OwnedCluster {
     return { record: this.record, priority, durable };
   }
 
+  /** A cluster is as healthy as its best endpoint. */
+  get #best(): Checker | undefined {
+    let [best] = this.checkers;
+    for (const checker of this.checkers)
+      if (isWorse(best?.verdict?.state ?? "passing", checker.verdict?.state ?? "passing")) best = checker;
+    return best;
+  }
+
   #verdictOfChecks(): Verdict {
-    const own = this.#health.ownVerdict;
-    if (this.secondOpinion) return this.secondOpinion.weigh(own, this.#self.hubId);
     // A missed heartbeat says more than a probe that may not have reached the cluster.
-    const isProbed = this.#endpoint.refuses || !this.#health.heartbeatIsMissed;
-    return (isProbed ? this.#endpoint.verdict : null) ?? own;
+    const counts = this.#missedHeartbeat === null || this.checkers.every(({ probe }) => probe?.refuses ?? true);
+    const reason = this.record.ttlMs === null ? "registered" : "heartbeats arrive";
+    return (counts ? this.#best?.verdict : null) ?? { state: "passing", reason };
+  }
+
+  /** The reasons for which endpoints should get no clients, by their URLs. */
+  #endpointFaults(): Map<string, string> {
+    const faults = new Map(this.#reported.map((url) => [url, BY_AGENT]));
+    for (const { verdict, endpoints } of this.checkers)
+      if (verdict?.state === "critical") for (const url of endpoints) faults.set(url, verdict.reason);
+    return faults;
   }
 
   #views(): ClusterRecord["checkViews"] {
-    const other = this.secondOpinion?.view;
-    const { state, reason } = this.#health.ownVerdict;
-    if (!other || state !== "critical" || !reason.startsWith(BY_CHECK)) return null;
-    const { hubId, region } = this.#self;
-    return [{ hubId, region, passes: false, detail: reason.slice(BY_CHECK.length) }, other];
+    return this.#best?.views ?? null;
   }
 
   #rttToPublish(now: Millis): DurationMs | null {
     const published = this.record.checkRttMs;
-    const measured = this.#health.checkRttMs;
-    if (!shouldPublishRtt(published, measured, this.#rttPublishedAt, now, this.#beat.rests)) return published;
+    const measured = this.#best?.results?.checkRttMs ?? null;
+    if (!shouldPublishRtt(published, measured, this.#rttPublishedAt, now, this.#checking.beat.rests)) return published;
     return measured;
   }
 

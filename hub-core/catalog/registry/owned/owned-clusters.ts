@@ -205,7 +205,10 @@ export class OwnedClusters {
     if (message.kind === "opinion-request") this.#o.opinions.requested(message, ctx.now);
     else {
       const cluster = this.#clusters.get(message.clusterId);
-      if (cluster?.secondOpinion?.answered(message.request, message.from, message, ctx.now)) this.#settle(cluster, ctx);
+      if (
+        cluster?.checkers.some((each) => each.secondOpinion?.answered(message.request, message.from, message, ctx.now))
+      )
+        this.#settle(cluster, ctx);
     }
     this.#work(ctx);
   }
@@ -220,8 +223,9 @@ export class OwnedClusters {
     let next = this.#o.opinions.nextDeadline();
     const slots = this.#freeSlots();
     for (const cluster of this.#clusters.values()) {
+      next = Math.min(next, cluster.wakeAt());
       // While all check slots are busy, the next check is started by a result and not by a timer.
-      next = Math.min(next, cluster.wakeAt(), slots > 0 ? cluster.checkDueAt : Number.POSITIVE_INFINITY);
+      if (slots > 0) for (const { dueAt } of cluster.checkers) next = Math.min(next, dueAt);
     }
     this.#wakeAt = next;
     return next;
@@ -334,14 +338,14 @@ export class OwnedClusters {
     this.#o.opinions.start(this.#freeSlots(), ctx);
     const slots = this.#freeSlots();
     if (slots === 0) return;
-    const due = [...this.#clusters].filter(([, cluster]) => cluster.checkDueAt <= ctx.now);
-    due.sort(([idA, a], [idB, b]) => a.checkDueAt - b.checkDueAt || (idA < idB ? -1 : 1));
-    for (const [clusterId, cluster] of due.slice(0, slots)) {
-      const check = cluster.nextCheck;
-      invariant(check !== null, "only a cluster that can be asked is due for a check");
+    const due = [];
+    for (const [clusterId, { checkers }] of this.#clusters)
+      for (const checker of checkers) if (checker.dueAt <= ctx.now) due.push({ clusterId, checker });
+    due.sort((a, b) => a.checker.dueAt - b.checker.dueAt || (a.clusterId < b.clusterId ? -1 : 1));
+    for (const { clusterId, checker } of due.slice(0, slots)) {
       this.#checkToken += 1;
-      cluster.checkStarted(this.#checkToken, ctx.now);
-      ctx.check({ clusterId, token: this.#checkToken, ...check });
+      checker.started(this.#checkToken, ctx.now);
+      ctx.check({ clusterId, token: this.#checkToken, ...checker.request });
     }
   }
 
@@ -350,15 +354,17 @@ export class OwnedClusters {
     let asking = 0;
     const due = [];
     for (const cluster of this.#clusters.values()) {
-      const opinion = cluster.secondOpinion;
-      if (opinion?.isAsking) asking += 1;
-      if (opinion && opinion.wantedSince !== null) due.push({ cluster, opinion, since: opinion.wantedSince });
+      for (const checker of cluster.checkers) {
+        const opinion = checker.secondOpinion;
+        if (opinion?.isAsking) asking += 1;
+        if (opinion && opinion.wantedSince !== null)
+          due.push({ cluster, checker, opinion, since: opinion.wantedSince });
+      }
     }
     due.sort((a, b) => Number(b.opinion.isHolding) - Number(a.opinion.isHolding) || a.since - b.since);
-    for (const { cluster, opinion } of due) {
+    for (const { cluster, checker, opinion } of due) {
       if (asking >= (opinion.isHolding ? MAX_OPINIONS_ASKED : MAX_OPINIONS_ASKED / 2)) return;
-      const { record, nextCheck } = cluster;
-      opinion.asked(nextCheck && this.#o.opinions.ask(record, nextCheck, opinion.silentHub, ctx));
+      opinion.asked(this.#o.opinions.ask(cluster.record, checker.request, opinion.silentHub, ctx));
       if (opinion.isAsking) asking += 1;
       else this.#settle(cluster, ctx);
     }
@@ -366,7 +372,7 @@ export class OwnedClusters {
 
   #freeSlots(): number {
     let slots = MAX_CHECKS_AT_ONCE - this.#o.opinions.running;
-    for (const cluster of this.#clusters.values()) if (cluster.checkInFlight) slots -= 1;
+    for (const { checkers } of this.#clusters.values()) for (const { running } of checkers) if (running) slots -= 1;
     return Math.max(0, slots);
   }
 }

@@ -1,4 +1,5 @@
 /** Converts a cluster's registration to the record that its hub publishes. */
+
 import type { HubConfig, RegistryConfig } from "../../../base/config/hub-config.ts";
 import { type Refusal, refused } from "../../../base/problem.ts";
 import {
@@ -16,6 +17,7 @@ import { type ClusterRecord, recordKeys } from "../../../base/wire/catalog.ts";
 import type { CheckOptions } from "../../../base/wire/check-options.ts";
 import { BY_CHECK } from "../health/cluster-health.ts";
 import { BY_PROBE, hasSameProbes } from "../health/endpoint-probe.ts";
+import { inheritedFaults } from "../health/failing-endpoints.ts";
 import { MAX_RECORD_BYTES } from "../limits.ts";
 import type { Catalog } from "../merged/catalog.ts";
 import { recordSize } from "../records/own-log.ts";
@@ -80,6 +82,7 @@ function checkTimes(
 export function recordOf(cluster: ClusterRegistration, context: RegistrationContext): ClusterRecord {
   const { known, former, now, config } = context;
   const isInUse = known !== undefined && carries(known.state);
+  const urls = cluster.endpoints.map(({ url }) => url);
   const record: ClusterRecord = {
     kind: "cluster",
     clusterId: cluster.clusterId,
@@ -132,6 +135,7 @@ export function recordOf(cluster: ClusterRegistration, context: RegistrationCont
     declaredIn: 0,
     reportsReadiness: cluster.reportsReadiness ?? former?.reportsReadiness ?? null,
     expiringToken: null,
+    failingEndpoints: former ? inheritedFaults(former, urls, cluster.ttlMs !== undefined) : [],
   };
   if (known || !former || !stillFails(former, record)) return record;
   return { ...record, state: former.state, reason: former.reason, stateSince: former.stateSince };

@@ -1,4 +1,5 @@
 /** The registry's HTTP response bodies, with snake_case fields and ISO 8601 times. */
+import { type FailingEndpoint, shownFaults } from "../../../base/checks/endpoints.ts";
 import { writtenCheckOptions } from "../../../base/checks/options.ts";
 import type { CatalogView, ClusterView, HubView } from "../../../base/machine/catalog-view.ts";
 import { isoTime } from "../../../base/time/iso-time.ts";
@@ -54,6 +55,8 @@ export interface ClusterAnswer {
   readonly region: string;
   readonly coordinates: Coordinates;
   readonly endpoints: readonly { readonly url: string; readonly weight: number }[];
+  /** The endpoints that get no clients, while others do. */
+  readonly failing_endpoints?: readonly FailingEndpoint[];
   readonly services: readonly {
     readonly name: string;
     readonly version: string | null;
@@ -201,6 +204,7 @@ export function clusterAnswer({ owner, record, vouched }: ClusterView, now: Mill
     region: record.region,
     coordinates: { latitude: coordinates.latitude, longitude: coordinates.longitude },
     endpoints: record.endpoints.map(({ url, weight }) => ({ url, weight })),
+    ...shownFaults(record),
     services: record.services.map(({ name, version, tags, weight, capacity, load, healthy }) => {
       return { name, version, tags, weight, capacity, load, healthy };
     }),

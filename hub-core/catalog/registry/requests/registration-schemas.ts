@@ -116,6 +116,11 @@ export const heartbeatSchema = z
       .record(idSchema, z.strictObject({ load: fraction.optional(), healthy: z.boolean().optional() }))
       .refine((services) => Object.keys(services).length <= MAX_SERVICES, `at most ${MAX_SERVICES} services`)
       .optional(),
+    failing_endpoints: z
+      .array(registeredUrl)
+      .max(MAX_ENDPOINTS)
+      .optional()
+      .meta({ description: "The endpoints that should get no clients until the next heartbeat" }),
   })
   .meta({ id: "Heartbeat" });
 
@@ -141,6 +146,11 @@ export function registrationOf(body: z.output<typeof registrationSchema>): Clust
   };
 }
 
-export function reportOf({ load, in_flight, services }: z.output<typeof heartbeatSchema>): HeartbeatReport {
-  return { load, inFlight: in_flight, services };
+export function reportOf({
+  load,
+  in_flight,
+  services,
+  failing_endpoints,
+}: z.output<typeof heartbeatSchema>): HeartbeatReport {
+  return { load, inFlight: in_flight, services, failingEndpoints: failing_endpoints };
 }

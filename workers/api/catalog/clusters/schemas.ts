@@ -25,6 +25,10 @@ export const clusterSchema = z
     state: z.enum(CLUSTER_STATES),
     reason: z.string().optional().openapi({ description: "The reason for the cluster's state" }),
     state_since_at: z.iso.datetime().optional(),
+    failing_endpoints: z
+      .array(z.object({ url: z.string(), reason: z.string() }))
+      .optional()
+      .openapi({ description: "The endpoints that get no clients, while others do" }),
     check_views: z
       .array(z.looseObject({ hub_id: z.string(), region: z.string(), passes: z.boolean(), detail: z.string() }))
       .optional()

@@ -64,7 +64,14 @@ function State({ of: cluster }: { of: Cluster }) {
               <a href={linkTo("service", { name, namespace })}>{name}</a> <span class="dim">{version}</span>
             </p>
           )),
-          Endpoints: cluster.endpoints.map(({ url }) => <p key={url}>{url}</p>),
+          Endpoints: cluster.endpoints.map(({ url }) => {
+            const fault = cluster.failing_endpoints?.find((one) => one.url === url);
+            return (
+              <p key={url}>
+                {url} {fault && <Badge state="failed" />} <span class="dim">{fault?.reason}</span>
+              </p>
+            );
+          }),
           Region: <a href={linkTo("map", { region, cluster: cluster_id })}>{region}</a>,
           Hub: <a href={linkTo("map", { hub: hub_id })}>{hub_id}</a>,
         }}

@@ -1,0 +1,173 @@
+/** Schedules and judges the requests to one URL of a cluster: its health check, or else probes of an endpoint. */
+import { checkedUrls, endpointFault } from "../../../base/checks/endpoints.ts";
+import {
+  type CheckOutcome,
+  checkProblem,
+  type HttpCheck,
+  isFromService,
+  isRefused,
+  ranOutOfTime,
+} from "../../../base/checks/outcome.ts";
+import type { HubConfig } from "../../../base/config/hub-config.ts";
+import type { Random } from "../../../base/random.ts";
+import type { Beat } from "../../../base/time/beat.ts";
+import type { DurationMs, Millis } from "../../../base/types.ts";
+import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import { BY_CHECK, CheckResults, type Verdict } from "./cluster-health.ts";
+import { BY_PROBE, EndpointProbe, probedUrls } from "./endpoint-probe.ts";
+import { SecondOpinion } from "./second-opinion.ts";
+
+/** Delay of the next check while the state is about to change. It is shorter after a refused connection. */
+const RECHECK_MS = 1_000;
+const RECHECK_REFUSED_MS = 250;
+const CHECK_JITTER = 0.1;
+/** If the runner reports no result within the check's timeout plus this, a timeout is assumed. */
+const CHECK_GRACE_MS = 5_000;
+/** A timeout reported this late indicates that the hub was busy, and the response may have arrived in time. */
+const LATE_REPORT_MS = 250;
+/** Maximum consecutive timeouts to ignore, so that a permanently slow hub still detects dead clusters. */
+const MAX_EXCUSED = 3;
+
+/** What the checkers of a cluster share. */
+export interface Checking extends Pick<HubConfig, "hub" | "registry"> {
+  readonly beat: Beat;
+  readonly random: Random;
+  record(): ClusterRecord;
+}
+
+/** One checker for each URL. Those of `kept` that are still needed continue with their results. */
+export function checkersFor(record: ClusterRecord, shared: Checking, kept: readonly Checker[] = []): Checker[] {
+  const { healthCheck, endpoints } = record;
+  const urls = healthCheck
+    ? checkedUrls(
+        healthCheck.url,
+        endpoints.map(({ url }) => url),
+      )
+    : new Map(probedUrls(endpoints).map((url) => [url, [url]]));
+  return Array.from(urls, ([url, decided]) => {
+    const reason = endpointFault(record, decided[0] ?? "");
+    const start = reason?.startsWith(healthCheck ? BY_CHECK : BY_PROBE)
+      ? { ...record, state: "critical" as const, reason }
+      : record;
+    const checker = kept.find((each) => each.url === url) ?? new Checker(url, start, shared);
+    checker.endpoints = decided;
+    return checker;
+  });
+}
+
+export class Checker {
+  readonly url: string;
+  /** The endpoints that fail with this URL. */
+  endpoints: readonly string[] = [];
+  /** Exactly one of the two is set. */
+  readonly results: CheckResults | null;
+  readonly probe: EndpointProbe | null;
+  /** Null unless the health check fails. `OwnedClusters` sends its requests. */
+  secondOpinion: SecondOpinion | null = null;
+  /** When the latest check that got no response began. */
+  unansweredAt: Millis = Number.NEGATIVE_INFINITY;
+  running: { readonly token: number; readonly startedAt: Millis; readonly giveUpAt: Millis } | null = null;
+  readonly #shared: Checking;
+  #nextAt: Millis = Number.POSITIVE_INFINITY;
+  #excused = 0;
+  /** True if the cluster was reported unreachable after the current check began. */
+  #suspected = false;
+  #suspectCheckAt: Millis = Number.NEGATIVE_INFINITY;
+
+  /** The state of `record` stands until there are results. */
+  constructor(url: string, record: ClusterRecord, shared: Checking) {
+    const { healthCheck } = record;
+    this.url = url;
+    this.#shared = shared;
+    this.results =
+      healthCheck && new CheckResults(shared.registry, { ...record, healthCheck: { ...healthCheck, url } });
+    this.probe = healthCheck ? null : new EndpointProbe(record);
+  }
+
+  get request(): HttpCheck {
+    const { healthCheck, checkOptions: options } = this.#shared.record();
+    return { url: this.url, timeoutMs: healthCheck?.timeoutMs ?? this.#shared.registry.healthCheckTimeoutMs, options };
+  }
+
+  /** Time of the next check; Infinity while one is in progress or if none is planned. */
+  get dueAt(): Millis {
+    return this.running ? Number.POSITIVE_INFINITY : this.#nextAt;
+  }
+
+  /** Null if probes have found nothing wrong. */
+  get verdict(): Verdict | null {
+    const own = this.results?.ownVerdict ?? this.probe?.verdict ?? null;
+    return own && (this.secondOpinion?.weigh(own, this.#shared.hub.hubId) ?? own);
+  }
+
+  get views(): ClusterRecord["checkViews"] {
+    const other = this.secondOpinion?.view;
+    const own = this.results?.ownVerdict;
+    if (!other || own?.state !== "critical" || !own.reason.startsWith(BY_CHECK)) return null;
+    const { hubId, region } = this.#shared.hub;
+    return [{ hubId, region, passes: false, detail: own.reason.slice(BY_CHECK.length) }, other];
+  }
+
+  wakeAt(): Millis {
+    const never = Number.POSITIVE_INFINITY;
+    return Math.min(this.running?.giveUpAt ?? never, this.secondOpinion?.wakeAt() ?? never);
+  }
+
+  checkBy(at: Millis): void {
+    this.#nextAt = Math.min(this.#nextAt, at);
+  }
+
+  /** Handles a report that the cluster is unreachable by checking early, at most once per second. */
+  suspect(now: Millis): void {
+    this.#suspected = this.running !== null;
+    if (this.#suspected) return;
+    this.checkBy(Math.max(now, this.#suspectCheckAt + RECHECK_MS));
+    this.#suspectCheckAt = this.#nextAt;
+  }
+
+  started(token: number, now: Millis): void {
+    this.running = { token, startedAt: now, giveUpAt: now + this.request.timeoutMs + CHECK_GRACE_MS };
+  }
+
+  /**
+   * Records the result of the running check, and returns whether the service has responded. `hubLateAt` is the last time
+   * at which this hub missed a timer.
+   */
+  checked(outcome: CheckOutcome, now: Millis, hubLateAt: Millis): boolean {
+    const { running: check, results } = this;
+    if (!check) return false;
+    this.running = null;
+    const { record, registry, random, beat } = this.#shared;
+    const { timeoutMs } = this.request;
+    const intervalMs = record().healthCheck?.intervalMs ?? registry.healthCheckIntervalMs;
+    const reportedLate = now < check.giveUpAt && now - check.startedAt - timeoutMs > LATE_REPORT_MS;
+    const excused = (hubLateAt >= check.startedAt || reportedLate) && this.#excused < MAX_EXCUSED;
+    this.#excused = excused && ranOutOfTime(outcome) ? this.#excused + 1 : 0;
+    if (this.#excused > 0) {
+      this.#nextAt = now + Math.min(RECHECK_MS, intervalMs);
+      return false;
+    }
+    if (!results) return this.#probed(outcome, intervalMs, now);
+    const before = results.ownVerdict;
+    results.checked(outcome, timeoutMs, excused);
+    if (results.lastCheckFailed) {
+      this.secondOpinion ??= new SecondOpinion(before, now);
+      this.secondOpinion.failed(now);
+    } else if (results.ownVerdict.state !== "critical") this.secondOpinion = null;
+    if (!isFromService(outcome)) this.unansweredAt = check.startedAt;
+    const soon = isRefused(outcome) ? RECHECK_REFUSED_MS : RECHECK_MS;
+    const isSettled = !(results.undecided || this.#suspected);
+    const wait = isSettled ? intervalMs : Math.min(soon, intervalMs);
+    this.#suspected = false;
+    const dueAt = now + Math.max(1, Math.round(random.jitter(wait, CHECK_JITTER)));
+    this.#nextAt = isSettled ? beat.upTo(dueAt, now + intervalMs / 2) : dueAt;
+    return isFromService(outcome);
+  }
+
+  #probed(outcome: CheckOutcome, intervalMs: DurationMs, now: Millis): boolean {
+    const finding = this.probe?.checked(outcome, checkProblem(outcome, this.url, this.request.timeoutMs));
+    if (finding === "undecided") this.#nextAt = now + RECHECK_REFUSED_MS;
+    else this.#nextAt = finding === "fails" ? now + intervalMs : Number.POSITIVE_INFINITY;
+    return finding === "answers";
+  }
+}

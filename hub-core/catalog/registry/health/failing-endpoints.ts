@@ -1,0 +1,68 @@
+/** Decides which endpoints of a cluster are published as failing (REG-150). Each has its own flap damping. */
+import { endpointFault } from "../../../base/checks/endpoints.ts";
+import { cutToBytes } from "../../../base/input/cut-to-bytes.ts";
+import { isHttp } from "../../../base/network/endpoint-address.ts";
+import type { DurationMs, Millis } from "../../../base/types.ts";
+import type { ClusterRecord } from "../../../base/wire/catalog.ts";
+import { FlapDamper } from "./flap-damper.ts";
+
+type Listed = ClusterRecord["failingEndpoints"];
+
+/** The agent's own reason would show the private addresses behind a tunnel. */
+export const BY_AGENT = "its agent reports it as unhealthy";
+/** The reasons of a cluster's endpoints share this many bytes, so that the largest record still fits into a frame. */
+const REASONS_BYTES = 2_048;
+
+export class FailingEndpoints {
+  /** When a recovery that is held back may be published. */
+  heldUntil: Millis = Number.POSITIVE_INFINITY;
+  readonly #windowMs: DurationMs;
+  readonly #dampers = new Map<string, FlapDamper>();
+
+  constructor(flapWindowMs: DurationMs) {
+    this.#windowMs = flapWindowMs;
+  }
+
+  /** `faults` has the reasons by URL. Returns null if the record's list stays. */
+  next(record: ClusterRecord, faults: () => ReadonlyMap<string, string>, now: Millis): Listed | null {
+    this.heldUntil = Number.POSITIVE_INFINITY;
+    const { endpoints, state, failingEndpoints: old } = record;
+    const listed = endpoints.length < 2 || state === "critical" ? [] : this.#damped(record, faults(), now);
+    return listed.length === old.length && listed.every(({ index }, i) => index === old[i]?.index) ? null : listed;
+  }
+
+  #damped(record: ClusterRecord, faults: ReadonlyMap<string, string>, now: Millis): Listed {
+    const urls = record.endpoints.map(({ url }) => url);
+    for (const url of this.#dampers.keys()) if (!urls.includes(url)) this.#dampers.delete(url);
+    const steady = urls.filter((url) => !faults.has(url) && endpointFault(record, url) === null);
+    return listOf(urls, (url) => {
+      const [reason, published] = [faults.get(url) ?? null, endpointFault(record, url)];
+      if ((reason === null) === (published === null)) return reason;
+      const damper = this.#dampers.get(url) ?? new FlapDamper(this.#windowMs, now);
+      this.#dampers.set(url, damper);
+      // An endpoint that flaps is better than those that fail.
+      if (reason === null && !damper.mayImprove(now) && steady.some((other) => isHttp(other) === isHttp(url))) {
+        this.heldUntil = Math.min(this.heldUntil, damper.improvesAt(now));
+        return published;
+      }
+      damper.spend(now);
+      return reason;
+    });
+  }
+}
+
+/** The failures that survive a new registration. Without heartbeats, nothing would end those that an agent reported. */
+export function inheritedFaults(former: ClusterRecord, urls: readonly string[], hasHeartbeats: boolean): Listed {
+  return listOf(urls, (url) => endpointFault(former, url)).filter(({ reason }) => hasHeartbeats || reason !== BY_AGENT);
+}
+
+export function reportedByAgent(record: ClusterRecord): string[] {
+  return record.endpoints.map(({ url }) => url).filter((url) => endpointFault(record, url) === BY_AGENT);
+}
+
+function listOf(urls: readonly string[], reasonOf: (url: string) => string | null): Listed {
+  return urls.flatMap((url, index) => {
+    const reason = reasonOf(url);
+    return reason === null ? [] : [{ index, reason: cutToBytes(reason, Math.floor(REASONS_BYTES / urls.length)) }];
+  });
+}
