@@ -1,12 +1,12 @@
 /** Connects a running `Hub` to storage, timers, peer links and health checks. */
 
 import { connect } from "cloudflare:sockets";
+import type { AuditFilter, AuditPage } from "../hub-core/admin/audit/index.ts";
 import { type HubConfig, hubIdentity } from "../hub-core/base/config/index.ts";
 import type { Post, StoredWrite } from "../hub-core/base/machine/outbox.ts";
 import { answered, type Reply } from "../hub-core/base/problem.ts";
 import type { Counts } from "../hub-core/base/telemetry/metrics.ts";
 import type { HubId, HubIdentity, Millis } from "../hub-core/base/types.ts";
-import type { AuditFilter, AuditPage } from "../hub-core/hub/audit/index.ts";
 import { answerBytes, Hub, needsRoom, type Question } from "../hub-core/hub/index.ts";
 import type { Unstored } from "../hub-core/sites/traffic/parts.ts";
 import { privateNetworksOf } from "../lib/proxy/private-networks.ts";

@@ -1,13 +1,13 @@
 /** A hub's administrative changes. Unlike the other tables, they are never loaded into memory as a whole. */
 import { and, count, desc, eq, gte, lt, lte, max, or, type SQL, sql } from "drizzle-orm";
 import type { DrizzleSqliteDODatabase } from "drizzle-orm/durable-sqlite";
+import * as audit from "../../hub-core/admin/audit/index.ts";
 import type { ArchivedChange, StoredWrite } from "../../hub-core/base/machine/outbox.ts";
 import { pageSize } from "../../hub-core/base/page-size.ts";
 import type { AuditGap } from "../../hub-core/base/telemetry/audit-reach.ts";
 import { isoTime } from "../../hub-core/base/time/iso-time.ts";
 import type { DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import { MAX_AUDITED } from "../../hub-core/base/wire/audit-records.ts";
-import * as audit from "../../hub-core/hub/audit/index.ts";
 import { auditChanges as changes, auditDays as days, auditGaps as gaps } from "./schema.ts";
 
 export const MAX_ARCHIVED = 50_000;

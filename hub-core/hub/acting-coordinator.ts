@@ -4,10 +4,10 @@
  * joined.
  */
 
+import { ARRIVAL_MS } from "../admin/group-logs/founding.ts";
 import { type DurationMs, type HubIdentity, type Millis, upGroupOf } from "../base/types.ts";
 import type { Leadership } from "../base/wire/catalog.ts";
 import type { ElectionResult } from "../protocols/coordination/index.ts";
-import { ARRIVAL_MS } from "./catch-up.ts";
 import type { StepContext } from "./effects.ts";
 import { type Group, type GroupParts, openGroup } from "./group.ts";
 import type { Hub } from "./hub.ts";

@@ -1,4 +1,6 @@
 /** Runs consensus for each of a hub's groups, and passes membership changes and client requests to it. */
+
+import { lineageIn } from "../admin/group-logs/founding.ts";
 import type { HubConfig } from "../base/config/hub-config.ts";
 import type { ReplyContext } from "../base/machine/outbox.ts";
 import { answered, type Reply, refused } from "../base/problem.ts";
@@ -42,7 +44,6 @@ import { malformed, maxOpen, RESERVED } from "../protocols/reserved-keys/keys.ts
 import { isRevocation } from "../protocols/reserved-keys/revocations.ts";
 import { FULLEST_BYTES, StrongKeyValues } from "../protocols/state/strong/index.ts";
 import type { StoredState } from "./contract.ts";
-import { lineageIn } from "./founding.ts";
 import type { Group } from "./group.ts";
 import type { Identity } from "./identity.ts";
 import { asFarAsKnown } from "./requests/starting.ts";

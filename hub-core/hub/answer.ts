@@ -1,5 +1,7 @@
 /** Dispatches client requests to the state machines, and handles those that involve several of them. */
 
+import { listAudited } from "../admin/audit/listing.ts";
+import { answerLogRepair, isLogRepair, type LogRepairRequest } from "../admin/group-logs/log-repair.ts";
 import type { Caller } from "../base/caller.ts";
 import type { Context } from "../base/machine/outbox.ts";
 import type { Namespaces } from "../base/namespaces.ts";
@@ -23,14 +25,11 @@ import { type ActiveWrite, isActiveWrite, leasesOf, listActive, writeActive } fr
 import { answerLocally, askGlobalGroup, type GlobalRequest, needsGlobalGroup } from "../sites/apply/requests.ts";
 import { withheldFrom } from "../sites/apply/secrets.ts";
 import { isSingleActive } from "../sites/store/single-active.ts";
-import { isKnown } from "./audit/changes.ts";
-import { listAudited } from "./audit/listing.ts";
 import type { Asked } from "./contract.ts";
 import { setDraining } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import { answerState } from "./eventual.ts";
 import type { Hub } from "./hub.ts";
-import { answerLogRepair, isLogRepair, type LogRepairRequest } from "./log-repair.ts";
 import { circumstancesOf } from "./loss-watch.ts";
 import { configOf } from "./reports/config-view.ts";
 import { groupListOf } from "./reports/group-list.ts";
@@ -38,6 +37,7 @@ import { healthOf } from "./reports/health.ts";
 import { type MetricsParts, metricsOf } from "./reports/metrics.ts";
 import { statusOf } from "./reports/status.ts";
 import { refusalFor } from "./requests/authority.ts";
+import { changesOf, isKnown } from "./requests/changes.ts";
 import { type CatalogParts, catalogUpdate, syncEdge } from "./requests/edge-sync.ts";
 import type { AnswerTo, HubLocation, ReplyTo, Request } from "./requests/requests.ts";
 import { unsafeRemoval, withSafeDrain } from "./requests/restored-clusters.ts";
@@ -73,7 +73,8 @@ export function answer(hub: Hub, all: readonly Asked[], ctx: StepContext): void 
     }
     const own = withinNamespaces(request, caller);
     const isRepeated = "idempotencyKey" in own && hub.registry.idempotentWrites.isRepeated(own, now);
-    if (!isRepeated && !isProgressPoll(hub, request)) hub.audit.asked(asked, now);
+    if (!isRepeated && !isProgressPoll(hub, request))
+      hub.audit.asked(asked.id, changesOf(asked.request), asked.caller, now);
     if (own.kind === "state-watch") hub.agreement.request(id, own, ctx, recheckOf(hub, asked));
     else if (isConsensusRequest(own)) hub.agreement.request(id, own, ctx);
     else if (isLogRepair(own)) answerLogRepair(hub, id, own, ctx);

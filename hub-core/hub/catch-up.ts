@@ -5,6 +5,7 @@
  * An unreachable hub delays this by at most `PATIENCE_MS`. The wait is shorter on a hub's very first start, because a
  * federation is often deployed region by region and the other hubs may not exist yet.
  */
+import { ARRIVAL_MS } from "../admin/group-logs/founding.ts";
 import { type Backoff, delayOf } from "../base/time/backoff.ts";
 import type { DurationMs, HubId, Millis } from "../base/types.ts";
 import { isGone } from "../base/wire/catalog.ts";
@@ -13,8 +14,6 @@ import type { Hub } from "./hub.ts";
 
 type CatchUpParts = Pick<Hub, "config" | "groups" | "known" | "registry" | "self" | "startedAt">;
 
-/** Time allowed for learning about hubs that are not in the federation file. */
-export const ARRIVAL_MS: DurationMs = 500;
 export const PATIENCE_MS: DurationMs = 30_000;
 export const FIRST_RUN_PATIENCE_MS: DurationMs = 3_000;
 /** Delay between anti-entropy rounds. It doubles each time, because peers may be catching up too. */

@@ -1,4 +1,6 @@
 /** Dispatches everything that arrives on a link to the state machines that it concerns. */
+
+import { clearPeerRejection, notePeerRejection } from "../admin/decisions/enforce.ts";
 import type { Notice } from "../base/machine/outbox.ts";
 import { type HubId, unreachable } from "../base/types.ts";
 import type { gossipMessages, loadMessages, receiptMessages } from "../base/wire/gossip-messages.ts";
@@ -7,7 +9,6 @@ import type { Message, MessageOf } from "../base/wire/messages.ts";
 import type { opinionMessages, registryMessages } from "../base/wire/registry-messages.ts";
 import type { ConsensusMessage } from "../protocols/consensus/index.ts";
 import type { LinkEvent } from "../protocols/links/index.ts";
-import { clearPeerRejection, notePeerRejection } from "./decisions/enforce.ts";
 import type { StepContext } from "./effects.ts";
 import type { Group } from "./group.ts";
 import type { Hub } from "./hub.ts";

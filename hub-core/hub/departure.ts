@@ -7,6 +7,7 @@
  * the next start accepts work.
  */
 
+import { isLogRepair, type LogRepairRequest } from "../admin/group-logs/log-repair.ts";
 import { answered, type Reply, refused } from "../base/problem.ts";
 import type { DurationMs, GroupId, HubId, Millis } from "../base/types.ts";
 import { type ConsensusRequest, isConsensusRequest, isWrite } from "../protocols/consensus/index.ts";
@@ -16,7 +17,6 @@ import type { HubEvent } from "./contract.ts";
 import { groupsToHandOver, hasHandedOver } from "./draining.ts";
 import type { StepContext } from "./effects.ts";
 import type { Hub } from "./hub.ts";
-import { isLogRepair, type LogRepairRequest } from "./log-repair.ts";
 import type { Request } from "./requests/requests.ts";
 
 type DepartureParts = Pick<Hub, "agreement" | "groups" | "incarnation" | "links" | "registry" | "self" | "waits">;

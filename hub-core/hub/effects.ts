@@ -1,5 +1,6 @@
 /** Collects the effects of one step and orders them as contract.ts requires. */
 
+import type { AuditTrail } from "../admin/audit/trail.ts";
 import type { Caller } from "../base/caller.ts";
 import type { Check, Notice, Post, ReplyContext, StoredWrite } from "../base/machine/outbox.ts";
 import type { Reply } from "../base/problem.ts";
@@ -9,7 +10,6 @@ import { traceOf } from "../base/telemetry/trace.ts";
 import type { DurationMs, HubId, HubIdentity, Millis } from "../base/types.ts";
 import type { Message } from "../base/wire/messages.ts";
 import type { LinkContext, Links } from "../protocols/links/index.ts";
-import type { AuditTrail } from "./audit/trail.ts";
 import type { Effect, LinkId, TimerName } from "./contract.ts";
 
 export class StepContext implements ReplyContext, LinkContext {

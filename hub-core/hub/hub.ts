@@ -3,6 +3,11 @@
  * runner's duties and README.md for an overview.
  */
 
+import { AuditTrail } from "../admin/audit/trail.ts";
+import { Decisions } from "../admin/decisions/decisions.ts";
+import { followDecisions } from "../admin/decisions/enforce.ts";
+import { Founding } from "../admin/group-logs/founding.ts";
+import { SplitGroups } from "../admin/group-logs/split-groups.ts";
 import { ownConfig } from "../base/config/hot-settings.ts";
 import type { HubConfig } from "../base/config/hub-config.ts";
 import type { Notice } from "../base/machine/outbox.ts";
@@ -31,19 +36,15 @@ import type { LossWatch } from "../sites/what-if/index.ts";
 import { ActingCoordinator } from "./acting-coordinator.ts";
 import { Agreement } from "./agreement.ts";
 import { answer, answerNow } from "./answer.ts";
-import { AuditTrail } from "./audit/trail.ts";
 import { CatchUp, PATIENCE_MS } from "./catch-up.ts";
 import { checked } from "./checked.ts";
 import { Cleanup } from "./cleanup.ts";
 import type { Crash, Effect, HubEvent, HubOptions } from "./contract.ts";
-import { Decisions } from "./decisions/decisions.ts";
-import { followDecisions } from "./decisions/enforce.ts";
 import { handleLinkEvent, passOn } from "./deliver.ts";
 import { Departure } from "./departure.ts";
 import { Directory } from "./directory.ts";
 import { StepContext } from "./effects.ts";
 import { type EventualState, openEventual } from "./eventual.ts";
-import { Founding } from "./founding.ts";
 import { type Group, type GroupParts, openGroups, wantedLinks } from "./group.ts";
 import { GroupLookup } from "./group-lookup.ts";
 import { Identity } from "./identity.ts";
@@ -54,7 +55,6 @@ import { LinkMonitor } from "./link-monitor.ts";
 import { openLinks } from "./link-setup.ts";
 import { openLossWatch } from "./loss-watch.ts";
 import { WriteRate } from "./requests/write-rate.ts";
-import { SplitGroups } from "./split-groups.ts";
 import { StorageStatus } from "./storage-status.ts";
 import { Wake } from "./wake.ts";
 

@@ -1,7 +1,7 @@
 /** Three servers with one hub each. One is lost, and the other two restart. */
 import { beforeEach, expect, test } from "vitest";
+import type { AuditPage } from "../admin/audit/index.ts";
 import type { Reply } from "../base/problem.ts";
-import type { AuditPage } from "./audit/index.ts";
 import { HubWorld } from "./hub-world.test-helper.ts";
 import type { Question } from "./requests/requests.ts";
 

@@ -24,12 +24,18 @@ const EXCEPTIONS = [
 ];
 
 /** The layers of the core, lowest first. */
-const LAYERS = ["base", "protocols", "catalog", "sites", "hub"].map((name) => `hub-core/${name}`);
+const LAYERS = ["base", "protocols", "catalog", "sites", "admin", "hub"].map((name) => `hub-core/${name}`);
 /** The state machines that other folders of the core know only by their `index.ts`. */
 const MACHINE =
   /^hub-core\/(?:protocols\/(?!reserved-keys)[\w-]+|catalog\/(?!view)[\w-]+|sites\/(?:canary|incidents|notifications|what-if))\//;
 /** Folders that build on state machines. */
-const COMPOSERS = ["hub-core/hub/", "hub-core/sites/", "hub-core/catalog/replay/", "hub-core/protocols/reserved-keys/"];
+const COMPOSERS = [
+  "hub-core/hub/",
+  "hub-core/admin/",
+  "hub-core/sites/",
+  "hub-core/catalog/replay/",
+  "hub-core/protocols/reserved-keys/",
+];
 const PURE_PACKAGES = ["zod", "yaml", "fflate", "flatqueue", "ipaddr.js", "semver/classes/range.js"];
 const TEST_PACKAGES = ["vitest", "fast-check", "node:fs", "node:url", "node:path"];
 /** The parts of the core that infra may import: configuration, shared types, and readers of the storage of stopped hubs. */

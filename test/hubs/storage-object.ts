@@ -3,8 +3,8 @@ import { DurableObject } from "cloudflare:workers";
 import { Store } from "../../durable-objects/storage/index.ts";
 import { migrations } from "../../durable-objects/storage/migrations.ts";
 import { migrate } from "../../durable-objects/storage/migrator.ts";
+import type { AuditFilter, AuditPage } from "../../hub-core/admin/audit/index.ts";
 import type { StoredWrite } from "../../hub-core/base/machine/outbox.ts";
-import type { AuditFilter, AuditPage } from "../../hub-core/hub/audit/index.ts";
 import type { StoredState } from "../../hub-core/hub/contract.ts";
 import type { TrafficQuery } from "../../hub-core/sites/traffic/parts.ts";
 

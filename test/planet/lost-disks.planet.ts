@@ -4,7 +4,7 @@ import { readFile, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { GroupLog } from "../../hub-core/hub/log-repair.ts";
+import type { GroupLog } from "../../hub-core/admin/group-logs/log-repair.ts";
 import { check, findingOf } from "../linearizability/check.ts";
 import { Recorder } from "../linearizability/recorder.ts";
 import { describeVerdict } from "../linearizability/report.ts";

@@ -1,4 +1,6 @@
 /** Builds the response of `GET /api/status`. */
+
+import { type GroupSurvives, survives } from "../../admin/decisions/survives.ts";
 import type { GroupId, HubId, Millis } from "../../base/types.ts";
 import { MEMBER_STATES, type MemberState } from "../../base/wire/catalog.ts";
 import type { GroupStatus } from "../../protocols/consensus/index.ts";
@@ -9,7 +11,6 @@ import { type ConfigAnswer, describeConfig } from "./config-view.ts";
 import { type CostEstimate, estimateCost } from "./cost.ts";
 import { type Health, type HealthParts, healthOf } from "./health.ts";
 import { childrenOf, limitsOf, type Usage } from "./limits.ts";
-import { type GroupSurvives, survives } from "./survives.ts";
 
 type StatusParts = HealthParts &
   Pick<Hub, "config" | "coordination" | "eventual" | "incarnation" | "metrics" | "router" | "writeRate">;

@@ -1,5 +1,7 @@
 /** Requests from an edge to a hub. Each state machine defines its own requests and answers. */
 
+import type { AuditFilter, AuditPage } from "../../admin/audit/query.ts";
+import type { LogRepairAnswers, LogRepairRequest } from "../../admin/group-logs/log-repair.ts";
 import type { Caller } from "../../base/caller.ts";
 import type { Namespaces } from "../../base/namespaces.ts";
 import type { Reply } from "../../base/problem.ts";
@@ -21,13 +23,11 @@ import type { NotificationAnswers, NotificationRequest } from "../../sites/notif
 import type { TrafficPart, TrafficQuery } from "../../sites/traffic/parts.ts";
 import type { Departed, Departing } from "../departure.ts";
 import type { DrainAnswer } from "../draining.ts";
-import type { LogRepairAnswers, LogRepairRequest } from "../log-repair.ts";
 import type { Circumstances } from "../loss-watch.ts";
 import type { ConfigAnswer } from "../reports/config-view.ts";
 import type { GroupList } from "../reports/group-list.ts";
 import type { Health } from "../reports/health.ts";
 import type { HubStatus } from "../reports/status.ts";
-import type { AuditFilter, AuditPage } from "./audit-query.ts";
 import type { CatalogUpdate, SyncAnswer, SyncRequest } from "./edge-sync.ts";
 
 export type Request =

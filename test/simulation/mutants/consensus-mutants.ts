@@ -220,7 +220,7 @@ const LOG: readonly Mutant[] = [
   },
   {
     name: "takes what an older version does not say for there being no log",
-    file: "hub-core/hub/founding.ts",
+    file: "hub-core/admin/group-logs/founding.ts",
     find: "return !record?.replica ? null :",
     replace: "return !record ? null :",
     scenario: [

@@ -1,7 +1,7 @@
 /** One hub's replica of a group's log. `mpreg keep-log` calls these routes at each hub, and they need no quorum. */
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
+import { REPAIR_STEPS } from "../../../hub-core/admin/group-logs/log-repair.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
-import { REPAIR_STEPS } from "../../../hub-core/hub/log-repair.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { body, idSchema, json, jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";

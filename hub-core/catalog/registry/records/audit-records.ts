@@ -1,4 +1,4 @@
-/** Reads all hubs' audit records from the store and writes this hub's. `hub/audit` interprets them. */
+/** Reads all hubs' audit records from the store and writes this hub's. `admin/audit` interprets them. */
 import type { Context, Outbox } from "../../../base/machine/outbox.ts";
 import type { HubId } from "../../../base/types.ts";
 import { type AuditRecord, MAX_AUDITED } from "../../../base/wire/audit-records.ts";

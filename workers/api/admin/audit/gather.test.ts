@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { type AuditFilter, type AuditPage, entryOf, pageOf, placeIn } from "../../../../hub-core/admin/audit/index.ts";
 import { answered } from "../../../../hub-core/base/problem.ts";
 import type { HubId } from "../../../../hub-core/base/types.ts";
-import { type AuditFilter, type AuditPage, entryOf, pageOf, placeIn } from "../../../../hub-core/hub/audit/index.ts";
 import { edgeWorld } from "../../../edge/edge-world.test-helper.ts";
 import type { AuditAnswer } from "./gather.ts";
 

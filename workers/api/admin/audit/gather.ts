@@ -1,10 +1,10 @@
 /** Completes a hub's page of the audit log with the archives of the other hubs, and states how far back it reaches. */
 import pLimit from "p-limit";
+import { type AuditFilter, type AuditPage, withPart } from "../../../../hub-core/admin/audit/index.ts";
 import { answered, type Reply } from "../../../../hub-core/base/problem.ts";
 import type { AuditReach } from "../../../../hub-core/base/telemetry/audit-reach.ts";
 import { isoTime } from "../../../../hub-core/base/time/iso-time.ts";
 import type { DurationMs, HubId } from "../../../../hub-core/base/types.ts";
-import { type AuditFilter, type AuditPage, withPart } from "../../../../hub-core/hub/audit/index.ts";
 import { answeredBy, askHub, askNearest, type HubContext, reading } from "../../../hub-client/index.ts";
 
 /** The platform lets six calls wait for their headers. This also bounds the pages in memory. */

@@ -3,8 +3,7 @@ import { downGroupOf, type GroupId, type HubId, type RegionId } from "../../base
 import { domainOf } from "../../base/voting/choose-voters.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
-import type { Group } from "../group.ts";
-import type { Hub } from "../hub.ts";
+import type { AdminParts, GroupView } from "../hub-parts.ts";
 
 export interface GroupSurvives {
   readonly group: GroupId;
@@ -28,7 +27,7 @@ export interface GroupSurvives {
  * would choose.
  */
 export function survives(
-  { id, membership }: Pick<Group, "id" | "membership">,
+  { id, membership }: Pick<GroupView, "id" | "membership">,
   threshold: number,
   voters?: readonly HubId[],
   failureDomains?: ReadonlyMap<RegionId, RegionId>,
@@ -61,7 +60,7 @@ export function survives(
 
 /** True if the global group would lose its quorum without this region, and so could not even change its voters. */
 export function isRequiredForQuorum(
-  { groups, agreement }: Pick<Hub, "groups" | "agreement">,
+  { groups, agreement }: Pick<AdminParts, "groups" | "agreement">,
   region: RegionId,
 ): boolean {
   const group = groups.find(({ id }) => id === GLOBAL_GROUP);

@@ -5,8 +5,12 @@
 import type { ArchivedChange, Context, Outbox } from "../../base/machine/outbox.ts";
 import { type AuditRecord, MAX_AUDITED } from "../../base/wire/audit-records.ts";
 import { RESERVED } from "../../protocols/reserved-keys/keys.ts";
-import type { StoredState } from "../contract.ts";
 import { overwrittenBefore } from "./ring.ts";
+
+export interface StoredArchive {
+  readonly archivedUpTo?: number | null;
+  readonly isLost?: boolean;
+}
 
 /** Routine work of applications. Every other action is administrative, including one that is added later. */
 const ORDINARY: ReadonlySet<string> = new Set([
@@ -49,7 +53,7 @@ export class ArchiveWriter {
   readonly #isLost: boolean;
   #hasImported = false;
 
-  constructor({ archivedUpTo = 0, isLost = false }: Pick<StoredState, "archivedUpTo" | "isLost">) {
+  constructor({ archivedUpTo = 0, isLost = false }: StoredArchive) {
     this.#upTo = archivedUpTo ?? 0;
     this.#isNew = archivedUpTo === null;
     this.#isLost = isLost;

@@ -12,9 +12,7 @@ import type { LogFields } from "../../base/telemetry/log-events.ts";
 import { type Removal, reasonFor } from "../../base/telemetry/removals.ts";
 import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import { type AuditRecord, MAX_AUDITED, NAME_BYTES, TARGET_BYTES } from "../../base/wire/audit-records.ts";
-import type { Asked, StoredState } from "../contract.ts";
-import { ArchiveWriter, categoryOf, type Draft, isVoid } from "./archive.ts";
-import { type Change, changeOf, deletionsIn } from "./changes.ts";
+import { ArchiveWriter, categoryOf, type Draft, isVoid, type StoredArchive } from "./archive.ts";
 import { RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
 
 /** Denied requests are aggregated over a longer window, so that they cannot evict the records of real changes. */
@@ -22,6 +20,11 @@ const REFUSED_WINDOW_MS: DurationMs = 24 * 3_600_000;
 /** Minimum interval between two publications of the same record. */
 const PUBLISH_EVERY_MS: DurationMs = 5_000;
 const MAX_STREAKS = 1_024;
+
+export interface Change {
+  readonly action: string;
+  readonly target: string;
+}
 
 export interface AuditStore {
   of(hubId: HubId): Iterable<AuditRecord>;
@@ -75,16 +78,16 @@ export class AuditTrail {
   readonly #open = new Set<Entry>();
   #highest: number;
 
-  constructor(self: HubId, store: AuditStore, stored: Pick<StoredState, "archivedUpTo" | "isLost">) {
+  constructor(self: HubId, store: AuditStore, stored: StoredArchive) {
     this.#self = self;
     this.#store = store;
     this.#archive = new ArchiveWriter(stored);
     this.#highest = stored.archivedUpTo ?? 0;
   }
 
-  asked({ id, request, caller }: Asked, now: Millis): void {
-    const change = changeOf(request);
-    if (change !== null) this.#pending.set(id, this.#begin(change, caller ?? NOBODY, now, deletionsIn(request)));
+  /** Only the archive records the changes after the first. */
+  asked(id: string, [change, ...implied]: readonly Change[], caller: Caller | undefined, now: Millis): void {
+    if (change) this.#pending.set(id, this.#begin(change, caller ?? NOBODY, now, implied));
   }
 
   removed({ action, target }: Removal, ctx: Pick<Context, "now" | "log">): void {

@@ -2,11 +2,11 @@ import { beforeEach, expect, test, vi } from "vitest";
 import type { HubId, Json } from "../../base/types.ts";
 import { encodeFrames } from "../../base/wire/frame.ts";
 import { NEWEST_VERSION } from "../../base/wire/versions.ts";
+import type { Hub } from "../../hub/hub.ts";
+import { EMPTY, HubWorld, storedAfter } from "../../hub/hub-world.test-helper.ts";
+import { healthOf } from "../../hub/reports/health.ts";
 import type { Link } from "../../protocols/links/link.ts";
 import { maxOpen } from "../../protocols/reserved-keys/keys.ts";
-import type { Hub } from "../hub.ts";
-import { EMPTY, HubWorld, storedAfter } from "../hub-world.test-helper.ts";
-import { healthOf } from "../reports/health.ts";
 
 let world: HubWorld;
 let asked = 0;

@@ -1,14 +1,17 @@
 /** Enforces a region's removal by expelling its hubs and closing the links to them. */
+
+import type { ReplyContext } from "../../base/machine/outbox.ts";
 import type { HubId, HubIdentity } from "../../base/types.ts";
 import { isGone } from "../../base/wire/catalog.ts";
 import { GLOBAL_GROUP } from "../../base/wire/log.ts";
-import type { StepContext } from "../effects.ts";
-import type { Hub } from "../hub.ts";
+import type { AdminParts } from "../hub-parts.ts";
+import type { Decisions } from "./decisions.ts";
 
-type EnforceParts = Pick<Hub, "agreement" | "decisions" | "groups" | "partFrom" | "registry" | "self">;
+type Parts = AdminParts & { readonly decisions: Decisions };
+type EnforceParts = Pick<Parts, "agreement" | "decisions" | "groups" | "partFrom" | "registry" | "self">;
 
 /** Runs in every step, because a removed hub can reappear until all its peers have learned of the removal. */
-export function followDecisions(hub: EnforceParts, ctx: StepContext): void {
+export function followDecisions(hub: EnforceParts, ctx: ReplyContext): void {
   const changed = hub.decisions.review(hub.agreement.all(), ctx.now);
   for (const key of hub.decisions.cleared.splice(0))
     ctx.notify({ kind: "removed", action: "revocation.expire", target: `${GLOBAL_GROUP}:${key}` });
@@ -19,7 +22,7 @@ export function followDecisions(hub: EnforceParts, ctx: StepContext): void {
   hub.registry.selfRecords.counted(ctx.now);
 }
 
-function expelRemoved(hub: Pick<Hub, "decisions" | "groups" | "partFrom" | "self">, ctx: StepContext): void {
+function expelRemoved(hub: Pick<Parts, "decisions" | "groups" | "partFrom" | "self">, ctx: ReplyContext): void {
   const { removed } = hub.decisions;
   const isRemoved = ({ region }: HubIdentity): boolean => region !== hub.self.region && removed.has(region);
   for (const { membership } of hub.groups) {
@@ -37,18 +40,18 @@ function expelRemoved(hub: Pick<Hub, "decisions" | "groups" | "partFrom" | "self
  * unless we are an acting coordinator that has been replaced.
  */
 export function notePeerRejection(
-  hub: Pick<Hub, "actingCoordinator" | "decisions" | "find" | "groupFor" | "self">,
+  hub: Pick<Parts, "actingCoordinator" | "decisions" | "find" | "groupFor" | "self">,
   peer: HubId,
 ): void {
   if (!hub.actingCoordinator.isLeaving && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = true;
 }
 
 /** Any message beyond the hello proves that the peer accepts us, so clear the "rejected" flag. */
-export function clearPeerRejection(hub: Pick<Hub, "decisions" | "find" | "groupFor" | "self">, peer: HubId): void {
+export function clearPeerRejection(hub: Pick<Parts, "decisions" | "find" | "groupFor" | "self">, peer: HubId): void {
   if (hub.decisions.isRejectedByPeer && isGlobalElsewhere(hub, peer)) hub.decisions.isRejectedByPeer = false;
 }
 
-function isGlobalElsewhere(hub: Pick<Hub, "find" | "groupFor" | "self">, peer: HubId): boolean {
+function isGlobalElsewhere(hub: Pick<Parts, "find" | "groupFor" | "self">, peer: HubId): boolean {
   const found = hub.find(peer);
   return found !== undefined && found.region !== hub.self.region && hub.groupFor(found)?.id === GLOBAL_GROUP;
 }

@@ -1,16 +1,18 @@
 /** The steps with which `mpreg keep-log` leaves a group with one working log (RAFT-80, RAFT-81). */
-import { answered, type Reply, refused } from "../base/problem.ts";
-import { DEFAULT_NAMESPACE, type GroupId, type HubId, type Json, unreachable } from "../base/types.ts";
-import type { KeyAnswer, KeyValues } from "../base/wire/key-values.ts";
-import { GLOBAL_GROUP } from "../base/wire/log.ts";
-import { applyRest, type Consensus, GroupState, type VoterLoss } from "../protocols/consensus/index.ts";
-import { reservedKeysIn } from "../protocols/reserved-keys/decided-keys.ts";
-import { StrongKeyValues } from "../protocols/state/strong/index.ts";
-import { ACTIVE_PREFIX, type Decision } from "../sites/active/decision.ts";
-import { headKey, headsIn, partsIn, unpack, writesOf } from "../sites/store/stored-form.ts";
-import type { StepContext } from "./effects.ts";
+
+import type { ReplyContext } from "../../base/machine/outbox.ts";
+import { answered, type Reply, refused } from "../../base/problem.ts";
+import { DEFAULT_NAMESPACE, type GroupId, type HubId, type Json, unreachable } from "../../base/types.ts";
+import type { KeyAnswer, KeyValues } from "../../base/wire/key-values.ts";
+import { GLOBAL_GROUP } from "../../base/wire/log.ts";
+import { applyRest, type Consensus, GroupState, type VoterLoss } from "../../protocols/consensus/index.ts";
+import { reservedKeysIn } from "../../protocols/reserved-keys/decided-keys.ts";
+import { StrongKeyValues } from "../../protocols/state/strong/index.ts";
+import { ACTIVE_PREFIX, type Decision } from "../../sites/active/decision.ts";
+import { headKey, headsIn, partsIn, unpack, writesOf } from "../../sites/store/stored-form.ts";
+import type { AdminParts } from "../hub-parts.ts";
 import { peersIn } from "./founding.ts";
-import type { Hub } from "./hub.ts";
+import type { SplitGroups } from "./split-groups.ts";
 
 export const REPAIR_STEPS = ["stop", "replace", "resume", "lead", "republish"] as const;
 
@@ -55,14 +57,14 @@ export interface LogRepairAnswers {
   "group-log-repair": unknown;
 }
 
-type RepairParts = Pick<Hub, "agreement" | "known" | "registry" | "splitGroups">;
+type RepairParts = Pick<AdminParts, "agreement" | "known" | "registry"> & { readonly splitGroups: SplitGroups };
 type RequestOf<Kind> = Extract<LogRepairRequest, { kind: Kind }>;
 
 export function isLogRepair(request: { readonly kind: string }): request is LogRepairRequest {
   return request.kind.startsWith("group-log-");
 }
 
-export function answerLogRepair(hub: RepairParts, id: string, request: LogRepairRequest, ctx: StepContext): void {
+export function answerLogRepair(hub: RepairParts, id: string, request: LogRepairRequest, ctx: ReplyContext): void {
   const consensus = hub.agreement.of(request.group);
   if (!consensus) return ctx.reply(id, refused(404, "group_unknown", `this hub is not in a group ${request.group}`));
   if (request.kind === "group-log-get") return ctx.reply(id, answered(describe(hub, consensus)));
@@ -78,7 +80,7 @@ function repair(
   { agreement, splitGroups }: RepairParts,
   consensus: Consensus,
   { group, step, keep }: RequestOf<"group-log-repair">,
-  ctx: StepContext,
+  ctx: ReplyContext,
 ): string | null {
   const isKept = consensus.lineage === keep;
   if (!isKept && step !== "stop" && step !== "replace") return "does not hold the log that is to be kept";
@@ -106,7 +108,7 @@ function repair(
 }
 
 /** Renews the stamp of a declaration. Hubs and regions would otherwise keep a later one from the discarded log. */
-function republish({ agreement, registry }: RepairParts, id: string, namespace: string, ctx: StepContext): void {
+function republish({ agreement, registry }: RepairParts, id: string, namespace: string, ctx: ReplyContext): void {
   const keys = agreement.of(GLOBAL_GROUP)?.state.keyValues.secrets() ?? new Map();
   const head = headsIn(keys).get(namespace);
   const parts = head && partsIn(keys, namespace, head.versions[0]);

@@ -4,9 +4,9 @@ import type { StoredWrite } from "../../base/machine/outbox.ts";
 import type { Reply } from "../../base/problem.ts";
 import type { HubId } from "../../base/types.ts";
 import { MAX_AUDITED } from "../../base/wire/audit-records.ts";
-import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { AuditFilter, AuditPage } from "../requests/audit-query.ts";
-import type { Request } from "../requests/requests.ts";
+import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
+import type { Request } from "../../hub/requests/requests.ts";
+import type { AuditFilter, AuditPage } from "./query.ts";
 import { RECORDS_PER_WINDOW } from "./ring.ts";
 
 const ada: Caller = { subject: "ada", role: "admin", tokenId: null, issuedAt: null, requestId: "r-1", trace: null };

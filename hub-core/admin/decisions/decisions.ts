@@ -8,15 +8,15 @@ import type { Consensus } from "../../protocols/consensus/index.ts";
 import { type Decided, DecidedKeys } from "../../protocols/reserved-keys/decided-keys.ts";
 import { CONFIG_KEY, malformed, REGIONS, regionDecision } from "../../protocols/reserved-keys/keys.ts";
 import { Revocations } from "../../protocols/reserved-keys/revocations.ts";
-import type { Hub } from "../hub.ts";
-import { isRequiredForQuorum } from "../reports/survives.ts";
+import type { AdminParts } from "../hub-parts.ts";
+import { isRequiredForQuorum } from "./survives.ts";
 
 export interface DecisionsOptions {
   /** The hub's effective configuration, which is updated in place. */
   readonly config: HubConfig;
   /** The configuration as read from the file. */
   readonly file: HubConfig;
-  readonly hub: Pick<Hub, "registry" | "groups" | "agreement" | "known">;
+  readonly hub: Pick<AdminParts, "registry" | "groups" | "agreement" | "known">;
 }
 
 /** The decision that we infer for our own region when the global group rejects us. */

@@ -4,8 +4,8 @@ import { reasonFor } from "../../base/telemetry/removals.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import type { AuditRecord } from "../../base/wire/audit-records.ts";
-import type { AuditEntry, AuditPart } from "../requests/audit-query.ts";
 import { categoryOf } from "./archive.ts";
+import type { AuditEntry, AuditPart } from "./query.ts";
 
 /** Sort key of an entry. The other fields break ties in time. */
 export interface Place {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { inMillionths } from "../../base/voting/required-votes.ts";
-import type { Hub } from "../hub.ts";
-import { HubWorld, type WorldHub } from "../hub-world.test-helper.ts";
-import { consensusOf } from "./status.ts";
+import type { Hub } from "../../hub/hub.ts";
+import { HubWorld, type WorldHub } from "../../hub/hub-world.test-helper.ts";
+import { consensusOf } from "../../hub/reports/status.ts";
 import { type GroupSurvives, survives } from "./survives.ts";
 
 const REGIONS = ["a", "b", "c", "d"];

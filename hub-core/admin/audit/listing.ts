@@ -7,13 +7,14 @@ import { isoTime } from "../../base/time/iso-time.ts";
 import type { HubId, Millis } from "../../base/types.ts";
 import type { AuditRecord } from "../../base/wire/audit-records.ts";
 import { isGone, type MemberState } from "../../base/wire/catalog.ts";
-import type { Hub } from "../hub.ts";
-import type { AuditFilter, AuditPage } from "../requests/audit-query.ts";
+import type { AdminParts } from "../hub-parts.ts";
 import { categoryOf } from "./archive.ts";
 import { entryOf, newestFirst, pageOf, placeIn } from "./page.ts";
+import type { AuditFilter, AuditPage } from "./query.ts";
 import { overwrittenBefore } from "./ring.ts";
+import type { AuditTrail } from "./trail.ts";
 
-type ListingParts = Pick<Hub, "audit" | "config" | "registry" | "self">;
+type ListingParts = Pick<AdminParts, "config" | "registry" | "self"> & { readonly audit: AuditTrail };
 
 export function listAudited(hub: ListingParts, filter: AuditFilter, ctx: Context): Reply<AuditPage> {
   const after = filter.cursor === undefined ? undefined : placeIn(filter.cursor);

@@ -2,12 +2,12 @@ import { beforeEach, expect, test } from "vitest";
 import type { Caller } from "../../base/caller.ts";
 import type { Reply } from "../../base/problem.ts";
 import type { HubId } from "../../base/types.ts";
+import type { Hub } from "../../hub/hub.ts";
+import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
+import type { Request } from "../../hub/requests/requests.ts";
 import { MAX_DECIDED_BYTES } from "../../protocols/consensus/limits.ts";
 import { MAX_REVOCATIONS } from "../../protocols/reserved-keys/revocations.ts";
-import type { Hub } from "../hub.ts";
-import { EMPTY, HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { AuditPage } from "../requests/audit-query.ts";
-import type { Request } from "../requests/requests.ts";
+import type { AuditPage } from "./query.ts";
 
 const ada: Caller = { subject: "ada", role: "admin", tokenId: null, issuedAt: null, requestId: "r-1", trace: null };
 let world: HubWorld;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Random } from "../base/random.ts";
-import { newLineage, oldestFirst } from "../protocols/consensus/lineage.ts";
-import { EMPTY, HubWorld, TWO_REGIONS } from "./hub-world.test-helper.ts";
-import { Servers, THREE_SERVERS } from "./servers.test-helper.ts";
+import { Random } from "../../base/random.ts";
+import { EMPTY, HubWorld, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
+import { Servers, THREE_SERVERS } from "../../hub/servers.test-helper.ts";
+import { newLineage, oldestFirst } from "../../protocols/consensus/lineage.ts";
 
 const SEEDS = ["a", "b", "c"];
 

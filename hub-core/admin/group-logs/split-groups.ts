@@ -1,13 +1,14 @@
 /** Notices that a group has two logs, stops the newer one, and announces the split and its end (RAFT-78, RAFT-79). */
-import type { GroupId } from "../base/types.ts";
-import { isGone } from "../base/wire/catalog.ts";
-import { type Consensus, type HeldLog, oldestFirst } from "../protocols/consensus/index.ts";
-import type { Announcement } from "../sites/notifications/index.ts";
-import type { StepContext } from "./effects.ts";
-import { type Peer, peersIn } from "./founding.ts";
-import type { Hub } from "./hub.ts";
 
-type SplitParts = Pick<Hub, "agreement" | "catchUp" | "declarations" | "known" | "notifications" | "registry">;
+import type { ReplyContext } from "../../base/machine/outbox.ts";
+import type { GroupId } from "../../base/types.ts";
+import { isGone } from "../../base/wire/catalog.ts";
+import { type Consensus, type HeldLog, oldestFirst } from "../../protocols/consensus/index.ts";
+import type { Announcement } from "../../sites/notifications/index.ts";
+import type { AdminParts } from "../hub-parts.ts";
+import { type Peer, peersIn } from "./founding.ts";
+
+type SplitParts = Pick<AdminParts, "agreement" | "catchUp" | "declarations" | "known" | "notifications" | "registry">;
 
 const REMEDY = 'Run mpreg keep-log, as "Two logs" in docs/operation/RUNBOOKS.md explains';
 
@@ -36,7 +37,7 @@ export class SplitGroups {
   }
 
   /** Runs in every step, and costs a few comparisons while no hub changes. */
-  review(ctx: StepContext): void {
+  review(ctx: ReplyContext): void {
     const { agreement, catchUp, declarations } = this.#hub;
     const audiences = catchUp.done(ctx.now) ? declarations.audiences : null;
     if (!this.#isStale && audiences === this.#audiences) return;
@@ -46,7 +47,7 @@ export class SplitGroups {
   }
 
   /** Follows the operator's choice. Returns false if this hub knows of no split. */
-  setStopped(group: GroupId, isStopped: boolean, ctx: StepContext): boolean {
+  setStopped(group: GroupId, isStopped: boolean, ctx: ReplyContext): boolean {
     const { agreement, registry } = this.#hub;
     const split = registry.selfRecords.splitOf(group);
     if (!split) return false;
@@ -57,7 +58,7 @@ export class SplitGroups {
     return true;
   }
 
-  #review(consensus: Consensus, ctx: StepContext): void {
+  #review(consensus: Consensus, ctx: ReplyContext): void {
     const { agreement, notifications, registry } = this.#hub;
     const { group, lineage } = consensus;
     const peers = this.#peersOf(consensus);

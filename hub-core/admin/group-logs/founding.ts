@@ -1,8 +1,17 @@
 /** Finds out who could hold a group's log. A parent without a log must ask them all before it founds one (RAFT-36). */
-import { downGroupOf, type GroupId, type HubId, type HubIdentity, type Millis } from "../base/types.ts";
-import { type HubRecord, isGone, type MemberState } from "../base/wire/catalog.ts";
-import { ARRIVAL_MS } from "./catch-up.ts";
-import type { Hub } from "./hub.ts";
+import {
+  type DurationMs,
+  downGroupOf,
+  type GroupId,
+  type HubId,
+  type HubIdentity,
+  type Millis,
+} from "../../base/types.ts";
+import { type HubRecord, isGone, type MemberState } from "../../base/wire/catalog.ts";
+import type { AdminParts } from "../hub-parts.ts";
+
+/** Time allowed for learning about hubs that are not in the federation file. */
+export const ARRIVAL_MS: DurationMs = 500;
 
 export interface Peer {
   readonly hubId: HubId;
@@ -18,7 +27,7 @@ export function lineageIn(record: HubRecord | null | undefined, group: GroupId):
 }
 
 /** The other hubs of a group, including those that this hub knows only from its storage or from another group. */
-export function peersIn(hub: Pick<Hub, "known" | "registry">, group: GroupId, parent: HubId): Peer[] {
+export function peersIn(hub: Pick<AdminParts, "known" | "registry">, group: GroupId, parent: HubId): Peer[] {
   return hub
     .known()
     .filter((other) => other.hubId === parent || other.parent === parent)
@@ -28,7 +37,7 @@ export function peersIn(hub: Pick<Hub, "known" | "registry">, group: GroupId, pa
     });
 }
 
-type FoundingParts = Pick<Hub, "config" | "groups" | "known" | "now" | "registry" | "self">;
+type FoundingParts = Pick<AdminParts, "config" | "groups" | "known" | "now" | "registry" | "self">;
 
 export class Founding {
   readonly #hub: FoundingParts;

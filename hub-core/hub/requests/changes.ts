@@ -1,12 +1,8 @@
 /** Maps each request kind to its audit action. A missing kind is a compile error. */
+import type { Change } from "../../admin/audit/trail.ts";
 import type { TransactionWrite } from "../../base/wire/log.ts";
 import { type ServiceName, serviceKey } from "../../sites/active/lease.ts";
-import type { Request } from "../requests/requests.ts";
-
-export interface Change {
-  readonly action: string;
-  readonly target: string;
-}
+import type { Request } from "./requests.ts";
 
 type RequestOf<K extends Request["kind"]> = Extract<Request, { kind: K }>;
 /** Null marks requests that are not audited, such as reads, heartbeats and renewals. */
@@ -139,14 +135,14 @@ export function isKnown(request: { readonly kind: string }): boolean {
   return Object.hasOwn(CHANGES, request.kind);
 }
 
-/** Returns null for a request that is not audited. */
-export function changeOf(request: Request): Change | null {
+/** Returns nothing for a request that is not audited. */
+export function changesOf(request: Request): Change[] {
   const change = CHANGES[request.kind] as ((request: Request) => Change) | null;
-  return change?.(request) ?? null;
+  return change ? [change(request), ...deletionsIn(request)] : [];
 }
 
 /** The target of a transaction does not show what it deletes, so the archive gets a change for each deleted key. */
-export function deletionsIn(request: Request): Change[] {
+function deletionsIn(request: Request): Change[] {
   if (request.kind !== "state-transaction") return [];
   const { group, writes } = request;
   const deleted = writes.filter(({ kind }) => kind !== "put").map(keysOf);

@@ -5,10 +5,11 @@ import type { Outbox } from "../../base/machine/outbox.ts";
 import { type Reply, refused } from "../../base/problem.ts";
 import type { HubId } from "../../base/types.ts";
 import { MAX_AUDITED } from "../../base/wire/audit-records.ts";
-import type { Hub } from "../hub.ts";
-import { HubWorld, storedAfter, TWO_REGIONS } from "../hub-world.test-helper.ts";
-import type { AuditEntry, AuditFilter, AuditPage } from "../requests/audit-query.ts";
-import type { Request } from "../requests/requests.ts";
+import type { Hub } from "../../hub/hub.ts";
+import { HubWorld, storedAfter, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
+import { changesOf } from "../../hub/requests/changes.ts";
+import type { Request } from "../../hub/requests/requests.ts";
+import type { AuditEntry, AuditFilter, AuditPage } from "./query.ts";
 import { RECORDS_PER_WINDOW, WINDOW_MS } from "./ring.ts";
 import { type AuditStore, AuditTrail } from "./trail.ts";
 
@@ -167,7 +168,7 @@ test("AUDIT-4: a late rejection does not discard a slot that a newer record uses
   const trail = new AuditTrail("h", store, {});
   const out = contextAt(0, {} as Outbox);
   const asked = (i: number) => {
-    trail.asked({ id: `${i}`, request: put("rate"), caller: { ...ada, subject: `user-${i}` } }, 0);
+    trail.asked(`${i}`, changesOf(put("rate")), { ...ada, subject: `user-${i}` }, 0);
     trail.store(out);
   };
   for (let i = 1; i <= MAX_AUDITED + 1; i++) asked(i);
