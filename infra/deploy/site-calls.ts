@@ -7,6 +7,7 @@ import {
   BILLED_FRESHNESS_MS,
   MIN_FEED_INTERVAL_MS,
   MIN_SHARED_FRESHNESS_MS,
+  maxCatalogAgeMs,
   REQUESTS_PER_REPORT,
   reportDelayMs,
   SHARED_REFRESH_AFTER,
@@ -48,8 +49,12 @@ export function siteWork({ settings }: Federation, siteRps: number): SiteWork {
   const refreshes = isShared ? 1 / (sharedSeconds + quiet / rps) : inEach(freshnessMs);
   const reports = Math.max(inEach(reportDelayMs(freshnessMs)), rps / REQUESTS_PER_REPORT);
   const planned = isShared ? UNSHARED_CALLS * Math.max(refreshes, reports) : Math.max(refreshes, reports);
-  const restores = newIsolates * quiet;
-  const calls = Math.min(planned + rps * ERROR_RATE, inEach(MIN_FEED_INTERVAL_MS)) + restores;
+  // The last request has caused one more update, so the catalog expires that much later.
+  const lastsSeconds = sharedSeconds + maxCatalogAgeMs(freshnessMs) / 1_000;
+  const expired = Math.exp((-rps / (isShared ? 1 : siteIsolates(rps))) * lastsSeconds);
+  const restores = newIsolates * (isShared ? expired : 1);
+  const awaited = Math.max(restores, rps * expired);
+  const calls = Math.min(planned + rps * ERROR_RATE, inEach(MIN_FEED_INTERVAL_MS)) + awaited;
   const everywhere = (rate: number): number => rate * SITE_DATA_CENTRES;
   return { calls: everywhere(calls), newIsolates: everywhere(newIsolates), restores: everywhere(restores) };
 }

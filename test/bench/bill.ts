@@ -58,6 +58,8 @@ function figuresOf(rps: number, { federation, ...counted }: Count): Record<strin
   const { monthly, lines } = monthlyBill(usage);
   const estimate = monthlyBill(planned);
   const old = afterChange.filter(({ isOld }) => isOld).map(({ afterMs }) => afterMs / 1_000);
+  // Reading a copy takes less.
+  const waits = counted.waitsMs.filter((ms) => ms > 30);
   const meters = lines.slice(1).flatMap(({ item, per_month, usd }, at) => [
     [item, per_month],
     [`${item}, planned`, estimate.lines[at + 1]?.per_month],
@@ -66,6 +68,9 @@ function figuresOf(rps: number, { federation, ...counted }: Count): Record<strin
   return {
     ...Object.fromEntries(meters),
     "calls to regions a second": counted.feedCallsPerSecond,
+    "requests that wait for a region, %": (100 * waits.length) / counted.waitsMs.length,
+    "their median wait, ms": quantile(waits, 0.5),
+    "their longest wait, ms": quantile(waits, 1),
     "counted, USD": monthly,
     "planned, USD": estimate.monthly,
     "the requests alone, USD": alone,

@@ -24,6 +24,7 @@ test.concurrent.each([
     expect(Math.abs(figure("requests that the hubs have counted, %") - 100)).toBeLessThan(2);
     expect(figure("reads with a stopped server")).toBeGreaterThan(5);
     expect(figure("failed reads")).toBe(0);
+    expect(figure("time of the last of them, s") || 0).toBeLessThan(45);
     if (rps === 1) return;
     expect(figure("time by which 99 % of them had come, s")).toBeLessThan(15);
     // The fee and the visitors' own requests would hide a wrong model of the calls.

@@ -19,10 +19,10 @@ test("the Worker follows the nearest region that answers, and returns to a neare
   world.does.near = undefined;
   await world.pass(30_000);
   await world.update();
-  expect(feedCalls(world)).toEqual(["near", "near", "far", "far", "near"]);
+  expect(feedCalls(world)).toEqual(["near", "near", "far", "far", "near", "near"]);
 });
 
-test("a visitor does not wait for a region that hangs", async () => {
+test("with a recent catalog, a visitor does not wait for a region that hangs", async () => {
   const world = new World();
   await world.visit();
   world.hubsDo(hangs);
@@ -136,21 +136,24 @@ test("a cluster that fails a request is reported to its hub", async () => {
 });
 
 test.each([
-  ["single visits", 1, 10_000],
-  ["single visits to an idle isolate", 1, 120_000],
-  ["bursts", 8, 10_000],
-])("TRAFFIC-2: %s are all delivered, with the one call that keeps the catalog fresh", async (_, size, pauseMs) => {
-  const world = new World();
-  await world.visit();
-  await world.pass(pauseMs);
-  const before = feedCalls(world).length;
-  for (let round = 0; round < 3; round++) {
-    for (let i = 0; i < size; i++) await world.visit().then(() => world.pass(30));
+  ["single visits", 1, 9_000, 1],
+  ["single visits to an idle isolate", 1, 120_000, 2],
+  ["bursts", 8, 9_000, 1],
+])(
+  "TRAFFIC-2: %s are all delivered, with one call, and another if the catalog has expired",
+  async (_, size, pauseMs, calls) => {
+    const world = new World();
+    await world.visit();
     await world.pass(pauseMs);
-  }
-  expect(counted(world)).toBe(1 + 3 * size);
-  expect(feedCalls(world).length - before).toBe(3);
-});
+    const before = feedCalls(world).length;
+    for (let round = 0; round < 3; round++) {
+      for (let i = 0; i < size; i++) await world.visit().then(() => world.pass(30));
+      await world.pass(pauseMs);
+    }
+    expect(counted(world)).toBe(1 + 3 * size);
+    expect(feedCalls(world).length - before).toBe(3 * calls);
+  },
+);
 
 test("TRAFFIC-2: what was counted without hubs arrives when they return", async () => {
   const world = new World();
@@ -265,6 +268,7 @@ describe("where calls are billed", () => {
   test("SITE-14: one call of any isolate brings a drain to all isolates of a data centre", async () => {
     const world = await billedWorld();
     const isolates = [siteWorker(), siteWorker(), siteWorker()];
+    await world.pass(60_000);
     await visitAll(world, isolates, 1, 11_000);
     expect(feedCalls(world)).toHaveLength(1);
     world.put("a", { record: { state: "draining" } });
@@ -282,8 +286,8 @@ describe("where calls are billed", () => {
     ["the region's pace on own machines", null, { MPREG_SELF_HOSTED: "1" }, 5_000],
   ])("SITE-14: the freshness of a busy isolate's catalog is %s", async (_, chosenMs, env, freshnessMs) => {
     const world = await billedWorld(chosenMs, env);
+    await world.pass(60_000);
     await world.visit();
-    await world.pass(500);
     world.put("a", { record: { state: "draining" } });
     const answers = await visitAll(world, [world.worker], 6, freshnessMs / 4.5);
     expect([answers[3], answers[5]]).toEqual(["a", "b"]);
@@ -307,10 +311,64 @@ describe("where calls are billed", () => {
       return Math.min(1, feedCalls(world).length);
     };
     expect(await callsOfNewIsolate(writtenAt + 1_000)).toBe(0);
-    expect(await callsOfNewIsolate(writtenAt + 16_000)).toBe(1);
+    expect(await callsOfNewIsolate(writtenAt + 46_000)).toBe(1);
     expect(await callsOfNewIsolate(writtenAt - MONTH_MS)).toBe(1);
     expect(await callsOfNewIsolate(writtenAt + 1_000, sealed.slice(0, -1))).toBe(1);
     expect(await callsOfNewIsolate(writtenAt + 1_000, sealed, "another federation's key")).toBe(1);
+  });
+
+  /** Returns the cluster that answers a write, and the seconds for which the visitor has waited. */
+  async function timedWrite(world: World): Promise<[string, number]> {
+    const before = Date.now();
+    let tookMs = -1;
+    const answer = world.start("/", {}, { method: "POST" }).finally(() => (tookMs = Date.now() - before));
+    for (let step = 0; tookMs < 0; step++) await world.pass(step < 5 ? 10 : 100);
+    return [await (await answer).text(), Math.round(tookMs / 1_000)];
+  }
+
+  describe.each(["idle", "new"])("SITE-30: in an isolate that is %s", (kind) => {
+    const writeAfter = async (world: World, ms: number): Promise<[string, number]> => {
+      // The work that the last request has planned ends first.
+      for (let step = 0; step < 12; step++) await world.pass(1_000);
+      await world.pass(ms - 12_000);
+      if (kind === "new") world.restart();
+      return timedWrite(world);
+    };
+
+    test.each([
+      ["answers", undefined, 0],
+      ["refuses", refuses, 0],
+      ["hangs", hangs, 1],
+    ])("the first request follows a change of 45 s ago, if the nearest region %s", async (_, near, seconds) => {
+      const world = await billedWorld();
+      world.region.apply(NEW_SITE, [{ name: "web", request_headers: { "x-secret": "new" } }]);
+      world.put("a", { record: { state: "draining" } });
+      world.does.near = near;
+      expect(await writeAfter(world, 45_000)).toEqual(["b", seconds]);
+      expect(world.received.request.headers.get("x-secret")).toBe("new");
+    });
+
+    test("only the first visitor waits for hubs that hang, and their return is noticed", async () => {
+      const world = await billedWorld();
+      world.hubsDo(hangs);
+      const waits = [];
+      for (const ms of [60_000, 30_000, 30_000, 30_000, 600_000]) waits.push((await writeAfter(world, ms))[1]);
+      expect(waits).toEqual([4, 0, 0, 0, 1]);
+      await writeAfter(world, 12_000);
+      for (let step = 0; step < 12; step++) await world.pass(1_000);
+      world.hubsDo(undefined);
+      world.put("a", { record: { state: "draining" } });
+      expect(await writeAfter(world, 45_000)).toEqual(["b", 0]);
+    });
+  });
+
+  test("SITE-30: the visitors of a data centre share one call for an expired catalog", async () => {
+    const world = await billedWorld();
+    await world.pass(MONTH_MS);
+    const others = Array.from({ length: 5 }, () => world.start());
+    await visitAll(world, [world.worker, siteWorker()], 1, 100);
+    await Promise.all(others);
+    expect(feedCalls(world)).toHaveLength(1);
   });
 
   test("SITE-14: a site works without a cache", async () => {

@@ -1,6 +1,6 @@
 /**
  * Keeps an isolate's catalog current, and delivers its traffic with the same call. A Worker has no timer of its own, so
- * requests plan the updates. A catalog never expires, because any catalog is better than none.
+ * requests plan the updates. They wait for one if the catalog has expired, unless no region answers (SITE-30).
  */
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { edgeUrl } from "../../durable-objects/links/peer-address.ts";
@@ -9,7 +9,7 @@ import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
 import { type Backoff, delayOf, withJitter } from "../../hub-core/base/time/backoff.ts";
 import { ClockWatch } from "../../hub-core/base/time/clock-watch.ts";
-import { MIN_FEED_INTERVAL_MS } from "../../hub-core/base/time/edge-pace.ts";
+import { MIN_FEED_INTERVAL_MS, maxCatalogAgeMs } from "../../hub-core/base/time/edge-pace.ts";
 import type { ClusterId, Coordinates, DurationMs, HubId, Millis } from "../../hub-core/base/types.ts";
 import { NEWEST_VERSION } from "../../hub-core/base/wire/versions.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
@@ -20,7 +20,7 @@ import { LeaseKeeper } from "../../lib/single-active/lease-keeper.ts";
 import { sleep, within } from "../base/timers.ts";
 import { type ServedSite, SiteCatalog } from "./catalog.ts";
 import { type Region, regionsOf, type SiteEnv } from "./env.ts";
-import { Pace, type Reason } from "./pace.ts";
+import { maxAgeOf, Pace, type Reason } from "./pace.ts";
 import { completed, isBehind, type Snapshot } from "./snapshot.ts";
 import { SharedCopy, StoredCopy } from "./stored-copy.ts";
 import type { Visit } from "./visit.ts";
@@ -44,11 +44,14 @@ const AVOID_MS: DurationMs = 30_000;
 /** How long a visitor may wait for an update, and for the first catalog of an isolate. */
 const UPDATE_MS: DurationMs = 1_500;
 const FIRST_CATALOG_MS: DurationMs = 10_000;
-/** A catalog of this age is updated right after the first response. */
-const OLD_AFTER_MS: DurationMs = 60_000;
+/** How long a visitor may wait if the catalog has expired. The second applies if the last update has failed too. */
+const EXPIRED_MS: DurationMs = 3_500;
+const EXPIRED_AGAIN_MS: DurationMs = 1_000;
+/** While visitors wait, the next region is asked too after this time. */
+const HEDGE_MS: DurationMs = 750;
 /** The platform may also cancel the request that has planned an update. */
 const PLAN_LOST_AFTER_MS: DurationMs = 1_000;
-const POLLS: Backoff = { firstMs: 2, longestMs: 100 };
+const POLLS: Backoff = { firstMs: 2, longestMs: 20 };
 const MAX_REPORTS = 128;
 
 export class Follower {
@@ -70,6 +73,9 @@ export class Follower {
   #finished = 0;
   /** Consecutive updates in which no region answered. */
   #failures = 0;
+  /** When an isolate of this data centre has last asked in vain. Null once a region has answered. */
+  #unansweredAt: Millis | null = null;
+  #maxAgeMs: DurationMs = maxCatalogAgeMs(0);
 
   get catalog(): SiteCatalog | null {
     return this.#catalog;
@@ -85,18 +91,14 @@ export class Follower {
    * the last ones before an isolate ends would need a call of their own.
    */
   updateSoon(scope: Scope, from: Coordinates | null): void {
-    this.#noteRequest(scope, from, MIN_FEED_INTERVAL_MS, Date.now());
+    this.afterResponse(scope, from, Date.now());
   }
 
   /** Call after a response has been counted. */
-  afterResponse(scope: Scope, from: Coordinates, now: Millis): void {
-    this.#noteRequest(scope, from, now > this.#pace.recentUntil + OLD_AFTER_MS ? 0 : MIN_FEED_INTERVAL_MS, now);
-  }
-
-  #noteRequest(scope: Scope, from: Coordinates | null, afterMs: DurationMs, now: Millis): void {
+  afterResponse(scope: Scope, from: Coordinates | null, now: Millis): void {
     this.#watchClock(now);
     this.#pace.noteRequest(this.traffic, now);
-    this.#plan(scope, from, afterMs, now);
+    this.#plan(scope, from, MIN_FEED_INTERVAL_MS, now);
   }
 
   #plan(scope: Scope, from: Coordinates | null, afterMs: DurationMs, now: Millis): void {
@@ -138,11 +140,33 @@ export class Follower {
     return update;
   }
 
-  /** Waits for an update that starts after the visit, because its host may just have been applied. */
+  /** Undefined if the visit has to call `awaitSite`. */
+  siteOf(host: string): ServedSite | undefined {
+    return this.#mustWait() ? undefined : this.#catalog?.siteOf(host);
+  }
+
+  #mustWait(): boolean {
+    return this.#hasExpired(this.#catalog?.snapshot.asked_at) && this.#hasExpired(this.#unansweredAt);
+  }
+
+  /** The distance also catches a clock that was set back. */
+  #hasExpired(at: Millis | null | undefined): boolean {
+    return Math.abs(Date.now() - (at ?? 0)) >= this.#maxAgeMs;
+  }
+
+  /** An unknown host needs an update that starts after the visit, because it may just have been applied. */
   async awaitSite({ host, position }: Visit, scope: Scope): Promise<ServedSite | undefined> {
     const before = this.#started;
+    if (this.#mustWait()) await this.#replaceExpired(position, scope);
     await this.#waitUntil(() => this.#finished > before || this.#catalog?.siteOf(host) !== undefined, position, scope);
     return this.#catalog?.siteOf(host);
+  }
+
+  async #replaceExpired(position: Coordinates, scope: Scope): Promise<void> {
+    if (this.#catalog && !scope.env.MPREG_SELF_HOSTED) await within(READ_TIMEOUT_MS, this.#takeShared(scope));
+    const patienceMs = (): DurationMs => (this.#unansweredAt === null ? EXPIRED_MS : EXPIRED_AGAIN_MS);
+    await this.#waitUntil(() => !this.#mustWait(), position, scope, patienceMs);
+    if (this.#mustWait()) this.#unansweredAt = Date.now();
   }
 
   /** Waits for an update if the catalog is old, as it is in an isolate that has had no visitors for a while. */
@@ -152,14 +176,18 @@ export class Follower {
   }
 
   /**
-   * Gives up after a short time, or at once while no region answers. Waiting does not shorten the time between updates.
+   * By default, gives up at once while no region answers. Waiting does not shorten the time between updates.
    * It polls, because a promise of a cancelled request would never settle.
    */
-  async #waitUntil(isDone: () => boolean, position: Coordinates, scope: Scope): Promise<void> {
+  async #waitUntil(
+    isDone: () => boolean,
+    position: Coordinates,
+    scope: Scope,
+    patienceMs = (): DurationMs => (this.isCutOff ? 0 : UPDATE_MS),
+  ): Promise<void> {
     for (let polls = 0, waitedMs = 0; !isDone(); polls++) {
       this.keepFresh(scope, position, "awaited");
-      const isInVain = this.#catalog ? this.isCutOff || waitedMs >= UPDATE_MS : waitedMs >= FIRST_CATALOG_MS;
-      if (isInVain) return;
+      if (waitedMs >= (this.#catalog ? patienceMs() : FIRST_CATALOG_MS)) return;
       waitedMs += delayOf(POLLS, polls);
       await sleep(delayOf(POLLS, polls));
     }
@@ -183,18 +211,24 @@ export class Follower {
     this.#failures = catalog ? 0 : this.#failures + 1;
     this.#pausedUntil = now + pauseMs;
     this.#finished = number;
-    if (!catalog) return;
+    const endsOutage = this.#unansweredAt !== null && !env.MPREG_SELF_HOSTED;
+    this.#unansweredAt = catalog ? null : now;
+    if (!catalog) {
+      const held = env.MPREG_SELF_HOSTED ? null : this.#catalog?.snapshot;
+      if (held) await logged(this.#shared.keep({ ...held, unanswered_at: now }, env, now), scope);
+      return;
+    }
     this.#pace.follow(catalog.snapshot, env);
     if (this.traffic.hasNextBatch && this.#pace.callBy === Infinity) {
       // The rest did not fit into the call, and no later request has planned the next one.
       this.#pace.callNoLaterThan(now);
       this.#plan(scope, from, 0, now);
     }
-    if (this.#pace.isShared) await logged(this.#shared.keep(catalog.snapshot, env, now), scope);
+    if (this.#pace.isShared || endsOutage) await logged(this.#shared.keep(catalog.snapshot, env, now), scope);
     await logged(this.#stored.keep(catalog, env, now), scope);
   }
 
-  /** Gives a new isolate its first catalog. Returns true if that is fresh, so that no call is needed. */
+  /** Gives a new isolate its first catalog. Returns true if that has not expired, so that no call is needed. */
   async #restore(scope: Scope): Promise<boolean> {
     const { env } = scope;
     if (!env.MPREG_SELF_HOSTED && (await this.#takeShared(scope))) return true;
@@ -209,36 +243,59 @@ export class Follower {
   async #takeShared(scope: Scope): Promise<boolean> {
     const { env } = scope;
     const reading = this.#shared.read(env).then((shared) => {
-      if (!shared || !this.#pace.accepts(shared, env, Date.now())) return false;
+      if (!shared) return false;
+      const { unanswered_at: unansweredAt = 0 } = shared;
+      if (unansweredAt > (this.#unansweredAt ?? this.#catalog?.snapshot.asked_at ?? 0))
+        this.#unansweredAt = unansweredAt;
+      if (!this.#pace.accepts(shared, env, Date.now())) return false;
+      if (unansweredAt === 0) this.#unansweredAt = null;
       this.#pace.follow(this.#take(completed(shared, this.#catalog?.snapshot ?? null), env).snapshot, env);
       return true;
     });
     return (await logged(reading, scope)) ?? false;
   }
 
-  async #askInTurn(regions: readonly Region[], { env, log }: Scope): Promise<SiteCatalog | null> {
-    for (const region of regions) {
+  async #askInTurn(regions: readonly Region[], { env, ctx, log }: Scope): Promise<SiteCatalog | null> {
+    const hedgeMs = this.#mustWait() ? HEDGE_MS : Infinity;
+    const answered = Promise.withResolvers<void>();
+    let taken: SiteCatalog | null = null;
+    let running = 0;
+    const call = async (region: Region): Promise<void> => {
       try {
         const held = this.#catalog?.snapshot ?? null;
         const askedAt = Date.now();
-        return this.#take({ ...completed(await this.#ask(region, held, env), held), asked_at: askedAt }, env);
+        // Two regions would both count the traffic.
+        const answer = await this.#ask(region, held, env, ++running === 1);
+        taken ??= this.#take({ ...completed(answer, held), asked_at: askedAt }, env);
+        answered.resolve();
       } catch (error) {
         const isNew = !this.#failedAt.has(region.url);
         if (isNew) log("warn", "site_feed_failed", { followed: region.id, error: String(error) });
         this.#failedAt.set(region.url, Date.now());
+      } finally {
+        running -= 1;
       }
+    };
+    const calls: Promise<void>[] = [];
+    for (const region of regions) {
+      if (taken) break;
+      calls.push(call(region));
+      await within(hedgeMs, Promise.race([calls.at(-1), answered.promise]));
     }
-    return null;
+    const all = Promise.all(calls);
+    ctx.waitUntil(all);
+    await Promise.race([all, answered.promise]);
+    return taken;
   }
 
-  async #ask({ url }: Region, held: Snapshot | null, env: SiteEnv): Promise<FeedAnswer> {
+  async #ask({ url }: Region, held: Snapshot | null, env: SiteEnv, withTraffic: boolean): Promise<FeedAnswer> {
     const unreachable = Array.from(this.#unreachable, ([cluster_id, hub_id]) => ({ cluster_id, hub_id }));
     const request: FeedRequest = {
       protocol_version: NEWEST_VERSION,
       rules_digest: held?.rules_digest ?? null,
       digests: held?.sections.map(({ digest }) => digest) ?? [],
       unreachable,
-      traffic: this.traffic.next(),
+      traffic: withTraffic ? this.traffic.next() : undefined,
     };
     const authorization = `Bearer ${await feedToken(peerKeysOf(env))}`;
     // `AbortSignal.timeout` would keep the request that runs the update open until it fires.
@@ -268,6 +325,7 @@ export class Follower {
     if (this.#catalog && isBehind(snapshot.rules, this.#catalog.snapshot.rules))
       throw new Error("the region has older rules than this Worker");
     this.#catalog = new SiteCatalog(snapshot, env, this.#catalog);
+    this.#maxAgeMs = maxAgeOf(snapshot, env);
     return this.#catalog;
   }
 

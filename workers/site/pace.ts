@@ -8,6 +8,7 @@ import {
   MAX_SYNC_WAIT_MS,
   MIN_FEED_INTERVAL_MS,
   MIN_SHARED_FRESHNESS_MS,
+  maxCatalogAgeMs,
   REQUESTS_PER_REPORT,
   reportDelayMs,
   SHARED_REFRESH_AFTER,
@@ -60,10 +61,10 @@ export class Pace {
     return this.#askedAt + this.#earlyEveryMs;
   }
 
-  /** Whether a shared copy is fresh, and newer than this isolate's catalog. */
+  /** Whether a shared copy may be used, and is newer than this isolate's catalog. */
   accepts(snapshot: Snapshot, env: SiteEnv, now: Millis): boolean {
     const { asked_at: askedAt = 0 } = snapshot;
-    return this.#askedAt < askedAt && askedAt <= now && now < askedAt + freshnessOf(snapshot, env);
+    return this.#askedAt < askedAt && askedAt <= now && now < askedAt + maxAgeOf(snapshot, env);
   }
 
   /** Call with each snapshot that comes from a region or from the shared copy. */
@@ -102,6 +103,10 @@ export class Pace {
 export function freshnessOf({ freshness_ms: chosenMs, wait_ms: waitMs }: Snapshot, env: SiteEnv): DurationMs {
   const isBilled = chosenMs === null && !env.MPREG_SELF_HOSTED;
   return bounded(chosenMs ?? (isBilled ? BILLED_FRESHNESS_MS : waitMs), MAX_REPORT_DELAY_MS);
+}
+
+export function maxAgeOf(snapshot: Snapshot, env: SiteEnv): DurationMs {
+  return maxCatalogAgeMs(freshnessOf(snapshot, env));
 }
 
 function bounded(ms: DurationMs, mostMs: DurationMs): DurationMs {

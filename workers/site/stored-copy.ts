@@ -10,7 +10,7 @@ import { hash32 } from "../../hub-core/base/random.ts";
 import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
 import type { SiteCatalog } from "./catalog.ts";
 import type { SiteEnv } from "./env.ts";
-import { freshnessOf } from "./pace.ts";
+import { freshnessOf, maxAgeOf } from "./pace.ts";
 import { isBehind, type Snapshot } from "./snapshot.ts";
 
 const KEY = "catalog";
@@ -24,6 +24,13 @@ const SPREAD_MS: DurationMs = 300_000;
 const CACHE = "mpreg-sites";
 /** An isolate writes the shared copy at most this often within the freshness, however often it calls. */
 const SHARES_PER_FRESHNESS = 4;
+/** How long a data centre remembers that no region answered. */
+const OUTAGE_KEPT_MS: DurationMs = 3_600_000;
+
+interface Shared extends Snapshot {
+  /** Set if no region answered the latest update. It spares the visitors of other isolates the same wait. */
+  readonly unanswered_at?: Millis | undefined;
+}
 
 interface Stored {
   /** Differs between two copies that are worth a write. */
@@ -66,19 +73,23 @@ export class StoredCopy {
 
 export class SharedCopy {
   #writtenAt: Millis = 0;
+  #wasOutage = false;
 
   /** Returns null if there is no copy, or none that this isolate's keys open. The next call to a region replaces it. */
-  async read(env: SiteEnv): Promise<Snapshot | null> {
+  async read(env: SiteEnv): Promise<Shared | null> {
     const cached = await (await caches.open(CACHE)).match(addressOf(env));
-    return cached ? unseal<Snapshot>(await cached.arrayBuffer(), env).catch(() => null) : null;
+    return cached ? unseal<Shared>(await cached.arrayBuffer(), env).catch(() => null) : null;
   }
 
-  /** Call after each answer of a region. */
-  async keep(snapshot: Snapshot, env: SiteEnv, now: Millis): Promise<void> {
+  /** Call after each update. */
+  async keep(snapshot: Shared, env: SiteEnv, now: Millis): Promise<void> {
     const freshnessMs = freshnessOf(snapshot, env);
-    if (Math.abs(now - this.#writtenAt) < freshnessMs / SHARES_PER_FRESHNESS) return;
+    const isOutage = snapshot.unanswered_at !== undefined;
+    if (isOutage === this.#wasOutage && Math.abs(now - this.#writtenAt) < freshnessMs / SHARES_PER_FRESHNESS) return;
     this.#writtenAt = now;
-    const headers = { "cache-control": `max-age=${Math.ceil(freshnessMs / 1_000)}` };
+    this.#wasOutage = isOutage;
+    const keptMs = isOutage ? OUTAGE_KEPT_MS : maxAgeOf(snapshot, env);
+    const headers = { "cache-control": `max-age=${Math.ceil(keptMs / 1_000)}` };
     await (await caches.open(CACHE)).put(addressOf(env), new Response(await seal(snapshot, env), { headers }));
   }
 }

@@ -33,7 +33,7 @@ export function siteWorker(readVisit = visitOf): SiteWorker {
     try {
       const visitor = visitorOf();
       const { visit } = visitor;
-      const site = follower.catalog?.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
+      const site = follower.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
       follower.updateSoon(scope, visit.position);
       if (site) return await serve(visitor, site, follower, scope);
       return plainPage(follower.catalog ? 404 : 503);

@@ -38,3 +38,8 @@ export const SHARED_REFRESH_AFTER = 0.8;
 export function reportDelayMs(freshnessMs: DurationMs): DurationMs {
   return Math.min(MAX_REPORT_DELAY_MS, 3 * freshnessMs);
 }
+
+/** A request waits for an update if the catalog is older. The lower limit keeps one slow call from delaying visitors. */
+export function maxCatalogAgeMs(freshnessMs: DurationMs): DurationMs {
+  return Math.max(10_000, 3 * freshnessMs);
+}

@@ -31,6 +31,8 @@ export interface Count {
   readonly federation: Federation;
   readonly usage: Usage;
   readonly feedCallsPerSecond: number;
+  /** How long each request of the counted time took to leave for a server. */
+  readonly waitsMs: readonly DurationMs[];
   /** The time since the change, for each later request, and whether it still had the old rules. */
   readonly afterChange: readonly { readonly afterMs: DurationMs; readonly isOld: boolean }[];
   readonly withStoppedServer: { readonly reads: number; readonly failed: number };
@@ -88,7 +90,7 @@ export async function count(scenario: Scenario, scheduler: Scheduler): Promise<C
   await scheduler.run(settlesMs);
   platform.takeUsage();
   await scheduler.run(countedMs);
-  const { usage, feedCalls, upgrades } = platform.takeUsage();
+  const { usage, feedCalls, upgrades, waitsMs } = platform.takeUsage();
   if (upgrades > 0) throw new Error("a hub has asked for a WebSocket, whose cost this benchmark cannot count");
 
   servers.errorRate = 0;
@@ -108,6 +110,7 @@ export async function count(scenario: Scenario, scheduler: Scheduler): Promise<C
   return {
     federation,
     usage,
+    waitsMs,
     feedCallsPerSecond: (feedCalls * 1_000) / countedMs,
     afterChange: answers
       .filter(({ at }) => at >= changedAt && at < stoppedAt)

@@ -38,6 +38,7 @@ const PEER_KEY = "the key by which the hubs of this benchmark know each other";
 const WAIT_UNTIL_MS: DurationMs = 30_000;
 const CRON_EVERY_MS: DurationMs = 300_000;
 const CACHE_MS: DurationMs = 2;
+const ARRIVED_HEADER = "x-arrived-at";
 const KV_MS: DurationMs = 20;
 
 export class Platform {
@@ -77,6 +78,7 @@ export class Platform {
 
   /** Delivers a visitor's request to the site script in the data centre at `place`. */
   visit(request: Request, place: Coordinates): Promise<Response> {
+    request.headers.set(ARRIVED_HEADER, String(this.#scheduler.now));
     return this.#invoke("sites", Object.assign(request, { cf: place }), place, () => {
       const worker = siteWorker();
       return (request, ctx) => worker.fetch(request, this.#siteEnv, ctx);
@@ -84,10 +86,10 @@ export class Platform {
   }
 
   /** Returns the usage since the last call, extended to a month. */
-  takeUsage(): { usage: Usage; feedCalls: number; upgrades: number } {
+  takeUsage(): { usage: Usage; feedCalls: number; upgrades: number; waitsMs: DurationMs[] } {
     const { now } = this.#scheduler;
     const duringMs = now - this.#countedSince;
-    const { requests, kvReads, kvWrites, lines, feedCalls, upgrades } = this.#counts;
+    const { requests, kvReads, kvWrites, lines, feedCalls, upgrades, waitsMs } = this.#counts;
     this.#counts = noCounts();
     this.#countedSince = now;
     const monthly = (count: number): number => (count * MONTH_MS) / duringMs;
@@ -104,7 +106,7 @@ export class Platform {
     const invocations = (billed.edge_requests ?? 0) + (billed.hub_requests ?? 0);
     const observability = resolveObservability(this.#deployable.federation.observability);
     const usage = summedUsage([billed, telemetryUsage(observability, monthly(lines), invocations)]);
-    return { usage, feedCalls, upgrades };
+    return { usage, feedCalls, upgrades, waitsMs };
   }
 
   #deployRegion(region: string, host: string, place: Coordinates): void {
@@ -154,6 +156,8 @@ export class Platform {
   async #fetch(request: Request): Promise<Response> {
     const { host, pathname } = new URL(request.url);
     const server = this.servers.get(host);
+    const arrivedAt = request.headers.get(ARRIVED_HEADER);
+    if (arrivedAt) this.#counts.waitsMs.push(this.#scheduler.now - Number(arrivedAt));
     if (server) return this.#scheduler.call(this.#wayTo(server.place), server, () => server.answer(request));
     const variables = this.#regions.get(host);
     if (!variables) throw new Error(`${host} is not part of the simulation`);
@@ -239,5 +243,5 @@ export class Platform {
 }
 
 function noCounts() {
-  return { requests: 0, kvReads: 0, kvWrites: 0, lines: 0, feedCalls: 0, upgrades: 0 };
+  return { requests: 0, kvReads: 0, kvWrites: 0, lines: 0, feedCalls: 0, upgrades: 0, waitsMs: [] as DurationMs[] };
 }
