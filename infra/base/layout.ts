@@ -34,8 +34,10 @@ export const BUILT = {
   developmentEntry: join(DIST, "worker/development.js"),
   platformWrapper: join(DIST, "worker/platform-wrapper.js"),
   siteEntry: join(DIST, "worker/site.js"),
-  /** The complete bundle of a site process. */
+  /** The complete bundle of a local planet's site process. */
   supervisedSite: join(DIST, "worker/supervised-site.js"),
+  /** The complete bundle of a node's site process. */
+  nodeSite: join(DIST, "programs/site.js"),
   gateway: join(DIST, "worker/gateway.js"),
 } as const;
 
@@ -43,6 +45,7 @@ export const WORKER_ENTRY = IS_BUILT ? BUILT.workerEntry : join(ROOT, "workers/i
 export const DEVELOPMENT_ENTRY = IS_BUILT ? BUILT.developmentEntry : join(ROOT, "workers/development.ts");
 export const SITE_ENTRY = IS_BUILT ? BUILT.siteEntry : join(ROOT, "workers/site/index.ts");
 export const SUPERVISED_SITE_ENTRY = join(ROOT, "workers/site/supervised.ts");
+export const NODE_SITE_ENTRY = join(ROOT, "infra/site/main.ts");
 export const GATEWAY_ENTRY = IS_BUILT ? BUILT.gateway : join(ROOT, "workers/tunnel/index.ts");
 export const PLATFORM_WRAPPER_ENTRY = join(ROOT, "infra/platform/wrapper.ts");
 

@@ -26,6 +26,8 @@ export class Body {
   isOver = false;
   isPaused = false;
   error: Error | null = null;
+  /** Called when `isOver` becomes true, before the sink. */
+  onOver: (() => void) | null = null;
   readonly #source: Source | null;
   #sink: Sink | null = null;
   #waiting: Buffer[] = [];
@@ -66,6 +68,7 @@ export class Body {
     if (this.isOver) return;
     this.isOver = true;
     this.#trailers = trailers;
+    this.onOver?.();
     this.#sink?.end(trailers);
   }
 
@@ -73,6 +76,7 @@ export class Body {
     if (this.isOver) return;
     this.isOver = true;
     this.error = error;
+    this.onOver?.();
     this.#sink?.fail(error);
   }
 

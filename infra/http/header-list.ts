@@ -100,3 +100,8 @@ function writable(value: string): string {
   if (/[\r\n\0]/.test(value)) throw new TypeError("a header's value contains a line break or NUL");
   return /[^\0-\xff]/.test(value) ? Buffer.from(value).toString("latin1") : value;
 }
+
+/** Prepares a path or a header for `URL`, which would encode each byte again as UTF-8. */
+export function escapedBytes(text: string): string {
+  return text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+}

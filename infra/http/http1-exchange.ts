@@ -134,6 +134,7 @@ export class Http1Exchange implements Exchange, ConnectionUser, MessageReceiver 
     if (wasIdle) this.#pool.noteClosed(this.#sentAt - connection.idleSince);
     if (!wasIdle || !this.#isRepeatable) return this.#fail(error ?? new Error("the origin closed the connection"));
     connection.user = null;
+    this.#sentAt = 0;
     this.#open();
   }
 

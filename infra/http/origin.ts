@@ -35,11 +35,14 @@ const known = new Map<string, Origin>();
 export function originOf(options: OriginOptions): Origin {
   const { url, servername, ca, isPublicOnly, socketPath } = options;
   const place = socketPath ?? (url.startsWith("https:") ? `${url} ${servername} ${ca}` : url);
-  const key = isPublicOnly ? `public ${place}` : place;
+  return cachedOrigin(isPublicOnly ? `public ${place}` : place, () => new Origin(url, connectorOf(options)));
+}
+
+export function cachedOrigin(key: string, create: () => Origin): Origin {
   const before = known.get(key);
   if (before) return before;
   if (known.size >= MAX_KNOWN) known.delete(known.keys().next().value as string);
-  const origin = new Origin(url, connectorOf(options));
+  const origin = create();
   known.set(key, origin);
   return origin;
 }

@@ -22,6 +22,7 @@ export function openSites({ federation, stateDir, frontUrl, edgeUrlOf, ...option
   const { logLevel } = federation.settings.monitoring;
   return Sites.open({
     ...options,
+    runtime: "workerd",
     home: join(stateDir, "sites"),
     output: join(stateDir, "logs/sites.log"),
     edge: () => frontUrl,

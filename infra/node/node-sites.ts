@@ -55,6 +55,7 @@ export function openSites(
 ): Promise<Sites> {
   const { sites, settings } = node;
   return Sites.open({
+    runtime: "node",
     home: join(home, "sites"),
     count: sites.processes ?? availableParallelism(),
     tunnels,

@@ -1,6 +1,6 @@
 /** Compiles each part of the product to JavaScript that contains its libraries. */
 import { mkdir, writeFile } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { type BuildOptions, build, type Plugin } from "esbuild";
 import { build as buildPage } from "vite";
 import {
@@ -8,6 +8,7 @@ import {
   DEVELOPMENT_ENTRY,
   DIST,
   GATEWAY_ENTRY,
+  NODE_SITE_ENTRY,
   PLATFORM_WRAPPER_ENTRY,
   PROGRAMS,
   type Program,
@@ -74,6 +75,12 @@ export async function compileAgent(): Promise<void> {
     outfile: join(DIST, "agent.js"),
     banner: { js: `#!/usr/bin/env node\n${REQUIRE}` },
   });
+}
+
+/** One file, because a node copies it into its state directory. */
+export async function compileNodeSite(): Promise<void> {
+  const entryPoints = [`program:${relative(ROOT, NODE_SITE_ENTRY)}`];
+  await build({ ...FOR_NODE, entryPoints, outfile: BUILT.nodeSite, banner: { js: REQUIRE }, external: ["undici"] });
 }
 
 /** Programs that skip the Node 20 polyfills to start faster. They need none, and a planet starts many of them. */

@@ -2,7 +2,14 @@
 import { rm } from "node:fs/promises";
 import { DIST } from "../base/layout.ts";
 import { writeClientPackage } from "./client-package.ts";
-import { compileAgent, compileClient, compileConsole, compilePrograms, compileWorkers } from "./compile.ts";
+import {
+  compileAgent,
+  compileClient,
+  compileConsole,
+  compileNodeSite,
+  compilePrograms,
+  compileWorkers,
+} from "./compile.ts";
 import { writeDeclarations } from "./declarations.ts";
 import { writeLicenses } from "./licenses.ts";
 
@@ -12,6 +19,7 @@ await Promise.all([
   compileClient(),
   compileAgent(),
   compilePrograms(),
+  compileNodeSite(),
   compileWorkers(),
   compileConsole(),
 ]);

@@ -3,7 +3,15 @@ import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { BuildOptions } from "esbuild";
-import { BUILT, GATEWAY_ENTRY, IS_BUILT, ROOT, SUPERVISED_SITE_ENTRY, WORKER_ENTRY } from "../base/layout.ts";
+import {
+  BUILT,
+  GATEWAY_ENTRY,
+  IS_BUILT,
+  NODE_SITE_ENTRY,
+  ROOT,
+  SUPERVISED_SITE_ENTRY,
+  WORKER_ENTRY,
+} from "../base/layout.ts";
 import { type Build, cachedBuild } from "./build-cache.ts";
 import { makeDirectory, UnusablePath, writeWhole } from "./files.ts";
 
@@ -34,6 +42,11 @@ export async function bundleWorker(directory: string, entry = WORKER_ENTRY): Pro
 /** Writes the script of the site processes into `directory`, and returns its name there. */
 export function bundleSite(directory: string): Promise<string> {
   return writeScript(directory, "site.mjs", SUPERVISED_SITE_ENTRY, BUILT.supervisedSite);
+}
+
+/** Even a clone runs a bundle, because Node's support for TypeScript would cost each process memory. */
+export function bundleNodeSite(directory: string): Promise<string> {
+  return writeScript(directory, "site.mjs", NODE_SITE_ENTRY, BUILT.nodeSite);
 }
 
 export function bundleGateway(directory: string): Promise<string> {

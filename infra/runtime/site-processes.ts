@@ -1,4 +1,4 @@
-/** The workerd processes that run the site script with one configuration. They accept from the same sockets. */
+/** The processes that serve sites with one configuration. They accept from the same sockets. */
 
 import { join } from "node:path";
 import type { PrivateNetwork } from "../../hub-core/base/config/index.ts";
@@ -8,11 +8,12 @@ import { bundleSite } from "./bundle.ts";
 import { makeDirectory, writeWhole } from "./files.ts";
 import { localCall } from "./local-call.ts";
 import { loadPlatformSettings } from "./platform-settings.ts";
+import { type Launch, prepareNode } from "./site-launch.ts";
 import { SupervisedProcess } from "./supervised-process.ts";
 import { SITE_COPY_DIRECTORY, SUPERVISOR_SOCKET, siteConfig, type TunnelLink } from "./workerd-config.ts";
 import { listening, startWorkerd, type WorkerdProcess } from "./workerd-process.ts";
 
-/** workerd reads these only at its start. */
+/** A process reads these only at its start. */
 export interface SiteSettings {
   readonly peerKey: string;
   readonly previousPeerKey: string | undefined;
@@ -24,6 +25,8 @@ export interface SiteSettings {
 }
 
 export interface SiteProcessesOptions {
+  /** A local planet runs the site Worker on workerd, because it rehearses Cloudflare. */
+  readonly runtime: "node" | "workerd";
   /** The directory of the script, the configuration and the stored copy. */
   readonly home: string;
   readonly count: number;
@@ -48,6 +51,7 @@ export class SiteProcesses {
   readonly settings: SiteSettings;
   readonly #options: SiteProcessesOptions;
   readonly #processes: readonly SupervisedProcess<WorkerdProcess>[];
+  #launch: Launch | undefined;
   #turn = 0;
 
   constructor(options: SiteProcessesOptions, settings: SiteSettings) {
@@ -80,8 +84,19 @@ export class SiteProcesses {
 
   /** Starts all processes, or none. */
   async start(): Promise<void> {
-    const { home, sockets, origins, tunnels } = this.#options;
+    const { home, runtime } = this.#options;
     await makeDirectory(join(home, SITE_COPY_DIRECTORY));
+    this.#launch = await (runtime === "node" ? prepareNode(this.#options, this.settings) : this.#prepareWorkerd());
+    try {
+      await all(this.#processes.map((process) => process.start()));
+    } catch (error) {
+      await this.stop(0);
+      throw error;
+    }
+  }
+
+  async #prepareWorkerd(): Promise<Launch> {
+    const { home, sockets, origins, tunnels } = this.#options;
     const [bundle, platform] = await Promise.all([bundleSite(home), loadPlatformSettings()]);
     const secrets = Object.keys(this.#environment());
     const { authorities, publicClusters, privateNetworks } = this.settings;
@@ -101,17 +116,11 @@ export class SiteProcesses {
         secrets,
       }),
     );
-    try {
-      await all(this.#processes.map((process) => process.start()));
-    } catch (error) {
-      await this.stop(0);
-      throw error;
-    }
+    return (environment) => startWorkerd(this.#configFile, environment, this.#options.output, sockets);
   }
 
   async #start(): Promise<WorkerdProcess> {
-    const { output, sockets } = this.#options;
-    const workerd = await startWorkerd(this.#configFile, this.#environment(), output, sockets);
+    const workerd = await (this.#launch as Launch)(this.#environment());
     try {
       await listening(LOOPBACK, SUPERVISOR_SOCKET, workerd, LISTENS_WITHIN_MS);
     } catch (error) {
@@ -122,12 +131,11 @@ export class SiteProcesses {
   }
 
   #environment(): Record<string, string> {
-    const { peerKey, previousPeerKey, trustedProxies, logLevel } = this.settings;
+    const { peerKey, previousPeerKey, logLevel } = this.settings;
     return {
       MPREG_PEER_KEY: peerKey,
       ...(previousPeerKey && { MPREG_PEER_KEY_PREVIOUS: previousPeerKey }),
       MPREG_SITE_REGIONS: JSON.stringify(this.#options.regions()),
-      MPREG_TRUSTED_PROXIES: trustedProxies.join(" "),
       MPREG_SELF_HOSTED: "1",
       MPREG_LOG_LEVEL: logLevel,
     };

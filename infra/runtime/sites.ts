@@ -20,7 +20,8 @@ import { openSharedSocket, type SharedSocket } from "./shared-socket.ts";
 import { SiteProcesses, type SiteProcessesOptions, type SiteSettings } from "./site-processes.ts";
 import type { SiteLink } from "./workerd-config.ts";
 
-export interface SitesOptions extends Pick<SiteProcessesOptions, "home" | "count" | "tunnels" | "output" | "log"> {
+export interface SitesOptions
+  extends Pick<SiteProcessesOptions, "runtime" | "home" | "count" | "tunnels" | "output" | "log"> {
   /** A port of their own. With one, the processes run even without a site. */
   readonly listen?: { readonly host: string | undefined; readonly port: number } | undefined;
   /** Read at every step. A change replaces the processes. */
@@ -142,7 +143,10 @@ export class Sites {
     const before = this.#known;
     const hubs = answer.synced && answer.hubs.length > 0 ? answer.hubs : before.hubs;
     // New origins wait while replaced processes drain, so that a stream of them cannot pile up processes.
-    const origins = this.#running.length > 1 ? before.origins : originsAfter(before.origins, answer.origins);
+    const origins =
+      this.#running.length > 1 || this.#options.runtime === "node"
+        ? before.origins
+        : originsAfter(before.origins, answer.origins);
     this.#known = { hosts: hostsAfter(before.hosts, answer), origins, hubs };
     if (this.#known.hosts !== before.hosts) this.#options.changed?.();
   }

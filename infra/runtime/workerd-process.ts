@@ -25,7 +25,7 @@ export interface WorkerdProcess {
 export const CLOCK_SET_BACK = "was stopped because the clock was set back";
 
 /** The first file descriptor after the standard ones. */
-const CONTROL_FD = 3;
+export const CONTROL_FD = 3;
 
 /** The native binary instead of the npm launcher, so that signals go directly to the runtime. */
 export function workerdBinary(): string {
@@ -37,18 +37,28 @@ export function workerdBinary(): string {
  * Starts workerd. `output` is the file to which the log is appended, or a function that receives each line. `sockets`
  * has the file descriptors of sockets that already listen, by their names in the configuration.
  */
-export async function startWorkerd(
+export function startWorkerd(
   configFile: string,
   secrets: Readonly<Record<string, string>>,
   output: string | ((line: string) => void),
   sockets: Readonly<Record<string, number>> = {},
 ): Promise<WorkerdProcess> {
-  const log = typeof output === "string" ? openSync(output, "a", 0o600) : "pipe";
   const inherited = Object.keys(sockets).map((name, i) => `--socket-fd=${name}=${CONTROL_FD + 1 + i}`);
   const args = ["serve", "--experimental", `--control-fd=${CONTROL_FD}`, ...inherited, configFile, "config"];
+  return startRuntime({ file: workerdBinary(), args, cwd: dirname(configFile) }, secrets, output, sockets);
+}
+
+/** Starts any program that reports its sockets on `CONTROL_FD`, and inherits `sockets` after it. */
+export async function startRuntime(
+  { file, args, cwd }: { readonly file: string; readonly args: readonly string[]; readonly cwd: string },
+  secrets: Readonly<Record<string, string>>,
+  output: string | ((line: string) => void),
+  sockets: Readonly<Record<string, number>>,
+): Promise<WorkerdProcess> {
+  const log = typeof output === "string" ? openSync(output, "a", 0o600) : "pipe";
   const child = withoutReadAhead(() =>
-    spawn(workerdBinary(), args, {
-      cwd: dirname(configFile),
+    spawn(file, args, {
+      cwd,
       stdio: ["ignore", log, log, "pipe", ...Object.values(sockets)],
       // GLIBC_TUNABLES=glibc.pthread.rseq=0 would enable the allocator's per-CPU caches and give about 10 % more routes,
       // but those caches crash on Linux 6.19 (https://github.com/google/tcmalloc/issues/292).

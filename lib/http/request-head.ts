@@ -10,6 +10,10 @@ export interface NamedHeaders extends HeaderReader {
 
 export type HeaderEditor = Pick<Headers, "get" | "set" | "append" | "delete">;
 
+export interface HeaderSource {
+  forEach(each: (value: string, name: string) => void): void;
+}
+
 export class HeaderCopy implements HeaderReader {
   readonly names: string[] = [];
   readonly #values: string[] = [];
@@ -17,7 +21,7 @@ export class HeaderCopy implements HeaderReader {
   bytes = 0;
 
   /** Also takes a `Map` from lower-case names to values. */
-  constructor(headers: { forEach(each: (value: string, name: string) => void): void }) {
+  constructor(headers: HeaderSource) {
     headers.forEach((value, name) => {
       this.names.push(name);
       this.#values.push(value);

@@ -2,7 +2,7 @@
  * Builds the client's response from the cluster's. It adds provenance headers and removes anything that could affect
  * other services on the same origin.
  */
-import { HeaderCopy } from "../http/request-head.ts";
+import { HeaderCopy, type HeaderEditor, type HeaderSource } from "../http/request-head.ts";
 import type { Outcome } from "./failover.ts";
 import { hasLostBytes } from "./header-bytes.ts";
 import { hopByHopOf } from "./upstream-request.ts";
@@ -39,7 +39,7 @@ const SANDBOX = "sandbox allow-scripts allow-forms allow-popups allow-modals all
 
 /** Changes the cluster's headers into the client's. `asked` is the URL that a relative `location` refers to. */
 export function rewriteAnswer(
-  headers: Headers,
+  headers: HeaderEditor & HeaderSource & Pick<Headers, "getSetCookie">,
   provenance: Record<string, string>,
   mapping: Mapping,
   asked = "",

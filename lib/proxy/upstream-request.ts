@@ -3,7 +3,7 @@ import { decodeJwt } from "jose";
 import type { Federation } from "../../hub-core/base/config/index.ts";
 import { isForFederation, isIssuer, type OidcConfig } from "../../hub-core/base/network/oidc.ts";
 import { bearerToken } from "../http/bearer-token.ts";
-import { HeaderCopy, type HeaderReader } from "../http/request-head.ts";
+import { HeaderCopy, type HeaderEditor, type HeaderReader, type NamedHeaders } from "../http/request-head.ts";
 import { REQUEST_ID_HEADER } from "../http/request-id.ts";
 import { endpointOf } from "./endpoint.ts";
 import type { RequestedPath } from "./requested-path.ts";
@@ -52,14 +52,26 @@ export interface Passing {
 export function upstreamHeaders(
   request: Received,
   url: URL,
-  { requestId, tokens }: Passing,
+  passing: Passing,
   given: HeaderCopy = new HeaderCopy(request.headers),
 ): Headers {
-  const peer = peerOf(request.cf);
+  const headers = new Headers(request.headers);
+  rewriteRequest(headers, given, peerOf(request.cf), url, passing);
+  if (isWebSocket(given)) headers.set("upgrade", "websocket");
+  return headers;
+}
+
+/** Changes `headers`, which is a copy of `given`, into those for the cluster. */
+export function rewriteRequest(
+  headers: HeaderEditor,
+  given: NamedHeaders,
+  peer: string | null,
+  url: URL,
+  { requestId, tokens }: Passing,
+): void {
   // Trust `cf-connecting-ip` only on Cloudflare. Elsewhere any client can set it.
   const known = peer === null ? given.get("cf-connecting-ip") : null;
   const hopByHop = hopByHopOf(given);
-  const headers = new Headers(request.headers);
   for (const name of given.names) {
     // Services build links from these headers. On Cloudflare no trusted proxy is in front, so drop the client's values.
     const isSpoofed = known !== null && OTHER_FORWARDED.test(name);
@@ -80,8 +92,6 @@ export function upstreamHeaders(
   if (!isSaid("x-forwarded-host")) headers.set("x-forwarded-host", given.get("host") ?? url.host);
   if (!isSaid("x-forwarded-proto")) headers.set("x-forwarded-proto", url.protocol.slice(0, -1));
   headers.append("via", PSEUDONYM);
-  if (isWebSocket(given)) headers.set("upgrade", "websocket");
-  return headers;
 }
 
 export function isWebSocket(headers: HeaderReader): boolean {

@@ -19,6 +19,9 @@ const ALLOWED: Record<string, readonly string[]> = {
 const EXCEPTIONS = [
   // The console is a client like any other, which runs in browsers.
   { from: "workers/console/", to: "client/" },
+  // A node's site process runs the site Worker's code, and calls the gateway as that Worker does.
+  { from: "infra/site/", to: "workers/site/" },
+  { from: "infra/site/", to: "workers/tunnel/" },
   // Hono derives the client's types from the routes. No code is imported.
   { from: "client/typed.ts", to: "workers/app.ts" },
 ];

@@ -34,9 +34,15 @@ function start(name: keyof typeof files): Node {
 const logged = (node: Node, text: string): Promise<true> =>
   until(`the node logs "${text}"`, PATIENCE_MS, async () => JSON.stringify(node.events).includes(text));
 
-/** The workerd processes of a node's hub, or of its sites. */
+/** The processes of a node's hub, or of its sites. */
 async function runtimes(name: keyof typeof files, kind: "hub" | "sites"): Promise<number[]> {
-  const config = join(processes.directory, name, "node-state", name, kind === "hub" ? "" : kind, "workerd.capnp");
+  const config = join(
+    processes.directory,
+    name,
+    "node-state",
+    name,
+    kind === "hub" ? "workerd.capnp" : "sites/site.mjs",
+  );
   const pids = (await readdir("/proc")).map(Number).filter(Number.isInteger);
   const commands = await Promise.all(pids.map((pid) => readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "")));
   return pids.filter((_, i) => commands[i]?.includes(config));

@@ -42,7 +42,11 @@ export function feedOf(region: TestRegion): Server {
 }
 
 /** The servers at `origins` get the site's `Host`. */
-export async function startSite(region: TestRegion, origins: readonly string[]): Promise<SiteProcess> {
+export async function startSite(
+  region: TestRegion,
+  origins: readonly string[],
+  runtime: "node" | "workerd" = "workerd",
+): Promise<SiteProcess> {
   const feed = feedOf(region);
   const [url, home, edge, site] = await Promise.all([
     listen(feed),
@@ -52,6 +56,7 @@ export async function startSite(region: TestRegion, origins: readonly string[]):
   ]);
   const processes = new SiteProcesses(
     {
+      runtime,
       home,
       count: 1,
       sockets: { edge: edge.fd, site: site.fd },

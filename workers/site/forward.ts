@@ -45,6 +45,7 @@ export function serve<A extends Answer>(
   const outbound: Outbound = {
     service,
     path: { rest: visit.path.slice(1 + (stripped?.length ?? 0)), search: visit.search },
+    isWholeSite: site.paths.length === 0,
     rewrite: (headers) => clusterHeaders(headers, visit, { secrets: rules.request_headers, stripped, hops }),
   };
   let pinned: Target | undefined;

@@ -1,29 +1,18 @@
-/** Entry point of a site process on own machines. It adds what only they have: a supervisor, and a proxy in front. */
+/** Entry point of a local planet's site process. It adds the supervisor's call to the site Worker. */
 import { peerKeysOf } from "../../durable-objects/deployment/env.ts";
 import { bearerToken } from "../../lib/http/bearer-token.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import type { SiteEnv } from "./env.ts";
-import { behindProxies } from "./trusted-proxies.ts";
-import { visitOf } from "./visit.ts";
 import { siteWorker } from "./worker.ts";
 
-interface SupervisedEnv extends SiteEnv {
-  /** The addresses and networks of `network.trusted_proxies`, separated by spaces. */
-  readonly MPREG_TRUSTED_PROXIES?: string;
-}
-
-let corrected: ReturnType<typeof behindProxies> | undefined;
-const worker = siteWorker((request, env: SupervisedEnv) => {
-  corrected ??= behindProxies(env.MPREG_TRUSTED_PROXIES?.match(/\S+/g) ?? []);
-  return corrected(visitOf(request, env));
-});
+const worker = siteWorker();
 
 /** The bindings with the regions that the supervisor has sent last. */
 let current: SiteEnv | undefined;
 
 export default {
   fetch: (request, env, ctx) => worker.fetch(request, current ?? env, ctx),
-} satisfies ExportedHandler<SupervisedEnv>;
+} satisfies ExportedHandler<SiteEnv>;
 
 /** Only the process's own socket leads here. */
 export const supervisor = {
@@ -35,4 +24,4 @@ export const supervisor = {
     await worker.scheduled(null, current, ctx);
     return new Response();
   },
-} satisfies ExportedHandler<SupervisedEnv>;
+} satisfies ExportedHandler<SiteEnv>;

@@ -21,6 +21,8 @@ export interface Visitor<A extends Answer> {
 export interface Outbound {
   readonly service: Service;
   readonly path: Pick<RequestedPath, "rest" | "search">;
+  /** True if every path of the site leads to this service. */
+  readonly isWholeSite: boolean;
   /** Changes a copy of the visitor's headers into those for the cluster. */
   rewrite(headers: HeaderEditor): void;
 }

@@ -20,8 +20,7 @@ export interface SiteWorker {
   scheduled(event: unknown, env: SiteEnv, ctx: Background): Promise<void>;
 }
 
-/** `readVisit` lets own machines take the visitor from the headers of a trusted proxy. */
-export function siteWorker(readVisit = visitOf): SiteWorker {
+export function siteWorker(): SiteWorker {
   const follower = new Follower();
   let log: Log | undefined;
   const scopeOf = (env: SiteEnv, ctx: Background): Scope => {
@@ -44,7 +43,7 @@ export function siteWorker(readVisit = visitOf): SiteWorker {
   };
   return {
     respond,
-    fetch: (request, env, ctx) => respond(() => new FetchVisitor(request, readVisit(request, env)), env, ctx),
+    fetch: (request, env, ctx) => respond(() => new FetchVisitor(request, visitOf(request, env)), env, ctx),
     async scheduled(_event, env, ctx) {
       await follower.keepFresh(scopeOf(env, ctx), null);
     },

@@ -1,4 +1,5 @@
 /** The HTTP calls with which site Workers and edges send requests to a gateway. */
+import type { Answer } from "../../lib/proxy/transport.ts";
 import type { Fault } from "../../lib/tunnel/protocol.ts";
 
 /**
@@ -38,6 +39,6 @@ export function faultResponse(fault: Fault): Response {
   return new Response(null, { status: FAULT_STATUS, headers: { [FAULT_HEADER]: fault } });
 }
 
-export function faultOf(answer: Response): Fault | null {
+export function faultOf(answer: Answer): Fault | null {
   return answer.status === FAULT_STATUS ? (answer.headers.get(FAULT_HEADER) as Fault | null) : null;
 }

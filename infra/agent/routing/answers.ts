@@ -1,8 +1,8 @@
 /** The agent's own responses. Errors have the same format as at an edge. */
-import type { ServerResponse } from "node:http";
 import { type Problem, ProblemError, UnreachableError } from "../../../client/errors.ts";
 import type { Problem as EdgeProblem } from "../../../hub-core/base/problem.ts";
 import { PROBLEM_TYPE, problemBody } from "../../../lib/http/problem.ts";
+import { type Incoming, ownAnswer } from "../../http/incoming.ts";
 
 export function errorOf(problem: EdgeProblem): ProblemError {
   return new ProblemError(problemBody(problem) as Problem);
@@ -27,12 +27,11 @@ export function problemFor(error: unknown): Problem {
   return refusal(500, "internal", String(error)).problem;
 }
 
-export function sendJson(response: ServerResponse, status: number, value: unknown): void {
-  const body = JSON.stringify(value);
-  response.writeHead(status, {
+export function sendJson(incoming: Incoming, status: number, value: unknown, more: Record<string, string> = {}): void {
+  const headers = {
+    ...more,
     "content-type": status === 200 ? "application/json" : PROBLEM_TYPE,
-    "content-length": Buffer.byteLength(body),
     "cache-control": "no-store",
-  });
-  response.end(body);
+  };
+  incoming.respond(ownAnswer(status, Object.entries(headers).flat(), JSON.stringify(value)));
 }

@@ -1,6 +1,5 @@
 /** The agent's part in each phase of a proxied request, which goes directly to the best cluster. */
 
-import type { IncomingMessage, ServerResponse } from "node:http";
 import { unescape as decode } from "node:querystring";
 import type { LocalRouter } from "../../../client/local/router.ts";
 import type { RouteQuery } from "../../../client/local-routing.ts";
@@ -16,10 +15,14 @@ import { forward, type Leases } from "../../../lib/proxy/pipeline.ts";
 import { problemOf } from "../../../lib/proxy/problems.ts";
 import { statsOf } from "../../../lib/proxy/service-stats.ts";
 import { provenanceOf, rewriteAnswer } from "../../../lib/proxy/upstream-answer.ts";
-import { upstreamHeaders, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
+import { rewriteRequest, upstreamUrl } from "../../../lib/proxy/upstream-request.ts";
 import { LeaseKeeper, type LeaseSource } from "../../../lib/single-active/lease-keeper.ts";
-import { errorOf, noCatalog } from "./answers.ts";
-import { deliver, headersOf, transportOf, uploadOf } from "./exchange.ts";
+import { escapedBytes, type HeaderList } from "../../http/header-list.ts";
+import type { Incoming } from "../../http/incoming.ts";
+import { NodeTransport } from "../../http/transport.ts";
+import { uploadOf } from "../../http/upload.ts";
+import { errorOf, noCatalog, sendJson } from "./answers.ts";
+import { routeTo } from "./route.ts";
 
 /** Adds the agent's position and namespace to a query that has none. */
 type WithDefaults = (query: RouteQuery) => RouteQuery;
@@ -39,16 +42,10 @@ export class LocalProxy {
     this.#withDefaults = withDefaults;
   }
 
-  /** `segment` is the service's name as it appears in the path. Throws `ProblemError` if no cluster answers. */
-  async forward(segment: string, url: URL, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const gone = new AbortController();
-    response.once("close", () => {
-      if (!response.headersSent) gone.abort();
-      // Discard the rest of an upload, or the connection would stall.
-      request.removeAllListeners("readable").resume();
-    });
+  /** `segment` is the service's name as it appears in the path. Throws `ProblemError` if there is no route. */
+  async forward(segment: string, url: URL, incoming: Incoming): Promise<void> {
     const service = decode(segment);
-    const given = headersOf(request);
+    const { method, headers: given } = incoming;
     const call = readCall(url, service, given);
     if ("code" in call) throw errorOf(call);
     const { path } = call;
@@ -56,11 +53,9 @@ export class LocalProxy {
     const { namespace = DEFAULT_NAMESPACE } = query;
     const settings = await this.#router.proxyFor(namespace, service);
     if (!settings) throw noCatalog(this.#router.failure);
-    const { method = "GET" } = request;
     const requestId = requestIdOf(given);
-    // Pass the peer as workerd does. The brackets keep the end of an IPv6 address from being read as a port.
-    const cf = { clientIp: `[${request.socket.remoteAddress ?? "unknown"}]` };
-    const headers = upstreamHeaders({ headers: given, cf }, url, { requestId, tokens: settings.tokens });
+    const headers = given.clone();
+    rewriteRequest(headers, given, incoming.address, url, { requestId, tokens: settings.tokens });
     let decision: Decision;
     const others = async (tried: readonly string[]): Promise<Target[]> => {
       const further = this.#router.routeFromCopy({ ...query, exclude: [query.exclude ?? "", ...tried].join() });
@@ -68,11 +63,11 @@ export class LocalProxy {
       return further ? targetsOf(further, settings) : [];
     };
     await forward({
-      request: uploadOf(request, method, given),
+      request: uploadOf(incoming),
       method,
       isSite: false,
-      isUpgrade: headers.has("upgrade"),
-      gone: gone.signal,
+      isUpgrade: incoming.upgrade !== null,
+      gone: incoming,
       now: steadyNow,
       limits: {
         timeoutMs: settings.timeout_ms,
@@ -81,28 +76,32 @@ export class LocalProxy {
         maxAttempts: settings.max_attempts,
         retryPart: settings.retry_budget,
       },
-      transport: transportOf(path, headers, response),
+      transport: new NodeTransport(incoming, headers, (target) => routeTo(target.url, path)),
       choose: async (active) => {
         if (!active || decision.chosen.cluster_id !== active) decision = await this.#router.route(query);
         if (!active && decision.active) return this.#leasesOf(namespace, service, query);
         return { named: targetsOf(decision, settings), stats: statsOf(namespace, service), others };
       },
       answer(exchange, outcome) {
-        rewriteAnswer(exchange.headers, provenanceOf(outcome, decision.decision_id), {
+        const mapping = {
           endpoint: outcome.target.url,
           under: path.prefix,
           publicHost: headers.get("x-forwarded-host"),
           isBelow: url.pathname.length > path.prefix.length,
           location: absolute(exchange.headers.get("location"), upstreamUrl(outcome.target.url, path)),
           isSandboxed: settings.sandbox_pages,
+        };
+        exchange.deliver(incoming, (theirs) => {
+          rewriteAnswer(theirs, provenanceOf(outcome, decision.decision_id), mapping);
+          theirs.set(REQUEST_ID_HEADER, requestId);
         });
-        exchange.headers.set(REQUEST_ID_HEADER, requestId);
-        deliver(exchange, response);
       },
       refuse(failure, outcome) {
         if (failure === "gone") return;
-        if (outcome) response.setHeaders(new Map(Object.entries(provenanceOf(outcome, decision.decision_id))));
-        throw errorOf(problemOf(failure, outcome, { method, decision, maxRequestBytes: settings.max_request_bytes }));
+        const { problem } = errorOf(
+          problemOf(failure, outcome, { method, decision, maxRequestBytes: settings.max_request_bytes }),
+        );
+        sendJson(incoming, problem.status, problem, outcome ? provenanceOf(outcome, decision.decision_id) : {});
       },
     });
   }
@@ -126,7 +125,7 @@ export class LocalProxy {
   }
 }
 
-function queryOf(service: string, headers: Headers): RouteQuery {
+function queryOf(service: string, headers: HeaderList): RouteQuery {
   const given = Object.entries(CONSTRAINT_HEADERS).filter(([, header]) => headers.has(header));
   return {
     service,
@@ -142,8 +141,7 @@ function targetsOf({ chosen, alternatives }: Decision, { private_endpoints }: Se
   );
 }
 
-/** Node reads header bytes as Latin-1, and `URL` would encode them again as UTF-8. */
 function absolute(location: string | null, base: string): string | null {
-  const escaped = location?.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
+  const escaped = location === null ? undefined : escapedBytes(location);
   return escaped !== undefined && URL.canParse(escaped, base) ? new URL(escaped, base).href : null;
 }

@@ -1,6 +1,6 @@
 /** Behind a proxy such as Caddy, the visitor's address and scheme are in the proxy's headers. */
 import ipaddr from "ipaddr.js";
-import type { Visit } from "./visit.ts";
+import type { Visit } from "../../workers/site/visit.ts";
 
 type Seen = Pick<Visit, "headers" | "address" | "scheme">;
 

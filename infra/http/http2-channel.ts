@@ -1,0 +1,73 @@
+/** A client's HTTP/2 connection without TLS, as gRPC clients and proxies in front open it. */
+import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
+import type { Socket } from "node:net";
+import { KEEP_ALIVE_MS, MAX_HEAD_BYTES } from "./http1-channel.ts";
+import { bodyOf, END_STREAM, fromHttp2, toHttp2, writeBody } from "./http2-streams.ts";
+import { type Channel, type Handler, Incoming } from "./incoming.ts";
+import { allowsBody } from "./message-reader.ts";
+
+const OPTIONS = {
+  maxHeaderListPairs: 1_000,
+  maxSendHeaderBlockLength: MAX_HEAD_BYTES,
+  /** In MB. Each stream may hold its window in both directions. */
+  maxSessionMemory: 64,
+  settings: { maxConcurrentStreams: 1_000 },
+};
+
+export class Http2Connection {
+  #session: ServerHttp2Session | undefined;
+  #streams = 0;
+  #idleMs = 0;
+
+  constructor(socket: Socket, address: string, handler: Handler) {
+    const server = createServer(OPTIONS).once("session", (session) => {
+      this.#session = session;
+    });
+    server.on("stream", (stream, pseudo, flags, raw?: string[]) => {
+      const { ":method": method = "", ":path": target = "", ":authority": authority } = pseudo;
+      const headers = fromHttp2(raw);
+      if (authority !== undefined) headers.set("host", authority);
+      // HTTP/2 splits this header, and HTTP/1.1 allows only one (RFC 9113 §8.2.3).
+      if (headers.has("cookie")) headers.set("cookie", headers.get("cookie") as string);
+      const body = flags & END_STREAM ? null : bodyOf(stream);
+      const incoming = new Incoming({ method, target, headers }, body, channelOf(stream, method, address));
+      this.#streams += 1;
+      this.#idleMs = 0;
+      stream.on("error", () => undefined).on("aborted", () => incoming.finish(false));
+      stream.on("finish", () => incoming.isAnswered && incoming.finish(true));
+      stream.on("close", () => {
+        this.#streams -= 1;
+        incoming.finish(incoming.isAnswered && !stream.rstCode);
+      });
+      void incoming.runWith(handler);
+    });
+    server.emit("connection", socket);
+  }
+
+  close(): void {
+    this.#session?.close();
+  }
+
+  sweep(passedMs: number): void {
+    if (this.#streams === 0) this.#idleMs += passedMs;
+    if (this.#idleMs > KEEP_ALIVE_MS) this.#session?.destroy();
+  }
+}
+
+function channelOf(stream: ServerHttp2Stream, method: string, address: string): Channel {
+  const isOpen = (): boolean => !stream.destroyed && !stream.closed;
+  return {
+    address,
+    interim({ status, headers }) {
+      if (isOpen()) stream.additionalHeaders({ ...toHttp2(headers), ":status": status });
+    },
+    respond({ status, headers, body }) {
+      if (!isOpen()) return;
+      // gRPC reports an early error in a head that ends the stream.
+      const endStream = method === "HEAD" || !allowsBody(status) || status === 205 || body.whole?.length === 0;
+      stream.respond({ ...toHttp2(headers), ":status": status }, { endStream, waitForTrailers: !endStream });
+      if (!endStream) writeBody(stream, body);
+    },
+    breakOff: () => stream.destroy(new Error("the response broke off")),
+  };
+}

@@ -1,0 +1,64 @@
+/** Accepts HTTP/1.1 and HTTP/2 on one port, without TLS. */
+import { once } from "node:events";
+import { type AddressInfo, createServer, type ListenOptions, type Server, type Socket } from "node:net";
+import { TCP_KEEP_ALIVE_MS } from "./connect.ts";
+import { Http1Channel } from "./http1-channel.ts";
+import { Http2Connection } from "./http2-channel.ts";
+import type { Handler } from "./incoming.ts";
+
+const HTTP2_PREFACE = "PRI * HTTP/2.0";
+const SWEEP_MS = 5_000;
+const CLOSING_SWEEP_MS = 100;
+const BACKLOG = 4_096;
+
+export class HttpServer {
+  readonly #server: Server;
+  readonly #connections = new Map<Socket, Http1Channel | Http2Connection>();
+  #sweeps = setInterval(() => this.sweep(SWEEP_MS), SWEEP_MS).unref();
+
+  constructor(handler: Handler) {
+    const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: TCP_KEEP_ALIVE_MS };
+    this.#server = createServer(options, (socket) => this.#accept(socket, handler));
+  }
+
+  #accept(socket: Socket, handler: Handler): void {
+    const address = socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, "") ?? "unknown";
+    const channel = new Http1Channel(socket, address, handler);
+    this.#connections.set(socket, channel);
+    // Errors are handled by the "close" event that follows.
+    socket.on("error", () => undefined).on("close", () => this.#connections.delete(socket));
+    socket.once("data", (bytes: Buffer) => {
+      if (bytes.toString("latin1", 0, HTTP2_PREFACE.length) !== HTTP2_PREFACE) return channel.start(bytes);
+      socket.pause().unshift(bytes);
+      this.#connections.set(socket, new Http2Connection(socket, address, handler));
+    });
+  }
+
+  /** Resolves to the port. `failed` gets later errors, such as a lack of file descriptors. */
+  async listen(at: ListenOptions | { fd: number }, failed: (error: Error) => void = console.error): Promise<number> {
+    await once(this.#server.listen(at, BACKLOG), "listening");
+    return (this.#server.on("error", failed).address() as AddressInfo).port;
+  }
+
+  /** Closes connections that are too slow, or have been idle for too long. */
+  sweep(passedMs: number): void {
+    for (const connection of this.#connections.values()) connection.sweep(passedMs);
+  }
+
+  /** Stops accepting, and lets open requests finish. */
+  async close(withinMs = Infinity): Promise<void> {
+    const deadline = performance.now() + withinMs;
+    const step = (): void => {
+      for (const [socket, connection] of this.#connections) {
+        if (performance.now() >= deadline) socket.destroy();
+        else connection.close();
+      }
+      this.sweep(CLOSING_SWEEP_MS);
+    };
+    clearInterval(this.#sweeps);
+    this.#sweeps = setInterval(step, CLOSING_SWEEP_MS);
+    step();
+    await once(this.#server.close(), "close");
+    clearInterval(this.#sweeps);
+  }
+}

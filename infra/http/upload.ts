@@ -1,0 +1,47 @@
+/** Gives the body of a client's request to the pipeline. */
+import type { DurationMs, Millis } from "../../hub-core/base/types.ts";
+import { type BodyFault, NO_BODY, type Payload, type Upload } from "../../lib/proxy/payload.ts";
+import { Body } from "./body.ts";
+import { HeaderList } from "./header-list.ts";
+import type { Incoming } from "./incoming.ts";
+
+const MOST_KEPT_BYTES = 65_536;
+/** The origin gets this long to refuse an upload before it begins. Many origins never send `100 Continue`. */
+const CONTINUE_AFTER_MS: DurationMs = 250;
+const CONTINUE = { status: 100, reason: "Continue", headers: new HeaderList() };
+
+export function uploadOf(incoming: Incoming): Upload {
+  return { body: incoming.body, payload: (maxBytes, now) => payloadOf(incoming, maxBytes, now) };
+}
+
+async function payloadOf(incoming: Incoming, maxBytes: number, now: () => Millis): Promise<Payload | BodyFault> {
+  const body = incoming.body as Body;
+  const stated = incoming.headers.get("content-length");
+  const length = stated === null ? null : Number(stated);
+  if ((length ?? body.bytes) > maxBytes) return "too-large";
+  if (incoming.awaitsContinue) setTimeout(() => incoming.interim(CONTINUE), CONTINUE_AFTER_MS);
+  else if (length !== null && length <= MOST_KEPT_BYTES) {
+    const bytes = body.whole ?? (await body.collect().catch(() => null));
+    return bytes === null ? "incomplete" : bytes.length === 0 ? NO_BODY : { kind: "kept", bytes };
+  }
+  // Gateways from HTTP/2 may give a read an empty chunked body.
+  if (body.whole?.length === 0 && ["GET", "HEAD"].includes(incoming.method)) return NO_BODY;
+  const stream = new Body(body);
+  const broken = new AbortController();
+  const fail = (fault: BodyFault): void => {
+    broken.abort(fault);
+    stream.fail(new Error(`the upload is ${fault}`));
+  };
+  let movedAt = now();
+  body.pipe({
+    write(bytes) {
+      movedAt = now();
+      if (body.bytes > maxBytes) fail("too-large");
+      else stream.push(bytes);
+      return !stream.isPaused;
+    },
+    end: (trailers) => stream.end(trailers),
+    fail: () => fail("incomplete"),
+  });
+  return { kind: "stream", stream, broken: broken.signal, length, movedAt: () => movedAt };
+}

@@ -1,0 +1,34 @@
+/** Prepares the files and the command of a site process on Node. */
+import { readFile } from "node:fs/promises";
+import { resolve } from "node:path";
+import { bundleNodeSite } from "./bundle.ts";
+import { writeWhole } from "./files.ts";
+import type { SiteProcessesOptions, SiteSettings } from "./site-processes.ts";
+import { CONTROL_FD, startRuntime, type WorkerdProcess } from "./workerd-process.ts";
+
+export type Launch = (environment: Record<string, string>) => Promise<WorkerdProcess>;
+
+/** The argument of a site process on Node. */
+export interface NodeSiteConfig
+  extends Pick<SiteProcessesOptions, "sockets" | "tunnels">,
+    Pick<SiteSettings, "publicClusters" | "trustedProxies"> {
+  readonly controlFd: number;
+}
+
+/** V8's defaults suit heaps above 1 GB. No flag caps the heap, so a large catalog still fits. */
+const V8_FLAGS = ["--max-semi-space-size=4", "--heap-growing-percent=50"];
+/** Where systems keep their authorities. The hub's checks trust them, whereas Node has only a list of its own. */
+const SYSTEM_AUTHORITIES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/cert.pem", "/etc/ssl/cert.pem"];
+
+export async function prepareNode(options: SiteProcessesOptions, settings: SiteSettings): Promise<Launch> {
+  const { home, sockets, tunnels, output } = options;
+  const { authorities, publicClusters, trustedProxies } = settings;
+  const script = resolve(home, await bundleNodeSite(home));
+  const system = await Promise.all(SYSTEM_AUTHORITIES.map((file) => readFile(file, "utf8").catch(() => "")));
+  const trusted = resolve(home, "authorities.pem");
+  await writeWhole(trusted, [...authorities, system.find(Boolean)].join("\n"));
+  const inherited = Object.fromEntries(Object.keys(sockets).map((name, i) => [name, CONTROL_FD + 1 + i]));
+  const config: NodeSiteConfig = { controlFd: CONTROL_FD, sockets: inherited, tunnels, publicClusters, trustedProxies };
+  const command = { file: process.execPath, args: [...V8_FLAGS, script, JSON.stringify(config)], cwd: home };
+  return (environment) => startRuntime(command, { ...environment, NODE_EXTRA_CA_CERTS: trusted }, output, sockets);
+}

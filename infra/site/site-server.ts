@@ -1,0 +1,64 @@
+/** Gives the requests of a Node server to the site Worker's code. */
+import { CF_HEADER, SCHEME_HEADER } from "../../hub-core/base/network/site-hosts.ts";
+import type { SiteEnv } from "../../workers/site/env.ts";
+import { plainPage } from "../../workers/site/pages.ts";
+import { visitFrom } from "../../workers/site/visit.ts";
+import { siteWorker } from "../../workers/site/worker.ts";
+import { escapedBytes } from "../http/header-list.ts";
+import { type Incoming, ownAnswer } from "../http/incoming.ts";
+import { ClusterAnswer } from "../http/transport.ts";
+import { type Network, NodeVisitor } from "./node-visitor.ts";
+import { behindProxies } from "./trusted-proxies.ts";
+
+/** A repeated `Host` fails this too, because its values are joined with a comma. */
+const AUTHORITY = /^([\w.-]*|\[[\da-f:.]+\])(:\d*)?$/i;
+const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)\/?(.*)$/i;
+const BACKGROUND = { waitUntil: (work: Promise<unknown>): void => void work.catch(console.error) };
+
+export class SiteServer {
+  readonly #worker = siteWorker();
+  readonly #network: Network;
+  readonly #corrected: ReturnType<typeof behindProxies>;
+  #env: SiteEnv;
+
+  constructor(env: SiteEnv, network: Network, trustedProxies: readonly string[]) {
+    this.#env = env;
+    this.#network = network;
+    this.#corrected = behindProxies(trustedProxies);
+  }
+
+  /** The edge of this machine names the visitor and the scheme in headers. */
+  async serve(incoming: Incoming, isFromEdge: boolean): Promise<void> {
+    const { method, target, headers, address } = incoming;
+    // RFC 9112 §3.2.2: a whole URL replaces `Host`.
+    const absolute = target[0] === "/" ? null : ABSOLUTE_FORM.exec(target);
+    const authority = absolute?.[1] ?? headers.get("host") ?? "";
+    const written = absolute ? `/${absolute[2]}` : target;
+    const path = written === "*" && method === "OPTIONS" ? "/" : written;
+    if (method === "CONNECT") return showPage(incoming, plainPage(405));
+    if (path[0] !== "/" || !AUTHORITY.test(authority)) return showPage(incoming, plainPage(400));
+    const visitorOf = (): NodeVisitor => {
+      const scheme = isFromEdge && headers.get(SCHEME_HEADER) === "https" ? "https" : "http";
+      const cf = isFromEdge ? (JSON.parse(headers.get(CF_HEADER) ?? "{}") as Request["cf"]) : { clientIp: address };
+      const visit = visitFrom(
+        { url: `${scheme}://${authority}${escapedBytes(path)}`, method, cf } as Request,
+        headers,
+        this.#env,
+      );
+      return new NodeVisitor(incoming, this.#corrected(visit), written, this.#network);
+    };
+    const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);
+    if (answer instanceof ClusterAnswer) answer.deliver(incoming);
+    else await showPage(incoming, answer);
+  }
+
+  /** Takes the supervisor's list of regions, and updates the catalog if that is due. */
+  refresh(regions: string): Promise<void> {
+    if (regions !== this.#env.MPREG_SITE_REGIONS) this.#env = { ...this.#env, MPREG_SITE_REGIONS: regions };
+    return this.#worker.scheduled(null, this.#env, BACKGROUND);
+  }
+}
+
+async function showPage(incoming: Incoming, page: Response): Promise<void> {
+  incoming.respond(ownAnswer(page.status, [...page.headers].flat(), await page.text()));
+}
