@@ -37,8 +37,8 @@ export interface MessageReceiver {
 type Stage = "head" | "sized" | "until-close" | "chunk-size" | "chunk" | "chunk-end" | "trailers" | "done";
 
 const REQUEST_LINE = /^([\w!#$%&'*+.^`|~-]+) ([!-~\x80-\xff]+) HTTP\/1\.([01])\r\n/;
-const STATUS_LINE = /^HTTP\/1\.([01]) +([1-9]\d\d)(?: ([^\r\n\0]*))?\r\n/;
-const FIELD = /([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([^\r\n\0]*)\r\n/y;
+const STATUS_LINE = /^HTTP\/1\.([01]) +([1-9]\d\d)(?: ([^\r\n]*))?\r\n/;
+const FIELD = /([\w!#$%&'*+.^`|~-]+):[ \t]*(?![ \t])([^\r\n]*)\r\n/y;
 const CHUNK_SIZE = /^([\da-f]{1,16})[ \t]*(;[^\r\n\0]*)?\r\n$/i;
 const EMPTY_LINE = /\n\r?\n/;
 const HEAD_END = Buffer.from("\r\n\r\n");
@@ -208,7 +208,9 @@ export function allowsBody(status: number): boolean {
 }
 
 /** Returns null unless valid lines lead from `from` to the final empty line. */
-function fieldsOf(text: string, from: number): HeaderList | null {
+function fieldsOf(lines: string, from: number): HeaderList | null {
+  // RFC 9110 §5.5
+  const text = lines.replaceAll("\0", " ");
   const headers = new HeaderList();
   FIELD.lastIndex = from;
   while (FIELD.lastIndex !== text.length - 2) {

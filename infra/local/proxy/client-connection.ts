@@ -1,9 +1,9 @@
 /** One client connection. Requests are handled in sequence, and each is routed to the currently best region. */
 import type { Socket } from "node:net";
+import { type Head, MalformedMessage, MessageReader, type MessageReceiver } from "../../http/message-reader.ts";
 import { breakOff } from "../../runtime/break-off.ts";
 import type { Edge } from "./edge.ts";
 import { Exchange, type ExchangeListener } from "./exchange.ts";
-import { MalformedMessage, MessageReader, type MessageReceiver } from "./message-reader.ts";
 import { Refusal } from "./refusal.ts";
 import { acceptable } from "./request-head.ts";
 import type { SiteRoute } from "./site-route.ts";
@@ -105,15 +105,19 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
   }
 
   /** Called with the request line and headers. */
-  head(bytes: Buffer): void {
+  head({ text }: Head): void {
     this.#proxy.waiting.delete(this);
     this.#stage = "passing";
     const { edges, sites } = this.#proxy;
-    const head = acceptable(bytes);
+    const head = acceptable(Buffer.from(text, "latin1"));
     const forSite = sites?.claim(head, this.#client.remoteAddress ?? "");
     this.#isVisitor = Boolean(forSite);
     this.#exchange = new Exchange(forSite ?? head, sites && forSite ? [sites.target] : edges(), this.#client, this);
     this.#exchange.start();
+  }
+
+  framing(text: string): void {
+    this.body(Buffer.from(text, "latin1"));
   }
 
   body(bytes: Buffer): void {
@@ -194,7 +198,6 @@ export class ClientConnection implements ExchangeListener, MessageReceiver {
     this.#proxy.waiting.delete(this);
     this.#exchange?.abort();
     this.#exchange = null;
-    this.#requests.free();
   }
 
   /** Enforces timeouts. Called about once a second. */

@@ -1,6 +1,6 @@
 /** The front door's state and connection pool for one region's edge. */
 import { Socket } from "node:net";
-import { MessageReader } from "./message-reader.ts";
+import { MessageReader } from "../../http/message-reader.ts";
 
 const HOST = "127.0.0.1";
 /** How long an idle connection stays in the pool. workerd closes it after 5 s, and we must not reuse it just then. */
@@ -47,10 +47,7 @@ export class EdgeConnection {
       .on("drain", () => this.user?.drained())
       // Errors are handled by the "close" event that follows.
       .on("error", () => undefined)
-      .on("close", (hadError) => {
-        this.user?.closed(hadError);
-        this.answers.free();
-      })
+      .on("close", (hadError) => this.user?.closed(hadError))
       .connect({ host: HOST, port });
   }
 }

@@ -1,8 +1,8 @@
 /** Relays one request to an edge, and its response back to the client. */
 import type { Socket } from "node:net";
+import type { Head, MessageReceiver } from "../../http/message-reader.ts";
 import { breakOff } from "../../runtime/break-off.ts";
 import type { ConnectionUser, Edge, EdgeConnection } from "./edge.ts";
-import type { MessageReceiver } from "./message-reader.ts";
 import { Refusal } from "./refusal.ts";
 
 /** Safe methods (RFC 9110 §9.2.1), which can be retried. */
@@ -107,7 +107,9 @@ export class Exchange implements ConnectionUser, MessageReceiver {
     let rest: Buffer | null = bytes;
     try {
       while (rest && rest.length > 0 && !this.isTunnel) {
+        this.#client.cork();
         rest = connection.answers.read(rest, this);
+        this.#client.uncork();
         // Keep reading after an interim response such as 100 Continue.
         if (rest && this.isAnswering && !this.isTunnel) return this.#answered(connection, rest.length === 0);
       }
@@ -119,16 +121,19 @@ export class Exchange implements ConnectionUser, MessageReceiver {
   }
 
   /** Called with the response's status line and headers. */
-  head(bytes: Buffer): void {
-    const status = this.#connection?.answers.status ?? 0;
+  head({ status, text }: Head): void {
     this.isTunnel = status === SWITCHING_PROTOCOLS;
     this.isAnswering = this.isTunnel || status >= 200;
-    if (this.isTunnel || EVENT_STREAM.test(bytes.toString("latin1"))) {
+    if (this.isTunnel || EVENT_STREAM.test(text)) {
       this.isEndless = true;
       this.#uncount();
     }
-    this.body(bytes);
+    this.framing(text);
     if (this.isTunnel) this.#listener.tunnelled();
+  }
+
+  framing(text: string): void {
+    this.body(Buffer.from(text, "latin1"));
   }
 
   body(bytes: Buffer): void {

@@ -107,7 +107,7 @@ describe("requests", () => {
       "POST / HTTP/1.1\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n",
       "not valid HTTP/1.1",
     ],
-    ["400", "an unknown method", "MAKE / HTTP/1.1\r\nHost: a\r\n\r\n", "method"],
+    ["400", "an invalid method", "MA(KE / HTTP/1.1\r\nHost: a\r\n\r\n", "method"],
   ])("%s answers %s", async (status, _, request, reason) => {
     door = await lab([await upstream("here", answering(OK))]);
     const { text } = await (await door.client(request)).until(isOver);

@@ -1,0 +1,61 @@
+import { expect, test } from "vitest";
+import { MalformedMessage, MessageReader } from "./message-reader.ts";
+
+/** Reads one message in pieces of `size` bytes. */
+function parsed(kind: "request" | "response", text: string, size = text.length): object | null {
+  const reader = new MessageReader(kind, 200);
+  const seen = { headers: [] as string[], body: "" };
+  for (let at = 0; at < text.length; at += size) {
+    const rest = reader.read(Buffer.from(text.slice(at, at + size), "latin1"), {
+      head: ({ headers }) => seen.headers.push(...headers.raw),
+      body(bytes) {
+        seen.body += bytes.toString("latin1");
+      },
+    });
+    if (rest) return { ...seen, trailers: reader.trailers?.raw, rest: rest + text.slice(at + size) };
+  }
+  return null;
+}
+
+const POST = "POST / HTTP/1.1\r\n";
+const CHUNKED = `${POST}Transfer-Encoding: chunked\r\n\r\n`;
+
+test.each([
+  [
+    "request",
+    `\r\n${POST}A: \xc3\xa0 \r\na:\r\nContent-Length: 2\r\n\r\nhi`,
+    { headers: ["A", "\xc3\xa0", "a", "", "Content-Length", "2"], body: "hi" },
+  ],
+  ["request", `${CHUNKED}1;a=b\r\nh\r\n01\r\ni\r\n0\r\nSum: 1\r\n\r\n`, { body: "hi", trailers: ["Sum", "1"] }],
+  [
+    "response",
+    "HTTP/1.0 200\nA : b\n c\0d\nContent-Length: 2\n\nhi",
+    { headers: ["A", "b c d", "Content-Length", "2"], body: "hi" },
+  ],
+  ["response", "HTTP/1.1 304 x\r\nContent-Length: 2\r\n\r\n", { body: "" }],
+] as const)("the %s %j is the same in pieces of any size", (kind, text, expected) => {
+  for (let size = 1; size < text.length + 5; size++)
+    expect(parsed(kind, `${text}next`, size)).toMatchObject({ ...expected, rest: "next" });
+});
+
+test.each([
+  `${POST}Content-Length: 1\r\nContent-Length: 2\r\n\r\n`,
+  `${POST}Content-Length: +1\r\n\r\n`,
+  `${POST}Content-Length : 1\r\n\r\n`,
+  `${POST}Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n`,
+  `${POST}Transfer-Encoding: chunked, gzip\r\n\r\n`,
+  `${POST}A: b\nContent-Length: 1\r\n\r\n`,
+  `${POST}A: b\rContent-Length: 1\r\n\r\n`,
+  `${POST}A: b\r\n c\r\n\r\n`,
+  `${POST}A: b\r\n\n`,
+  `${POST}A: ${"b".repeat(200)}`,
+  CHUNKED.replace("1.1", "1.0"),
+  `${CHUNKED}1\nh\r\n`,
+  `${CHUNKED}0x1\r\n`,
+  `${CHUNKED}ffffffffffffffff\r\n`,
+  `${CHUNKED}1\r\nhi\r\n`,
+  `${CHUNKED}0\r\nGET / HTTP/1.1\r\n`,
+  `${CHUNKED}0\r\n${"A: b\r\n".repeat(40)}`,
+])("the request %j is refused", (text) => {
+  for (const size of [1, text.length]) expect(() => parsed("request", text, size)).toThrow(MalformedMessage);
+});

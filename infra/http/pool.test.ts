@@ -1,0 +1,18 @@
+import { Socket } from "node:net";
+import { expect, test } from "vitest";
+import { Connection, Pool } from "./pool.ts";
+
+test("a write reuses a connection only well within the time for which the origin has kept one", () => {
+  const pool = new Pool();
+  const connection = new Connection(new Socket(), pool);
+  const reuses = (isRepeatable: boolean, idleMs: number): boolean => {
+    pool.keep(connection, 80, 1);
+    const taken = pool.take(isRepeatable, 1 + idleMs);
+    pool.take(true, 1);
+    return taken === connection;
+  };
+  expect([reuses(false, 0), reuses(false, 1_950), reuses(true, 1_950)]).toEqual([false, false, true]);
+  expect([reuses(false, 800), reuses(false, 900)]).toEqual([true, false]);
+  pool.noteClosed(100);
+  expect(reuses(false, 0)).toBe(false);
+});

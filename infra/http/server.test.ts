@@ -1,0 +1,42 @@
+import { once } from "node:events";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
+import { expect, onTestFinished, test } from "vitest";
+import { type Handler, type Incoming, ownAnswer } from "./incoming.ts";
+import { HttpServer } from "./server.ts";
+
+async function served(request: string, handler: Handler): Promise<{ server: HttpServer; received: Promise<string> }> {
+  const server = new HttpServer(handler);
+  const client = connect(await server.listen({ host: "127.0.0.1", port: 0 }), "127.0.0.1");
+  onTestFinished(() => server.close(0));
+  await once(client, "connect");
+  client.write(request);
+  return { server, received: text(client) };
+}
+
+test("pipelined requests are answered in order, also after a body that nobody has read", async () => {
+  const upload = `PUT /a HTTP/1.1\r\nContent-Length: 300000\r\n\r\n${"x".repeat(300_000)}`;
+  const requests = `${upload}HEAD /b HTTP/1.1\r\n\r\nGET /c HTTP/1.0\r\n\r\n`;
+  const { received } = await served(requests, (incoming) => incoming.respond(ownAnswer(200, [], incoming.target)));
+  const head = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n";
+  expect(await received).toBe(`${head}\r\n/a${head}\r\n${head}Connection: close\r\n\r\n/c`);
+});
+
+test("an upload that stops gets 408, and aborts its request", async () => {
+  const { promise, resolve } = Promise.withResolvers<Incoming>();
+  const { server, received } = await served("PUT / HTTP/1.1\r\nContent-Length: 2\r\n\r\nx", resolve);
+  const incoming = await promise;
+  server.sweep(61_000);
+  expect([(await received).slice(0, 12), incoming.aborted]).toEqual(["HTTP/1.1 408", true]);
+});
+
+test("a long poll has no timeout, and is answered while the server closes", async () => {
+  const { promise, resolve } = Promise.withResolvers<Incoming>();
+  const { server, received } = await served("GET / HTTP/1.1\r\n\r\n", resolve);
+  const incoming = await promise;
+  server.sweep(3_600_000);
+  const closed = server.close();
+  incoming.respond(ownAnswer(200, [], "late"));
+  expect(await received).toMatch(/Connection: close\r\n\r\nlate$/);
+  await closed;
+});
