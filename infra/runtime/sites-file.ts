@@ -1,4 +1,4 @@
-/** Reads a sites file from disk, with the pages that it names. */
+/** Reads a sites file from disk, with the pages and authorities that it names. */
 import { readFileSync, statSync } from "node:fs";
 import { dirname, isAbsolute, join } from "node:path";
 import type { Parsed } from "../../hub-core/base/config/config-error.ts";
@@ -17,10 +17,10 @@ export function pagesBeside(sitesFile: string): (name: string) => Page {
     const file = isAbsolute(name) ? name : join(dirname(sitesFile), name);
     try {
       const found = statSync(file);
-      if (!found.isFile()) return { ok: false, reason: `the page ${file} is not a regular file` };
+      if (!found.isFile()) return { ok: false, reason: `${file} is not a regular file` };
       // The limit applies to UTF-8, and the same text can be twice as long in UTF-16.
       if (found.size > 2 * LIMITS.pageBytes + 2)
-        return { ok: false, reason: `the page ${file} has ${found.size} bytes, expected at most ${LIMITS.pageBytes}` };
+        return { ok: false, reason: `${file} has ${found.size} bytes, expected at most ${LIMITS.pageBytes}` };
       const page = decodeText(readFileSync(file));
       return page.ok ? page : { ok: false, reason: `${file}: ${page.reason}` };
     } catch (error) {

@@ -48,7 +48,7 @@ export class NodeVisitor implements Visitor<ClusterAnswer> {
       return {
         sender: isTunnel(target.url)
           ? tunnelSender(gateway, { namespace, target, needsProof })
-          : originOf({ url: origin, servername, isPublicOnly }),
+          : originOf({ url: origin, servername, ca: rules.ca, isPublicOnly }),
         host: host ?? origin.slice(origin.indexOf("//") + 2),
         path: isVerbatim ? this.#written : upstreamUrl(target.url, path).slice(origin.length),
       };

@@ -32,6 +32,7 @@ export const BENCHMARKS: Readonly<Record<string, string>> = {
   "single-active": "the pause of a planned change of the active cluster, and the outage after its crash",
   simulator: "the speed of the simulator",
   "site-calls": "the CPU time of a call from a site Worker to a region",
+  proxies: "a node's site process beside Caddy and HAProxy",
   sites: "requests to sites per second, next to a minimal Worker, and the start of the site script",
   soak: "uploads, streams and WebSockets through the proxy while clusters fail and recover",
   "soak-regions": "steady requests while one region after another is killed",

@@ -23,6 +23,7 @@ import {
   prioritySchema,
 } from "../../base/input/schemas.ts";
 import { DEFAULT_NAMESPACE } from "../../base/types.ts";
+import { authoritiesSchema } from "./authorities.ts";
 import { LIMITS, PROMOTION_TIMEOUT_MS, RECEIVER_TYPES } from "./declaration.ts";
 import { type FileForm, mapping, plain, secret, type Values } from "./key.ts";
 import { secretUrlSchema } from "./receivers.ts";
@@ -140,6 +141,16 @@ export const SERVICE = {
     hostHeaderSchema.optional(),
     "The [`Host`](SITE-REQUESTS.md) and the TLS name that clusters get: `site`, `endpoint`, or a host name.",
     { edges: true, otherwise: "depends on the endpoint" },
+  ),
+  ca_file: plain(
+    z.string().min(1).optional(),
+    "A PEM file, relative to the sites file, with [authorities](SITE-REQUESTS.md#certificates) of the service's HTTPS endpoints.",
+    FILE_ONLY,
+  ),
+  ca: plain(
+    authoritiesSchema.optional(),
+    "The certificates themselves, instead of `ca_file`. An export has this form.",
+    EDGES,
   ),
   cache: plain(z.boolean().optional(), "With `false`, no response is kept in Cloudflare's cache.", {
     edges: true,

@@ -307,3 +307,17 @@ test("a file removes everything only if it says so", () => {
     expect(parse(text)).toMatchObject({ errors: [{ message: expect.stringContaining("write services: []") }] });
   expect(parse("services: []")).toMatchObject({ ok: true, value: { declaration: { sites: [], services: [] } } });
 });
+
+test("ca_file stores only the certificates of its file, and an export has them in place", () => {
+  const pem = `-----BEGIN CERTIFICATE-----\n${"A".repeat(64)}\n-----END CERTIFICATE-----\n`;
+  const key = pem.replaceAll("CERTIFICATE", "PRIVATE KEY");
+  const read = (keys: string, text: string) =>
+    parseSitesFile(`services: [{ name: web, ${keys} }]`, {}, () => ({ ok: true, text }));
+  const file = read("ca_file: ca.pem", `subject=Shop\n${pem}${key}${pem}`.replaceAll("\n", "\r\n"));
+  if (!file.ok) throw new Error(JSON.stringify(file.errors));
+  expect(declarationSchema.parse(file.value.declaration).services[0]?.ca).toBe(pem + pem);
+  expect(parseSitesFile(writeSitesFile(file.value.declaration), {}, () => ({ ok: false, reason: "" }))).toEqual(file);
+  expect(JSON.stringify(read("ca_file: ca.pem", key))).toContain("ca.pem has no certificate");
+  expect(JSON.stringify(read("ca_file: ca.pem", pem.repeat(200)))).toContain("at most 16384");
+  expect(read(`ca: ${JSON.stringify(pem + key)}`, "").ok).toBe(false);
+});

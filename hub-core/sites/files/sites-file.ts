@@ -4,6 +4,7 @@ import type { z } from "zod";
 import type { Parsed } from "../../base/config/config-error.ts";
 import { type Contradiction, readFile } from "../../base/config/read-file.ts";
 import type { Environment } from "../../base/config/variables.ts";
+import { authoritiesSchema, certificatesIn } from "../declaration/authorities.ts";
 import { declarationContradictions } from "../declaration/contradictions.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { pageContradictions } from "../declaration/declaration-schema.ts";
@@ -14,7 +15,13 @@ import { clusterContradictions, type WrittenCluster, withoutTunnel, withPosition
 /** The parts of a file that are examined as they are written. */
 interface Input {
   readonly sites?: unknown;
-  readonly services?: readonly { name: string; check?: unknown; clusters?: readonly WrittenCluster[] }[];
+  readonly services?: readonly {
+    name: string;
+    ca?: string;
+    ca_file?: string;
+    check?: unknown;
+    clusters?: readonly WrittenCluster[];
+  }[];
   readonly pages?: Declaration["pages"];
 }
 
@@ -27,7 +34,7 @@ export interface SitesFile {
 
 export type Page = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly reason: string };
 
-/** `readPage` returns the text of a file that `when_down.page` names. It is called once for each name. */
+/** `readPage` returns the text of a file that `when_down.page` or `ca_file` names. It is called once for each name. */
 export function parseSitesFile(text: string, env: Environment, readPage: (name: string) => Page): Parsed<SitesFile> {
   const files = new Map<string, Page>();
   const pageNamed = (name: string): Page => {
@@ -41,7 +48,11 @@ export function parseSitesFile(text: string, env: Environment, readPage: (name: 
 }
 
 function declarationOf(input: Input, pageNamed: (name: string) => Page): Declaration {
-  const declaration = fromFile(TOP_LEVEL, input);
+  const withAuthorities = input.services?.map((service) => {
+    const file = service.ca_file === undefined ? null : pageNamed(service.ca_file);
+    return file?.ok ? { ...service, ca: certificatesIn(file.text) } : service;
+  });
+  const declaration = fromFile(TOP_LEVEL, { ...input, services: withAuthorities });
   const { sites, services, pages } = declaration;
   const used = new Set(sites.flatMap(({ when_down }) => when_down?.page ?? []));
   const htmlOf = (name: string): string => {
@@ -65,7 +76,10 @@ function contradictions(input: Input, pageNamed: (name: string) => Page): Contra
     const message = "the file declares nothing. To remove everything from the namespace, write services: []";
     found.push({ path: [], expected: "sites and services", message });
   }
-  for (const [i, { clusters = [] }] of (input.services ?? []).entries()) {
+  for (const [i, { clusters = [], ca, ca_file }] of (input.services ?? []).entries()) {
+    const fault = ca_file && (ca ? "use either ca_file or ca" : authoritiesFault(ca_file, pageNamed(ca_file)));
+    if (fault)
+      found.push({ path: ["services", i, "ca_file"], expected: "a file with certificates in PEM", message: fault });
     for (const [j, cluster] of clusters.entries()) {
       const at = ["services", i, "clusters", j];
       found.push(...clusterContradictions(cluster, at), ...withoutTunnel(cluster, at));
@@ -81,6 +95,14 @@ function contradictions(input: Input, pageNamed: (name: string) => Page): Contra
     found.push(page?.ok === false ? { ...wrong, message: page.reason } : wrong);
   }
   return found;
+}
+
+function authoritiesFault(name: string, file: Page): string | undefined {
+  if (!file.ok) return file.reason;
+  const certificates = certificatesIn(file.text);
+  if (certificates === "") return `${name} has no certificate in PEM, which begins with -----BEGIN CERTIFICATE-----`;
+  const [issue] = authoritiesSchema.safeParse(certificates).error?.issues ?? [];
+  return issue && `${name} may have ${issue.message}`;
 }
 
 /** One warning for each kind of problem, however many clusters have it. */

@@ -1,0 +1,89 @@
+/**
+ * Compares a node's site process with Caddy and HAProxy, each with one thread, in front of the same nginx. Needs Linux.
+ *   npm run bench -- proxies [--quick] [--json]
+ */
+import { spawn, spawnSync } from "node:child_process";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { until } from "../planet/local-planet.ts";
+import { startSite } from "../planet/site-lab.ts";
+import { freePort } from "../ports.ts";
+import { alternate, describe, overall, ROUNDS_TEXT, ratioRow, type Subject } from "./edge/rounds.ts";
+import { cpuMsOf } from "./edge/runtime.ts";
+import { cookieOf, regionWith } from "./sites/region.ts";
+import { printReport, thisMachine } from "./table.ts";
+
+type Measured = Subject & { readonly pid: number };
+
+const PATH = `${process.env.PATH}:/usr/sbin`;
+const missing = ["wrk", "nginx", "caddy", "haproxy"].filter((name) => spawnSync(name, ["-v"], { env: { PATH } }).error);
+if (missing.length > 0) {
+  console.error(`The proxies benchmark needs more programs. Run apt-get install ${missing.join(" ")}.`);
+  process.exit(2);
+}
+
+const directory = await mkdtemp(join(tmpdir(), "mpreg-proxies-"));
+const port = await freePort();
+const origin = `127.0.0.1:${port}`;
+const NGINX = `daemon off; pid ${directory}/pid; error_log stderr; events {}
+http { access_log off; keepalive_requests 10000000; server { listen ${origin}; return 200 "${"x".repeat(1_000)}"; } }`;
+const CADDY = `{\nadmin off\nauto_https off\n}\n:${port + 1} {\nbind 127.0.0.1\nreverse_proxy ${origin}\n}\n`;
+const HAPROXY = `global\nnbthread 1\nmaxconn 200
+listen web\nmode http\noption forwardfor\nbind 127.0.0.1:${port + 2}\nserver a ${origin}\n`;
+const running: { stop(): unknown }[] = [];
+try {
+  await program("nginx", ["-c"], NGINX, port);
+  const caddy = await program("Caddy", ["run", "--adapter", "caddyfile", "--config"], CADDY, port + 1);
+  const all = [
+    caddy,
+    await program("HAProxy", ["-f"], HAPROXY, port + 2),
+    await site("MPREG, 1 site", 1, "none"),
+    await site("MPREG, 1,000 sites", 1_000, "none"),
+    await site("MPREG, 1,000 sites with affinity", 1_000, "cookie"),
+  ];
+  await alternate(all);
+  printReport(
+    {
+      title: `Proxies with one thread and responses of 1 KB: ${ROUNDS_TEXT}`,
+      machine: thisMachine(),
+      columns: ["proxy", "of Caddy's rate, median (range)", "CPU time of a request", "peak memory"],
+      rows: await Promise.all(all.map((proxy) => rowOf(proxy, caddy))),
+      notes: all.map(describe),
+    },
+    process.argv.includes("--json"),
+  );
+} finally {
+  await Promise.all(running.map((each) => each.stop()));
+  await rm(directory, { recursive: true, force: true });
+}
+
+async function program(title: string, args: readonly string[], config: string, at: number): Promise<Measured> {
+  const file = join(directory, title);
+  await writeFile(file, config);
+  const child = spawn(title.toLowerCase(), [...args, file], {
+    stdio: "ignore",
+    env: { PATH, HOME: directory, GOMAXPROCS: "1" },
+  });
+  running.push({ stop: () => child.kill() });
+  const url = `http://127.0.0.1:${at}/`;
+  const pid = child.pid as number;
+  await until(`${title} answers`, 30_000, async () => (await fetch(url)).ok);
+  return { title, url, pid, cpuMs: () => cpuMsOf(pid), rounds: [] };
+}
+
+/** Requests go to all sites in turn. */
+async function site(title: string, count: number, affinity: "none" | "cookie"): Promise<Measured> {
+  const { region, hosts } = regionWith(count, affinity, `http://${origin}`);
+  const { url, pid, stop } = await startSite(region, [], "node");
+  running.push({ stop });
+  const visitors = [];
+  for (const host of hosts) visitors.push({ host, cookie: affinity === "cookie" ? await cookieOf(url, host) : "" });
+  return { title, url, pid, visitors, cpuMs: () => cpuMsOf(pid), rounds: [] };
+}
+
+async function rowOf(proxy: Measured, caddy: Subject): Promise<string[]> {
+  const peakKb = Number(/VmHWM:\s+(\d+)/.exec(await readFile(`/proc/${proxy.pid}/status`, "utf8"))?.[1]);
+  const [title = "", , ratio = ""] = ratioRow(proxy, caddy);
+  return [title, ratio, `${overall(proxy).cpuUs.toFixed(0)} µs`, `${(peakKb / 1_024).toFixed(0)} MB`];
+}
