@@ -77,6 +77,8 @@ async function site(title: string, count: number, affinity: "none" | "cookie"): 
   const { region, hosts } = regionWith(count, affinity, `http://${origin}`);
   const { url, pid, stop } = await startSite(region, [], "node");
   running.push({ stop });
+  // The first request waits for the catalog.
+  await fetch(url);
   const visitors = [];
   for (const host of hosts) visitors.push({ host, cookie: affinity === "cookie" ? await cookieOf(url, host) : "" });
   return { title, url, pid, visitors, cpuMs: () => cpuMsOf(pid), rounds: [] };

@@ -148,7 +148,7 @@ export const SERVICE = {
     FILE_ONLY,
   ),
   ca: plain(
-    authoritiesSchema.optional(),
+    literal(authoritiesSchema, "with variables").optional(),
     "The certificates themselves, instead of `ca_file`. An export has this form.",
     EDGES,
   ),
