@@ -28,6 +28,7 @@ import { ActiveClusters } from "../sites/active/active-clusters.ts";
 import { Canaries } from "../sites/canary/index.ts";
 import type { Incidents } from "../sites/incidents/index.ts";
 import { Notifications } from "../sites/notifications/index.ts";
+import type { PassiveHealth } from "../sites/passive-health/passive-health.ts";
 import { withheldByCanary } from "../sites/serving/serving.ts";
 import { Declarations } from "../sites/store/declarations.ts";
 import { Ledger } from "../sites/traffic/ledger.ts";
@@ -54,6 +55,7 @@ import { KeptCounts } from "./kept-counts.ts";
 import { LinkMonitor } from "./link-monitor.ts";
 import { openLinks } from "./link-setup.ts";
 import { openLossWatch } from "./loss-watch.ts";
+import { openPassiveHealth } from "./passive-health.ts";
 import { WriteRate } from "./requests/write-rate.ts";
 import { StorageStatus } from "./storage-status.ts";
 import { Wake } from "./wake.ts";
@@ -90,6 +92,7 @@ export class Hub {
   readonly notifications: Notifications;
   readonly incidents: Incidents;
   readonly canaries: Canaries;
+  readonly passiveHealth: PassiveHealth;
   readonly lossWatch: LossWatch;
   readonly catchUp: CatchUp;
   readonly departure: Departure = new Departure(this);
@@ -165,6 +168,8 @@ export class Hub {
       incidentChanged: (...change) => this.incidents.changed(...change),
       canaryChanged: (...change) => this.canaries.changed(...change),
       withheld: (...name) => withheldByCanary(this.registry.catalog, this.canaries.splits, ...name),
+      verdictsChanged: (origin, body) =>
+        this.passiveHealth.changed(origin, body?.kind === "verdicts" ? body.verdicts : []),
       watchChanged: (...change) => this.lossWatch.changed(...change),
       replica: this.#identity.replica,
       self: this.self,
@@ -217,6 +222,7 @@ export class Hub {
       publish: (record, ctx) => this.registry.publish(recordKeys.canary(record.slot), record, "urgent", null, ctx),
       announce: (announcement, ctx) => this.notifications.announce(announcement, ctx),
     });
+    this.passiveHealth = openPassiveHealth(this);
     this.lossWatch = openLossWatch(this);
     this.decided = new DecisionLog(this.mirror);
     this.router = new Router({ self: this.self, catalog, config: config.limits, metrics: this.metrics, random });
@@ -409,6 +415,7 @@ export class Hub {
     this.active.review(ctx);
     if (this.active.services.size > 0) this.incidents.decided(this.active.store.all);
     this.canaries.review(ctx);
+    this.passiveHealth.review(ctx);
     this.lossWatch.review(ctx);
     this.notifications.review(ctx);
     this.#settle(ctx);

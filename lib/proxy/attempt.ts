@@ -2,6 +2,7 @@
 import type { Millis } from "../../hub-core/base/types.ts";
 import type { Target } from "./candidates.ts";
 import { type Ending, endingOfStatus } from "./ending.ts";
+import { keyOf } from "./outliers.ts";
 import { type Answer, Unsent } from "./transport.ts";
 
 export interface Ended<A> {
@@ -16,6 +17,8 @@ type Cancelled = Extract<Ending, "timeout" | "late" | "abandoned">;
 
 export class Attempt<A extends Answer> {
   readonly target: Target;
+  /** The endpoint's name among the outliers. */
+  readonly key: string;
   readonly askedAt: Millis;
   /** Resolves when the response headers arrive or the attempt fails. Never rejects. */
   readonly ended: Promise<Ended<A>>;
@@ -24,6 +27,7 @@ export class Attempt<A extends Answer> {
 
   constructor(target: Target, send: Send<A>, now: Millis) {
     this.target = target;
+    this.key = keyOf(target);
     this.askedAt = now;
     this.ended = send(target, this.#control).then(
       (answer) => ({ ending: endingOfStatus(answer.status), answer }),

@@ -2,8 +2,11 @@
  * The clusters to try, in order. When they run out, a new routing decision excludes them. This keeps the first decision
  * cheap and still gets past a failed region with many clusters.
  */
+
+import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, Millis } from "../../hub-core/base/types.ts";
 import type { RouteTarget } from "../../hub-core/catalog/routing/index.ts";
+import { keyOf } from "./outliers.ts";
 import type { ServiceStats } from "./service-stats.ts";
 
 export interface Target extends Pick<RouteTarget, "cluster_id" | "hub_id"> {
@@ -11,13 +14,35 @@ export interface Target extends Pick<RouteTarget, "cluster_id" | "hub_id"> {
 }
 
 export interface Ranking {
-  /** The best cluster comes first. */
+  /** The best endpoint comes first. A cluster may have several. */
   readonly named: readonly Target[];
   readonly stats: ServiceStats;
   /** Makes a new routing decision that excludes the given clusters. The result may be empty. */
   readonly others: (than: readonly ClusterId[]) => Promise<readonly Target[]>;
   /** True if the first named cluster holds the client's session. It then stays first even while it is ejected. */
   readonly keepsFirst?: boolean;
+}
+
+export interface Weighted {
+  readonly url: string;
+  readonly weight: number;
+}
+
+/** Puts the other endpoints of each cluster behind the router's choice. Equal keys give the same weighted order. */
+export function withSiblings(
+  targets: readonly Target[],
+  endpointsOf: (cluster: ClusterId) => readonly Weighted[] | undefined,
+  key: string | null = null,
+): Target[] {
+  return targets.flatMap((target) => {
+    const { cluster_id, hub_id } = target;
+    const others = endpointsOf(cluster_id)?.filter(({ url }) => url !== target.url);
+    if (!others?.length) return target;
+    const salt = key === null ? Math.random() * 2 ** 32 : hash32(key);
+    const draw = ({ url, weight }: Weighted): number =>
+      -Math.log((hash32(url, salt) + 0.5) / 2 ** 32) / Math.max(weight, 1e-12);
+    return [target, ...others.sort((a, b) => draw(a) - draw(b)).map(({ url }) => ({ cluster_id, hub_id, url }))];
+  });
 }
 
 /** Maximum routing decisions per request, in addition to the first. */
@@ -48,11 +73,19 @@ export class Candidates {
   /** True if the first candidate is known to be down, so a new routing decision is cheaper than trying it. */
   get beginsDown(): boolean {
     const { outliers } = this.#ranking.stats;
-    const first = this.#order[0]?.cluster_id ?? "";
-    return outliers.isDown(first) && outliers.down(this.#mayTry, this.#now()).includes(first);
+    const first = this.#order[0];
+    if (!first || this.#ranking.keepsFirst) return false;
+    return outliers.isDown(keyOf(first)) && outliers.down(this.#mayTry, this.#now()).includes(first.cluster_id);
   }
 
-  next(): Target {
+  /** The next endpoint is not of the cluster `avoided`, if there is such a one. */
+  next(avoided?: ClusterId): Target {
+    if (avoided !== undefined) {
+      const rest = this.#order
+        .slice(this.#next)
+        .sort((a, b) => Number(a.cluster_id === avoided) - Number(b.cluster_id === avoided));
+      this.#order = [...this.#order.slice(0, this.#next), ...rest];
+    }
     const target = this.#order[this.#next] as Target;
     this.#next += 1;
     return target;

@@ -40,7 +40,7 @@ test.each<[string, keyof typeof DECISIONS, (facts: Facts) => boolean, unknown]>(
   ["leaving a cluster that hangs is free", "hedgeCost", (f) => f.hangs, "free"],
   ["no visitor stays at a closed or stopped cluster", "keep", (f) => /closed|stopped/.test(f.standing), false],
   ["an old failing check moves no visitor", "keep", (f) => f.standing === "failing" && f.isCutOff, true],
-  ["a dead cluster does not stay first", "keepEjected", (f) => f.isDown, false],
+  ["a dead cluster does not stay first", "keepEjected", (f) => f.isRefusing, false],
   ["a gateway error moves no session", "pin", (f) => f.ending === "failed", false],
 ])("%s", (_, name, applies, verdict) => {
   const rows: Rows = DECISIONS[name];

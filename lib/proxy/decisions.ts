@@ -14,6 +14,8 @@ export interface Facts {
   readonly isExhausted: boolean;
   /** The cluster refuses connections, or keeps breaking them. */
   readonly isDown: boolean;
+  /** The endpoint refuses connections. */
+  readonly isRefusing: boolean;
   /** A GET or HEAD that is not an upgrade. */
   readonly isRead: boolean;
   readonly hasNext: boolean;
@@ -31,7 +33,7 @@ export interface Facts {
   readonly holdsSession: boolean;
   /** The result of `keep`. */
   readonly isKept: boolean;
-  /** `stopped` is a version that a canary has stopped, while the router has another cluster. */
+  /** `stopped` is a version that a canary has stopped or a sick endpoint, while the router has another one. */
   readonly standing: "usable" | "failing" | "stopped" | "closed";
   /** The router has a cluster whose checks pass. */
   readonly hasBetter: boolean;
@@ -94,13 +96,15 @@ export const DECISIONS = {
   ],
   /** Does an ejected cluster stay first? Otherwise one visitor who reloads a failing page would sign all others out. */
   keepEjected: [
-    [{ holdsSession: true, isDown: false }, true],
+    [{ holdsSession: true, isRefusing: false }, true],
     [{}, false],
   ],
   /** Does the visitor get a cookie for the cluster that answered? */
   pin: [
     // If every cluster answers 503, the last one that was tried is no better than the visitor's own.
     [{ ending: "failed" }, false],
+    // One request that another endpoint had to answer does not end a session. Without hubs, nothing else could end it.
+    [{ isKept: true, isRefusing: false, isCutOff: false }, false],
     [{ holdsSession: false }, true],
     [{}, false],
   ],

@@ -1,4 +1,5 @@
 /** Classifies the outcome of a proxy attempt, which determines whether it may fail over. */
+import type { Answer } from "./transport.ts";
 
 /**
  * - `answered`: the cluster responded with a status below 500.
@@ -37,4 +38,16 @@ export function endingOfStatus(status: number): Ending {
   if (status < 500) return "answered";
   if (UNSENT.has(status)) return "unsent";
   return FAILED.has(status) ? "failed" : "erred";
+}
+
+/** Cloudflare's cache has answered without a response from the cluster, which may be dead. */
+export function isFromCache({ headers }: Answer): boolean {
+  const status = headers.get("cf-cache-status");
+  return status === "HIT" || status === "STALE" || status === "UPDATING";
+}
+
+/** False for WebSockets, event streams and gRPC, where a pause or a sudden end is normal. */
+export function hasFiniteBody(method: string, { status, headers }: Answer): boolean {
+  if (method === "HEAD" || status < 200 || status === 204 || status === 205 || status === 304) return false;
+  return !/^(text\/event-stream|application\/grpc|multipart\/x-mixed)/i.test(headers.get("content-type") ?? "");
 }

@@ -144,7 +144,7 @@ test("clusters that come back from a crash and cannot keep up are spared by the 
 test("a cluster that takes longer than the others comes back after its trial", async () => {
   const { ask, about } = fixture({ a: 600, b: 10 }, { hedgeAfterMs: null });
   for (let i = 0; i < 20; i++) await ask();
-  about.outliers.note("a", "unsent", Date.now());
+  about.outliers.note("a http://x", "unsent", Date.now());
   expect(await ask()).toMatchObject({ by: "b" });
   await vi.advanceTimersByTimeAsync(2_000);
   expect(await ask()).toMatchObject({ by: "a", attempts: 1 });
@@ -270,7 +270,7 @@ test("a client disconnect cancels all attempts without blaming the clusters", as
     expect(await ask()).toMatchObject({ answered: false, tookMs: 150 });
     expect([cancelled, ends]).toEqual([asked, []]);
     expect(asked).not.toContain("c");
-    expect(about.outliers.isSilent("a", 0)).toBe(false);
+    expect(about.outliers.isSilent("a http://x", 0)).toBe(false);
     expect(balance.spend()).toBe(true);
   }
 });
@@ -321,9 +321,27 @@ test("an idle long poll counts against a cluster only if that cluster answers no
   await fixture({ b: 10 }, { outliers }).ask();
   await Promise.all(waiting);
   expect(new Set(busy.ends)).toEqual(new Set(["a timeout"]));
-  expect(outliers.order([{ cluster_id: "a" }, { cluster_id: "b" }], true, Date.now())[0]).toEqual({ cluster_id: "a" });
+  expect(
+    outliers.order(
+      [
+        { cluster_id: "a", url: "http://x" },
+        { cluster_id: "b", url: "http://x" },
+      ],
+      true,
+      Date.now(),
+    )[0],
+  ).toEqual({ cluster_id: "a", url: "http://x" });
   const hangs = poll({ b: 10 });
   for (let i = 0; i < 3; i++) await hangs.ask();
   expect(hangs.ends.filter((end) => end === "a failed")).toHaveLength(3);
-  expect(outliers.order([{ cluster_id: "a" }, { cluster_id: "b" }], true, Date.now())[0]).toEqual({ cluster_id: "b" });
+  expect(
+    outliers.order(
+      [
+        { cluster_id: "a", url: "http://x" },
+        { cluster_id: "b", url: "http://x" },
+      ],
+      true,
+      Date.now(),
+    )[0],
+  ).toEqual({ cluster_id: "b", url: "http://x" });
 });

@@ -7,10 +7,11 @@ import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts
 import { Attempt, type Ended, type Send } from "./attempt.ts";
 import { Candidates, type Ranking, type Target } from "./candidates.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
-import { isCausedByCluster } from "./ending.ts";
+import { isCausedByCluster, isFromCache } from "./ending.ts";
+import type { Circumstances } from "./outliers.ts";
 import { isSpent, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
-import type { Answer, Signal, Transport } from "./transport.ts";
+import type { Answer, BodyEnd, Signal, Transport } from "./transport.ts";
 
 type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
 
@@ -22,9 +23,19 @@ export interface Call<A extends Answer> {
   readonly limits: Limits;
   readonly transport: Transport<A>;
   readonly now: () => Millis;
+  readonly observer?: Observer;
 }
 
-export interface Choice extends Ranking {
+/** Follows some attempts of a request to their end. */
+export interface Observer {
+  /** Returns whether it follows this attempt. */
+  begin(target: Target, payload: Payload): boolean;
+  headed(target: Target, ended: Ended<Answer>): void;
+  awaitsBody(target: Target): boolean;
+  ended(target: Target, end: BodyEnd): void;
+}
+
+export interface Choice extends Ranking, Circumstances {
   readonly hasAffinity?: boolean;
   /** True if the clusters are probably down. */
   readonly isLastResort?: boolean;
@@ -80,13 +91,17 @@ export async function firstAnswer<A extends Answer>(
   let unsent = 0;
   let running: Attempt<A>[] = [];
   const ask = (): void => {
-    const target = candidates.next();
-    asked.push(target.cluster_id);
-    hedgeAfterMs = outliers.asked(target.cluster_id, now()) ?? hedgeAfterMs;
-    const attempt = new Attempt(target, send, now());
-    void attempt.ended.then(
-      (ended) => (ended.answer || !gone?.aborted) && judge(attempt, ended, payload, choice, now()),
+    // All endpoints of a cluster may share a fault, so a hedge and the last attempt go to another cluster.
+    const target = candidates.next(
+      running.length > 0 || asked.length - unsent >= maxAttempts - 1 ? asked.at(-1) : undefined,
     );
+    asked.push(target.cluster_id);
+    const attempt = new Attempt(target, send, now());
+    hedgeAfterMs = outliers.asked(attempt.key, attempt.askedAt) ?? hedgeAfterMs;
+    void attempt.ended.then((ended) => {
+      call.observer?.headed(target, ended);
+      if (ended.answer || !gone?.aborted) judge(attempt, ended, payload, choice, now());
+    });
     running.push(attempt);
   };
   const discard = ({ answer }: Ended<A>): void => void (answer && transport.discard(answer));
@@ -105,7 +120,7 @@ export async function firstAnswer<A extends Answer>(
       if (first === null) {
         const slow = running.at(-1) as Attempt<A>;
         if (choice.mayHedge?.(slow.target, now() - slow.askedAt) === false) continue;
-        const hangs = running.some(({ target, askedAt }) => outliers.isSilent(target.cluster_id, askedAt));
+        const hangs = running.some(({ key, askedAt }) => outliers.isSilent(key, askedAt));
         const cost = decide(DECISIONS.hedgeCost, { hangs, hasDelay: hedgeAfterMs !== null });
         hedgeAfterMs = null;
         if (cost === "free" || (cost === "paid" ? budget.spend() : budget.spendSpare())) ask();
@@ -122,7 +137,7 @@ export async function firstAnswer<A extends Answer>(
         isRepeatable: mayRepeat(method, ended.ending) && !isSpent(payload) && !gone?.aborted,
         isHedged: running.length > 0,
         isExhausted: isExhausted(),
-        isDown: outliers.isDown(attempt.target.cluster_id),
+        isDown: outliers.isDown(attempt.key),
       });
       const mayAsk = (next === "free" || (next === "paid" && budget.spend())) && (await candidates.more());
       if (next !== "wait" && (!mayAsk || gone?.aborted)) {
@@ -143,17 +158,19 @@ export async function firstAnswer<A extends Answer>(
 
 /** Decides what an attempt says about its cluster. */
 function judge(attempt: Attempt<Answer>, ended: Ended<Answer>, payload: Payload, choice: Choice, now: Millis): void {
-  const { target, askedAt } = attempt;
+  const { target, key, askedAt } = attempt;
   const { outliers, times } = choice.stats;
   let { ending, answer } = ended;
   // One slow request may be a long poll. The cluster is at fault only if it answered no request while others did.
-  if (ending === "timeout" && outliers.isSilent(target.cluster_id, askedAt)) ending = "failed";
-  if (ending === "late" && !outliers.isSilent(target.cluster_id, askedAt)) ending = "timeout";
+  if (ending === "timeout" && outliers.isSilent(key, askedAt)) ending = "failed";
+  if (ending === "late" && !outliers.isSilent(key, askedAt)) ending = "timeout";
   // A streamed upload can also fail because of the client, so do not blame the cluster.
   const mayBeTheClient = payload.kind === "stream" && ending !== "unsent" && !answer;
   const tookMs = now - askedAt;
+  const isCached = answer !== null && isFromCache(answer);
+  if (isCached) outliers.bypassed(key);
   const isEjected =
-    !mayBeTheClient && isCausedByCluster(ending) && outliers.note(target.cluster_id, ending, now, tookMs);
+    !isCached && !mayBeTheClient && isCausedByCluster(ending) && outliers.note(key, ending, now, tookMs, choice);
   const isDoubtful = isEjected || (!mayBeTheClient && ["unsent", "broken", "failed"].includes(ending));
   if (ending === "answered") times?.add(tookMs);
   choice.judged?.(target, { ending, tookMs, answer, isEjected, isDoubtful });

@@ -1,8 +1,8 @@
 /**
- * Outlier detection for the clusters of one service, modelled on Envoy's. A cluster is ejected after a refused
+ * Outlier detection for the endpoints of one service, modelled on Envoy's. An endpoint is ejected after a refused
  * connection, consecutive failures, or a failure rate clearly above the others'.
  *
- * An ejected cluster is tried last, for exponentially growing periods, until a trial request succeeds. At most half of
+ * An ejected endpoint is tried last, for exponentially growing periods, until a trial request succeeds. At most half of
  * the candidates are moved back, so that a general outage does not concentrate traffic on a few.
  */
 import { type Backoff, delayOf } from "../../hub-core/base/time/backoff.ts";
@@ -12,7 +12,7 @@ import { Tally } from "./tally.ts";
 
 const EJECTION: Backoff = { firstMs: 2_000, longestMs: 60_000 };
 /**
- * Consecutive failures that eject a cluster. A refused connection is conclusive, whereas a 503 may be brief overload
+ * Consecutive failures that eject an endpoint. A refused connection is conclusive, whereas a 503 may be brief overload
  * and a 500 may be caused by the client.
  */
 const FAILURES_TO_EJECT: Readonly<Record<Exclude<ClusterEnding, "answered">, number>> = {
@@ -24,25 +24,29 @@ const FAILURES_TO_EJECT: Readonly<Record<Exclude<ClusterEnding, "answered">, num
 };
 /** If a trial request takes longer than this, another request may start a new trial. */
 const TRIAL_MS: DurationMs = 5_000;
-/** Hedging delay for a trial request, unless the cluster is normally slower than this. */
+/** Hedging delay for a trial request, unless the endpoint is normally slower than this. */
 const TRIAL_HEDGE_MS: DurationMs = 250;
 /** After this extra delay, a non-retryable request may run the trial, because some services receive no others. */
 const UNREPEATABLE_AFTER_MS: DurationMs = 10_000;
-/** How long after a response a cluster is assumed to accept connections. */
+/** How long after a response an endpoint is assumed to accept connections. */
 const RECENT_MS: DurationMs = 1_000;
 /** Weight of the latest sample in the moving average of response times. */
 const TOOK_WEIGHT = 0.2;
-const MAX_CLUSTERS = 128;
+const MAX_ENDPOINTS = 128;
 
-interface ClusterStats {
+interface EndpointStats {
   tally: Tally;
   consecutiveFailures: number;
   /** Moving average of the response time. */
   tookMs: DurationMs;
   /** Time of the latest response. */
   answeredAt: Millis;
-  /** True if the cluster refused or repeatedly broke connections since its last successful response. */
+  /** True if the endpoint refused or repeatedly broke connections since its last successful response. */
   isDown: boolean;
+  /** True if it refused a connection since its last response. Unlike a broken one, no page can cause that. */
+  isRefusing: boolean;
+  servedPage?: string | undefined;
+  failedPage?: string | undefined;
   ejected: boolean;
   until: Millis;
   /** Number of recent ejections. Each lasts twice as long as the previous one. */
@@ -51,62 +55,109 @@ interface ClusterStats {
   triedAt: Millis | null;
 }
 
-export class Outliers {
-  readonly #of = new Map<ClusterId, ClusterStats>();
+/** An endpoint, or without a URL a whole cluster. */
+interface Named {
+  readonly cluster_id: ClusterId;
+  readonly url?: string;
+}
 
-  /** Moves ejected clusters to the end, sorted by the end of their ejection. */
-  order<T extends { readonly cluster_id: ClusterId }>(
-    candidates: readonly T[],
-    mayTry: boolean,
-    now: Millis,
-  ): readonly T[] {
-    const out = candidates.filter(({ cluster_id }) => this.#isOut(cluster_id, mayTry, now));
+export function keyOf({ cluster_id, url }: Named): string {
+  return url === undefined ? cluster_id : `${cluster_id} ${url}`;
+}
+
+export function isSameEndpoint(a: Named, b: Named): boolean {
+  return a.cluster_id === b.cluster_id && a.url === b.url;
+}
+
+/** What a site knows about a request. */
+export interface Circumstances {
+  readonly page?: string;
+  /** With false, only a refused connection ejects. */
+  readonly mayEject?: boolean;
+}
+
+/** Endpoints are named by `keyOf`. */
+export class Outliers {
+  /** Spares a healthy service the look-up of each candidate. */
+  #hasEjected = false;
+  readonly #of = new Map<string, EndpointStats>();
+
+  /** Moves ejected endpoints to the end, sorted by the end of their ejection. */
+  order<T extends Named>(candidates: readonly T[], mayTry: boolean, now: Millis): readonly T[] {
+    if (!this.#hasEjected) return candidates;
+    const out = candidates.filter((one) => this.#isOut(keyOf(one), mayTry, now));
     if (out.length === 0) return candidates;
-    const until = ({ cluster_id }: T): Millis => this.#of.get(cluster_id)?.until ?? 0;
+    const until = (one: T): Millis => this.#of.get(keyOf(one))?.until ?? 0;
     out.sort((a, b) => until(b) - until(a));
-    const last = out.slice(0, Math.floor(candidates.length / 2)).reverse();
+    const hasSibling = ({ cluster_id }: T): boolean =>
+      candidates.some((one) => one.cluster_id === cluster_id && !out.includes(one));
+    const last = out.filter((one, at) => at < Math.floor(candidates.length / 2) || hasSibling(one)).reverse();
     return [...candidates.filter((one) => !last.includes(one)), ...last];
   }
 
   /**
-   * Records that a request was sent. Returns its hedging delay if it is a trial of an ejected cluster, otherwise null.
+   * Records that a request was sent. Returns its hedging delay if it is a trial of an ejected endpoint, otherwise null.
    */
-  asked(cluster: ClusterId, now: Millis): DurationMs | null {
-    const seen = this.#of.get(cluster);
+  asked(endpoint: string, now: Millis): DurationMs | null {
+    const seen = this.#of.get(endpoint);
     if (!seen?.ejected) return null;
     seen.triedAt = now;
     return Math.max(TRIAL_HEDGE_MS, 2 * seen.tookMs);
   }
 
-  isDown(cluster: ClusterId): boolean {
-    return this.#of.get(cluster)?.isDown === true;
+  /** A request that has not reached the endpoint was no trial. */
+  bypassed(endpoint: string): void {
+    const seen = this.#of.get(endpoint);
+    if (seen) seen.triedAt = null;
   }
 
-  /** Whether the cluster responded very recently and has not failed since. */
-  respondedRecently(cluster: ClusterId, now: Millis): boolean {
-    const seen = this.#of.get(cluster);
+  isRefusing(endpoint: string): boolean {
+    return this.#of.get(endpoint)?.isRefusing === true;
+  }
+
+  isDown(endpoint: string): boolean {
+    return this.#of.get(endpoint)?.isDown === true;
+  }
+
+  /** Whether the endpoint responded very recently and has not failed since. */
+  respondedRecently(endpoint: string, now: Millis): boolean {
+    const seen = this.#of.get(endpoint);
     return seen !== undefined && !seen.ejected && seen.consecutiveFailures === 0 && now - seen.answeredAt < RECENT_MS;
   }
 
-  /** Clusters that are down and not yet due for a trial. */
+  /** Clusters whose known endpoints are all down and not yet due for a trial. */
   down(mayTry: boolean, now: Millis): ClusterId[] {
-    return [...this.#of].flatMap(([id, { isDown }]) => (isDown && this.#isOut(id, mayTry, now) ? [id] : []));
+    const clusters = new Map<ClusterId, boolean>();
+    for (const [key, { isDown }] of this.#of) {
+      const [id = ""] = key.split(" ", 1);
+      clusters.set(id, clusters.get(id) !== false && isDown && this.#isOut(key, mayTry, now));
+    }
+    return [...clusters].flatMap(([id, isDown]) => (isDown ? [id] : []));
   }
 
-  /** Whether the cluster hangs: it has not responded since `since`, although other clusters have. */
-  isSilent(cluster: ClusterId, since: Millis): boolean {
+  /** Whether the endpoint hangs: it has not responded since `since`, although other endpoints have. */
+  isSilent(endpoint: string, since: Millis): boolean {
     const heard = [...this.#of].filter(([, { answeredAt }]) => answeredAt >= since);
-    return heard.length > 0 && heard.every(([id]) => id !== cluster);
+    return heard.length > 0 && heard.every(([id]) => id !== endpoint);
   }
 
-  /** Records an attempt's outcome and returns whether it ejects the cluster. */
-  note(cluster: ClusterId, ending: ClusterEnding, now: Millis, tookMs: DurationMs = 0): boolean {
-    const seen = this.#of.get(cluster) ?? this.#track(cluster);
+  /** Records an attempt's outcome and returns whether it ejects the endpoint. */
+  note(
+    endpoint: string,
+    ending: ClusterEnding,
+    now: Millis,
+    tookMs: DurationMs = 0,
+    { page, mayEject = true }: Circumstances = {},
+  ): boolean {
+    const seen = this.#of.get(endpoint) ?? this.#track(endpoint);
     seen.tally.add(ending !== "answered", now);
     if (ending === "answered" || ending === "erred") seen.answeredAt = now;
+    if (ending !== "broken" && ending !== "late") seen.isRefusing = ending === "unsent";
     if (ending === "answered") {
       seen.consecutiveFailures = 0;
       seen.isDown = false;
+      seen.servedPage = page;
+      seen.failedPage = undefined;
       seen.tookMs += (tookMs - seen.tookMs) * TOOK_WEIGHT;
       // Only a trial ends an ejection. A request that was already in flight does not.
       if (seen.triedAt !== null) Object.assign(seen, { ejected: false, triedAt: null, tally: new Tally() });
@@ -115,43 +166,52 @@ export class Outliers {
     seen.consecutiveFailures += 1;
     if (ending === "unsent" || (ending === "broken" && seen.consecutiveFailures >= FAILURES_TO_EJECT.broken))
       seen.isDown = true;
+    // One page can fail or crash its worker while all others work.
+    const isOnePage =
+      (ending === "erred" || ending === "broken") &&
+      page === (seen.failedPage ?? page) &&
+      page !== (seen.servedPage ?? page);
+    seen.failedPage = page;
+    if (ending !== "unsent" && !seen.ejected && (isOnePage || !mayEject)) return false;
     // Concurrent requests fail together, which must count as one ejection.
     if (seen.ejected && now < seen.until) return false;
     if (!seen.ejected && seen.consecutiveFailures < FAILURES_TO_EJECT[ending] && !this.#standsOut(seen, now))
       return false;
     const ejections = now - seen.until > EJECTION.longestMs ? 0 : seen.ejections;
+    this.#hasEjected = true;
     const until = now + delayOf(EJECTION, ejections);
     Object.assign(seen, { ejected: true, consecutiveFailures: 0, until, ejections: ejections + 1, triedAt: null });
     return true;
   }
 
-  #isOut(cluster: ClusterId, mayTry: boolean, now: Millis): boolean {
-    const seen = this.#of.get(cluster);
+  #isOut(endpoint: string, mayTry: boolean, now: Millis): boolean {
+    const seen = this.#of.get(endpoint);
     if (!seen?.ejected) return false;
     const isBeingTried = seen.triedAt !== null && seen.triedAt >= seen.until && now - seen.triedAt < TRIAL_MS;
     return now < seen.until + (mayTry ? 0 : UNREPEATABLE_AFTER_MS) || isBeingTried;
   }
 
-  #standsOut({ tally }: ClusterStats, now: Millis): boolean {
+  #standsOut({ tally }: EndpointStats, now: Millis): boolean {
     const others = new Tally();
     for (const seen of this.#of.values()) if (seen.tally !== tally) others.include(seen.tally, now);
     return tally.isWorseThan(others);
   }
 
-  #track(cluster: ClusterId): ClusterStats {
-    if (this.#of.size >= MAX_CLUSTERS) this.#of.delete(this.#of.keys().next().value as ClusterId);
-    const seen: ClusterStats = {
+  #track(endpoint: string): EndpointStats {
+    if (this.#of.size >= MAX_ENDPOINTS) this.#of.delete(this.#of.keys().next().value as string);
+    const seen: EndpointStats = {
       tally: new Tally(),
       consecutiveFailures: 0,
       tookMs: 0,
       answeredAt: 0,
       isDown: false,
+      isRefusing: false,
       ejected: false,
       until: 0,
       ejections: 0,
       triedAt: null,
     };
-    this.#of.set(cluster, seen);
+    this.#of.set(endpoint, seen);
     return seen;
   }
 }

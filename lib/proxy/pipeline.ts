@@ -4,9 +4,10 @@ import { Fence } from "../single-active/fence.ts";
 import type { LeaseKeeper, LeaseSource } from "../single-active/lease-keeper.ts";
 import type { Send } from "./attempt.ts";
 import { DECISIONS, decide, isSafe, mayRepeat } from "./decisions.ts";
-import { isFinalStatus, isOfCloudflare } from "./ending.ts";
+import { hasFiniteBody, isFinalStatus, isOfCloudflare } from "./ending.ts";
 import { type Call, type Choice, firstAnswer, type Outcome } from "./failover.ts";
 import { leased } from "./leased.ts";
+import { keyOf } from "./outliers.ts";
 import { type BodyFault, isSpent, NO_BODY, type Payload, payloadOf, type Upload } from "./payload.ts";
 import type { Answer, BodyEnd } from "./transport.ts";
 
@@ -81,8 +82,9 @@ function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choic
     const { signal } = control;
     if (broken?.aborted) control.abort();
     broken?.addEventListener("abort", () => control.abort());
-    const needsProof = mustKnow && !stats.outliers.respondedRecently(target.cluster_id, now());
-    const once = (): Promise<A> => transport.send(target, signal, { payload, fence, needsProof });
+    const needsProof = mustKnow && !stats.outliers.respondedRecently(keyOf(target), now());
+    const isFollowed = passage.observer?.begin(target, payload) ?? false;
+    const once = (): Promise<A> => transport.send(target, signal, { payload, fence, needsProof, isFollowed });
     // An upload that breaks while the connection opens must not make the cluster look dead.
     if (broken) return once().catch((error) => Promise.reject(broken.reason ?? error));
     const mayResend = (): boolean => !signal.aborted && decide(DECISIONS.resend, facts);
@@ -93,9 +95,21 @@ function senderOf<A extends Answer>(passage: Passage<A>, payload: Payload, choic
 
 function answer<A extends Answer, R>(passage: Passage<A, R>, payload: Payload, outcome: Outcome<A>): R | Promise<R> {
   const failure = failureOf(passage, payload, outcome);
-  if (failure === null) return passage.answer(outcome.answer as A, outcome);
+  if (failure === null) return passage.answer(followed(passage, outcome), outcome);
   if (outcome.answer) passage.transport.discard(outcome.answer);
   return passage.refuse(failure, outcome);
+}
+
+function followed<A extends Answer>(passage: Passage<A>, outcome: Outcome<A>): A {
+  const { transport, observer, method } = passage;
+  const answer = outcome.answer as A;
+  const isWanted =
+    observer?.awaitsBody(outcome.target) || (transport.followsAll && passage.ended && hasFiniteBody(method, answer));
+  if (!isWanted || !transport.follow) return answer;
+  return transport.follow(answer, (end) => {
+    observer?.ended(outcome.target, end);
+    passage.ended?.(end, outcome);
+  });
 }
 
 function failureOf(passage: Passage<Answer>, payload: Payload, { answer, ending }: Outcome): Failure | null {

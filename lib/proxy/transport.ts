@@ -49,6 +49,8 @@ export interface Transport<A extends Answer> {
   tie(answer: A, watch: Watch, fence: Fence): A;
   /** Calls `ended` once, with the first thing that happens to the body. Returns the response to pass on. */
   follow?(answer: A, ended: (end: BodyEnd) => void): A;
+  /** Reads a body that no client gets. Settles at its end. */
+  drain?(answer: A): Promise<void>;
   /** True if `follow` is cheap enough for every response. Otherwise only a sample is followed. */
   readonly followsAll?: boolean;
   /** Reads away a body that is too large, if the client would otherwise miss the refusal. */

@@ -14,6 +14,7 @@ import { LIMITS } from "../../hub-core/sites/declaration/declaration.ts";
 import { FEED_PATH, type FeedAnswer, type FeedRequest } from "../../hub-core/sites/store/feed.ts";
 import { singleActiveNames, withoutSingleActive } from "../../hub-core/sites/store/single-active.ts";
 import { STATUS_CLASSES } from "../../hub-core/sites/traffic/figures.ts";
+import { MAX_SAMPLES, RESULTS } from "../../hub-core/sites/traffic/samples.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";
 import { slicesOf } from "../api/routing/local-routing.ts";
@@ -43,12 +44,31 @@ const rowSchema = z.object({
   origins: z.record(z.string().max(128), count),
 });
 
+const sampleSchema = rowSchema.pick({ at: true, namespace: true, service: true, cluster: true }).extend({
+  id: count,
+  endpoint: count,
+  visitor: count,
+  page: count,
+  kind: count,
+  isDocument: z.boolean(),
+  isRepeat: z.boolean(),
+  result: z.enum(RESULTS),
+  ms: count,
+});
+
 const requestSchema = z.object({
   protocol_version: z.int().min(SITES_SINCE),
   rules_digest: z.string().max(64).nullable(),
   digests: z.array(z.string().max(32)).max(2 * LIMITS.services),
   unreachable: z.array(z.object({ cluster_id: idSchema, hub_id: idSchema })).max(1_024),
-  traffic: z.object({ sender: z.string().max(64), number: count, rows: z.array(rowSchema) }).optional(),
+  traffic: z
+    .object({
+      sender: z.string().max(64),
+      number: count,
+      rows: z.array(rowSchema),
+      samples: z.array(sampleSchema).max(MAX_SAMPLES).optional(),
+    })
+    .optional(),
 });
 
 const proven: MiddlewareHandler<EdgeEnv> = async (c, next) => {
@@ -130,6 +150,7 @@ export const siteFeedRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInva
     rules_digest: digest,
     ...(asked.rules_digest !== digest && { rules: isTooOld ? withoutSingleActive(sites.rules) : sites.rules }),
     splits,
+    cautions: declared.cautions,
     proxy: {
       max_attempts: proxy.maxAttempts,
       retry_budget: proxy.retryPart,

@@ -51,7 +51,7 @@ export interface EdgeBindings extends RoutingAccess {
   /** The keys of all token revocations as of the last sync, or null if no hub has sent them. */
   readonly revokedKeys: () => ReadonlySet<string> | null;
   /** The sites as of the last sync of the mirror. */
-  readonly declared: Pick<HubSync, "sites" | "hasCompleteSites" | "hadCompleteSites">;
+  readonly declared: Pick<HubSync, "held" | "cautions" | "sites" | "hasCompleteSites" | "hadCompleteSites">;
   /** Catalog change feeds, shared by all watchers in this isolate. */
   readonly catalogFeeds: CatalogFeeds;
   readonly sharedPolls: SharedPolls;

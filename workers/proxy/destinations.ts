@@ -2,10 +2,12 @@
 
 import type { Context } from "hono";
 import { reachOf } from "../../durable-objects/deployment/index.ts";
+import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
+import { isTunnel } from "../../hub-core/base/network/endpoint-address.ts";
 import type { ClusterId } from "../../hub-core/base/types.ts";
 import { partOf, type RouteAnswer, type RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
 import { randomUuid } from "../../lib/http/random-ids.ts";
-import type { Target } from "../../lib/proxy/candidates.ts";
+import { type Target, withSiblings } from "../../lib/proxy/candidates.ts";
 import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { decisionOf } from "../api/routing/route/index.ts";
 import type { EdgeEnv } from "../pipeline/edge-env.ts";
@@ -48,6 +50,17 @@ export class Destinations {
   beyondNamed(): Promise<Target[]> {
     const { chosen, alternatives } = this.#decision;
     return this.others([chosen, ...alternatives].map(({ cluster_id }) => cluster_id));
+  }
+
+  withSiblings(targets: readonly Target[]): Target[] {
+    const mirror = this.#c.env.declared.held?.mirror;
+    return withSiblings(targets, (id) => {
+      const record = mirror?.cluster(id)?.record;
+      if (!record || record.endpoints.length < 2) return undefined;
+      const isAllowed = (url: string): boolean =>
+        mayFetch(url, this.#reach) && (this.#question.tunnels === true || !isTunnel(url));
+      return usableEndpoints(record).filter(({ url }) => isAllowed(url));
+    });
   }
 
   async others(than: readonly ClusterId[]): Promise<Target[]> {

@@ -77,9 +77,9 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
       const leases = !active && decision.active && c.env.leases;
       if (leases) return { keeper: leases.keeper, source: leases.source({ namespace, service }) };
       return {
-        named: named.length > 0 ? named : await destinations.beyondNamed(),
+        named: destinations.withSiblings(named.length > 0 ? named : await destinations.beyondNamed()),
         stats: statsOf(namespace, service),
-        others: (than) => destinations.others(than),
+        others: async (than) => destinations.withSiblings(await destinations.others(than)),
         judged: (target, end) => learn(c, target, end),
       };
     },

@@ -12,6 +12,7 @@ import { upstreamUrl } from "../../lib/proxy/upstream-request.ts";
 import { discardBody } from "../pipeline/http/discard-body.ts";
 import { sendThroughTunnel, type Tunnels } from "../tunnel/send.ts";
 import { fenced } from "./fenced.ts";
+import { followed } from "./followed.ts";
 
 export interface Outgoing {
   readonly request: Request;
@@ -32,6 +33,7 @@ export interface Outgoing {
 
 export class FetchTransport implements Transport<Response> {
   readonly tie = fenced;
+  readonly follow = followed;
   readonly #outgoing: Outgoing;
   #hasBroken = false;
 
@@ -39,7 +41,11 @@ export class FetchTransport implements Transport<Response> {
     this.#outgoing = outgoing;
   }
 
-  async send(target: Target, signal: AbortSignal, { payload, fence, needsProof }: Sending): Promise<Response> {
+  async send(
+    target: Target,
+    signal: AbortSignal,
+    { payload, fence, needsProof, isFollowed }: Sending,
+  ): Promise<Response> {
     const { method, path, headers, clusters, tunnels, networks, cf, direct } = this.#outgoing;
     const { url: address } = target;
     const network = networks.of(address);
@@ -50,7 +56,7 @@ export class FetchTransport implements Transport<Response> {
     const body =
       payload.kind === "none" ? null : payload.kind === "kept" ? payload.bytes : (payload.stream as ReadableStream);
     const plain = { method, headers, body, signal, redirect: "manual" } as const;
-    const init = fence ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
+    const init = fence || isFollowed ? ({ ...plain, encodeResponseBody: "manual" } as const) : plain;
     try {
       if (isTunnel(address)) return await sendThroughTunnel(tunnels, target, path, init, mustProve, fence);
       if (network) return await network.fetch(upstreamUrl(address, path), init);
@@ -67,6 +73,11 @@ export class FetchTransport implements Transport<Response> {
   discard({ body }: Response): void {
     // Cancelling rejects if the response was already aborted.
     body?.cancel().catch(() => undefined);
+  }
+
+  async drain({ body }: Response): Promise<void> {
+    const reader = body?.getReader();
+    while (reader && !(await reader.read()).done);
   }
 
   async discardUpload(): Promise<void> {

@@ -23,7 +23,9 @@ import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
 import { Outliers } from "../../lib/proxy/outliers.ts";
 import { privateNetworksOf } from "../../lib/proxy/private-networks.ts";
 import { Affinity } from "./affinity.ts";
+import { Endpoints } from "./endpoints.ts";
 import type { SiteEnv } from "./env.ts";
+import { Sampler } from "./sampler.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface ServedSite {
@@ -41,6 +43,7 @@ export interface Service {
   readonly affinity: Affinity | null;
   /** The clusters that failed this isolate's requests. */
   outliers: Outliers;
+  sampler: Sampler;
 }
 
 /** The visitor for whom clusters are chosen. */
@@ -73,6 +76,7 @@ export class SiteCatalog {
   readonly #router: Router;
   readonly #reach: Reach;
   readonly #served: Served;
+  readonly #endpoints = new Map<Service, Endpoints>();
   #essence: string | null;
 
   /** Takes over the sections, routing tables and outliers of `previous`. Throws if the snapshot is malformed. */
@@ -162,6 +166,21 @@ export class SiteCatalog {
     return state === "critical" || !offered.healthy ? "failing" : "usable";
   }
 
+  endpointsOf(service: Service): Endpoints {
+    const known = this.#endpoints.get(service);
+    if (known) return known;
+    const { namespace, rules } = service;
+    const cautions = rules.passive_health === false ? NONE : (this.snapshot.cautions ?? NONE);
+    const own = cautions.filter((each) => each.namespace === namespace && each.service === rules.name);
+    const endpoints = new Endpoints(this.#clustersOf(service), own, this.#reach);
+    this.#endpoints.set(service, endpoints);
+    return endpoints;
+  }
+
+  hasCanary({ namespace, rules }: Service): boolean {
+    return armsOf(this.snapshot.splits, namespace, rules.name)?.some(({ canary }) => canary === "running") ?? false;
+  }
+
   /** True if a canary has stopped the cluster's version. */
   isStopped({ rules }: Service, id: ClusterId): boolean {
     const cluster = this.#copy.mirror.cluster(id);
@@ -191,12 +210,16 @@ export class SiteCatalog {
         return services.length === 0 ? "" : JSON.stringify(lasting);
       }).sort(),
     );
-    return digestOf([rules_digest, JSON.stringify([splits, proxy]), this.#essence]);
+    const ejected = this.snapshot.cautions?.filter(({ state }) => state === "ejected") ?? NONE;
+    return digestOf([rules_digest, JSON.stringify([splits, proxy, ...ejected]), this.#essence]);
   }
 
   /** Call after the clock was set back, because ejections would last until it has caught up. */
   forgetOutliers(): void {
-    for (const service of this.#served.services.values()) service.outliers = new Outliers();
+    for (const service of this.#served.services.values()) {
+      service.outliers = new Outliers();
+      service.sampler = new Sampler();
+    }
   }
 
   /** The active cluster gets requests in any state, because only the hubs may choose another. */
@@ -231,8 +254,8 @@ function servedBy(all: readonly SiteRules[], previous: Served | null): Served {
     for (const rules of declared) {
       const key = `${namespace}/${rules.name}`;
       const affinity = rules.affinity === "cookie" ? new Affinity(key, cookie_key) : null;
-      const outliers = previous?.services.get(key)?.outliers ?? new Outliers();
-      services.set(key, { namespace, rules, affinity, outliers });
+      const { outliers = new Outliers(), sampler = new Sampler() } = previous?.services.get(key) ?? {};
+      services.set(key, { namespace, rules, affinity, outliers, sampler });
     }
     const named = (name: string): Service => {
       const service = services.get(`${namespace}/${name}`);

@@ -1,15 +1,23 @@
 /** Decides which clusters a visitor's request tries, and when it gives up waiting for one. */
+
+import { hash32 } from "../../hub-core/base/random.ts";
 import type { ClusterId, DurationMs } from "../../hub-core/base/types.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
-import { isOfCloudflare } from "../../lib/proxy/ending.ts";
+import { type Ending, isOfCloudflare } from "../../lib/proxy/ending.ts";
 import type { Choice } from "../../lib/proxy/failover.ts";
+import { isSameEndpoint, keyOf } from "../../lib/proxy/outliers.ts";
 import type { Service, SiteCatalog } from "./catalog.ts";
 import type { Follower, Scope } from "./follower.ts";
 import type { Visit } from "./visit.ts";
 
 /** How often a read that waits for its response checks whether its cluster has failed meanwhile. */
 export const RECONSIDER_MS: DurationMs = 2_000;
+
+export interface SiteChoice extends Choice {
+  /** Whether the visitor gets a cookie for the endpoint that has answered. */
+  moves(target: Target, ending: Ending): boolean;
+}
 
 /** `pinned` is the endpoint that the visitor's cookie names. */
 export function choiceFor(
@@ -19,7 +27,7 @@ export function choiceFor(
   scope: Scope,
   pinned?: Target,
   active?: ClusterId,
-): Choice {
+): SiteChoice {
   const { position, address, headers } = visit;
   const { outliers, rules, affinity } = service;
   const hasAffinity = affinity !== null;
@@ -30,26 +38,61 @@ export function choiceFor(
   let hasAnswer = false;
   // The catalog may be replaced while the request waits.
   const catalog = (): SiteCatalog => follower.catalog as SiteCatalog;
-  const best = (than: readonly ClusterId[]): Target[] => catalog().best(service, asker, than, Date.now());
+  const spread = (targets: Target[]): Target[] => catalog().endpointsOf(service).withSiblings(targets, asker.sticky);
+  const ranked = (than: readonly ClusterId[]): Target[] => spread(catalog().best(service, asker, than, Date.now()));
+  const stateOf = (target: Target) => catalog().endpointsOf(service).cautionOf(target, Date.now())?.state;
+  /** Puts doubted endpoints last, and leaves out the ejected ones unless there is no other. */
+  const best = (than: readonly ClusterId[], mayTry = false): Target[] => {
+    const found = ranked(than);
+    const endpoints = catalog().endpointsOf(service);
+    if (endpoints.cautioned.length === 0 || active) return found;
+    const now = Date.now();
+    const draw = asker.sticky ? hash32(asker.sticky) / 2 ** 32 : Math.random();
+    const isFine = (target: Target): boolean => !endpoints.isAvoided(target, draw, now);
+    // The router names only one side of a split.
+    const more = found.some(isFine) ? [] : ranked([...than, ...found.map(({ cluster_id }) => cluster_id)]);
+    const all = [...found, ...more.filter(({ cluster_id }) => !catalog().isStopped(service, cluster_id))];
+    const [top] = all;
+    const isTrial = mayTry && top && !isFine(top) && service.sampler.tries(top, stateOf(top) === "suspect", now);
+    const open = [...all.filter(isFine), ...all.filter((each) => !isFine(each) && stateOf(each) !== "ejected")];
+    if (isTrial) return [top, ...open.filter((each) => each !== top)];
+    return open.length > 0 || hasAnswer ? open : found;
+  };
   const orLastResorts = (found: Target[]): Target[] =>
-    found.length > 0 || hasAnswer ? found : catalog().lastResorts(service, asker, tried, Date.now());
-  const mayKeep = ({ cluster_id }: Target, hasBetter: boolean): boolean => {
+    found.length > 0 || hasAnswer ? found : spread(catalog().lastResorts(service, asker, tried, Date.now()));
+  const mayKeep = (target: Target, others: readonly Target[]): boolean => {
+    const { cluster_id } = target;
+    const hasBetter = others.length > 0;
     if (active) return cluster_id === active;
-    const isStopped = hasBetter && catalog().isStopped(service, cluster_id);
+    const isSick = stateOf(target) === "ejected" && others.some((other) => stateOf(other) !== "ejected");
+    const isStopped = isSick || (hasBetter && catalog().isStopped(service, cluster_id));
     const standing = isStopped ? "stopped" : catalog().standing(service, cluster_id, Date.now());
     return decide(DECISIONS.keep, { standing, hasBetter, isCutOff: follower.isCutOff });
   };
 
-  const first = best([]);
-  const kept = pinned && mayKeep(pinned, first.length > 0) ? pinned : null;
+  const first = best([], !pinned);
+  const kept = pinned && mayKeep(pinned, first) ? pinned : null;
   const open = orLastResorts(first);
-  const isDown = kept !== null && outliers.isDown(kept.cluster_id);
+  const isRefusing = (): boolean => kept !== null && outliers.isRefusing(keyOf(kept));
   return {
-    named: kept ? [kept, ...open.filter(({ cluster_id }) => cluster_id !== kept.cluster_id)] : open,
+    named: kept ? [kept, ...open.filter((each) => !isSameEndpoint(each, kept))] : open,
     stats: service,
+    page: visit.path,
+    mayEject: rules.passive_health !== false,
     hasAffinity,
     isLastResort: first.length === 0,
-    keepsFirst: kept !== null && decide(DECISIONS.keepEjected, { holdsSession: true, isDown }),
+    keepsFirst: kept !== null && decide(DECISIONS.keepEjected, { holdsSession: true, isRefusing: isRefusing() }),
+    moves(target, ending) {
+      const holdsSession = target === pinned;
+      const isKept = kept !== null && (holdsSession || mayKeep(kept, [target]));
+      return decide(DECISIONS.pin, {
+        ending,
+        holdsSession,
+        isKept,
+        isRefusing: isRefusing(),
+        isCutOff: follower.isCutOff,
+      });
+    },
     async others(than) {
       const others = orLastResorts(best(than));
       if (others.length > 0 || hasAnswer) return others;
@@ -58,12 +101,12 @@ export function choiceFor(
       return orLastResorts(best(than));
     },
     mayHedge(slow, waitedMs) {
-      if (waitedMs < 2 * RECONSIDER_MS && !outliers.respondedRecently(slow.cluster_id, Date.now()))
+      if (waitedMs < 2 * RECONSIDER_MS && !outliers.respondedRecently(keyOf(slow), Date.now()))
         follower.reportUnreachable(slow);
       follower.keepFresh(scope, position);
       const { isCutOff } = follower;
       const isOverdue = waitedMs >= rules.timeout_ms / 2;
-      const isKept = mayKeep(slow, best([]).length > 0);
+      const isKept = mayKeep(slow, best([]));
       return decide(DECISIONS.hedgeVisitor, { isCutOff, isOverdue, isKept, hasAffinity, holdsSession: slow === kept });
     },
     judged(target, { answer, isDoubtful, isEjected, ending }) {

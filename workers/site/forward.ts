@@ -1,16 +1,16 @@
 /** A site's part in each phase of a visitor's request. */
 import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
-import { DECISIONS, decide } from "../../lib/proxy/decisions.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
 import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
-import { choiceFor, RECONSIDER_MS } from "./choice.ts";
+import { choiceFor, RECONSIDER_MS, type SiteChoice } from "./choice.ts";
 import type { Follower, Scope } from "./follower.ts";
 import { leaseSourceOf } from "./leases.ts";
 import { clusterHeaders, HOPS_HEADER, visitorAnswer } from "./messages.ts";
 import { plainPage } from "./pages.ts";
+import { Sampling } from "./sampling.ts";
 import type { Visit } from "./visit.ts";
 import type { Outbound, Visitor } from "./visitor.ts";
 
@@ -49,6 +49,8 @@ export function serve<A extends Answer>(
     rewrite: (headers) => clusterHeaders(headers, visit, { secrets: rules.request_headers, stripped, hops }),
   };
   let pinned: Target | undefined;
+  let choice: SiteChoice;
+  const transport = visitor.transport(outbound, scope);
   const passage: Passage<A, A | Response> = {
     request,
     method,
@@ -63,7 +65,8 @@ export function serve<A extends Answer>(
       maxAttempts: proxy.max_attempts,
       retryPart: proxy.retry_budget,
     },
-    transport: visitor.transport(outbound, scope),
+    transport,
+    observer: new Sampling(visit, service, transport, follower, scope),
     async choose(active) {
       if (!active) {
         const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
@@ -74,10 +77,11 @@ export function serve<A extends Answer>(
         // The active cluster may have registered after this catalog was made.
         await follower.awaitRecent(visit, scope);
       }
-      return choiceFor(visit, service, follower, scope, pinned, active);
+      choice = choiceFor(visit, service, follower, scope, pinned, active);
+      return choice;
     },
     async answer(answer, { target, ending }) {
-      const moves = affinity && decide(DECISIONS.pin, { holdsSession: target === pinned, ending });
+      const moves = affinity && choice.moves(target, ending);
       const cookie = moves ? await affinity.cookieFor(target, scheme) : null;
       return visitorAnswer(answer, visitor, { endpoint: target.url, stripped, cookie });
     },
@@ -109,7 +113,9 @@ async function pinnedBy(
   scope: Scope,
 ): Promise<Target | undefined> {
   const pinned = await follower.catalog?.pinned(service, value);
-  if (pinned && follower.catalog?.standing(service, pinned.cluster_id, Date.now()) === "usable") return pinned;
+  const isEjected = pinned && follower.catalog?.endpointsOf(service).cautionOf(pinned, Date.now())?.state === "ejected";
+  if (pinned && !isEjected && follower.catalog?.standing(service, pinned.cluster_id, Date.now()) === "usable")
+    return pinned;
   // An isolate with a newer catalog may have set the cookie, so an old catalog must not end the session.
   await follower.awaitRecent(visit, scope);
   return follower.catalog?.pinned(service, value);

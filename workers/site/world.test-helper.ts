@@ -23,6 +23,13 @@ const REGIONS = [
   { id: "near", url: "https://near.example", coordinates: HERE },
 ];
 
+/** Stands for workerd's streams. It has room for a short body, because most tests read none. */
+class Passing extends TransformStream {
+  constructor() {
+    super({}, undefined, { highWaterMark: 4 });
+  }
+}
+
 export class World {
   readonly region = new TestRegion();
   /** Replaces the answers of a cluster or a region, by the first label of its host. */
@@ -50,6 +57,7 @@ export class World {
       match: async (url: string) => (this.cache.has(url) ? new Response(this.cache.get(url)) : undefined),
       put: async (url: string, response: Response) => void this.cache.set(url, await response.arrayBuffer()),
     };
+    for (const name of ["IdentityTransformStream", "FixedLengthStream"]) vi.stubGlobal(name, Passing);
     vi.stubGlobal("caches", { open: async () => cache });
     vi.spyOn(globalThis, "fetch").mockImplementation((url, init) => this.#fetch(String(url), init as RequestInit));
     vi.spyOn(console, "warn").mockImplementation(() => undefined);

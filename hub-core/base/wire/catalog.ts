@@ -34,6 +34,7 @@ import {
 import { alarmsRecord, incidentRecord } from "./incident-records.ts";
 import { notificationRecord } from "./notification-records.ts";
 import { contribution, MAX_TOMBSTONES_PUBLISHED, STATE_SINCE } from "./state-records.ts";
+import { verdictsRecord } from "./verdict-records.ts";
 import {
   AGENT_TOKENS_SINCE,
   CANARIES_SINCE,
@@ -45,6 +46,7 @@ import {
   NOTIFICATIONS_SINCE,
   READINESS_SINCE,
   SITES_SINCE,
+  VERDICTS_SINCE,
   WEAK_SPOTS_SINCE,
 } from "./versions.ts";
 import { standingsRecord, usageRecord } from "./what-if-records.ts";
@@ -339,6 +341,7 @@ const newestBody = union({
   canary: canaryRecord,
   usage: usageRecord,
   standings: standingsRecord,
+  verdicts: verdictsRecord,
 });
 
 export type RecordBody = Decoded<typeof newestBody>;
@@ -356,6 +359,7 @@ const FREE: RecordBody = { kind: "withdrawn", incarnation: 0 };
 
 /** Returns the protocol version that introduced the kind of a record. */
 export function sinceOf({ kind }: RecordBody): number {
+  if (kind === "verdicts") return VERDICTS_SINCE;
   if (kind === "canary") return CANARIES_SINCE;
   if (kind === "notification") return NOTIFICATIONS_SINCE;
   if (kind === "incident" || kind === "alarms") return INCIDENTS_SINCE;
@@ -425,6 +429,7 @@ export const recordKeys = {
   alarms: "alarms",
   usage: "usage",
   standings: "standings",
+  verdicts: "verdicts",
   stateGraves: "state-graves",
   audit: (number: number): string => `audit/${number % MAX_AUDITED}`,
 } as const;
@@ -469,7 +474,7 @@ export function isHistoryKey(key: string): boolean {
  * protocol version.
  */
 export function isLasting(key: string): boolean {
-  const isSingle = key === recordKeys.alarms || key === recordKeys.standings;
+  const isSingle = key === recordKeys.alarms || key === recordKeys.standings || key === recordKeys.verdicts;
   return isSingle || isStateKey(key) || isHistoryKey(key) || isCanaryKey(key);
 }
 

@@ -20,6 +20,7 @@
  *    Adds a cluster's `failingEndpoints`.
  *    Adds the versions that a canary has `replaced`.
  *    Adds a cluster's `reportsReadiness`, and the condition `own-room` to the log.
+ *    Adds the record `verdicts`, about endpoints that fail their visitors.
  *
  * Older versions carry state and audit records as withdrawals. `messages.ts` lists the messages of each version.
  */
@@ -41,6 +42,7 @@ export const NOTIFICATIONS_SINCE = 9;
 export const CANARIES_SINCE = 10;
 export const INCIDENTS_SINCE = 9;
 export const ACTIVE_SINCE = 10;
+export const VERDICTS_SINCE = 11;
 export const REPLACED_SINCE = 11;
 export const READINESS_SINCE = 11;
 export const ENDPOINT_HEALTH_SINCE = 11;

@@ -101,6 +101,7 @@ export interface RegistryOptions {
   /** Receives the records of incidents and alarms. `body` is null if one was dropped. */
   incidentChanged?(origin: HubId, key: string, body: RecordBody | null): void;
   canaryChanged?(origin: HubId, key: string, body: RecordBody | null): void;
+  verdictsChanged?(origin: HubId, body: RecordBody | null): void;
   /** Persists a new sequence number ceiling, in the same step that first uses the reserved numbers. */
   reserveSeq(upTo: number): void;
 }
@@ -537,6 +538,7 @@ export class Registry {
     if (key === recordKeys.stateGraves) this.confirmations.receive(origin, body, now);
     else (isStateKey(key) ? this.#o.states : this.#catalog).changed(origin, key, body, now);
     if (isIncidentKey(key) || key === recordKeys.alarms) this.#o.incidentChanged?.(origin, key, body);
+    if (key === recordKeys.verdicts) this.#o.verdictsChanged?.(origin, body);
     if (isCanaryKey(key)) this.#o.canaryChanged?.(origin, key, body);
     if (key === recordKeys.usage || key === recordKeys.standings) this.#o.watchChanged?.(origin, key, body);
     if (isNotificationKey(key)) this.notifications.changed(origin, key, body);

@@ -7,6 +7,7 @@ import type { MadeDecision } from "../../catalog/replay/index.ts";
 import type { RevokedKeys } from "../../protocols/reserved-keys/revocations.ts";
 import type { AllRules } from "../../sites/store/declarations.ts";
 import type { TrafficBatch } from "../../sites/traffic/batches.ts";
+import type { Caution } from "../../sites/traffic/samples.ts";
 import type { Hub } from "../hub.ts";
 import { countedOf } from "../incidents.ts";
 
@@ -36,6 +37,8 @@ export interface SyncAnswer {
   readonly revoked: RevokedKeys | null;
   /** The rules of all sites, which contain secrets. Absent if the isolate has them. */
   readonly rules?: AllRules;
+  /** Absent if there are none. */
+  readonly cautions?: readonly Caution[];
   /** The isolate must not call again before this time has passed. */
   readonly wait_ms: DurationMs;
 }
@@ -43,7 +46,8 @@ export interface SyncAnswer {
 export type CatalogParts = Pick<Hub, "canaries" | "catchUp" | "decided" | "decisions" | "declarations" | "registry">;
 
 export function syncEdge(
-  hub: CatalogParts & Pick<Hub, "incidents" | "lossWatch" | "metrics" | "mirror" | "pacer" | "traffic">,
+  hub: CatalogParts &
+    Pick<Hub, "incidents" | "lossWatch" | "metrics" | "mirror" | "pacer" | "passiveHealth" | "traffic">,
   request: SyncRequest,
   now: Millis,
 ): SyncAnswer {
@@ -51,6 +55,11 @@ export function syncEdge(
   hub.decided.add(request.decisions);
   const rows = hub.traffic.receive(request.traffic, now);
   hub.incidents.counted(countedOf(rows, now), now);
+  // A sample that arrives twice replaces itself.
+  const samples = request.traffic?.samples ?? [];
+  hub.passiveHealth.sampled(samples, now);
+  const cautions = hub.passiveHealth.cautions(now);
+  hub.canaries.sampled(samples, now);
   hub.canaries.counted(rows, now);
   hub.lossWatch.counted(rows, now);
   const listed = hub.decisions.revocations.listed(now);
@@ -59,6 +68,7 @@ export function syncEdge(
   const lacksRules = catalog !== null && request.rulesDigest !== undefined && request.rulesDigest !== rules.digest;
   return {
     catalog,
+    ...(cautions.length > 0 && { cautions }),
     ...(lacksRules && { rules }),
     revoked: request.mirror === null || request.revokedDigest === listed.digest ? null : listed,
     wait_ms: hub.pacer.reserveSync(now, catalog !== null && beginsSnapshot(catalog)),

@@ -11,6 +11,7 @@ import { type CanaryRecord, type RecordBody, recordKeys } from "../../base/wire/
 import { canaryKey, hasVersion } from "../../catalog/routing/index.ts";
 import type { Announcement } from "../notifications/index.ts";
 import { isCurrent } from "../traffic/figures.ts";
+import type { Sample } from "../traffic/samples.ts";
 import { announcementOf, type Canary, canaryOf } from "./answers.ts";
 import { addFindings, Comparison, NO_FINDINGS, type Observed } from "./comparison.ts";
 import { type CanaryAnswers, type CanaryRequest, runAfter, type ServiceName } from "./requests.ts";
@@ -27,6 +28,7 @@ import {
   supersedes,
 } from "./run.ts";
 import { causeToStop, findingsIn, type Wait, waitOf } from "./verdict.ts";
+import { VisitorComparison } from "./visitors.ts";
 
 export interface CanariesOptions {
   readonly self: HubId;
@@ -49,6 +51,7 @@ interface Entry {
   /** This hub's own copy may have counts that are not published yet. */
   readonly copies: Map<HubId, CanaryRecord>;
   comparison: Comparison | null;
+  visitors: VisitorComparison;
   /** True if a period has ended since the last review. */
   hasCompared: boolean;
   publishedAt: Millis;
@@ -60,6 +63,10 @@ const URGENT_REPORT_MS: DurationMs = 500;
 const REPORT_MS: DurationMs = 5_000;
 const NEVER: Millis = Number.POSITIVE_INFINITY;
 const NO_TRAFFIC: Wait = { reason: "traffic", detail: "the next step follows when both versions get requests again" };
+const DOUBTFUL: Wait = {
+  reason: "traffic",
+  detail: "the new version answers most requests with a 4xx, or does not finish them",
+};
 
 export class Canaries {
   readonly #o: CanariesOptions;
@@ -113,13 +120,30 @@ export class Canaries {
       const own = entry?.copies.get(this.#o.self);
       if (!entry || !own || entry.run.state !== "running") continue;
       entry.comparison ??= new Comparison(entry.run.slowMs);
-      const found = entry.comparison.add(this.#observed(entry.run, ofService, now), now);
+      const observed = this.#observed(entry.run, ofService, now);
+      for (const { side, figures } of observed) entry.visitors.count(side, figures);
+      const found = entry.comparison.add(observed, now);
       if (!found && own.report.hasTraffic) continue;
       const report = { ...own.report, ...addFindings(own.report, found ?? NO_FINDINGS), hasTraffic: true };
       entry.copies.set(this.#o.self, { ...own, report });
       const isUrgent = !own.report.hasTraffic || (found && found.compared.new.failed + found.compared.new.slow > 0);
       entry.publishAt = Math.min(entry.publishAt, entry.publishedAt + (isUrgent ? URGENT_REPORT_MS : REPORT_MS));
       entry.hasCompared = found !== null;
+      this.#nextAt = 0;
+    }
+  }
+
+  sampled(samples: readonly Sample[], now: Millis): void {
+    if (this.#entries.size === 0) return;
+    for (const [key, ofService] of Map.groupBy(samples, canaryKey)) {
+      const entry = this.#entries.get(key);
+      if (entry?.run.state !== "running") continue;
+      for (const sample of ofService) {
+        const cluster = this.#o.catalog.cluster(sample.cluster);
+        const side = cluster && isCurrent(sample, now) ? sideOf(entry.run, cluster) : null;
+        if (side) entry.visitors.add(side, sample);
+      }
+      entry.visitors.closePeriod();
       this.#nextAt = 0;
     }
   }
@@ -204,14 +228,16 @@ export class Canaries {
     const { run, copies, hasCompared } = entry;
     entry.hasCompared = false;
     const findings = findingsIn(run, copies);
-    const cause = causeToStop(run, findings);
-    const ended = { changedAt: ctx.now, result: findings.compared };
+    const { proof, isDoubtful } = entry.visitors;
+    const cause = proof ? "errors" : causeToStop(run, findings);
+    const ended = { changedAt: ctx.now, result: proof ?? findings.compared };
     if (cause) {
       this.#change(entry, { ...run, ...ended, state: "stopped", cause }, ctx);
-      return announce(announcementOf(entry.run, findings.compared), ctx);
+      return announce(announcementOf(entry.run, ended.result), ctx);
     }
     // Only a hub that has just compared requests advances, so that old counts are never enough.
     if (!hasCompared || !isSynced(ctx.now) || waitOf(run, copies, catalog, self)) return;
+    if (isDoubtful) return;
     const step = run.step + 1;
     const isLast = step >= run.steps.length - 1;
     this.#change(
@@ -251,6 +277,7 @@ export class Canaries {
 
   #adopt(entry: Entry, run: Run): void {
     if (run.state !== "running" || !isSameRun(run, entry.run)) entry.comparison = null;
+    if (!isSameStep(run, entry.run)) entry.visitors = new VisitorComparison();
     entry.run = run;
     this.#splits = null;
   }
@@ -287,7 +314,15 @@ export class Canaries {
     const key = canaryKey(run);
     const known = this.#entries.get(key);
     if (known) return known;
-    const entry = { run, copies: new Map(), comparison: null, hasCompared: false, publishedAt: 0, publishAt: NEVER };
+    const entry = {
+      run,
+      copies: new Map(),
+      comparison: null,
+      visitors: new VisitorComparison(),
+      hasCompared: false,
+      publishedAt: 0,
+      publishAt: NEVER,
+    };
     this.#entries.set(key, entry);
     this.#splits = null;
     return entry;
@@ -319,7 +354,8 @@ export class Canaries {
 
   #describe(entry: Entry): Canary {
     const { run, copies } = entry;
-    const waiting = run.state === "running" ? (waitOf(run, copies, this.#o.catalog, this.#o.self) ?? NO_TRAFFIC) : null;
+    const otherwise = entry.visitors.isDoubtful ? DOUBTFUL : NO_TRAFFIC;
+    const waiting = run.state === "running" ? (waitOf(run, copies, this.#o.catalog, this.#o.self) ?? otherwise) : null;
     const compared = run.result ?? findingsIn(run, copies).compared;
     return canaryOf(run, { compared, waiting, endsAt: this.#stepEnd(entry) }, serversUnder(run, this.#o.catalog));
   }

@@ -161,6 +161,11 @@ export const SERVICE = {
     "With `true`, `/proxy` adds `request_headers` too, and uses [tunnels](TUNNELS.md) and private networks.",
     EDGES,
   ),
+  passive_health: plain(
+    z.boolean().optional(),
+    "With `false`, only checks decide, and [visitors' requests](../guides/PASSIVE-HEALTH.md) eject no endpoint.",
+    { edges: true, otherwise: "`true`" },
+  ),
   failover: plain(
     z.enum(["nearest", "single_active"]).optional(),
     "With `nearest`, visitors go to the best cluster that is healthy. With `single_active`, all requests go to [one cluster](../guides/SINGLE-ACTIVE.md), and the next three keys apply.",

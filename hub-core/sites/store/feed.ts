@@ -6,6 +6,7 @@ import type { ServiceRules } from "../declaration/declaration.ts";
 import type { AtEdges } from "../declaration/key.ts";
 import type { SITE, TOP_LEVEL } from "../declaration/keys.ts";
 import type { TrafficBatch } from "../traffic/batches.ts";
+import type { Caution } from "../traffic/samples.ts";
 
 export const FEED_PATH = "/peer/sites";
 
@@ -37,6 +38,8 @@ export interface FeedAnswer extends SliceUpdate {
   /** Absent if the caller has them. */
   readonly rules?: readonly SiteRules[] | undefined;
   readonly splits: Splits;
+  /** Absent if there are none. */
+  readonly cautions?: readonly Caution[] | undefined;
   readonly proxy: {
     readonly max_attempts: number;
     readonly retry_budget: number;

@@ -5,6 +5,7 @@
 import type { Series, TrafficRow } from "../../base/machine/traffic-rows.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { addResponse, addRetries, startOf } from "./figures.ts";
+import { MAX_SAMPLES, type Sample } from "./samples.ts";
 import { rowIn, TrafficTable } from "./table.ts";
 
 export interface TrafficBatch {
@@ -12,6 +13,7 @@ export interface TrafficBatch {
   readonly sender: string;
   readonly number: number;
   readonly rows: readonly TrafficRow[];
+  readonly samples?: readonly Sample[] | undefined;
 }
 
 /** One request that has got its response. */
@@ -29,6 +31,7 @@ const MAX_SENDERS = 10_000;
 
 export class TrafficOutbox {
   readonly #waiting = new TrafficTable();
+  readonly #samples: Sample[] = [];
   readonly #drawId: () => string;
   #sender: string | null = null;
   #batches = 0;
@@ -71,6 +74,17 @@ export class TrafficOutbox {
     if (row && last > 0) addRetries(row, { attempts: 1, failed: Number(status >= 500) });
   }
 
+  /** The number of samples that wait for a batch. */
+  get samples(): number {
+    return this.#samples.length;
+  }
+
+  /** An urgent sample is delivered as soon as a failure is. */
+  sample(sample: Sample, isUrgent: boolean): void {
+    if (this.#samples.push(sample) > MAX_SAMPLES) this.#samples.shift();
+    this.#hasFailure ||= isUrgent;
+  }
+
   /** Adds what another isolate has counted. */
   relay(rows: readonly TrafficRow[]): void {
     for (const row of rows) this.#waiting.add(row);
@@ -78,7 +92,7 @@ export class TrafficOutbox {
 
   /** The batch to send now, if there is any. */
   next(): TrafficBatch | undefined {
-    if (this.#unacknowledged || this.#waiting.size === 0) return this.#unacknowledged;
+    if (this.#unacknowledged || this.#waiting.size + this.#samples.length === 0) return this.#unacknowledged;
     let bytes = 0;
     const rows = this.#waiting.take((row) => {
       if (bytes >= MAX_BATCH_BYTES) return false;
@@ -89,7 +103,12 @@ export class TrafficOutbox {
     this.#batches += 1;
     this.#requests = 0;
     this.#hasFailure = false;
-    this.#unacknowledged = { sender: this.#sender, number: this.#batches, rows };
+    this.#unacknowledged = {
+      sender: this.#sender,
+      number: this.#batches,
+      rows,
+      ...(this.#samples.length > 0 && { samples: this.#samples.splice(0) }),
+    };
     return this.#unacknowledged;
   }
 

@@ -18,7 +18,7 @@ export function startOf(step: Step, at: Millis): Millis {
 }
 
 /** A row has the start of its minute. Older rows were held up by an outage, and say nothing about the present. */
-export function isCurrent({ at }: TrafficRow, now: Millis): boolean {
+export function isCurrent({ at }: Pick<TrafficRow, "at">, now: Millis): boolean {
   return now - at < 2 * STEP_MS.minute;
 }
 

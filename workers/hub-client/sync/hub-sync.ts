@@ -2,12 +2,14 @@
  * Schedules an isolate's calls to its hub. An isolate has no timers of its own, so client requests start the calls, and an idle isolate
  * makes none. No call starts before the slot that the hub assigned in its last answer.
  */
+
 import type { Settings } from "../../../hub-core/base/config/index.ts";
 import type { Metrics } from "../../../hub-core/base/telemetry/metrics.ts";
 import { CROWDED_WAIT_MS, MIN_SYNC_INTERVAL_MS, SYNCS_PER_SECOND } from "../../../hub-core/base/time/edge-pace.ts";
 import type { DurationMs, HubId, Millis } from "../../../hub-core/base/types.ts";
 import type { MirrorRequest } from "../../../hub-core/catalog/mirror/index.ts";
 import type { AnswerTo } from "../../../hub-core/hub/index.ts";
+import type { Caution } from "../../../hub-core/sites/traffic/samples.ts";
 import { type Awaitable, andThen } from "../../base/awaitable.ts";
 import { sleep, within } from "../../base/timers.ts";
 import type { Hubs } from "../index.ts";
@@ -57,6 +59,7 @@ export class HubSync {
   #wasAnswered = false;
   /** The fingerprint of the revocations in `#revoked`. */
   #revocations: number | undefined;
+  #cautions: readonly Caution[] | undefined;
   /** The latest call of `#confirm`. */
   #confirming: Promise<boolean> | null = null;
 
@@ -76,6 +79,10 @@ export class HubSync {
   /** The keys of all token revocations, or null if no hub has sent them. */
   get revoked(): ReadonlySet<string> | null {
     return this.#revoked?.keys ?? null;
+  }
+
+  get cautions(): readonly Caution[] | undefined {
+    return this.#cautions;
   }
 
   /** Null until a hub that knows sites has sent a catalog. */
@@ -258,6 +265,7 @@ export class HubSync {
       if (answer === null || this.#startedAt !== startedAt) return;
       const { catalog, revoked, rules, wait_ms: waitMs } = answer;
       this.#waitMs = waitMs;
+      this.#cautions = answer.cautions;
       if (revoked) this.#revoked = { digest: revoked.digest, keys: new Set(revoked.keys) };
       // A hub that has just started with empty storage must not make the isolate forget the sites.
       if (rules && (catalog?.synced || this.#sites === null)) this.#sites = new HeldSites(rules);

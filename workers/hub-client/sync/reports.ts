@@ -42,6 +42,7 @@ export class Reports {
   }
 
   relay(batch: TrafficBatch): void {
+    for (const sample of batch.samples ?? []) this.traffic.sample(sample, false);
     this.traffic.relay(this.#fromSites.accept(batch));
   }
 

@@ -222,6 +222,7 @@ export class Catalog implements CatalogView {
       case "state-graves":
       case "usage":
       case "standings":
+      case "verdicts":
       case "audit":
       case "compaction":
         return;

@@ -154,6 +154,7 @@ export class LogRecovery {
       case "notification":
       case "hub-state":
       case "standings":
+      case "verdicts":
       case "audit":
         log.publish({ key, body, priority: "urgent", expiresAt, durable: true }, ctx);
         return;

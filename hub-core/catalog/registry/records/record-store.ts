@@ -421,6 +421,7 @@ function isKeyOf(key: string, body: RecordBody): boolean {
     case "summary":
     case "usage":
     case "standings":
+    case "verdicts":
     case "compaction":
     case "alarms":
       return key === recordKeys[body.kind];

@@ -1,0 +1,108 @@
+/** The recent samples of one endpoint, and what is usual for it (PASSIVE-2). */
+import type { DurationMs, Millis } from "../../base/types.ts";
+import { type Sample, WAITING_MARKS_MS } from "../traffic/samples.ts";
+
+export interface Judged extends Sample {
+  readonly isBad: boolean;
+  /** It is slow, but nothing is known about its kind. */
+  readonly mayBePoll: boolean;
+  isLearned: boolean;
+}
+
+export const WINDOW_MS: DurationMs = 300_000;
+const MAX_RECENT = 48;
+/** One visitor must not fill the window. */
+const MAX_OF_VISITOR = 5;
+const MAX_KINDS = 32;
+const TIMES_KEPT = 12;
+/** A response is slow if it takes this many times as long as the slowest recent one of its kind. */
+const SLOW_FACTOR = 3;
+/** The usual rate of failures reflects about this many samples. */
+const MEMORY = 300;
+
+export class History {
+  /** An endpoint without a past is assumed to have worked. */
+  readonly past = { requests: 30, bad: 0 };
+  /** In the order of arrival. */
+  #recent: Judged[] = [];
+  /** The usual durations by kind, with the latest kind last. */
+  readonly #times = new Map<number, DurationMs[]>();
+  /** The page that has most requests, if there is one (Boyer and Moore's majority vote). */
+  #main = { page: 0, lead: 0 };
+
+  get hasBad(): boolean {
+    return this.#recent.some(({ isBad }) => isBad);
+  }
+
+  /** In the order in which the requests began. */
+  recent(now: Millis): Judged[] {
+    this.#recent = this.#recent.filter(({ at }) => now - at < WINDOW_MS);
+    return this.#recent.toSorted((a, b) => a.at - b.at);
+  }
+
+  usualMs(kind: number): DurationMs | undefined {
+    const times = this.#times.get(kind);
+    return times && Math.max(...times);
+  }
+
+  /** Whether the endpoint has served little else than this page. */
+  hasOnly(page: number): boolean {
+    return this.#times.size === 0 || (this.#main.page === page && this.#main.lead >= this.#times.size);
+  }
+
+  /** `usualMs` may come from another endpoint. */
+  add(sample: Sample, usualMs: DurationMs | undefined): void {
+    const { id, result, ms, visitor, isDocument } = sample;
+    this.#recent = this.#recent.filter((known) => known.id !== id);
+    const isBroken = result === "failed" || result === "cut";
+    const isSlow = ms >= Math.max(result === "unanswered" ? 0 : WAITING_MARKS_MS[0], SLOW_FACTOR * (usualMs ?? 0));
+    const isBad = isBroken || isSlow;
+    if (!isBad && result !== "served") {
+      // A long poll that nobody answers still shows how long its kind takes.
+      if (result === "unanswered") this.#learnTime(sample);
+      return;
+    }
+    const mayBePoll = isSlow && !isBroken && !isDocument && usualMs === undefined;
+    this.#recent.push({ ...sample, isBad, mayBePoll, isLearned: false });
+    const own = this.#recent.filter((known) => known.visitor === visitor);
+    if (own.length > MAX_OF_VISITOR) this.#recent.splice(this.#recent.indexOf(own[0] as Judged), 1);
+    if (this.#recent.length > MAX_RECENT) this.#recent.shift();
+  }
+
+  /** A bad sample becomes usual only if a later request was served, so that the start of a fault does not. */
+  learn(): void {
+    const servedAt = this.#recent.reduce((latest, { at, isBad }) => (isBad ? latest : Math.max(latest, at)), 0);
+    for (const sample of this.#recent) if (sample.at <= servedAt) this.#learn(sample);
+  }
+
+  /** Takes all recent samples as usual. */
+  acquit(): void {
+    for (const sample of this.#recent.splice(0)) this.#learn(sample);
+  }
+
+  forgetBad(): void {
+    this.#recent = this.#recent.filter(({ isBad }) => !isBad);
+  }
+
+  #learn(sample: Judged): void {
+    if (sample.isLearned) return;
+    sample.isLearned = true;
+    const { past } = this;
+    const weight = past.requests < MEMORY ? 1 : 1 - 1 / MEMORY;
+    past.requests = past.requests * weight + 1;
+    past.bad = past.bad * weight + Number(sample.isBad && !sample.mayBePoll);
+    if (sample.result === "failed" || sample.result === "cut") return;
+    // A document that hangs among quick files is no long poll, and must stay slow.
+    if (!(sample.isBad && sample.isDocument)) this.#learnTime(sample);
+    if (this.#main.lead === 0) this.#main.page = sample.page;
+    this.#main.lead = Math.min(MEMORY, this.#main.lead + (this.#main.page === sample.page ? 1 : -1));
+  }
+
+  #learnTime({ kind, ms }: Sample): void {
+    const times = this.#times.get(kind) ?? [];
+    if (times.push(ms) > TIMES_KEPT) times.shift();
+    this.#times.delete(kind);
+    this.#times.set(kind, times);
+    if (this.#times.size > MAX_KINDS) this.#times.delete(this.#times.keys().next().value as number);
+  }
+}

@@ -1,0 +1,297 @@
+/** Judges endpoints by the samples that reach this hub, and merges its verdicts with those of the other hubs. */
+
+import { usableEndpoints } from "../../base/checks/endpoints.ts";
+import type { Context } from "../../base/machine/outbox.ts";
+import { hash32 } from "../../base/random.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
+import { MAX_KINDS_NAMED, MAX_VERDICTS, type Verdict } from "../../base/wire/verdict-records.ts";
+import type { ServiceRules } from "../declaration/declaration.ts";
+import type { Server } from "../serving/serving.ts";
+import { type Caution, type EndpointName, RETURN_MS, type Sample, SUSPICION_MS } from "../traffic/samples.ts";
+import { type Diagnosis, detailOf, diagnose } from "./diagnosis.ts";
+import { History, type Judged, WINDOW_MS } from "./history.ts";
+import type { SickEndpoint } from "./sick-endpoint.ts";
+
+export interface PassiveHealthOptions {
+  readonly self: HubId;
+  rulesOf(name: EndpointName): Pick<ServiceRules, "passive_health" | "failover"> | undefined;
+  serversOf(name: EndpointName): readonly Server[];
+  isPresent(hub: HubId): boolean;
+  isSynced(now: Millis): boolean;
+  /** Stores and gossips this hub's verdicts, and passes them to `changed`. */
+  publish(verdicts: Verdict[], ctx: Context): void;
+}
+
+interface Watched {
+  readonly name: EndpointName;
+  readonly history: History;
+  /** The start of the failures that speak against the endpoint. */
+  doubtedSince: Millis | null;
+}
+
+/** A pause or a restart fails many requests at once, and must end no session. */
+const EJECT_AFTER_MS: DurationMs = 8_000;
+const FAILING = { afterMs: 20_000, leastBad: 8, leastShare: 0.9 };
+/** Failures that lead to no verdict in this time, and with this many samples, become the usual state. */
+const ACQUIT = { afterMs: 120_000, leastSamples: 40 };
+const FIRST_EJECTION_MS: DurationMs = 15_000;
+const RECOVERY = { served: 5, ofFailedKinds: 3 };
+/** A verdict that has ended stays this long, to supersede older ones and to count relapses. */
+const REMEMBER_MS: DurationMs = 1_800_000;
+const REVIEW_EVERY_MS: DurationMs = 1_000;
+/** The endpoint that has had no sample for the longest time makes room. */
+const MAX_WATCHED = 512;
+
+export class PassiveHealth {
+  readonly #o: PassiveHealthOptions;
+  readonly #watched = new Map<string, Watched>();
+  /** Suspicions are neither stored nor gossiped. */
+  readonly #suspects = new Map<string, Caution>();
+  readonly #published = new Map<HubId, readonly Verdict[]>();
+  /** The latest verdict on each endpoint. This hub's own may not be published yet. */
+  readonly #latest = new Map<string, { readonly verdict: Verdict; readonly hubId: HubId }>();
+  #sick: readonly SickEndpoint[] = [];
+  #reviewAt: Millis = 0;
+
+  constructor(options: PassiveHealthOptions) {
+    this.#o = options;
+  }
+
+  /** The same array until it changes. */
+  get sick(): readonly SickEndpoint[] {
+    return this.#sick;
+  }
+
+  cautions(now: Millis): Caution[] {
+    for (const [key, { changedAt }] of this.#suspects) if (now - changedAt > SUSPICION_MS) this.#suspects.delete(key);
+    const all = new Map<string, Caution>();
+    for (const [key, { verdict }] of this.#latest) {
+      const { state, changedAt, kinds } = verdict;
+      if (state !== "well" && (isSick(verdict) || now - changedAt < RETURN_MS))
+        all.set(key, { ...nameOf(verdict), state, changedAt, kinds });
+    }
+    for (const [key, suspect] of this.#suspects) if (all.get(key)?.state !== "ejected") all.set(key, suspect);
+    return [...all.values()];
+  }
+
+  /** Takes the verdicts of any hub. */
+  changed(origin: HubId, verdicts: readonly Verdict[]): void {
+    if (verdicts.length > 0) this.#published.set(origin, verdicts);
+    else this.#published.delete(origin);
+    this.#reviewAt = 0;
+  }
+
+  sampled(samples: readonly Sample[], now: Millis): void {
+    const current = samples.filter(({ at }) => now - at < WINDOW_MS);
+    for (const ofService of Map.groupBy(current, ({ namespace, service }) => `${namespace} ${service}`).values()) {
+      const name = ofService[0] as Sample;
+      const endpoints = this.#endpointsOf(name);
+      const histories = [...endpoints.keys()].flatMap((key) => this.#watched.get(key)?.history ?? []);
+      const touched = new Set<Watched>();
+      for (const sample of ofService) {
+        if (!endpoints.has(keyOf(sample))) continue;
+        const watched = this.#watch(sample);
+        const { history } = watched;
+        const usualMs = histories.reduce((ms, other) => ms ?? other.usualMs(sample.kind), history.usualMs(sample.kind));
+        // The sender's clock may be ahead.
+        history.add(sample.at > now ? { ...sample, at: now } : sample, usualMs);
+        touched.add(watched);
+      }
+      for (const key of endpoints.keys()) {
+        const watched = this.#watched.get(key);
+        if (watched && (touched.has(watched) || watched.doubtedSince !== null)) this.#judge(watched, endpoints, now);
+      }
+    }
+  }
+
+  /** Runs in every step, and sets no timer. */
+  review(ctx: Context): void {
+    const { self, isPresent, isSynced, publish } = this.#o;
+    if (ctx.now < this.#reviewAt || this.#published.size + this.#latest.size === 0) return;
+    const held = [...this.#latest];
+    for (const [key, { hubId }] of held) if (hubId !== self) this.#latest.delete(key);
+    for (const [hubId, verdicts] of this.#published) for (const verdict of verdicts) this.#merge(verdict, hubId);
+    for (const [key, { verdict }] of held) if (isSick(verdict) && !this.#isSick(key)) this.#forgive(key);
+    // An incomplete catalog lacks endpoints that still exist.
+    const isComplete = isSynced(ctx.now);
+    const sick: SickEndpoint[] = [];
+    for (const [key, { verdict, hubId }] of this.#latest) {
+      const { namespace, service, cluster: clusterId, since, detail, state } = verdict;
+      const endpoints = this.#endpointsOf(verdict);
+      const url = endpoints.get(key)?.url;
+      // A hub that is away cannot withdraw its verdict, so the one that supersedes it stays.
+      const isNeeded = (): boolean =>
+        [...this.#published].some(([id, all]) => !isPresent(id) && all.some((each) => keyOf(each) === key));
+      const isOver = !isSick(verdict) && Math.abs(ctx.now - verdict.changedAt) > REMEMBER_MS && !isNeeded();
+      if (isOver || (url === undefined && isComplete)) {
+        this.#latest.delete(key);
+        if (!isOver) this.#forgive(key);
+      } else if (url !== undefined && isSick(verdict)) {
+        const isEjected = state === "ejected" && this.#peersOf(verdict, endpoints).length > 0;
+        sick.push({ namespace, service, clusterId, url, isEjected, since, hubId, detail });
+      }
+    }
+    sick.sort((a, b) => (`${a.clusterId} ${a.service} ${a.url}` < `${b.clusterId} ${b.service} ${b.url}` ? -1 : 1));
+    if (JSON.stringify(sick) !== JSON.stringify(this.#sick)) this.#sick = sick;
+    const own = this.#own();
+    const before = this.#published.get(self) ?? [];
+    const isPublished = (verdict: Verdict): boolean =>
+      before.some((each) => keyOf(each) === keyOf(verdict) && each.changedAt === verdict.changedAt);
+    if (own.length !== before.length || !own.every(isPublished)) publish(own, ctx);
+    this.#reviewAt = ctx.now + REVIEW_EVERY_MS;
+  }
+
+  #judge(watched: Watched, endpoints: Endpoints, now: Millis): void {
+    const { name, history } = watched;
+    const key = keyOf(name);
+    const verdict = this.#latest.get(key)?.verdict;
+    this.#suspects.delete(key);
+    if (verdict && isSick(verdict) && hasRecovered(verdict, history.recent(now), now)) {
+      this.#forgive(key);
+      return this.#decide({ ...verdict, state: verdict.state === "ejected" ? "returning" : "well" }, now);
+    }
+    if (verdict?.state === "ejected") return;
+    const peers = history.hasBad ? this.#peersOf(name, endpoints) : null;
+    const found = peers && diagnose(history, this.#bestOf(peers), now);
+    const isFailing = verdict?.state === "failing";
+    if (!found) {
+      watched.doubtedSince = null;
+      return isFailing ? undefined : history.learn();
+    }
+    const { run, bad } = found;
+    // The first failure of a run may be an earlier one by chance.
+    watched.doubtedSince ??= (bad[1] as Judged).at;
+    const since = watched.doubtedSince;
+    const lastedMs = (bad.at(-1) as Judged).at - since;
+    const certain = bad.filter(({ mayBePoll }) => !mayBePoll);
+    const kinds = [...new Set(certain.map(({ kind }) => kind))].slice(-MAX_KINDS_NAMED);
+    const ejections = verdict?.ejections ?? 0;
+    const finding = { ...name, since: isFailing ? verdict.since : since, kinds, detail: detailOf(found) };
+    if (found.peers === "better" && lastedMs >= EJECT_AFTER_MS)
+      return this.#decide({ ...finding, state: "ejected", ejections: ejections + 1 }, now);
+    // While the peers may still prove better, an alert that all visitors are hurt would be false.
+    const patienceMs = FAILING.afterMs * (found.peers === "unknown" && peers.length > 0 ? 2 : 1);
+    if (!isFailing && lastedMs >= patienceMs && failsAll(found))
+      this.#decide({ ...finding, state: "failing", ejections }, now);
+    else if (!isFailing && lastedMs >= ACQUIT.afterMs && run.length >= ACQUIT.leastSamples) {
+      watched.doubtedSince = null;
+      return history.acquit();
+    }
+    if (found.peers !== "alike" && peers.length > 0 && this.#suspects.size < MAX_VERDICTS)
+      this.#suspects.set(key, { ...name, state: "suspect", changedAt: (bad.at(-1) as Judged).at, kinds });
+  }
+
+  /** Two sick endpoints must not excuse each other while a third one works. */
+  #bestOf(peers: readonly string[]): History[] {
+    const all = peers.map((key) => this.#watched.get(key));
+    const undoubted = all.filter((peer) => !peer?.history.hasBad);
+    return (undoubted.length > 0 && all.some((peer) => peer?.doubtedSince) ? undoubted : all).flatMap(
+      (peer) => peer?.history ?? [],
+    );
+  }
+
+  #decide(finding: Omit<Verdict, "changedAt">, now: Millis): void {
+    const key = keyOf(finding);
+    const others = this.#own().filter((verdict) => keyOf(verdict) !== key);
+    if (others.filter(isSick).length >= MAX_VERDICTS) return;
+    const changedAt = Math.max(now, (this.#latest.get(key)?.verdict.changedAt ?? 0) + 1);
+    this.#latest.set(key, { verdict: { ...finding, changedAt }, hubId: this.#o.self });
+    this.#reviewAt = 0;
+  }
+
+  #merge(verdict: Verdict, hubId: HubId): void {
+    const known = this.#latest.get(keyOf(verdict));
+    const lead = verdict.changedAt - (known?.verdict.changedAt ?? -1);
+    if (lead > 0 || (lead === 0 && known && hubId < known.hubId)) this.#latest.set(keyOf(verdict), { verdict, hubId });
+  }
+
+  /** At the limit, the verdicts that ended first are left out. */
+  #own(): Verdict[] {
+    return [...this.#latest.values()]
+      .flatMap(({ verdict, hubId }) => (hubId === this.#o.self ? [verdict] : []))
+      .sort((a, b) => Number(isSick(b)) - Number(isSick(a)) || b.changedAt - a.changedAt)
+      .slice(0, MAX_VERDICTS);
+  }
+
+  #isSick(key: string): boolean {
+    const verdict = this.#latest.get(key)?.verdict;
+    return verdict !== undefined && isSick(verdict);
+  }
+
+  /** The failures that led to a verdict must not lead to another one. */
+  #forgive(key: string): void {
+    const watched = this.#watched.get(key);
+    this.#suspects.delete(key);
+    watched?.history.forgetBad();
+    if (watched) watched.doubtedSince = null;
+  }
+
+  /** A running canary judges its own version, and needs its requests for that. */
+  #endpointsOf(name: EndpointName): Endpoints {
+    const endpoints: Endpoints = new Map();
+    const rules = this.#o.rulesOf(name);
+    if (!rules || rules.passive_health === false) return endpoints;
+    for (const { id, cluster, isHealthy, hold, canary } of this.#o.serversOf(name)) {
+      if (canary === "running" || hold === "standby" || hold === "stopped") continue;
+      const usable = isHealthy && rules.failover !== "single_active" ? usableEndpoints(cluster.record) : [];
+      for (const { url } of cluster.record.endpoints) {
+        const mayTakeOver = usable.some((each) => each.url === url);
+        endpoints.set(keyOf({ ...nameOf(name), cluster: id, endpoint: hash32(url) }), { url, mayTakeOver });
+      }
+    }
+    return endpoints;
+  }
+
+  #peersOf(name: EndpointName, endpoints: Endpoints): string[] {
+    return [...endpoints].flatMap(([key, { mayTakeOver }]) =>
+      mayTakeOver && key !== keyOf(name) && this.#latest.get(key)?.verdict.state !== "ejected" ? [key] : [],
+    );
+  }
+
+  #watch(sample: Sample): Watched {
+    const key = keyOf(sample);
+    const watched = this.#watched.get(key) ?? { name: nameOf(sample), history: new History(), doubtedSince: null };
+    this.#watched.delete(key);
+    this.#watched.set(key, watched);
+    if (this.#watched.size > MAX_WATCHED) this.#watched.delete(this.#watched.keys().next().value as string);
+    return watched;
+  }
+}
+
+/** The endpoints of a service that are judged, by `keyOf`. */
+type Endpoints = Map<string, { readonly url: string; readonly mayTakeOver: boolean }>;
+
+/** Whether nearly all requests of the affected kinds fail. Files that are still served do not help their visitors. */
+function failsAll({ run, bad }: Diagnosis): boolean {
+  const kinds = new Set(bad.map(({ kind }) => kind));
+  const certain = bad.filter(({ mayBePoll }) => !mayBePoll || kinds.size >= FAILING.leastBad / 2);
+  const affected = run.filter(({ kind }) => kinds.has(kind));
+  return certain.length >= FAILING.leastBad && bad.length >= FAILING.leastShare * affected.length;
+}
+
+/** Other pages prove a recovery only after a while, because a sick application often still serves its files (PASSIVE-6). */
+function hasRecovered(
+  { state, changedAt, ejections, kinds }: Verdict,
+  recent: readonly Judged[],
+  now: Millis,
+): boolean {
+  const lastedMs = Math.abs(now - changedAt);
+  if (state === "ejected" && lastedMs < Math.min(WINDOW_MS, FIRST_EJECTION_MS * 2 ** (ejections - 1))) return false;
+  const later = recent.filter(({ at }) => changedAt > now || at >= changedAt);
+  const served = later.slice(later.findLastIndex(({ isBad }) => isBad) + 1);
+  if (lastedMs >= WINDOW_MS && served.length > 0 && served.length === later.length) return true;
+  const proofs = served.filter(({ kind, isDocument }) => isDocument || kinds.length === 0 || kinds.includes(kind));
+  return served.length >= RECOVERY.served && proofs.length >= RECOVERY.ofFailedKinds;
+}
+
+function isSick({ state }: Verdict): boolean {
+  return state === "failing" || state === "ejected";
+}
+
+function nameOf({ namespace, service, cluster, endpoint }: EndpointName): EndpointName {
+  return { namespace, service, cluster, endpoint };
+}
+
+function keyOf({ namespace, service, cluster, endpoint }: EndpointName): string {
+  return `${namespace} ${service} ${cluster} ${endpoint}`;
+}

@@ -1,0 +1,56 @@
+/** Single attempts, from which hubs judge endpoints and versions. They hold hashes instead of paths and addresses. */
+import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
+
+/**
+ * - `served`: the response began with a status below 400, and its body did not fail.
+ * - `refused`: a status that depends on the request, such as 404.
+ * - `failed`: a 5xx, or a connection error.
+ * - `cut`: the body broke off, or stalled before its declared length.
+ * - `waiting`: there is no response yet. A later sample with the same id replaces this one.
+ * - `unanswered`: the visitor or the proxy gave up, or a body of unknown length stalled.
+ */
+export const RESULTS = ["served", "refused", "failed", "cut", "waiting", "unanswered"] as const;
+
+export interface EndpointName {
+  readonly namespace: string;
+  readonly service: string;
+  readonly cluster: ClusterId;
+  /** The hash of the endpoint's URL. */
+  readonly endpoint: number;
+}
+
+export interface Sample extends EndpointName {
+  readonly id: number;
+  /** The start of the attempt. */
+  readonly at: Millis;
+  readonly visitor: number;
+  readonly page: number;
+  /** Equal for requests that the same code probably handles, such as `GET /item/1` and `GET /item/2`. */
+  readonly kind: number;
+  /** A browser asked for a document, so this is no long poll. */
+  readonly isDocument: boolean;
+  /** Another endpoint has had the request before. */
+  readonly isRepeat: boolean;
+  readonly result: (typeof RESULTS)[number];
+  /** How long the visitor has waited. */
+  readonly ms: DurationMs;
+}
+
+/** A request that still waits is reported after each of these times, because its Worker may end without a sign. */
+export const WAITING_MARKS_MS = [2_000, 8_000, 20_000, 60_000] as const;
+/** The most samples in a batch. The oldest make room. */
+export const MAX_SAMPLES = 128;
+
+/** What the hubs have concluded from the samples of an endpoint, as site Workers get it. */
+export interface Caution extends EndpointName {
+  /** A `suspect` keeps its sessions, but gets no new visitors. */
+  readonly state: "suspect" | "failing" | "ejected" | "returning";
+  readonly changedAt: Millis;
+  /** Kinds of requests that have failed, and that are no long polls. */
+  readonly kinds: readonly number[];
+}
+
+/** The share of new visitors that a `returning` endpoint gets rises over this time. */
+export const RETURN_MS: DurationMs = 60_000;
+/** A suspicion ends this long after its last failure. */
+export const SUSPICION_MS: DurationMs = 120_000;

@@ -1,0 +1,47 @@
+/** The endpoints of one service in one catalog, and what the hubs have concluded about each. */
+
+import { usableEndpoints } from "../../hub-core/base/checks/endpoints.ts";
+import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
+import { hash32 } from "../../hub-core/base/random.ts";
+import type { ClusterId, Millis } from "../../hub-core/base/types.ts";
+import { type Caution, RETURN_MS, SUSPICION_MS } from "../../hub-core/sites/traffic/samples.ts";
+import { type Target, type Weighted, withSiblings } from "../../lib/proxy/candidates.ts";
+import { mayFetch, type Reach } from "../../lib/proxy/endpoint.ts";
+import { isSameEndpoint } from "../../lib/proxy/outliers.ts";
+
+export type Cautioned = Target & Caution;
+
+export class Endpoints {
+  readonly cautioned: Cautioned[] = [];
+  /** The usable endpoints of the clusters that have several. */
+  readonly #siblings = new Map<ClusterId, Weighted[]>();
+
+  constructor(clusters: readonly ClusterView[], cautions: readonly Caution[], reach: Reach) {
+    for (const { owner, record } of clusters) {
+      const { clusterId, endpoints } = record;
+      const usable = usableEndpoints(record).filter(({ url }) => mayFetch(url, reach));
+      if (usable.length > 1) this.#siblings.set(clusterId, usable);
+      for (const caution of cautions.filter(({ cluster }) => cluster === clusterId)) {
+        const url = endpoints.find((each) => hash32(each.url) === caution.endpoint)?.url ?? null;
+        if (mayFetch(url, reach)) this.cautioned.push({ ...caution, cluster_id: clusterId, hub_id: owner, url });
+      }
+    }
+  }
+
+  withSiblings(targets: Target[], sticky: string | null): Target[] {
+    return this.#siblings.size === 0 ? targets : withSiblings(targets, (id) => this.#siblings.get(id), sticky);
+  }
+
+  /** A suspicion ends by itself, because no hub may be there to end it. */
+  cautionOf(target: Target, now: Millis): Cautioned | undefined {
+    const found = this.cautioned.find((each) => isSameEndpoint(each, target));
+    return found?.state === "suspect" && Math.abs(now - found.changedAt) > SUSPICION_MS ? undefined : found;
+  }
+
+  /** Whether a new visitor should go elsewhere. `draw` is between 0 and 1. */
+  isAvoided(target: Target, draw: number, now: Millis): boolean {
+    const caution = this.cautionOf(target, now);
+    if (caution?.state === "returning") return draw > Math.abs(now - caution.changedAt) / RETURN_MS;
+    return caution !== undefined && caution.state !== "failing";
+  }
+}
