@@ -11,6 +11,7 @@ import entriesWithoutRowid from "./migrations/0005_entries_without_rowid.sql";
 import auditArchive from "./migrations/0006_audit_archive.sql";
 import newestRecords from "./migrations/0007_newest_records.sql";
 import traffic from "./migrations/0008_traffic.sql";
+import recentRequests from "./migrations/0009_recent_requests.sql";
 import type { Migration } from "./migrator.ts";
 
 export const migrations: readonly Migration[] = [
@@ -23,4 +24,5 @@ export const migrations: readonly Migration[] = [
   { tag: "0006_audit_archive", sql: auditArchive },
   { tag: "0007_newest_records", sql: newestRecords },
   { tag: "0008_traffic", sql: traffic },
+  { tag: "0009_recent_requests", sql: recentRequests },
 ];

@@ -157,6 +157,12 @@ export const trafficJournal = sqliteTable("traffic_journal", {
   rows: text({ mode: "json" }).$type<StoredJournal["rows"]>().notNull(),
 });
 
+/** This table has a single row. It is apart from the journal, whose frequent writes would copy it. */
+export const recentRequests = sqliteTable("recent_requests", {
+  id: integer().primaryKey(),
+  requests: text({ mode: "json" }).$type<NonNullable<StoredJournal["requests"]>>().notNull(),
+});
+
 /** Each row is a time in which a service of a cluster had one state. `until` is null while that lasts. */
 export const uptime = sqliteTable(
   "uptime",

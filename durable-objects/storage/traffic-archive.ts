@@ -14,7 +14,7 @@ import {
   type Unstored,
 } from "../../hub-core/sites/traffic/parts.ts";
 import { type Rows, rowIn } from "../../hub-core/sites/traffic/table.ts";
-import { trafficJournal as journal, traffic, uptime } from "./schema.ts";
+import { trafficJournal as journal, recentRequests, traffic, uptime } from "./schema.ts";
 
 /** In a larger database, each new period replaces the oldest ones whatever their age. */
 const ROOMY_UP_TO_BYTES = 2 * 1_024 ** 3;
@@ -46,18 +46,27 @@ export class TrafficArchive {
     const newest = this.#db.select({ since: uptime.since }).from(uptime).orderBy(desc(uptime.id)).limit(1).get();
     const until = Math.max(aliveAt, saved?.at ?? 0, newest?.since ?? 0);
     this.#db.update(uptime).set({ until }).where(isNull(uptime.until)).run();
-    return saved;
+    return saved && { ...saved, requests: this.#db.select().from(recentRequests).get()?.requests ?? null };
   }
 
   apply(write: TrafficWrite): void {
     if (write.table === "traffic") for (const step of STEPS) this.#add(step, write.rows, write.now);
     else if (write.table === "uptime") this.#putSpan(write.span);
-    else
-      this.#db
-        .insert(journal)
-        .values({ id: ONLY_ROW, ...write.value })
-        .onConflictDoUpdate({ target: journal.id, set: write.value })
-        .run();
+    else this.#save(write.value);
+  }
+
+  #save({ requests, ...set }: StoredJournal): void {
+    this.#db
+      .insert(journal)
+      .values({ id: ONLY_ROW, ...set })
+      .onConflictDoUpdate({ target: journal.id, set })
+      .run();
+    if (!requests) return;
+    this.#db
+      .insert(recentRequests)
+      .values({ id: ONLY_ROW, requests })
+      .onConflictDoUpdate({ target: recentRequests.id, set: { requests } })
+      .run();
   }
 
   /** Completes the core's answer to a query with what is stored. */

@@ -121,6 +121,7 @@ function withinNamespaces(request: Request, caller: Caller | undefined): Request
   if (request.kind === "sites-list" || request.kind === "notifications-list") return { ...request, within };
   if (request.kind === "metrics" || request.kind === "active-list") return { ...request, within };
   if (request.kind === "canary-list") return { ...request, within };
+  if (request.kind === "requests-read") return { ...request, query: { ...request.query, within } };
   if (request.kind === "traffic-read") return { ...request, query: { ...request.query, within } };
   if (!("idempotencyKey" in request) || request.idempotencyKey === undefined) return request;
   const names = [...within].sort().join(" ");
@@ -166,6 +167,8 @@ export function answerNow(
       return answered(configOf(hub));
     case "metrics":
       return reportMetrics(hub, request.within ?? null, ctx);
+    case "requests-read":
+      return answered(hub.traffic.requests(request.query, now));
     case "traffic-read":
       return answered(hub.traffic.unstored(request.query));
     case "mirror":

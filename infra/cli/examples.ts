@@ -23,6 +23,8 @@ export const EXAMPLES: readonly string[] = [
   "mpreg sites --versions",
   "mpreg traffic",
   "mpreg traffic web --since 7d --step day",
+  "mpreg requests web --kind failed",
+  "mpreg requests --id 5f0c2a91",
   "mpreg export > sites.yaml",
   "mpreg incidents --since 30d",
   "mpreg canary start web --to 2.5.0",

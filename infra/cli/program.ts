@@ -55,6 +55,10 @@ const PARTS: Readonly<Record<string, Readonly<Record<string, Part>>>> = {
       description: "Show requests, errors, latency and uptime.",
       load: async () => (await import("./commands/traffic.ts")).trafficCommand,
     },
+    requests: {
+      description: "List recent requests that failed, were retried or were slow.",
+      load: async () => (await import("./commands/requests.ts")).requestsCommand,
+    },
     incidents: {
       description: "List what failed, when, who saw it and where clients went.",
       load: async () => (await import("./commands/incidents.ts")).incidentsCommand,

@@ -31,6 +31,8 @@ export class Incoming implements Signal {
   awaitsContinue: boolean;
   aborted = false;
   isAnswered = false;
+  /** The response, once it has begun. */
+  answer: OriginAnswer | null = null;
   readonly #channel: Channel;
   readonly #expectsContinue: boolean;
   #onAbort: (() => void)[] = [];
@@ -78,6 +80,7 @@ export class Incoming implements Signal {
   respond(answer: OriginAnswer): void {
     if (this.isAnswered || this.aborted) return;
     this.isAnswered = true;
+    this.answer = answer;
     this.#channel.respond(answer);
   }
 

@@ -1,7 +1,7 @@
 /** Connects a node to its site processes and its gateway. */
 
 import { availableParallelism } from "node:os";
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { hostAndPort, type NodeFile } from "../../hub-core/base/config/index.ts";
 import type { SiteRegion } from "../../hub-core/base/network/site-hosts.ts";
 import { Gateway } from "../runtime/gateway.ts";
@@ -24,6 +24,8 @@ export interface HubRun {
 
 interface Surroundings {
   readonly node: NodeFile;
+  /** The path of the node file. */
+  readonly file: string;
   readonly home: string;
   readonly keys: Secrets;
   readonly run: HubRun;
@@ -50,7 +52,7 @@ export async function openGateway({ node, home, keys, run, log }: Surroundings):
 }
 
 export function openSites(
-  { node, home, keys, run, log }: Surroundings,
+  { node, file, home, keys, run, log }: Surroundings,
   tunnels: TunnelLink | undefined,
 ): Promise<Sites> {
   const { sites, settings } = node;
@@ -66,6 +68,7 @@ export function openSites(
       authorities: run.authorities,
       publicClusters: !mayAskPrivately(node),
       trustedProxies: sites.trustedProxies,
+      accessLog: sites.accessLog && resolve(dirname(file), sites.accessLog),
       logLevel: settings.monitoring.logLevel,
     }),
     edge: () => run.url,

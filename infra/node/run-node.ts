@@ -147,7 +147,7 @@ async function prepare({ node, file, stateDir, leavesBehind, log }: NodeOptions)
   await Promise.all([makeDirectory(announcements(stateDir)), makeDirectory(join(home, "storage"))]);
   const keys = await nodeSecrets(settings, stateDir, process.env);
   const secrets = workerSecrets(keys, previousUserKeys(settings, process.env));
-  const surroundings = { node, home, keys, run, log };
+  const surroundings = { node, file, home, keys, run, log };
   const gateway = await openGateway(surroundings);
   const [bundle, platform, sites] = await Promise.all([
     bundleWorker(home),

@@ -11,7 +11,7 @@ export type Launch = (environment: Record<string, string>) => Promise<WorkerdPro
 /** The argument of a site process on Node. */
 export interface NodeSiteConfig
   extends Pick<SiteProcessesOptions, "sockets" | "tunnels">,
-    Pick<SiteSettings, "publicClusters" | "trustedProxies"> {
+    Pick<SiteSettings, "publicClusters" | "trustedProxies" | "accessLog"> {
   readonly controlFd: number;
 }
 
@@ -22,13 +22,20 @@ const SYSTEM_AUTHORITIES = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/
 
 export async function prepareNode(options: SiteProcessesOptions, settings: SiteSettings): Promise<Launch> {
   const { home, sockets, tunnels, output } = options;
-  const { authorities, publicClusters, trustedProxies } = settings;
+  const { authorities, publicClusters, trustedProxies, accessLog } = settings;
   const script = resolve(home, await bundleNodeSite(home));
   const system = await Promise.all(SYSTEM_AUTHORITIES.map((file) => readFile(file, "utf8").catch(() => "")));
   const trusted = resolve(home, "authorities.pem");
   await writeWhole(trusted, [...authorities, system.find(Boolean)].join("\n"));
   const inherited = Object.fromEntries(Object.keys(sockets).map((name, i) => [name, CONTROL_FD + 1 + i]));
-  const config: NodeSiteConfig = { controlFd: CONTROL_FD, sockets: inherited, tunnels, publicClusters, trustedProxies };
+  const config: NodeSiteConfig = {
+    controlFd: CONTROL_FD,
+    sockets: inherited,
+    tunnels,
+    publicClusters,
+    trustedProxies,
+    accessLog,
+  };
   const command = { file: process.execPath, args: [...V8_FLAGS, script, JSON.stringify(config)], cwd: home };
   return (environment) => startRuntime(command, { ...environment, NODE_EXTRA_CA_CERTS: trusted }, output, sockets);
 }

@@ -21,6 +21,8 @@ export interface SiteSettings {
   readonly publicClusters: boolean;
   readonly privateNetworks?: readonly PrivateNetwork[] | undefined;
   readonly trustedProxies: readonly string[];
+  /** An absolute path. Only site processes on Node write it. */
+  readonly accessLog?: string | null | undefined;
   readonly logLevel: string;
 }
 

@@ -1,4 +1,5 @@
 /** Entry point of a node's site process. It inherits its sockets and reports its start as workerd does. */
+
 import { writeSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -10,9 +11,10 @@ import { HttpServer } from "../http/server.ts";
 import { writeWhole } from "../runtime/files.ts";
 import type { NodeSiteConfig } from "../runtime/site-launch.ts";
 import { SITE_COPY_DIRECTORY, SUPERVISOR_SOCKET } from "../runtime/workerd-config.ts";
+import { AccessLog } from "./access-log.ts";
 import { SiteServer } from "./site-server.ts";
 
-const { controlFd, sockets, tunnels, publicClusters, trustedProxies } = JSON.parse(
+const { controlFd, sockets, tunnels, publicClusters, trustedProxies, accessLog } = JSON.parse(
   process.argv[2] as string,
 ) as NodeSiteConfig;
 
@@ -29,7 +31,8 @@ const SITE_COPY = {
 const env = { ...process.env, SITE_COPY } as unknown as SiteEnv;
 const peerKeys = [env.MPREG_PEER_KEY, env.MPREG_PEER_KEY_PREVIOUS ?? []].flat();
 const gateway = tunnels && { ...tunnels, key: await feedToken(peerKeys) };
-const sites = new SiteServer(env, { isPublicOnly: publicClusters, gateway }, trustedProxies);
+const log = accessLog ? new AccessLog(accessLog) : undefined;
+const sites = new SiteServer(env, { isPublicOnly: publicClusters, gateway }, trustedProxies, log);
 
 const servers: HttpServer[] = [];
 for (const [name, fd] of Object.entries(sockets)) {
@@ -48,7 +51,9 @@ const port = await supervisor.listen({ host: "127.0.0.1", port: 0 });
 process.once("SIGTERM", () => {
   // The supervisor repeats the signal when it shortens the wait.
   process.on("SIGTERM", () => undefined);
-  void Promise.all(servers.map((server) => server.close())).then(() => process.exit(0));
+  void Promise.all(servers.map((server) => server.close()))
+    .then(() => log?.flush())
+    .then(() => process.exit(0));
 });
 // As in a Worker, an error on behalf of one visitor must not disconnect all others.
 process.on("uncaughtException", (error) => console.error(error));

@@ -1,12 +1,16 @@
 /** Gives the requests of a Node server to the site Worker's code. */
+
 import { CF_HEADER, SCHEME_HEADER } from "../../hub-core/base/network/site-hosts.ts";
+import { requestIdOf } from "../../lib/http/request-id.ts";
 import type { SiteEnv } from "../../workers/site/env.ts";
 import { plainPage } from "../../workers/site/pages.ts";
 import { visitFrom } from "../../workers/site/visit.ts";
+import type { Visitor } from "../../workers/site/visitor.ts";
 import { siteWorker } from "../../workers/site/worker.ts";
 import { escapedBytes } from "../http/header-list.ts";
 import { type Incoming, ownAnswer } from "../http/incoming.ts";
 import { ClusterAnswer } from "../http/transport.ts";
+import type { AccessLog } from "./access-log.ts";
 import { type Network, NodeVisitor } from "./node-visitor.ts";
 import { behindProxies } from "./trusted-proxies.ts";
 
@@ -19,9 +23,11 @@ export class SiteServer {
   readonly #worker = siteWorker();
   readonly #network: Network;
   readonly #corrected: ReturnType<typeof behindProxies>;
+  readonly #accessLog: AccessLog | undefined;
   #env: SiteEnv;
 
-  constructor(env: SiteEnv, network: Network, trustedProxies: readonly string[]) {
+  constructor(env: SiteEnv, network: Network, trustedProxies: readonly string[], accessLog?: AccessLog) {
+    this.#accessLog = accessLog;
     this.#env = env;
     this.#network = network;
     this.#corrected = behindProxies(trustedProxies);
@@ -35,9 +41,10 @@ export class SiteServer {
     const authority = absolute?.[1] ?? headers.get("host") ?? "";
     const written = absolute ? `/${absolute[2]}` : target;
     const path = written === "*" && method === "OPTIONS" ? "/" : written;
-    if (method === "CONNECT") return showPage(incoming, plainPage(405));
-    if (path[0] !== "/" || !AUTHORITY.test(authority)) return showPage(incoming, plainPage(400));
-    const visitorOf = (): NodeVisitor => {
+    if (method === "CONNECT") return showPage(incoming, plainPage(405, requestIdOf(headers)));
+    if (path[0] !== "/" || !AUTHORITY.test(authority)) return showPage(incoming, plainPage(400, requestIdOf(headers)));
+    let visitor: Visitor<ClusterAnswer> | undefined;
+    const visitorOf = (): Visitor<ClusterAnswer> => {
       const scheme = isFromEdge && headers.get(SCHEME_HEADER) === "https" ? "https" : "http";
       const cf = isFromEdge ? (JSON.parse(headers.get(CF_HEADER) ?? "{}") as Request["cf"]) : { clientIp: address };
       const visit = visitFrom(
@@ -45,11 +52,14 @@ export class SiteServer {
         headers,
         this.#env,
       );
-      return new NodeVisitor(incoming, this.#corrected(visit), written, this.#network);
+      visitor = new NodeVisitor(incoming, this.#corrected(visit), written, this.#network);
+      return visitor;
     };
     const answer = await this.#worker.respond(visitorOf, this.#env, BACKGROUND);
     if (answer instanceof ClusterAnswer) answer.deliver(incoming);
     else await showPage(incoming, answer);
+    if (this.#accessLog)
+      incoming.whenDone(() => visitor && this.#accessLog?.add(incoming, visitor.visit, visitor.trail));
   }
 
   /** Takes the supervisor's list of regions, and updates the catalog if that is due. */

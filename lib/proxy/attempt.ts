@@ -22,21 +22,32 @@ export class Attempt<A extends Answer> {
   readonly askedAt: Millis;
   /** Resolves when the response headers arrive or the attempt fails. Never rejects. */
   readonly ended: Promise<Ended<A>>;
+  /** For the request's `Trail`. An attempt ends with either a status or a failure. */
+  status: number | null = null;
+  failure: Ending | null = null;
+  error: unknown;
+  endedAt: Millis | null = null;
   readonly #control = new AbortController();
-  #cancelled: Cancelled | null = null;
 
   constructor(target: Target, send: Send<A>, now: Millis) {
     this.target = target;
     this.key = keyOf(target);
     this.askedAt = now;
     this.ended = send(target, this.#control).then(
-      (answer) => ({ ending: endingOfStatus(answer.status), answer }),
-      (error) => ({ ending: this.#cancelled ?? (error instanceof Unsent ? "unsent" : "broken"), answer: null }),
+      (answer) => {
+        this.status = answer.status;
+        return { ending: endingOfStatus(answer.status), answer };
+      },
+      (error) => {
+        if (!this.failure) this.error = error;
+        this.failure ??= error instanceof Unsent ? "unsent" : "broken";
+        return { ending: this.failure, answer: null };
+      },
     );
   }
 
   cancel(because: Cancelled): void {
-    this.#cancelled ??= because;
+    this.failure ??= because;
     this.#control.abort();
   }
 }

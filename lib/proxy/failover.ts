@@ -2,6 +2,7 @@
  * Tries clusters in order until one responds, and hedges slow reads. All attempts share one deadline and are cancelled
  * when the client disconnects.
  */
+
 import type { Settings } from "../../hub-core/base/config/index.ts";
 import type { ClusterId, DurationMs, Millis } from "../../hub-core/base/types.ts";
 import { Attempt, type Ended, type Send } from "./attempt.ts";
@@ -11,6 +12,7 @@ import { isCausedByCluster, isFromCache } from "./ending.ts";
 import type { Circumstances } from "./outliers.ts";
 import { isSpent, type Payload, uploadMs } from "./payload.ts";
 import { budgetOf, type RetryBudget } from "./retry-budget.ts";
+import type { Trail } from "./trail.ts";
 import type { Answer, BodyEnd, Signal, Transport } from "./transport.ts";
 
 type Limits = Pick<Settings["proxy"], "timeoutMs" | "maxRequestBytes" | "maxAttempts" | "hedgeAfter" | "retryPart">;
@@ -24,6 +26,7 @@ export interface Call<A extends Answer> {
   readonly transport: Transport<A>;
   readonly now: () => Millis;
   readonly observer?: Observer;
+  readonly trail?: Trail;
 }
 
 /** Follows some attempts of a request to their end. */
@@ -99,10 +102,12 @@ export async function firstAnswer<A extends Answer>(
     const attempt = new Attempt(target, send, now());
     hedgeAfterMs = outliers.asked(attempt.key, attempt.askedAt) ?? hedgeAfterMs;
     void attempt.ended.then((ended) => {
+      attempt.endedAt = now();
       call.observer?.headed(target, ended);
       if (ended.answer || !gone?.aborted) judge(attempt, ended, payload, choice, now());
     });
     running.push(attempt);
+    call.trail?.attempts.push(attempt);
   };
   const discard = ({ answer }: Ended<A>): void => void (answer && transport.discard(answer));
   const isExhausted = (): boolean => asked.length - unsent >= maxAttempts || leftMs() <= 0;

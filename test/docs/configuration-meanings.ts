@@ -105,6 +105,7 @@ export const MEANINGS: Readonly<Record<string, string>> = {
   "network.tunnel_url":
     "The address that agents dial, if a proxy is in front of `tunnel_port`. The default is the address of the node with that port.",
   "network.site_processes": "The number of processes that serve a node's sites. The default is one for each core.",
+  "network.access_log": "The file of a node's [access log](../operation/OWN-SITES.md#access-log).",
   "network.trusted_proxies":
     "Addresses or networks of the proxies in front of a node's sites. Only they may name the visitor's address and scheme.",
   "network.advertise_url": "The URL at which other machines reach a node. The default is its listen address.",

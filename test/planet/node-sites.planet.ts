@@ -48,6 +48,8 @@ async function runtimes(name: keyof typeof files, kind: "hub" | "sites"): Promis
   return pids.filter((_, i) => commands[i]?.includes(config));
 }
 
+const accessLog = (): string => join(processes.directory, "logs/access.log");
+
 async function apply(): Promise<void> {
   const file = join(processes.directory, "sites.yaml");
   await writeFile(file, sitesFile({ Dublin: copy }));
@@ -66,7 +68,7 @@ beforeAll(async () => {
   );
   const second = `{ id: second, region: eu-north, hub_tier: regional, parent_hub: first, ${PLACE} }`;
   files.second = await processes.file("second", second, PORTS.second);
-  const network = `site_port: ${PORTS.sites}, site_processes: 1, trusted_proxies: [127.0.0.2], seeds: ["${URLS.first}"]`;
+  const network = `site_port: ${PORTS.sites}, site_processes: 1, access_log: "${accessLog()}", trusted_proxies: [127.0.0.2], seeds: ["${URLS.first}"]`;
   await writeFile(files.second, (await readFile(files.second, "utf8")).replace("network: {", `network: { ${network},`));
   token = await processes.token("admin", files.first);
   await Promise.all([logged(start("first"), '"ready"'), logged(start("second"), "found the global hub")]);
@@ -102,6 +104,23 @@ test.each([
   for (const url of [URLS.second, URLS.sites]) {
     const seen = await visit(url, { localAddress, headers });
     expect(seen.headers).toMatchObject({ "x-forwarded-for": address, "x-forwarded-proto": scheme });
+  }
+});
+
+test("the access log has a line for each request, and follows a rotation", async () => {
+  for (const path of ["/before", "/after"]) {
+    const { headers } = await visit(URLS.sites, { path: `${path}?token=secret` });
+    const last = async (): Promise<unknown> =>
+      JSON.parse((await readFile(accessLog(), "utf8")).split("\n").at(-2) ?? "");
+    await expect.poll(last, { timeout: PATIENCE_MS }).toMatchObject({
+      id: headers["x-request-id"],
+      path,
+      status: 200,
+      bytes: expect.toSatisfy((bytes) => bytes > 0),
+      complete: true,
+      attempts: [{ status: 200 }],
+    });
+    await rename(accessLog(), `${accessLog()}.1`);
   }
 });
 

@@ -113,6 +113,7 @@ describe.each(["plain", "sticky", "unbound"])("the site %s", (name) => {
       "x-forwarded-host": `${name}.localhost:8080`,
       "x-forwarded-proto": "http",
       "x-mpreg-hops": "1",
+      "x-request-id": expect.any(String),
     });
   });
 

@@ -81,6 +81,15 @@ test("the command and the metrics show them", async () => {
   expect(await planet.counter("traffic_requests_total", REGIONS)).toBe(200);
 });
 
+test("TRAFFIC-20: the command lists the failed requests of all regions, and finds one by its id", async () => {
+  for (const name of ["web", SHOP]) {
+    const { stdout } = await planet.mpreg("requests", name, "--kind", "failed");
+    expect(stdout.match(/GET shop.localhost\/500: 500 after/g)).toHaveLength(4);
+    const one = await planet.mpreg("requests", "--id", /Z {2}(\w{8})/.exec(stdout)?.[1] ?? "");
+    expect(one.stdout.match(/web-\w+ http:.+: answered 500/g)).toHaveLength(1);
+  }
+});
+
 test("a dead cluster shows in failovers and in its uptime", async () => {
   servers[1]?.close().closeAllConnections();
   await visit("eu-west", "/", 10);
@@ -112,5 +121,6 @@ test("after a restart a day later, yesterday's figures are there, and the day in
   for (const query of ["since=25h&until=23h", "since=7d", "since=90d"])
     await eventually(query).toMatchObject({ missing: [], total: { requests: 210 } });
   expect((await traffic()).total.requests).toBe(0);
+  expect((await planet.mpreg("requests")).stdout).toContain("/500: 500 after");
   expect((await traffic("since=7d")).clusters[0]?.uptime?.up_ms).toBeLessThan(3_600_000);
 });

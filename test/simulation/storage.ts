@@ -90,7 +90,7 @@ export class Storage {
         this.#counts = write.value;
         return;
       case "traffic-journal":
-        this.#trafficJournal = structuredClone(write.value);
+        this.#trafficJournal = { ...this.#trafficJournal, ...structuredClone(write.value) };
         return;
       case "peer":
         if (write.value === null) this.#peers.delete(write.hubId);

@@ -1,4 +1,5 @@
 /** Gives site Workers their rules and clusters from the isolate's mirror, so that their number adds no load to a hub. */
+
 import { createRoute, OpenAPIHono, z } from "@hono/zod-openapi";
 import type { MiddlewareHandler } from "hono";
 import { reachOf } from "../../durable-objects/deployment/index.ts";
@@ -18,6 +19,7 @@ import { MAX_SAMPLES, RESULTS } from "../../hub-core/sites/traffic/samples.ts";
 import { isFeedToken } from "../../lib/http/feed-token.ts";
 import { LEASES_PATH } from "../../lib/single-active/lease-call.ts";
 import { slicesOf } from "../api/routing/local-routing.ts";
+import { troubledRequestSchema } from "../api/traffic/index.ts";
 import { sleep } from "../base/timers.ts";
 import type { Held } from "../hub-client/sync/index.ts";
 import { forPeers } from "../pipeline/auth/index.ts";
@@ -66,6 +68,7 @@ const requestSchema = z.object({
       sender: z.string().max(64),
       number: count,
       rows: z.array(rowSchema),
+      requests: z.array(troubledRequestSchema).optional(),
       samples: z.array(sampleSchema).max(MAX_SAMPLES).optional(),
     })
     .optional(),

@@ -149,6 +149,7 @@ function reporterOf({ isolate, hubs, keep, telemetry }: RequestScope): Reporter 
       if (sent) keep(sent);
     },
     latencyBounds: (observations) => keep(hubs.among(sync.candidates).ask({ kind: "latency-bounds", observations })),
+    troubled: (request) => sync.reports.traffic.troubled.add(request),
     served: (request) => sync.reports.traffic.count(request, Date.now()),
     relay: (batch) => {
       sync.reports.relay(batch);

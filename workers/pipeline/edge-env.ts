@@ -1,6 +1,7 @@
 /** Per-request dependencies of the route handlers. */
 
 import type { Env } from "../../durable-objects/deployment/index.ts";
+import type { TroubledRequest } from "../../hub-core/base/machine/traffic-rows.ts";
 import type { ClusterId, DurationMs, HubId } from "../../hub-core/base/types.ts";
 import type { LatencyObservation, RouteQuestion } from "../../hub-core/catalog/routing/index.ts";
 import type { Served, TrafficBatch } from "../../hub-core/sites/traffic/batches.ts";
@@ -22,6 +23,7 @@ export interface Reporter {
   latencyBounds(observations: readonly LatencyObservation[]): void;
   /** Counts a proxied request. The next sync carries it. */
   served(request: Served): void;
+  troubled(request: TroubledRequest): void;
   /** Passes on what a site Worker has counted, with the next sync. */
   relay(batch: TrafficBatch): void;
   /** Sends buffered metrics now, for a request that is about to read them. */

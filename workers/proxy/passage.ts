@@ -1,4 +1,5 @@
 /** An edge's part in each phase of a proxied request. */
+
 import type { Context } from "hono";
 import type { Problem } from "../../hub-core/base/problem.ts";
 import { DEFAULT_NAMESPACE, type DurationMs } from "../../hub-core/base/types.ts";
@@ -13,6 +14,7 @@ import { locationOf } from "../../lib/proxy/header-bytes.ts";
 import { forward } from "../../lib/proxy/pipeline.ts";
 import { problemOf } from "../../lib/proxy/problems.ts";
 import { statsOf } from "../../lib/proxy/service-stats.ts";
+import { Trail } from "../../lib/proxy/trail.ts";
 import { provenanceOf, rewriteAnswer } from "../../lib/proxy/upstream-answer.ts";
 import { isWebSocket, upstreamHeaders } from "../../lib/proxy/upstream-request.ts";
 import { decisionOf, questionOf } from "../api/routing/route/index.ts";
@@ -55,7 +57,13 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
   for (const name in added) headers.set(name, added[name] as string);
   let destinations: Destinations;
   let refusal: Problem | undefined;
+  const trail = new Trail(
+    { id: caller.requestId, host: "", method, path: url.pathname, arrivedAt: Date.now() },
+    namespace,
+    service,
+  );
   return forward<Response, Response>({
+    trail,
     request,
     method,
     limits,
@@ -98,6 +106,7 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
       return ours;
     },
     refuse(failure, outcome) {
+      trail.fault = failure;
       if (failure === "gone") return new Response(null, { status: CLIENT_GONE });
       const decision = destinations?.decision;
       const problem = refusal ?? problemOf(failure, outcome, { ...limits, method, decision });
@@ -108,6 +117,9 @@ export async function carry(c: Context<EdgeEnv>, service: string): Promise<Respo
       // Healthy standbys do not help a caller that only the active cluster may serve.
       const lacksActive = !isSteered(query) && declared.sites?.isSingleActive(namespace, service);
       if (tried.length === 0 && !(status === 503 && (lacksActive || (await isDown(c, namespace, service))))) return;
+      trail.status = status;
+      const trouble = trail.trouble(Date.now());
+      if (trouble) c.env.reporter.troubled(trouble);
       const origin = countryOf(request.cf?.country) ?? deployment.region.id;
       c.env.reporter.served({
         namespace,

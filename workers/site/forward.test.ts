@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { selected } from "../../hub-core/sites/traffic/request-list.ts";
+import { plainPage } from "./pages.ts";
 import { FAR, hangs, refuses, World } from "./world.test-helper.ts";
 
 const CRITICAL = { record: { state: "critical" } } as const;
@@ -20,6 +22,7 @@ describe("requests", () => {
       "x-forwarded-host": "www.shop.example",
       "x-forwarded-proto": "https",
       "x-mpreg-hops": "1",
+      "x-request-id": expect.any(String),
       "x-origin-secret": "s3cret",
     });
     expect(world.received.request.redirect).toBe("manual");
@@ -333,5 +336,66 @@ describe("affinity", () => {
     world.calls.length = 0;
     expect(await world.read("/", session)).toBe("event");
     expect(clusterCalls(world)).toEqual(["a"]);
+  });
+});
+
+describe("TRAFFIC-20: tracing a request", () => {
+  async function listed(world: World) {
+    await world.pass(2_000);
+    return selected(world.region.troubled, { limit: 10 });
+  }
+
+  test("the application, the error page and the list have the same id, and the list has nothing personal", async () => {
+    const world = new World();
+    await world.visit();
+    world.does.a = world.does.b = ({ url }) => Promise.reject(new Error(`lost ${url}`));
+    const page = await world.visit(
+      "/order;jsessionid=private/7?token=private",
+      { cookie: "session=private", "x-request-id": "<b>private</b>" },
+      { method: "POST" },
+    );
+    const id = world.received.request.headers.get("x-request-id");
+    expect([page.status, page.headers.get("x-request-id")]).toEqual([502, id]);
+    expect(await page.text()).toContain(id);
+    const attempts = [{ endpoint: new URL(world.received.request.url).origin, result: "the connection broke" }];
+    expect(await listed(world)).toMatchObject([{ id, kind: "failed", status: 502, path: "/order/7", attempts }]);
+    expect(JSON.stringify(world.region.troubled)).not.toMatch(/private|203\.0/);
+  });
+
+  test("a retried request keeps the visitor's id, and lists each attempt", async () => {
+    const world = new World();
+    world.put("b", { at: FAR });
+    world.does.a = () => new Response(null, { status: 521 });
+    await world.visit("/", { "x-request-id": "mine-1" });
+    const attempts = [
+      { cluster_id: "a", status: 521 },
+      { cluster_id: "b", status: 200 },
+    ];
+    expect(await listed(world)).toMatchObject([{ id: "mine-1", kind: "retried", attempts }]);
+  });
+
+  test("a request that hangs is listed while it waits, and once after its end", async () => {
+    const world = new World({ timeout_ms: 6_000 });
+    await world.visit();
+    world.does.a = world.does.b = hangs;
+    void world.start("/", {}, { method: "POST" });
+    await world.pass(2_100);
+    expect(await listed(world)).toMatchObject([{ kind: "slow", status: null }]);
+    await world.pass(2_100);
+    expect(await listed(world)).toMatchObject([{ kind: "failed", status: 504, attempts: [{ took_ms: 6_000 }] }]);
+  });
+
+  test("a body that breaks off is a failure despite its status", async () => {
+    const world = new World();
+    world.does.a = world.does.b = () =>
+      new Response(new ReadableStream({ pull: (body) => body.error(new Error("lost")) }));
+    await expect(world.read()).rejects.toThrow();
+    expect(await listed(world)).toMatchObject([
+      { kind: "failed", status: 200, reason: "the body of the response broke off" },
+    ]);
+  });
+
+  test("a site's own page can show the id", async () => {
+    expect(await plainPage(503, "a-1", "<p>{{ request_id }}</p>").text()).toBe("<p>a-1</p>");
   });
 });

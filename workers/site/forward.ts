@@ -1,7 +1,9 @@
 /** A site's part in each phase of a visitor's request. */
+
 import { longestPrefix } from "../../hub-core/sites/declaration/hosts.ts";
 import type { Target } from "../../lib/proxy/candidates.ts";
 import { forward, type Passage } from "../../lib/proxy/pipeline.ts";
+import { bare, Trail } from "../../lib/proxy/trail.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
 import { MAX_PASSES } from "../../lib/proxy/upstream-request.ts";
 import type { ServedSite, Service, SiteCatalog } from "./catalog.ts";
@@ -51,6 +53,13 @@ export function serve<A extends Answer>(
   let pinned: Target | undefined;
   let choice: SiteChoice;
   const transport = visitor.transport(outbound, scope);
+  const trail = new Trail(visit, namespace, rules.name);
+  visitor.trail = trail;
+  const report = (now = Date.now()): void => {
+    const trouble = trail.trouble(now);
+    if (trouble) follower.traffic.troubled.add(trouble);
+    follower.afterResponse(scope, position, now);
+  };
   const passage: Passage<A, A | Response> = {
     request,
     method,
@@ -66,7 +75,8 @@ export function serve<A extends Answer>(
       retryPart: proxy.retry_budget,
     },
     transport,
-    observer: new Sampling(visit, service, transport, follower, scope),
+    observer: new Sampling(visit, service, transport, follower, scope, report),
+    trail,
     async choose(active) {
       if (!active) {
         const value = affinity?.valueIn(visit.headers.get("cookie"), scheme);
@@ -85,21 +95,41 @@ export function serve<A extends Answer>(
       const cookie = moves ? await affinity.cookieFor(target, scheme) : null;
       return visitorAnswer(answer, visitor, { endpoint: target.url, stripped, cookie });
     },
-    refuse(failure) {
+    refuse(failure, outcome) {
+      trail.fault = failure;
       const status = STATUS_OF[failure];
-      if (status >= 500) scope.log("warn", "site_unanswered", { host: visit.host, service: rules.name });
-      return plainPage(status, status === 503 ? site.downPage : null);
+      if (status >= 500)
+        scope.log("warn", "site_unanswered", {
+          host: visit.host,
+          service: rules.name,
+          request_id: visit.id,
+          method,
+          path: bare(visit.path),
+          status,
+          reason: failure,
+          cluster_id: outcome?.target.cluster_id ?? null,
+        });
+      return plainPage(status, visit.id, status === 503 ? site.downPage : null);
     },
     count({ status }, tried, tookMs) {
       const now = Date.now();
       follower.traffic.count({ namespace, service: rules.name, site: site.name, tried, status, tookMs, origin }, now);
-      follower.afterResponse(scope, position, now);
+      trail.status = status;
+      report(now);
+    },
+    ended(end, { answer }) {
+      if (end === "cut") trail.fault = end;
+      // Without a length, a pause may belong to a stream.
+      else if (end === "stalled" && answer?.headers.get("content-length")) trail.isStalled = true;
+      else return;
+      if (trail.status !== null) report();
     },
   };
   // The response to TRACE repeats the request's headers.
   const showsSecrets = method === "TRACE" && Object.keys(rules.request_headers).length > 0;
   if (hops <= MAX_PASSES && !showsSecrets) return forward(passage);
-  const page = plainPage(hops > MAX_PASSES ? 508 : 405);
+  const page = plainPage(hops > MAX_PASSES ? 508 : 405, visit.id);
+  trail.fault = hops > MAX_PASSES ? "loop" : "secrets";
   void passage.count?.(page, [], 0);
   return page;
 }

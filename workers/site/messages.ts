@@ -1,5 +1,7 @@
 /** Every change that the site Worker makes to a request or a response. */
+
 import type { HeaderEditor } from "../../lib/http/request-head.ts";
+import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
 import { endpointOf } from "../../lib/proxy/endpoint.ts";
 import { hasLostBytes } from "../../lib/proxy/header-bytes.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
@@ -39,6 +41,7 @@ export function clusterHeaders(headers: HeaderEditor, visit: Visit, { secrets, s
   headers.set("x-forwarded-proto", visit.scheme);
   if (address !== null) headers.set("x-forwarded-for", address);
   if (stripped !== null) headers.set("x-forwarded-prefix", stripped);
+  headers.set(REQUEST_ID_HEADER, visit.id);
   headers.set(HOPS_HEADER, String(hops));
   for (const name in secrets) headers.set(name, secrets[name] as string);
 }

@@ -1,4 +1,5 @@
 /** The pages that visitors get when the application's own response is missing. They name no cluster and no address. */
+import { REQUEST_ID_HEADER } from "../../lib/http/request-id.ts";
 
 const TEXTS = {
   400: ["Bad request", "The request is incomplete, or has a body that its method does not allow."],
@@ -14,10 +15,14 @@ const TEXTS = {
 
 const RETRY_AFTER_SECONDS = "10";
 
-/** `html` replaces the plain text with the site's own page. */
-export function plainPage(status: keyof typeof TEXTS, html?: string | null): Response {
+/** `html` replaces the plain text with the site's own page. A request's id has no character that HTML reserves. */
+export function plainPage(status: keyof typeof TEXTS, id: string, html?: string | null): Response {
   const [title, text] = TEXTS[status];
-  const headers = new Headers({ "content-type": "text/html; charset=utf-8", "cache-control": "no-store" });
+  const headers = new Headers({
+    "content-type": "text/html; charset=utf-8",
+    "cache-control": "no-store",
+    [REQUEST_ID_HEADER]: id,
+  });
   if (status === 503) headers.set("retry-after", RETRY_AFTER_SECONDS);
   const plain = `<!doctype html>
 <html lang="en">
@@ -26,7 +31,8 @@ export function plainPage(status: keyof typeof TEXTS, html?: string | null): Res
 <style>:root { color-scheme: light dark; font-family: system-ui; max-width: 36rem; margin: 15vh auto; padding: 1rem }</style>
 <h1>${title}</h1>
 <p>${text}</p>
+<p><small>Request id: ${id}</small></p>
 </html>
 `;
-  return new Response(html ?? plain, { status, headers });
+  return new Response(html?.replace(/\{\{\s*request[_-]id\s*\}\}/gi, id) ?? plain, { status, headers });
 }

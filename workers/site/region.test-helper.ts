@@ -1,6 +1,8 @@
 /** Test fixture: the feed of a region, whose rules and catalog the test edits. */
+
 import type { Splits } from "../../hub-core/base/config/index.ts";
 import type { ClusterView } from "../../hub-core/base/machine/catalog-view.ts";
+import type { TroubledRequest } from "../../hub-core/base/machine/traffic-rows.ts";
 import { hash32 } from "../../hub-core/base/random.ts";
 import { SliceSource } from "../../hub-core/catalog/mirror/index.ts";
 import {
@@ -38,6 +40,7 @@ export class TestRegion {
   /** The active cluster of all `single_active` services. Leases are renewed until `endsAt`, which announces a change. */
   active: { cluster_id: string; epoch: number; endsAt?: number; is_planned?: boolean } | null = null;
   leaseMs = 4_000;
+  readonly troubled: TroubledRequest[] = [];
   readonly reported: string[] = [];
   /** The traffic that site Workers have delivered. */
   readonly traffic = new TrafficTable();
@@ -77,6 +80,7 @@ export class TestRegion {
 
   answer({ protocol_version, rules_digest, digests, unreachable, traffic }: FeedRequest): FeedAnswer {
     for (const row of this.#inbox.accept(traffic)) this.traffic.add(row, 0);
+    this.troubled.push(...(traffic?.requests ?? []));
     this.reported.push(...unreachable.map(({ cluster_id }) => cluster_id));
     const services = this.rules.flatMap((rules) => rules.services.map(({ name }) => name));
     const known = new Set(digests);

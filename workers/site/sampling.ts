@@ -37,16 +37,26 @@ export class Sampling<A extends Answer> implements Observer {
   readonly #transport: Transport<A>;
   readonly #follower: Follower;
   readonly #scope: Scope;
+  readonly #onWaiting: () => void;
   #followed: Followed[] | undefined;
   #attempts = 0;
   #hasCompared = false;
 
-  constructor(visit: Visit, service: Service, transport: Transport<A>, follower: Follower, scope: Scope) {
+  /** `onWaiting` is called while a response is overdue, because Cloudflare ends a request silently if its visitor leaves. */
+  constructor(
+    visit: Visit,
+    service: Service,
+    transport: Transport<A>,
+    follower: Follower,
+    scope: Scope,
+    onWaiting: () => void,
+  ) {
     this.#visit = visit;
     this.#service = service;
     this.#transport = transport;
     this.#follower = follower;
     this.#scope = scope;
+    this.#onWaiting = onWaiting;
   }
 
   begin(target: Target, payload: Payload): boolean {
@@ -108,6 +118,7 @@ export class Sampling<A extends Answer> implements Observer {
       followed.clock = setTimeout(() => {
         wait(mark + 1, ms);
         this.#report(followed, "waiting", ms);
+        if (!isComparison) this.#onWaiting();
       }, ms - waitedMs);
     };
     wait(0, 0);

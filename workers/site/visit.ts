@@ -1,14 +1,19 @@
 /** The facts about a request that need no catalog. No header of the visitor is trusted. */
+
 import { greatCircleKm } from "../../hub-core/base/network/great-circle.ts";
+import type { Millis } from "../../hub-core/base/types.ts";
 import type { Position } from "../../hub-core/catalog/routing/index.ts";
 import { hostName } from "../../hub-core/sites/declaration/hosts.ts";
 import { countryOf } from "../../hub-core/sites/traffic/figures.ts";
 import { HeaderCopy, type NamedHeaders } from "../../lib/http/request-head.ts";
+import { requestIdOf } from "../../lib/http/request-id.ts";
 import { peerOf } from "../../lib/proxy/upstream-request.ts";
 import { coordinatesOf } from "../base/position/network-position.ts";
 import { type Region, regionsOf, type SiteEnv } from "./env.ts";
 
 export interface Visit {
+  readonly id: string;
+  readonly arrivedAt: Millis;
   readonly method: string;
   readonly headers: NamedHeaders;
   readonly scheme: string;
@@ -47,6 +52,8 @@ export function visitFrom(
   const path = queryAt < 0 ? url.slice(pathAt) : url.slice(pathAt, queryAt);
   const position = positionOf(cf, env);
   return {
+    id: requestIdOf(headers),
+    arrivedAt: Date.now(),
     method,
     headers,
     scheme: url.slice(0, hostAt - 3),

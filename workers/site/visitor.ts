@@ -1,7 +1,9 @@
 /** All that differs between the site Worker and a site process on Node. */
+
 import type { HeaderEditor } from "../../lib/http/request-head.ts";
 import type { Upload } from "../../lib/proxy/payload.ts";
 import type { RequestedPath } from "../../lib/proxy/requested-path.ts";
+import type { Trail } from "../../lib/proxy/trail.ts";
 import type { Answer, Signal, Transport } from "../../lib/proxy/transport.ts";
 import type { Service } from "./catalog.ts";
 import type { Scope } from "./follower.ts";
@@ -13,6 +15,8 @@ export interface Visitor<A extends Answer> {
   readonly request: Upload;
   readonly isUpgrade: boolean;
   readonly gone: Signal | null;
+  /** Set once the request has a service. */
+  trail?: Trail;
   transport(outbound: Outbound, scope: Scope): Transport<A>;
   /** Returns the response with headers that may be changed. */
   editable(answer: A): A & { readonly headers: HeaderEditor };

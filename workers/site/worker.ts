@@ -1,6 +1,8 @@
 /** The handlers of a site Worker, around the state of one isolate. */
+
 import { consoleLog, logLevelOf } from "../../durable-objects/logs/log.ts";
 import type { Log } from "../../hub-core/base/telemetry/log-events.ts";
+import { randomUuid } from "../../lib/http/random-ids.ts";
 import type { Answer } from "../../lib/proxy/transport.ts";
 import type { SiteEnv } from "./env.ts";
 import { FetchVisitor } from "./fetch-visitor.ts";
@@ -29,16 +31,19 @@ export function siteWorker(): SiteWorker {
   };
   const respond: SiteWorker["respond"] = async (visitorOf, env, ctx) => {
     const scope = scopeOf(env, ctx);
+    let id: string | undefined;
     try {
       const visitor = visitorOf();
       const { visit } = visitor;
+      id = visit.id;
       const site = follower.siteOf(visit.host) ?? (await follower.awaitSite(visit, scope));
       follower.updateSoon(scope, visit.position);
       if (site) return await serve(visitor, site, follower, scope);
-      return plainPage(follower.catalog ? 404 : 503);
+      return plainPage(follower.catalog ? 404 : 503, id);
     } catch (error) {
-      scope.log("error", "site_failed", { error: String(error) });
-      return plainPage(500);
+      id ??= randomUuid();
+      scope.log("error", "site_failed", { request_id: id, error: String(error) });
+      return plainPage(500, id);
     }
   };
   return {

@@ -2,7 +2,15 @@
 import type { Sections } from "./sections.ts";
 
 const ALWAYS_ON = ["tcp_nodelay", "tcp_keepalive", "connection_pooling"] as const;
-const NODE_KEYS = ["site_host", "site_port", "site_processes", "trusted_proxies", "tunnel_port", "tunnel_url"] as const;
+const NODE_KEYS = [
+  "site_host",
+  "site_port",
+  "site_processes",
+  "trusted_proxies",
+  "access_log",
+  "tunnel_port",
+  "tunnel_url",
+] as const;
 const NEEDED_PORTS = [
   ["site_host", "site_port"],
   ["tunnel_url", "tunnel_port"],

@@ -55,6 +55,7 @@ export interface NodeFile {
     /** Null: one for each core. */
     readonly processes: number | null;
     readonly trustedProxies: readonly string[];
+    readonly accessLog: string | null;
   };
   readonly seeds: readonly Seed[];
   readonly tls: TlsFiles;
@@ -107,6 +108,7 @@ function resolveNode(input: NodeFileInput): NodeFile {
       port: network.site_port ?? null,
       processes: network.site_processes ?? null,
       trustedProxies: network.trusted_proxies ?? [],
+      accessLog: network.access_log ?? null,
     },
     seeds: (network.seeds ?? []).flatMap((text) => parseSeed(text, scheme) ?? []),
     tls,

@@ -55,6 +55,7 @@ const networkSection = z.strictObject({
   tunnel_port: port.optional(),
   tunnel_url: z.url({ protocol: /^https?$/ }).optional(),
   site_processes: count(1, MAX_SITE_PROCESSES).optional(),
+  access_log: z.string().min(1).optional(),
   trusted_proxies: z.array(addressOrNetwork).max(64).optional(),
   /** Base URL under which other machines reach this node; by default its listen address. */
   advertise_url: z.url({ protocol: /^https?$/ }).optional(),

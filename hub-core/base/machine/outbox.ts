@@ -13,7 +13,7 @@ import type { AuditRecord } from "../wire/audit-records.ts";
 import type { MemberState, Rumor } from "../wire/catalog.ts";
 import type { Replica } from "../wire/log.ts";
 import type { Message } from "../wire/messages.ts";
-import type { Span, TrafficRow } from "./traffic-rows.ts";
+import type { Span, TrafficRow, TroubledRequest } from "./traffic-rows.ts";
 
 export interface StoredIdentity {
   /** Increases each time the hub starts. */
@@ -111,6 +111,8 @@ export interface ArchivedChange extends AuditRecord {
 export interface StoredJournal {
   readonly at: Millis;
   readonly rows: readonly TrafficRow[];
+  /** A write without it keeps the stored ones. */
+  readonly requests?: readonly TroubledRequest[] | null;
 }
 
 /** A hub's metrics at time `at`, accumulated across restarts. */

@@ -50,3 +50,33 @@ export interface Span extends Offer {
   /** Null while the state lasts. */
   readonly until: Millis | null;
 }
+
+/** A request that has several of these has the first. */
+export const TROUBLES = ["failed", "retried", "slow"] as const;
+
+/** A request that an operator may ask about. It has no query, no header and no address of a visitor (TRAFFIC-20). */
+export interface TroubledRequest {
+  readonly id: string;
+  /** The time of its arrival, in ISO 8601. */
+  readonly at: string;
+  readonly namespace: string;
+  readonly service: string;
+  /** Empty for a call of `/proxy`. */
+  readonly host: string;
+  readonly method: string;
+  readonly path: string;
+  /** Null if the client got no response. */
+  readonly status: number | null;
+  readonly kind: (typeof TROUBLES)[number];
+  readonly reason: string;
+  readonly took_ms: number;
+  readonly attempts: readonly {
+    readonly cluster_id: string;
+    readonly endpoint: string;
+    /** Counted from the request's arrival. */
+    readonly started_ms: number;
+    readonly took_ms: number;
+    readonly status: number | null;
+    readonly result: string;
+  }[];
+}

@@ -46,6 +46,7 @@ export function answerBytes({ agreement, registry }: Pick<Hub, "agreement" | "re
     case "proposal-list":
     case "state-conflicts":
     case "traffic-read":
+    case "requests-read":
       return MAX_PAGE_BYTES;
     case "state-eventual-get":
       return MAX_READ_BYTES;

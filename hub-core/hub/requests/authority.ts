@@ -113,6 +113,7 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "active-promote":
     case "active-report":
     case "traffic-read":
+    case "requests-read":
     case "sites-list":
     case "canary-start":
     case "canary-stop":
@@ -126,7 +127,8 @@ function outsideNamespaces(hub: Pick<Hub, "registry">, request: Request, limit: 
     case "sites-progress":
     case "sites-plan":
     case "sites-write": {
-      const { namespace } = request.kind === "traffic-read" ? request.query : request;
+      const { namespace } =
+        request.kind === "traffic-read" || request.kind === "requests-read" ? request.query : request;
       return namespace === undefined || covers(limit, namespace)
         ? null
         : outside(`this is about the namespace ${namespace}`, limit);

@@ -127,6 +127,7 @@ const CHANGES: Changes = {
   "test-message-start": null,
   topology: null,
   "traffic-read": null,
+  "requests-read": null,
   "vote-statistics": null,
 };
 

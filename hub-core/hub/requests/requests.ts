@@ -21,6 +21,7 @@ import type { CanaryAnswers, CanaryRequest } from "../../sites/canary/index.ts";
 import type { IncidentAnswers, IncidentRequest } from "../../sites/incidents/index.ts";
 import type { NotificationAnswers, NotificationRequest } from "../../sites/notifications/index.ts";
 import type { TrafficPart, TrafficQuery } from "../../sites/traffic/parts.ts";
+import type { RequestQuery, RequestsPart } from "../../sites/traffic/request-list.ts";
 import type { Departed, Departing } from "../departure.ts";
 import type { DrainAnswer } from "../draining.ts";
 import type { Circumstances } from "../loss-watch.ts";
@@ -80,6 +81,7 @@ export type HubRequest =
   | { readonly kind: "metrics"; readonly within?: Namespaces }
   /** Reads traffic and uptime. The core returns what is `Unstored`, which the runner completes to a `TrafficPart`. */
   | { readonly kind: "traffic-read"; readonly query: TrafficQuery }
+  | { readonly kind: "requests-read"; readonly query: RequestQuery }
   /** Returns catalog changes for an edge's mirror. With `waitMs` it is a long poll. */
   | ({ readonly kind: "mirror"; readonly waitMs?: DurationMs; readonly forSimulation?: boolean } & MirrorRequest)
   /** Ends a waiting `state-watch` with an empty result, because its client is gone. */
@@ -120,6 +122,7 @@ interface HubAnswers {
   status: HubStatus;
   metrics: MetricsSnapshot;
   "traffic-read": TrafficPart;
+  "requests-read": RequestsPart;
   mirror: CatalogUpdate & Partial<Circumstances>;
   "watch-cancel": null;
   "edge-sync": SyncAnswer;

@@ -83,6 +83,7 @@ const IS_LIMITED: Readonly<Record<Request["kind"], boolean>> = {
   paths: false,
   topology: false,
   "traffic-read": false,
+  "requests-read": false,
   "registry-status": false,
   "cluster-list": false,
   "cluster-get": false,

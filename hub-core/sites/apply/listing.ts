@@ -1,9 +1,11 @@
 /** Lists sites and their services, with the health that the catalog shows. */
-import { shownFaults } from "../../base/checks/endpoints.ts";
+
+import { shownFaults, usableEndpoints } from "../../base/checks/endpoints.ts";
 import type { Splits } from "../../base/config/hub-config.ts";
 import type { CatalogView } from "../../base/machine/catalog-view.ts";
 import type { ActiveService } from "../active/answers.ts";
 import type { Declaration, DeclaredService } from "../declaration/declaration.ts";
+import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import { isServed, serversOf } from "../serving/serving.ts";
 import type { ListedService, SiteList, SiteState } from "./answers.ts";
 
@@ -14,10 +16,11 @@ export function listSites(
   catalog: CatalogView,
   splits: Splits,
   activeOf: ActiveOf,
+  sick: readonly SickEndpoint[],
 ): SiteList {
   const lists = declarations.map(({ namespace, sites, services }) => {
     const listed = new Map(
-      services.map((service) => [service.name, listService(service, namespace, catalog, splits, activeOf)]),
+      services.map((service) => [service.name, listService(service, namespace, catalog, splits, activeOf, sick)]),
     );
     const withStates = sites.map(({ hosts, service, paths }) => {
       const states = [service, ...paths.map((path) => path.service)].map((name) => listed.get(name)?.state);
@@ -36,6 +39,7 @@ function listService(
   catalog: CatalogView,
   splits: Splits,
   activeOf: ActiveOf,
+  sick: readonly SickEndpoint[],
 ): ListedService {
   const { name, affinity } = service;
   const active = activeOf(namespace, name);
@@ -44,15 +48,22 @@ function listService(
   const clusters = servers
     .map(({ id, cluster, isHealthy, serves }) => {
       const { region, state, reason, declaredIn } = cluster.record;
+      const own = sick.filter((one) => one.clusterId === id && one.service === name);
+      const usable = usableEndpoints(cluster.record);
+      const isSick = own.length > 0 && usable.every(({ url }) => own.some((one) => one.url === url));
+      const failing = [
+        ...(shownFaults(cluster.record).failing_endpoints ?? []),
+        ...own.map(({ url, detail }) => ({ url, reason: detail })),
+      ];
       return {
         cluster_id: id,
         region,
         state,
         reason,
-        healthy: isHealthy,
-        serving: serves,
+        healthy: isHealthy && !isSick,
+        serving: serves && !(isSick && own.every(({ isEjected }) => isEjected)),
         declared: declaredIn > 0,
-        ...shownFaults(cluster.record),
+        ...(isHealthy && failing.length > 0 && { failing_endpoints: failing }),
       };
     })
     .sort((a, b) => (a.cluster_id < b.cluster_id ? -1 : 1));
@@ -61,6 +72,7 @@ function listService(
     clusters.every((one) => one.healthy && !one.failing_endpoints) &&
     service.clusters.every(({ id }) => catalog.cluster(id));
   const isLastResort = servers.some(({ serves, hold }) => serves && hold === "stopped");
-  const state = !isServed(servers) ? "down" : isWhole && !isLastResort ? "up" : "degraded";
+  const isHelpless = active ? clusters.every((one) => one.cluster_id !== leased || !one.healthy) : healthy === 0;
+  const state = !isServed(servers) || isHelpless ? "down" : isWhole && !isLastResort ? "up" : "degraded";
   return { namespace, name, affinity, public: service.public, state, healthy, clusters, ...(active && { active }) };
 }

@@ -1,4 +1,5 @@
 /** The requests about sites, and their answers. */
+
 import type { Caller } from "../../base/caller.ts";
 import type { ReplyContext } from "../../base/machine/outbox.ts";
 import { covers, type Namespaces } from "../../base/namespaces.ts";
@@ -10,6 +11,7 @@ import { GLOBAL_GROUP } from "../../base/wire/log.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
 import { ACTIVE_PREFIX } from "../active/decision.ts";
 import { emptyDeclaration } from "../declaration/declaration.ts";
+import type { SickEndpoint } from "../passive-health/sick-endpoint.ts";
 import type { Exported, SiteList, SiteVersions } from "./answers.ts";
 import { hostsOf } from "./conflicts.ts";
 import { listSites } from "./listing.ts";
@@ -48,7 +50,10 @@ export interface SitesAnswers {
   "sites-backup": { readonly declarations: readonly SavedDeclaration[] };
 }
 
-type SitesParts = PlanParts & Pick<HubParts, "agreement" | "catchUp" | "now">;
+type SitesParts = PlanParts & { readonly passiveHealth: { readonly sick: readonly SickEndpoint[] } } & Pick<
+    HubParts,
+    "agreement" | "catchUp" | "now"
+  >;
 
 export function needsGlobalGroup(request: { readonly kind: string }): request is GlobalRequest {
   return request.kind === "sites-plan" || request.kind === "sites-write" || request.kind === "sites-backup";
@@ -100,8 +105,12 @@ export function answerLocally(hub: SitesParts, request: LocalRequest): Reply<Sit
   if (request.kind === "sites-list") {
     const asked = visible.filter(({ namespace }) => namespace === (request.namespace ?? namespace));
     return answered(
-      listSites(asked, registry.catalog, hub.canaries.splits, (namespace, service) =>
-        hub.active.of(namespace, service),
+      listSites(
+        asked,
+        registry.catalog,
+        hub.canaries.splits,
+        (namespace, service) => hub.active.of(namespace, service),
+        hub.passiveHealth.sick,
       ),
     );
   }

@@ -1,5 +1,6 @@
 /** The answer of `GET /api/traffic`, made from the parts of all hubs. */
-import type { Figures } from "../../base/machine/traffic-rows.ts";
+
+import type { Figures, TroubledRequest } from "../../base/machine/traffic-rows.ts";
 import { isoTime } from "../../base/time/iso-time.ts";
 import type { ClusterId, DurationMs, HubId, RegionId } from "../../base/types.ts";
 import { percentileOf, requestsOf, type STATUS_CLASSES, type Step, sumOf } from "./figures.ts";
@@ -100,4 +101,8 @@ function summary(figures: Figures): TrafficFigures {
     failovers: figures.failovers,
     latency_ms: requests === 0 ? null : { p50: ms(50), p95: ms(95), p99: ms(99) },
   };
+}
+
+export interface RecentRequests extends Pick<Traffic, "missing"> {
+  readonly requests: readonly TroubledRequest[];
 }

@@ -2,9 +2,11 @@
  * Carries figures from a site Worker to an edge, and from an edge to a hub. A sender repeats a batch unchanged until it
  * is acknowledged, and a receiver counts it once (TRAFFIC-2).
  */
-import type { Series, TrafficRow } from "../../base/machine/traffic-rows.ts";
+
+import type { Series, TrafficRow, TroubledRequest } from "../../base/machine/traffic-rows.ts";
 import type { ClusterId, DurationMs, Millis } from "../../base/types.ts";
 import { addResponse, addRetries, startOf } from "./figures.ts";
+import { RequestList } from "./request-list.ts";
 import { MAX_SAMPLES, type Sample } from "./samples.ts";
 import { rowIn, TrafficTable } from "./table.ts";
 
@@ -13,6 +15,7 @@ export interface TrafficBatch {
   readonly sender: string;
   readonly number: number;
   readonly rows: readonly TrafficRow[];
+  readonly requests?: readonly TroubledRequest[] | undefined;
   readonly samples?: readonly Sample[] | undefined;
 }
 
@@ -27,9 +30,11 @@ export interface Served extends Omit<Series, "cluster"> {
 
 /** Half of what an edge accepts as the body of a request. */
 export const MAX_BATCH_BYTES = 128 * 1_024;
+const REQUESTS_SIZE = 32 * 1_024;
 const MAX_SENDERS = 10_000;
 
 export class TrafficOutbox {
+  readonly troubled = new RequestList(REQUESTS_SIZE);
   readonly #waiting = new TrafficTable();
   readonly #samples: Sample[] = [];
   readonly #drawId: () => string;
@@ -92,7 +97,8 @@ export class TrafficOutbox {
 
   /** The batch to send now, if there is any. */
   next(): TrafficBatch | undefined {
-    if (this.#unacknowledged || this.#waiting.size + this.#samples.length === 0) return this.#unacknowledged;
+    if (this.#unacknowledged || (this.#waiting.size + this.#samples.length === 0 && this.troubled.isEmpty))
+      return this.#unacknowledged;
     let bytes = 0;
     const rows = this.#waiting.take((row) => {
       if (bytes >= MAX_BATCH_BYTES) return false;
@@ -107,6 +113,7 @@ export class TrafficOutbox {
       sender: this.#sender,
       number: this.#batches,
       rows,
+      ...(!this.troubled.isEmpty && { requests: this.troubled.take() }),
       ...(this.#samples.length > 0 && { samples: this.#samples.splice(0) }),
     };
     return this.#unacknowledged;

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Caller } from "../../base/caller.ts";
 import type { StoredWrite } from "../../base/machine/outbox.ts";
+import type { TroubledRequest } from "../../base/machine/traffic-rows.ts";
 import { HubWorld, TWO_REGIONS } from "../../hub/hub-world.test-helper.ts";
 import { Applier, answerOf, cluster, declaration, service } from "../apply/sites.test-helper.ts";
 import { type Served, TrafficOutbox } from "./batches.ts";
@@ -12,7 +13,7 @@ const ALWAYS: TrafficQuery = { since: 0, until: Number.MAX_SAFE_INTEGER, step: "
 class Lab {
   readonly world = new HubWorld(TWO_REGIONS.filter(({ tier }) => tier !== "local"));
   readonly api = new Applier(this.world);
-  readonly #outbox = new TrafficOutbox(() => "edge");
+  readonly outbox = new TrafficOutbox(() => "edge");
 
   constructor() {
     this.world.run(10_000);
@@ -21,13 +22,13 @@ class Lab {
   /** An edge delivers one request to the hub `g`. */
   serve(more: Partial<Served> = {}, at = this.world.now): void {
     const served = { namespace: "default", service: "web", site: "", tried: ["a"], status: 200, tookMs: 30 };
-    this.#outbox.count({ ...served, origin: "DE", ...more }, at);
-    const traffic = this.#outbox.next();
+    this.outbox.count({ ...served, origin: "DE", ...more }, at);
+    const traffic = this.outbox.next();
     const counts = { counters: [], histograms: [] };
     answerOf(
       this.api.ask("g", { kind: "edge-sync", counts, decisions: [], mirror: null, revokedDigest: null, traffic }),
     );
-    this.#outbox.acknowledge(traffic);
+    this.outbox.acknowledge(traffic);
   }
 
   written<T extends StoredWrite["table"]>(table: T): Extract<StoredWrite, { table: T }>[] {
@@ -124,4 +125,51 @@ test("a request whose caller chose the cluster is stored in the same row as the 
   for (const isSteered of [true, false]) lab.serve({ isSteered });
   lab.world.run(70_000);
   expect(lab.written("traffic").flatMap(({ rows }) => rows.map(requestsOf))).toEqual([2]);
+});
+
+test("TRAFFIC-20: a rare error survives a flood of other requests and a crash, and stays within its namespace", () => {
+  const lab = new Lab();
+  const common = {
+    at: new Date(lab.world.now).toISOString(),
+    namespace: "default",
+    service: "web",
+    host: "shop.test",
+    method: "GET",
+  };
+  const add = (id: string, more: Partial<TroubledRequest>): void =>
+    lab.outbox.troubled.add({
+      ...common,
+      id,
+      path: "/".repeat(256),
+      status: 502,
+      kind: "failed",
+      reason: "",
+      took_ms: 1,
+      attempts: [],
+      ...more,
+    });
+  const ids = (id: string, caller?: Caller): string[] =>
+    answerOf(lab.api.ask("g", { kind: "requests-read", query: { id, limit: 9_999 } }, caller)).requests.map(
+      (one) => one.id,
+    );
+  add("rare", {});
+  for (let i = 1; i <= 2_000; i++) {
+    add(`flood-${i}`, i % 2 ? { kind: "slow" } : { namespace: "other" });
+    if (i % 100 === 0) lab.serve();
+  }
+  lab.world.run(11_000);
+  lab.world.restart("g");
+  expect([ids("RA"), ids("flood-2000")]).toEqual([["rare"], ["flood-2000"]]);
+  expect(ids("").length).toBeLessThan(1_000);
+  expect(
+    ids("rare", {
+      subject: "other",
+      requestId: "1",
+      tokenId: null,
+      issuedAt: null,
+      trace: null,
+      role: "viewer",
+      namespaces: ["other"],
+    }),
+  ).toEqual([]);
 });

@@ -2,15 +2,17 @@
  * Collects the figures that edges deliver, and decides when they are stored. It sets no timer and writes nothing without
  * traffic, so it costs an idle hub nothing (TRAFFIC-5).
  */
+
 import type { Context, StoredJournal } from "../../base/machine/outbox.ts";
 import type { TrafficRow } from "../../base/machine/traffic-rows.ts";
-import type { DurationMs, Millis } from "../../base/types.ts";
+import type { DurationMs, HubId, Millis } from "../../base/types.ts";
 import type { HubParts } from "../../sites/hub-parts.ts";
 import type { Declaration } from "../declaration/declaration.ts";
 import { HostTable } from "../declaration/hosts.ts";
 import { type TrafficBatch, TrafficInbox } from "./batches.ts";
-import { startOf } from "./figures.ts";
+import { STEP_MS, startOf } from "./figures.ts";
 import { isOfferOf, type TrafficQuery, type Unstored } from "./parts.ts";
+import { RequestList, type RequestQuery, type RequestsPart, selected } from "./request-list.ts";
 import { TrafficTable } from "./table.ts";
 
 /** Most figures of a minute have arrived this long after its end, so that its rows are written once. */
@@ -19,6 +21,9 @@ const GRACE_MS: DurationMs = 5_000;
 const JOURNAL_EVERY_MS: DurationMs = 2_000;
 /** Bounds the duration of a step, and keeps the journal below the platform's limit for one row. */
 const ROWS_AT_ONCE = 100;
+/** About 1,000 requests. They are stored as one value, so they are saved less often than the figures. */
+const REQUESTS_SIZE = 400_000;
+const SAVE_REQUESTS_EVERY_MS: DurationMs = 10_000;
 
 type LedgerParts = Pick<HubParts, "config" | "departure" | "registry" | "storage"> & {
   readonly declarations: { readonly rules: { readonly rules: readonly Pick<Declaration, "sites">[] } };
@@ -35,15 +40,22 @@ export class Ledger {
   #minute: Millis = 0;
   #journalAt: Millis = 0;
   #hasNews = false;
+  readonly #requests = new RequestList(REQUESTS_SIZE);
+  #hasNewRequests = false;
+  #requestsSavedAt: Millis = 0;
 
   constructor(hub: LedgerParts, journal: StoredJournal | null) {
     this.#hub = hub;
     for (const row of journal?.rows ?? []) this.#open.add(row);
+    for (const request of journal?.requests ?? []) this.#requests.add(request);
   }
 
   /** Returns the rows that are new. */
   receive(batch: TrafficBatch | undefined, now: Millis): readonly TrafficRow[] {
     const rows = this.#inbox.accept(batch);
+    // A request that arrives twice is listed once.
+    for (const request of batch?.requests ?? []) this.#requests.add(request);
+    this.#hasNewRequests ||= batch?.requests !== undefined;
     for (const { isSteered: _, ...row } of rows) {
       // The sender's clock may be ahead.
       this.#open.add(row, startOf("minute", Math.min(row.at, now)));
@@ -56,8 +68,14 @@ export class Ledger {
   tick(ctx: Context): void {
     const { now } = ctx;
     const { config, departure, storage } = this.#hub;
-    if (this.#open.size + this.#closed.length === 0 || storage.shortage !== null) return;
+    if (storage.shortage !== null) return;
     const isLast = departure.state === "leaving";
+    if (this.#hasNewRequests && (isLast || now - this.#requestsSavedAt >= SAVE_REQUESTS_EVERY_MS)) {
+      this.#hasNewRequests = false;
+      this.#requestsSavedAt = now;
+      this.#writeJournal(ctx, { requests: this.#requests.all() });
+    }
+    if (this.#open.size + this.#closed.length === 0) return;
     const minute = startOf("minute", now - GRACE_MS);
     if (isLast || (minute !== this.#minute && this.#closed.length === 0)) {
       this.#minute = minute;
@@ -76,21 +94,36 @@ export class Ledger {
       (row) =>
         row.at >= query.since && row.at < query.until && isOfferOf(query, row) && (hosts?.includes(row.site) ?? true),
     );
+    return { query, hosts, rows, departed: this.#leftBefore(query.since) };
+  }
+
+  requests(query: RequestQuery, now: Millis): RequestsPart {
+    const requests = selected(this.#requests.all(), query);
+    return {
+      hubs: [this.#hub.config.hub.hubId],
+      departed: this.#leftBefore(query.since ?? now - STEP_MS.day),
+      requests,
+    };
+  }
+
+  #leftBefore(since: Millis): HubId[] {
     const { catalog } = this.#hub.registry;
-    const departed = [...catalog.hubs()]
-      .filter(({ hubId, state }) => state === "left" && catalog.hubSince(hubId) < query.since)
+    return [...catalog.hubs()]
+      .filter(({ hubId, state }) => state === "left" && catalog.hubSince(hubId) < since)
       .map(({ hubId }) => hubId);
-    return { query, hosts, rows, departed };
   }
 
   #unstored(): TrafficRow[] {
     return [...this.#closed, ...this.#open.all()];
   }
 
-  #writeJournal(ctx: Context): void {
+  #writeJournal(ctx: Context, more: Pick<StoredJournal, "requests"> = {}): void {
     this.#journalAt = ctx.now;
     this.#hasNews = false;
-    ctx.persist({ table: "traffic-journal", value: { at: ctx.now, rows: this.#unstored().slice(0, ROWS_AT_ONCE) } });
+    ctx.persist({
+      table: "traffic-journal",
+      value: { at: ctx.now, rows: this.#unstored().slice(0, ROWS_AT_ONCE), ...more },
+    });
   }
 
   /** A site that has been removed is still found by its first host. */

@@ -65,8 +65,8 @@ function listText({ sites, services }: SiteList, incidents: readonly string[]): 
   const faults = services
     .flatMap(({ clusters }) => clusters)
     .flatMap(({ cluster_id, state, reason, healthy, failing_endpoints = [] }) =>
-      healthy
-        ? failing_endpoints.map((one) => `${one.url} of ${cluster_id} gets no requests: ${one.reason}`)
+      healthy || failing_endpoints.length > 0
+        ? failing_endpoints.map((one) => `${one.url} of ${cluster_id} fails: ${one.reason}`)
         : [`${cluster_id} is ${state}: ${reason}`],
     );
   return [

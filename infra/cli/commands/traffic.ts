@@ -81,7 +81,6 @@ function trafficText(traffic: Traffic, subject: string | undefined, byStep: bool
   const from = origins
     .slice(0, ORIGINS_SHOWN)
     .map((origin) => `${origin.from} ${share(origin.requests / total.requests)}`);
-  const silent = Map.groupBy(missing, ({ region }) => region);
   const isUnknown = subject !== undefined && isEmpty(traffic);
   const notes = [
     total.requests === 0
@@ -92,9 +91,7 @@ function trafficText(traffic: Traffic, subject: string | undefined, byStep: bool
           `${subject} had neither requests nor uptime. Check its name and letter case with mpreg sites or mpreg clusters`,
         ]
       : []),
-    ...Array.from(silent, ([region, hubs]) => {
-      return `incomplete: region ${region} is missing, because ${hubs.map(({ hub_id }) => hub_id).join(", ")} did not answer`;
-    }),
+    ...missingNotes(missing),
   ];
   return [
     figuresTable("site", sites, (one) => one.site),
@@ -107,6 +104,13 @@ function trafficText(traffic: Traffic, subject: string | undefined, byStep: bool
   ]
     .filter((part) => part !== "")
     .join("\n\n");
+}
+
+export function missingNotes(missing: Traffic["missing"]): string[] {
+  const silent = Map.groupBy(missing, ({ region }) => region);
+  return Array.from(silent, ([region, hubs]) => {
+    return `incomplete: region ${region} is missing, because ${hubs.map(({ hub_id }) => hub_id).join(", ")} did not answer`;
+  });
 }
 
 function figuresTable<Row extends TrafficFigures>(

@@ -174,6 +174,8 @@ async function sites(api: Recorder): Promise<void> {
   await activeClusters(api);
   await canary(api);
   await api.call("getTraffic", { service: "checkout", since: "5m" });
+  await api.call("listRequests", { service: "checkout", kind: "failed" });
+  await api.call("getRequestsPart", { service: "checkout" });
   await api.call("getTrafficPart", { service: "checkout", since: 0, until: 60_000, step: "minute" });
   await api.call("getSiteHosts");
   await api.call("getLeases", {}, { namespace: "default", service: "web" });

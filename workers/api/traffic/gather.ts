@@ -1,13 +1,16 @@
 /** Collects the traffic from all hubs, because each has only what the edges that sync with it have counted. */
+
 import pLimit from "p-limit";
 import { answered, type Reply } from "../../../hub-core/base/problem.ts";
 import type { DurationMs, HubId, RegionId } from "../../../hub-core/base/types.ts";
 import { isGone } from "../../../hub-core/base/wire/catalog.ts";
 import { type Traffic, trafficOf } from "../../../hub-core/sites/traffic/answers.ts";
 import { combined, grouped, type TrafficPart, type TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
+import { type RequestQuery, type RequestsPart, selected } from "../../../hub-core/sites/traffic/request-list.ts";
 import { type HubContext, handOn, reading, replyOf } from "../../hub-client/index.ts";
 
 export const PART_PATH = "/api/traffic/part";
+export const REQUESTS_PART_PATH = "/api/requests/part";
 
 /** The platform lets six calls wait for their headers. */
 const AT_ONCE = 6;
@@ -24,28 +27,67 @@ interface Holder {
   readonly isGone: boolean;
 }
 
+/** A question of which each hub answers a part. Other edges answer it at `path`. */
+interface Question<Part> {
+  readonly path: string;
+  readonly query: object;
+  ask(c: HubContext, hub: HubId): Promise<{ readonly reply: Reply<Part> }>;
+  combine(parts: readonly Part[]): Part;
+}
+
+type Gathered<Part> = Promise<Reply<{ readonly all: Part; readonly missing: Traffic["missing"] }>>;
+
+export function aboutTraffic(query: TrafficQuery): Question<TrafficPart> {
+  return {
+    path: PART_PATH,
+    query,
+    ask: ({ env }, hub) => env.hubs.askAt(hub, { kind: "traffic-read", query }, HUB_WITHIN_MS),
+    combine: combined,
+  };
+}
+
+export function aboutRequests(query: RequestQuery): Question<RequestsPart> {
+  return {
+    path: REQUESTS_PART_PATH,
+    query,
+    ask: ({ env }, hub) => env.hubs.askAt(hub, { kind: "requests-read", query }, HUB_WITHIN_MS),
+    combine: (parts) => ({
+      hubs: parts.flatMap(({ hubs }) => hubs),
+      departed: parts.flatMap(({ departed }) => departed),
+      requests: selected(
+        parts.flatMap(({ requests }) => requests),
+        query,
+      ),
+    }),
+  };
+}
+
 export async function gatherTraffic(c: HubContext, query: TrafficQuery): Promise<Reply<Traffic>> {
   const reply = await gatherParts(c, query);
   return reply.ok ? answered(trafficOf(query, reply.value.all, reply.value.missing)) : reply;
 }
 
+export function gatherParts(c: HubContext, query: TrafficQuery, edgeWithinMs?: DurationMs): Gathered<TrafficPart> {
+  return gather(c, aboutTraffic(query), edgeWithinMs);
+}
+
 /** `edgeWithinMs` limits the wait for each other edge. */
-export async function gatherParts(
+export async function gather<Part extends Pick<TrafficPart, "hubs" | "departed">>(
   c: HubContext,
-  query: TrafficQuery,
+  question: Question<Part>,
   edgeWithinMs: DurationMs = EDGE_WITHIN_MS,
-): Promise<Reply<{ readonly all: TrafficPart; readonly missing: Traffic["missing"] }>> {
+): Gathered<Part> {
   const holders = await holdersOf(c);
   const elsewhere = holders.filter(({ hub_id, isGone }) => !isGone && !c.env.deployment.hosted.includes(hub_id));
   const deadline = Date.now() + LAST_ASKED_AFTER_MS;
   const [own, others] = await Promise.all([
-    hostedPart(c, query),
+    hostedPart(c, question),
     pLimit(AT_ONCE).map(
       grouped(elsewhere, ({ edge }) => edge),
-      ([{ hub_id }]) => (Date.now() < deadline ? remotePart(c, hub_id, query, edgeWithinMs) : null),
+      ([{ hub_id }]) => (Date.now() < deadline ? remotePart(c, hub_id, question, edgeWithinMs) : null),
     ),
   ]);
-  const all = joined([own, ...others.filter((reply) => reply !== null)]);
+  const all = joined(question, [own, ...others.filter((reply) => reply !== null)]);
   if (!all.ok) return all;
   const { hubs, departed } = all.value;
   const missing = holders.filter(({ hub_id }) => !hubs.includes(hub_id) && !departed.includes(hub_id));
@@ -53,31 +95,31 @@ export async function gatherParts(
 }
 
 /** The part of all hubs behind this edge. */
-export async function hostedPart({ env }: HubContext, query: TrafficQuery): Promise<Reply<TrafficPart>> {
-  const ask = async (hub: HubId) => (await env.hubs.askAt(hub, { kind: "traffic-read", query }, HUB_WITHIN_MS)).reply;
-  return joined(await Promise.all(env.deployment.hosted.map(ask)));
+export async function hostedPart<Part>(c: HubContext, question: Question<Part>): Promise<Reply<Part>> {
+  const ask = async (hub: HubId): Promise<Reply<Part>> => (await question.ask(c, hub)).reply;
+  return joined(question, await Promise.all(c.env.deployment.hosted.map(ask)));
 }
 
-async function remotePart(
+async function remotePart<Part>(
   c: HubContext,
   hub: HubId,
-  query: TrafficQuery,
+  { path, query }: Question<Part>,
   withinMs: DurationMs,
-): Promise<Reply<TrafficPart> | null> {
+): Promise<Reply<Part> | null> {
   const given = Object.entries(query).flatMap(([name, value]) => (value === undefined ? [] : [[name, String(value)]]));
-  const instead = reading(c, `${PART_PATH}?${new URLSearchParams(given)}`);
+  const instead = reading(c, `${path}?${new URLSearchParams(given)}`);
   const answer = await handOn(c, hub, 0, { instead, withinMs });
-  const reply = answer instanceof Response ? await replyOf<TrafficPart>(answer).catch(() => null) : null;
+  const reply = answer instanceof Response ? await replyOf<Part>(answer).catch(() => null) : null;
   // Any other refusal is about that edge, which may for example run an older build.
   return reply?.ok || reply?.problem.code === "too_many_rows" ? reply : null;
 }
 
 /** A hub that does not answer is only missing. A refusal of the query or of the token ends the request. */
-function joined(replies: readonly Reply<TrafficPart>[]): Reply<TrafficPart> {
+function joined<Part>({ combine }: Question<Part>, replies: readonly Reply<Part>[]): Reply<Part> {
   const parts = replies.flatMap((reply) => (reply.ok ? [reply.value] : []));
   const failures = replies.filter((reply) => !reply.ok);
   const refusal = failures.find(({ problem }) => problem.status < 500) ?? (parts.length === 0 ? failures[0] : null);
-  return refusal ?? answered(combined(parts));
+  return refusal ?? answered(combine(parts));
 }
 
 /** The hubs of the catalog, and those of the federation file that it lacks. */

@@ -1,2 +1,3 @@
 export { gatherParts } from "./gather.ts";
 export { trafficRoutes } from "./routes.ts";
+export { troubledRequestSchema } from "./schemas.ts";

@@ -1,15 +1,33 @@
 /** Routes that report the traffic and the uptime of sites, services and clusters. */
+
 import { createRoute, OpenAPIHono } from "@hono/zod-openapi";
 import type { Reply } from "../../../hub-core/base/problem.ts";
-import type { Traffic } from "../../../hub-core/sites/traffic/answers.ts";
+import type { RecentRequests, Traffic } from "../../../hub-core/sites/traffic/answers.ts";
 import { STEP_MS } from "../../../hub-core/sites/traffic/figures.ts";
 import type { TrafficPart, TrafficQuery } from "../../../hub-core/sites/traffic/parts.ts";
+import type { RequestsPart } from "../../../hub-core/sites/traffic/request-list.ts";
 import type { HubContext } from "../../hub-client/index.ts";
 import { requires } from "../../pipeline/auth/index.ts";
 import type { EdgeEnv } from "../../pipeline/edge-env.ts";
 import { jsonOf, problems, refuseInvalid, sendProblem } from "../../pipeline/http/index.ts";
-import { gatherTraffic, hostedPart, PART_PATH } from "./gather.ts";
-import { partQuerySchema, partSchema, trafficQuerySchema, trafficSchema } from "./schemas.ts";
+import {
+  aboutRequests,
+  aboutTraffic,
+  gather,
+  gatherTraffic,
+  hostedPart,
+  PART_PATH,
+  REQUESTS_PART_PATH,
+} from "./gather.ts";
+import {
+  partQuerySchema,
+  partSchema,
+  requestsPartQuerySchema,
+  requestsQuerySchema,
+  requestsSchema,
+  trafficQuerySchema,
+  trafficSchema,
+} from "./schemas.ts";
 import { windowsOf } from "./window.ts";
 
 const getTraffic = createRoute({
@@ -34,6 +52,28 @@ const getPart = createRoute({
   responses: { 200: jsonOf<TrafficPart>()(partSchema, "Counts that can be added to those of other hubs"), ...problems },
 });
 
+const getRequests = createRoute({
+  operationId: "listRequests",
+  method: "get",
+  path: "/api/requests",
+  tags: ["Sites"],
+  summary: "List recent requests that failed, were retried or were slow, from all regions",
+  middleware: requires("viewer"),
+  request: { query: requestsQuerySchema },
+  responses: { 200: jsonOf<RecentRequests>()(requestsSchema, "The newest requests first"), ...problems },
+});
+
+const getRequestsPart = createRoute({
+  operationId: "getRequestsPart",
+  method: "get",
+  path: REQUESTS_PART_PATH,
+  tags: ["Peering"],
+  summary: "Get the recent requests of this edge's hubs, for the edge that lists those of all regions",
+  middleware: requires("viewer"),
+  request: { query: requestsPartQuerySchema },
+  responses: { 200: jsonOf<RequestsPart>()(partSchema, "The requests, and the hubs that have answered"), ...problems },
+});
+
 export const trafficRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInvalid })
   .openapi(getTraffic, async (c) => {
     const now = Date.now();
@@ -46,8 +86,17 @@ export const trafficRoutes = new OpenAPIHono<EdgeEnv>({ defaultHook: refuseInval
     );
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   })
+  .openapi(getRequests, async (c) => {
+    const reply = await gather(c, aboutRequests(c.req.valid("query")));
+    if (!reply.ok) return sendProblem(c, reply.problem);
+    return c.json({ requests: reply.value.all.requests, missing: reply.value.missing }, 200);
+  })
+  .openapi(getRequestsPart, async (c) => {
+    const reply = await hostedPart(c, aboutRequests(c.req.valid("query")));
+    return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
+  })
   .openapi(getPart, async (c) => {
-    const reply = await hostedPart(c, c.req.valid("query"));
+    const reply = await hostedPart(c, aboutTraffic(c.req.valid("query")));
     return reply.ok ? c.json(reply.value, 200) : sendProblem(c, reply.problem);
   });
 

@@ -1,6 +1,6 @@
 /** Request and response schemas of the routes for traffic. */
 import { z } from "@hono/zod-openapi";
-import { UPTIME_STATES } from "../../../hub-core/base/machine/traffic-rows.ts";
+import { TROUBLES, UPTIME_STATES } from "../../../hub-core/base/machine/traffic-rows.ts";
 import { hostName } from "../../../hub-core/sites/declaration/hosts.ts";
 import { STEPS } from "../../../hub-core/sites/traffic/figures.ts";
 import { idSchema, pastTimeSchema } from "../../pipeline/http/index.ts";
@@ -89,3 +89,42 @@ export const trafficSchema = z
     ),
   })
   .openapi("Traffic");
+
+export const requestsQuerySchema = z.object({
+  ...selection,
+  site: selection.site.openapi({ description: "The host that the visitor used" }),
+  id: z.string().trim().min(1).max(64).optional().openapi({ description: "A request's id, or its beginning" }),
+  kind: z.enum(TROUBLES).optional(),
+  since: pastTimeSchema("A time in ISO 8601, or how long ago, such as `30m`, `12h` or `7d`"),
+  limit: z.coerce.number<string>().int().min(1).max(1_000).default(100),
+});
+
+export const requestsPartQuerySchema = requestsQuerySchema.extend({ since: unixMs.optional() });
+
+export const troubledRequestSchema = z.object({
+  id: z.string(),
+  at: z.iso.datetime(),
+  namespace: z.string(),
+  service: z.string(),
+  host: z.string().openapi({ description: "Empty for a call of /proxy" }),
+  method: z.string(),
+  path: z.string(),
+  status: z.int().nullable().openapi({ description: "Null if the client got no response" }),
+  kind: z.enum(TROUBLES),
+  reason: z.string(),
+  took_ms: z.number(),
+  attempts: z.array(
+    z.object({
+      cluster_id: z.string(),
+      endpoint: z.string(),
+      started_ms: z.number().openapi({ description: "Counted from the request's arrival" }),
+      took_ms: z.number(),
+      status: z.int().nullable(),
+      result: z.string(),
+    }),
+  ),
+});
+
+export const requestsSchema = z
+  .object({ requests: z.array(troubledRequestSchema), missing: trafficSchema.shape.missing })
+  .openapi("RecentRequests");

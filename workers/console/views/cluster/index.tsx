@@ -1,4 +1,5 @@
 /** One cluster: its state and actions, its health check, and its history. */
+
 import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
 import { linkTo, queryParam } from "../../address.ts";
 import { answer, api, type Cluster } from "../../api.ts";
@@ -11,11 +12,13 @@ import { Facts } from "../../parts/facts.tsx";
 import { Incidents, lasted } from "../../parts/incidents.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
+import { Requests } from "../../parts/requests.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Incomplete } from "../../parts/traffic.tsx";
 import { Period, TrafficHistory, usePeriodTraffic } from "../../parts/traffic-history.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
 import { clockTime } from "../../parts/wording.ts";
+import { useDeclared } from "../../services.ts";
 import { useRecentTraffic } from "../../traffic.ts";
 
 export default function ClusterView() {
@@ -40,12 +43,18 @@ export default function ClusterView() {
       <Incomplete traffic={traffic.data} />
       {traffic.data && <TrafficHistory traffic={traffic.data} />}
       {traffic.data && <Uptime traffic={traffic.data} />}
+      <Requests of={{ cluster: id }} />
       <Incidents title="Incidents of the last 90 days" query={{ cluster_id: id, since: "90d" }} most={5} />
     </>
   );
 }
 
 function State({ of: cluster }: { of: Cluster }) {
+  // The list of sites also has the endpoints that pass their checks and fail their visitors.
+  const listed = useDeclared().data?.services.flatMap(({ clusters }) => clusters) ?? [];
+  const faults = [cluster, ...listed].flatMap(
+    (one) => (one.cluster_id === cluster.cluster_id && one.failing_endpoints) || [],
+  );
   const { cluster_id, namespace, region, hub_id, maintenance } = cluster;
   const state = servingState(cluster, useRecentTraffic().data);
   const isFailing = state === "failing";
@@ -65,7 +74,7 @@ function State({ of: cluster }: { of: Cluster }) {
             </p>
           )),
           Endpoints: cluster.endpoints.map(({ url }) => {
-            const fault = cluster.failing_endpoints?.find((one) => one.url === url);
+            const fault = faults.find((one) => one.url === url);
             return (
               <p key={url}>
                 {url} {fault && <Badge state="failed" />} <span class="dim">{fault?.reason}</span>

@@ -1,4 +1,5 @@
 /** One service: its clusters, its traffic over time and its incidents. */
+
 import { activeText } from "../../../../hub-core/sites/active/text.ts";
 import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
 import { linkTo, queryParam } from "../../address.ts";
@@ -10,6 +11,7 @@ import { Canaries } from "../../parts/canaries.tsx";
 import { Incidents } from "../../parts/incidents.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
+import { Requests } from "../../parts/requests.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { figureColumns, Incomplete } from "../../parts/traffic.tsx";
 import { Period, TrafficHistory, usePeriodTraffic } from "../../parts/traffic-history.tsx";
@@ -62,6 +64,7 @@ export default function ServiceView() {
         )}
       </Panel>
       {traffic.data && <TrafficHistory traffic={traffic.data} />}
+      <Requests of={of} />
       <Incidents title="Incidents of the last 90 days" query={{ ...of, since: "90d" }} most={5} />
     </>
   );

@@ -1,4 +1,5 @@
 /** The first view: whether each site and service works, with its traffic now, today and yesterday. */
+
 import type { Traffic } from "../../../../hub-core/sites/traffic/answers.ts";
 import { linkTo } from "../../address.ts";
 import { amount, dayOf, milliseconds, sumOf, type Tally, type Trend, tallyOf } from "../../figures.ts";
@@ -7,6 +8,7 @@ import { Canaries } from "../../parts/canaries.tsx";
 import { Empty } from "../../parts/empty.tsx";
 import { Notice } from "../../parts/notice.tsx";
 import { Panel } from "../../parts/panel.tsx";
+import { Requests } from "../../parts/requests.tsx";
 import { type Column, Table } from "../../parts/table.tsx";
 import { Errors, Incomplete } from "../../parts/traffic.tsx";
 import { Waiting } from "../../parts/waiting.tsx";
@@ -53,6 +55,7 @@ export default function SitesView() {
         </Empty>
       )}
       {services.length > 0 && table("Services", "Service", "Healthy clusters", services)}
+      <Requests />
     </>
   );
 }
